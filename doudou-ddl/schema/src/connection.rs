@@ -7,7 +7,7 @@ use doudou_connect::Target;
 
 use crate::Kind;
 use crate::declared::names::is_ours;
-use crate::declared::{Described, Table, TableName};
+use crate::declared::{Column, Described, Table, TableName};
 use crate::dialect::{Dialect, Rows};
 pub(crate) use crate::mysql::model::Mapping;
 use crate::mysql::model::{Flavor, Schema};
@@ -284,6 +284,28 @@ impl Connection {
         each!(self, own => own.cost(statement))
     }
 
+    /// Like [`cost`](Self::cost), for a run with these options.
+    #[must_use]
+    #[cfg_attr(not(feature = "mysql"), expect(unused_variables))]
+    pub fn cost_with(&self, statement: &Statement, apply: &ApplyOptions) -> Option<Cost> {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(own) if statement.alter => {
+                own.0.forced_cost(statement, apply.algorithm, apply.lock)
+            }
+            _ => self.cost(statement),
+        }
+    }
+
+    /// Returns the SQL type of a described column.
+    #[must_use]
+    pub fn column_type(&self, table: &Table, column: &Column) -> String {
+        match self.kind() {
+            Kind::MySql | Kind::Sqlite => crate::mysql::lower::type_of(table, column).to_string(),
+            Kind::Postgres => crate::postgres::types::column_type(table, column).sql,
+        }
+    }
+
     /// Returns the statements of the latest plan that would block writes while they scan or copy a
     /// table with more than `rows` rows. It reads at most `rows + 1` rows for each table.
     ///
@@ -429,6 +451,24 @@ impl Connection {
     /// The database doesn't show it, or the query fails.
     pub async fn lock_status(&mut self) -> Result<Option<Holder>, Error> {
         each!(self, own => own.lock_status().await)
+    }
+
+    /// Returns the id and the statement of each session that is changing a table, as far as the
+    /// account may see it. The statement of a killed sync may still run, without the lock.
+    ///
+    /// # Errors
+    /// The query fails.
+    pub async fn running_changes(&mut self) -> Result<Vec<(String, String)>, Error> {
+        let Some(query) = self.dialect().running_changes() else { return Ok(Vec::new()) };
+        let rows = self.query("reading the sessions", query).await?;
+        Ok(rows.into_iter().filter_map(|mut row| Some((row.remove(0)?, row.pop()??))).collect())
+    }
+
+    /// Returns the statements with which a script warns that it runs in another database than
+    /// this one, or stops if it `is_strict`. They are empty for a database without a name.
+    #[must_use]
+    pub fn expect_database(&self, is_strict: bool) -> String {
+        self.dialect().expect_database(self.database(), is_strict)
     }
 
     /// Makes the checks of [`apply`](Self::apply) that go beyond the plan, for a script of the latest plan.

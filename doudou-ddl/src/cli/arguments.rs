@@ -21,7 +21,8 @@ Exit codes:
   0    done, or nothing to do
   1    drift (`check`), or refused: nothing was changed
   2    an error: in the structs, the settings or the database
-  130  stopped by Ctrl-C, between two statements"
+  130  stopped by Ctrl-C
+  143  stopped by SIGTERM"
     };
 }
 
@@ -166,6 +167,7 @@ pub(crate) enum Command {
     #[command(after_long_help = long_help!("  doudou-ddl --pre biz_ plan
   doudou-ddl --pre biz_ plan --out change.plan
   doudou-ddl --pre biz_ plan --format sql --out change.sql
+  doudou-ddl --pre biz_ plan --format markdown    for a pull request
   doudou-ddl --pre biz_ plan --format json | jq '.statements[].sql'"))]
     Plan(Plan),
     /// Exit with 1 if the database differs from the structs.
@@ -175,6 +177,7 @@ pub(crate) enum Command {
     /// Show the tables of the database.
     #[command(after_long_help = long_help!("  doudou-ddl --pre biz_ inspect
   doudou-ddl --pre biz_ inspect --format rust    the tables as structs, with sqlx's derives
+  doudou-ddl --pre biz_ inspect --format mermaid --tables 'author,book*'
   doudou-ddl --pre biz_ inspect --format json"))]
     Inspect(Inspect),
     /// Show which session is syncing the database.
@@ -226,6 +229,7 @@ pub(crate) struct Sync {
     /// Allow dropping tables and columns, including their data, and unmanaged indexes and constraints.
     ///
     /// With names, only those may be dropped: --allow-drop=book.author,book.title_idx,review.
+    /// An index with the name of a column is book.index:isbn.
     #[arg(long, value_name = "NAMES", num_args = 0..=1, require_equals = true, value_delimiter = ',')]
     pub(crate) allow_drop: Option<Vec<String>>,
 
@@ -278,7 +282,7 @@ pub(crate) struct Sync {
         short,
         long,
         conflicts_with_all = [
-            "yes", "allow_drop", "allow_data_loss", "prune", "ignore_order", "algorithm", "lock",
+            "allow_drop", "allow_data_loss", "prune", "ignore_order", "algorithm", "lock",
             "wait", "lock_wait_timeout", "ignore_versions", "drop_table", "time_zone",
             "ignore_mentions", "records", "alter_wrapper", "keep_column",
         ],
@@ -394,6 +398,8 @@ pub(crate) enum PlanFormat {
     Sql,
     /// Machine-readable JSON.
     Json,
+    /// For a pull request: the overview, with the statements folded away.
+    Markdown,
 }
 
 #[derive(Debug, Args)]
@@ -401,6 +407,9 @@ pub(crate) struct Inspect {
     /// Output format.
     #[arg(long, default_value = "sql")]
     pub(crate) format: SchemaFormat,
+    /// With --format mermaid: draw only these tables. `*` stands for any text.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    pub(crate) tables: Vec<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -411,6 +420,8 @@ pub(crate) enum SchemaFormat {
     Json,
     /// Structs.
     Rust,
+    /// An entity-relationship diagram, which git hosts render.
+    Mermaid,
 }
 
 /// Returns a parser that accepts only the listed words.
@@ -490,7 +501,7 @@ mod tests {
                 other => panic!("{line}: {other:?}"),
             }
         }
-        for line in ["-r plan", "plan -r", "-r sync --yes", "sync --allow-drop -r"] {
+        for line in ["-r plan", "plan -r", "-r sync --prune", "sync --allow-drop -r"] {
             assert!(read(line).is_err(), "{line}");
         }
     }

@@ -4,28 +4,33 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::time::Duration;
 
-use doudou_connect::settings::BACKFILL_REPLICAS;
+use doudou_connect::settings::{ALLOW_UNSAFE_TOPOLOGY, BACKFILL_REPLICAS};
 use doudou_ddl::Parsed;
-use doudou_ddl::parse::{has_jobs, has_logins, has_topics};
+use doudou_ddl::parse::{has_edition, has_jobs, has_logins, has_topics};
 use doudou_schema::connection::Connection;
+use doudou_schema::declared::Type;
 use doudou_schema::fills;
 use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
-use doudou_schema::plan::{Allow, Error};
+use doudou_schema::plan::{Allow, ApplyOptions, Cost, Error, Statement};
 use doudou_schema::release::{
-    Forecast, Identity, Pass, Release, Role, Verdict, Version, protection,
+    Forecast, Identity, Pass, Release, Role, Verdict, Version, protection, records,
 };
 
 use super::arguments::{self, Compare, Online, PlanFormat};
 use super::outcome::{Failure, Outcome, refused};
 use super::plan_file::{self, Content, PlanFile};
 use super::session::{IN_DOUBT, Session};
-use super::{document, domain, output, pending, script, selection, text};
+use super::{document, domain, markdown, output, overview, pending, script, selection, text};
 
 /// The result of a comparison, with the inputs needed to apply it.
 #[derive(Debug)]
 pub(crate) struct Compared<'a> {
     pub(crate) declared: Parsed,
+    pub(crate) options: &'a Compare,
+    /// The arguments of the sync that runs the plan, if one does.
+    pub(crate) sync: Option<&'a arguments::Sync>,
+    pub(crate) allows_unsafe_topology: bool,
     /// The database's address for display, without the password.
     pub(crate) database: String,
     pub(crate) connection: &'a mut Connection,
@@ -35,6 +40,8 @@ pub(crate) struct Compared<'a> {
     pub(crate) forecast: Forecast,
     /// The tables that the package's jobs lack.
     pub(crate) for_jobs: Vec<Missing>,
+    /// The tables that `--records` creates.
+    pub(crate) for_records: Vec<&'static str>,
     /// Whether the database accepts only saved plans.
     pub(crate) is_protected: bool,
     /// The warnings that have been printed.
@@ -47,28 +54,45 @@ impl Compared<'_> {
         output::tame(&format!("database: {}", self.database)).replace('\n', " ")
     }
 
+    /// Returns the cost of a statement as it would run.
+    pub(crate) fn cost(&self, statement: &Statement) -> Option<Cost> {
+        let (algorithm, lock) = self.sync.map(|it| (it.algorithm, it.lock)).unwrap_or_default();
+        let apply = ApplyOptions { algorithm, lock, ..ApplyOptions::default() };
+        self.connection.cost_with(statement, &apply)
+    }
+
     /// Formats the plan under its heading, without the summary.
     pub(crate) fn text(&self) -> String {
+        format!("{}\n\n{}{}", self.heading(), overview::text(self), self.details())
+    }
+
+    /// Formats the part of the plan that follows the overview.
+    fn details(&self) -> String {
         let Pass { plan, allow, survey, .. } = &self.pass;
-        let plan = text::plan(plan, allow, &|statement| self.connection.cost(statement));
-        let jobs = self.for_jobs.iter().map(|table| {
-            format!("create the table {} for {}\n\n", table.name, table.feature.name())
-        });
-        let jobs = output::tame(&String::from_iter(jobs));
-        format!(
-            "{}\n\n{jobs}{plan}{}",
-            self.heading(),
-            pending::text(survey, &self.forecast.statements)
-        )
+        let plan = text::plan(plan, allow, &|statement| self.cost(statement));
+        let later = pending::text(survey, &self.forecast.statements);
+        format!("{}{plan}{later}", self.own_tables())
+    }
+
+    /// Announces the tables that doudou creates for itself.
+    fn own_tables(&self) -> String {
+        let jobs = self.for_jobs.iter().map(|table| (&*table.name, table.feature.name()));
+        let all = jobs.chain(self.for_records.iter().map(|name| (*name, "records")));
+        all.map(|(name, it)| output::tame(&format!("create the table {name} for {it}\n\n")))
+            .collect()
     }
 
     /// Formats the plan for the database's own client.
     fn script(&self) -> String {
-        let Self { connection, pass: pass @ Pass { plan, .. }, .. } = self;
-        let statements = connection.script(plan, &|statement, sql| {
+        let Self { connection, release, pass: pass @ Pass { plan, .. }, .. } = self;
+        let mut statements = connection.script(plan, &|statement, sql| {
             script::statement(statement, sql, connection.cost(statement))
         });
-        let body = script::body(pass, &self.forecast.statements, &statements);
+        if !plan.is_empty() {
+            statements.insert_str(0, &connection.expect_database(release.has_edition));
+        }
+        let body =
+            script::body(pass, &overview::text(self), &self.forecast.statements, &statements);
         let jobs =
             String::from_iter(self.for_jobs.iter().map(|table| format!("\n{};\n", table.sql)));
         format!("-- {}\n{}{body}{jobs}", self.heading(), script::head(plan))
@@ -111,6 +135,7 @@ impl Compared<'_> {
         let (kept, pending) =
             (text::kept(&self.pass.plan.kept), pending::remaining(&self.pass.survey));
         let summary = match self.declared.declared.len() {
+            _ if !self.for_records.is_empty() => self.own_tables() + "no other table changes",
             _ if !pending.is_empty() => "nothing to do now".to_owned(),
             1 => "nothing to do: the table matches its struct".to_owned(),
             tables => format!("nothing to do: {tables} tables match their structs"),
@@ -125,8 +150,10 @@ impl Compared<'_> {
 pub(crate) enum Purpose<'a> {
     /// A report of drift. It shows no stored values, because CI keeps its output.
     Check,
-    /// A script or a saved plan. It shows none either, because it may be committed.
+    /// A script. It shows none either, because it may be committed.
     Script,
+    /// A saved plan, or one for a pull request. It shows none for the same reason.
+    Document,
     /// A plan for a person or a tool to read.
     Review,
     /// A plan to run, which may have been saved.
@@ -176,6 +203,10 @@ pub(crate) async fn compare(
     let version =
         Version::new("", "doudou-ddl sync", target.kind(), &declared.declared, Duration::ZERO);
     let mut release = Release::new(declared.declared.clone(), options, Role::Command, version);
+    let folder = domain::folder(session.common.domain.as_deref())?;
+    release.has_edition = has_edition(&folder);
+    release.is_review = matches!(purpose, Purpose::Document | Purpose::Review);
+    release.numbered_enums = numbered_enums(&declared);
     release.ignores_versions = compare.ignore_versions;
     release.ignores_mentions = compare.ignore_mentions;
     release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
@@ -217,7 +248,6 @@ pub(crate) async fn compare(
         if saved.is_none() {
             selection::require_drops(&dropped, &pass, &declared.declared)?;
         }
-        let folder = domain::folder(session.common.domain.as_deref())?;
         let mut for_jobs = match has_jobs(&folder) {
             true => own_tables::missing(Feature::Jobs, connection, &session.prefix).await?,
             false => Vec::new(),
@@ -237,8 +267,16 @@ pub(crate) async fn compare(
         for_jobs.retain(|table| saved.is_none_or(|saved| saved.own_tables.contains(&table.name)));
         release.external_tables = external;
         let is_protected = protection::is_on(connection).await?;
+        let for_records = match release.begins_records {
+            true => records::missing(connection).await?,
+            false => Vec::new(),
+        };
         then(Compared {
             declared,
+            options: compare,
+            sync,
+            allows_unsafe_topology: session.variables.setting(&ALLOW_UNSAFE_TOPOLOGY)?,
+            for_records,
             database,
             connection,
             release,
@@ -251,6 +289,17 @@ pub(crate) async fn compare(
         .await
     };
     session.connected(waits, work).await
+}
+
+/// Returns the table's and the column's name for each field that is an enum with a `repr`.
+fn numbered_enums(Parsed { declared, reads_zero, .. }: &Parsed) -> BTreeSet<(String, String)> {
+    let mut found = BTreeSet::new();
+    for table in declared {
+        let numbers = table.columns.iter().filter(|it| matches!(it.ty, Type::Int { .. }));
+        let keys = numbers.map(|column| (table.full_name().to_string(), column.name.clone()));
+        found.extend(keys.filter(|key| reads_zero.contains_key(key)));
+    }
+    found
 }
 
 /// Formats a planning error with the source locations of the structs.
@@ -289,7 +338,8 @@ pub(crate) async fn show(
     let write =
         async |compared: Compared<'_>| Box::pin(write_plan(session, arguments, compared)).await;
     let purpose = match (arguments.format, &arguments.out) {
-        (PlanFormat::Sql, _) | (PlanFormat::Text, Some(_)) => Purpose::Script,
+        (PlanFormat::Sql, _) => Purpose::Script,
+        (PlanFormat::Markdown, _) | (PlanFormat::Text, Some(_)) => Purpose::Document,
         _ => Purpose::Review,
     };
     if arguments.format == PlanFormat::Sql && arguments.online.wrapper()?.is_some() {
@@ -310,8 +360,7 @@ async fn write_plan(
     let mut refusals = Vec::new();
     let shown = match arguments.format {
         PlanFormat::Text => {
-            let drops = pending::later_drops(&compared.forecast);
-            let mut text = format!("{}{drops}{}\n", compared.text(), compared.summary());
+            let mut text = format!("{}{}\n", compared.text(), compared.summary());
             if let Some(file) = &arguments.out {
                 output::warn(compared.refusals(session, Allow::ALL)?);
                 let Compared { connection, release, pass, forecast, for_jobs, .. } = &mut compared;
@@ -320,6 +369,7 @@ async fn write_plan(
                     identity: Identity::read(connection).await?,
                     prefix: session.prefix.clone(),
                     options: arguments.compare.clone(),
+                    shows_options: true,
                     own_tables: for_jobs.iter().map(|table| table.name.clone()).collect(),
                     plan: release.save(connection, pass, forecast).await?,
                 };
@@ -341,6 +391,10 @@ async fn write_plan(
             let script = compared.script();
             if refusals.is_empty() { script } else { script::refused(&refusals, &script) }
         }
+        PlanFormat::Markdown => {
+            let sections = overview::sections(&compared);
+            markdown::plan(&compared.database, &compared.summary(), &sections, &compared.details())
+        }
         PlanFormat::Json => {
             let Compared { connection, database, pass, forecast, .. } = &compared;
             let costs =
@@ -351,7 +405,7 @@ async fn write_plan(
     };
     match (&arguments.out, arguments.format) {
         (None, PlanFormat::Text) => output::print(&shown)?,
-        (None, PlanFormat::Sql | PlanFormat::Json) => output::print_raw(&shown)?,
+        (None, _) => output::print_raw(&shown)?,
         (Some(file), _) => {
             fs::write(file, shown).map_err(|error| {
                 Failure::new(format!("{} can't be written: {error}", file.display()))

@@ -4,21 +4,26 @@ use doudou_ddl::Kept;
 use doudou_ddl::emit::emit_declared;
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::Described;
+use doudou_schema::matching::is_listed;
 
 use super::arguments::{Inspect, SchemaFormat};
 use super::outcome::{Failure, Outcome};
 use super::session::Session;
-use super::{document, domain, output, selection, text};
+use super::{diagram, document, domain, output, selection, text};
 
 pub(crate) async fn inspect(
     session: &Session<'_>,
     arguments: &Inspect,
 ) -> Result<Outcome, Failure> {
+    if !arguments.tables.is_empty() && arguments.format != SchemaFormat::Mermaid {
+        return Err(Failure::new("`--tables` needs `--format mermaid`"));
+    }
     let read = async |connection: &mut Connection| {
         let read = match arguments.format {
             SchemaFormat::Sql => connection.definitions(&session.prefix).await?,
             SchemaFormat::Json => json(session, connection).await?,
             SchemaFormat::Rust => structs(session, connection).await?,
+            SchemaFormat::Mermaid => draw(session, connection, &arguments.tables).await?,
         };
         output::warn(connection.take_warnings());
         Ok(read)
@@ -46,22 +51,63 @@ async fn structs(
     session: &Session<'_>,
     connection: &mut Connection,
 ) -> Result<(String, Vec<Kept>), Failure> {
-    let mapping = domain::mapping(&domain::target(session.common.domain.as_deref()));
-    let mut described = connection.describe(&[], &session.prefix, mapping).await?;
+    let mut described = describe(session, connection).await?;
     selection::leave_out(session, &[], &mut described);
     let Described { tables, omitted, .. } = described;
     let files = emit_declared(&session.prefix, &tables);
     Ok((files.iter().map(|file| format!("// {}\n\n{}\n", file.name, file.text)).collect(), omitted))
 }
 
+async fn describe(
+    session: &Session<'_>,
+    connection: &mut Connection,
+) -> Result<Described, Failure> {
+    let mapping = domain::mapping(&domain::target(session.common.domain.as_deref()));
+    Ok(connection.describe(&[], &session.prefix, mapping).await?)
+}
+
+/// Draws the tables that the patterns name, or all but the ignored ones.
+async fn draw(
+    session: &Session<'_>,
+    connection: &mut Connection,
+    patterns: &[String],
+) -> Result<(String, Vec<Kept>), Failure> {
+    let mut described = describe(session, connection).await?;
+    if patterns.is_empty() {
+        selection::leave_out(session, &[], &mut described);
+    }
+    let Described { mut tables, mut omitted, .. } = described;
+    let is_in = |patterns: &[String], name: &str| {
+        patterns.is_empty() || is_listed(patterns, &session.prefix, name)
+    };
+    tables.retain(|table| is_in(patterns, &table.full_name().to_string()));
+    omitted.retain(|kept| is_in(patterns, &kept.table));
+    let names = tables.iter().map(|table| table.full_name().to_string());
+    let names = Vec::from_iter(names.chain(omitted.iter().map(|kept| kept.table.clone())));
+    if let Some(unknown) = patterns.chunks(1).find(|one| !names.iter().any(|it| is_in(one, it))) {
+        return Err(Failure::new(format!("`--tables`: no table matches `{}`", unknown[0])));
+    }
+    let text = diagram::diagram(&tables, |table, column| connection.column_type(table, column));
+    output::warn((text.chars().count() > diagram::LARGEST).then(|| {
+        "the diagram is larger than Mermaid draws by default: choose some `--tables`".to_owned()
+    }));
+    Ok((text, omitted))
+}
+
 pub(crate) async fn lock_status(session: &Session<'_>) -> Result<Outcome, Failure> {
     let read = async |connection: &mut Connection| {
         let holder = connection.lock_status().await?;
+        let running = connection.running_changes().await?;
         let database = connection.database();
-        Ok(match holder {
+        let mut text = match holder {
             Some(holder) => format!("`{database}` is being changed by {holder}\n"),
             None => format!("no sync is running on `{database}`\n"),
-        })
+        };
+        for (id, statement) in running {
+            let statement = output::tame(&statement).replace('\n', " ");
+            text += &format!("session {id} is running: {statement:.200}\n");
+        }
+        Ok(text)
     };
     output::print(&session.connected(Waits::default(), read).await?)?;
     Ok(Outcome::Done)

@@ -2,14 +2,17 @@
 
 mod arguments;
 mod compare;
+mod diagram;
 mod document;
 mod domain;
 mod edits;
 mod inspect;
 #[cfg(test)]
 mod manual;
+mod markdown;
 mod outcome;
 mod output;
+mod overview;
 mod pending;
 mod plan_file;
 mod progress;
@@ -53,7 +56,7 @@ pub fn run(program: &str, arguments: impl IntoIterator<Item = OsString>) -> Exit
     }
     let Some(command) = command else { return usage(program, &no_command(&common)) };
     match execute(&command, &common) {
-        Ok(outcome) => outcome.into(),
+        Ok(outcome) => outcome.code().into(),
         // The reader closed the pipe, as `head` does.
         Err(Failure::Output(error)) if error.kind() == io::ErrorKind::BrokenPipe => {
             ExitCode::SUCCESS

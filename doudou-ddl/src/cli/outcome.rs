@@ -1,6 +1,5 @@
 //! Results of a command and their exit codes.
 
-use std::process::ExitCode;
 use std::{fmt, io};
 
 use doudou_schema::plan::Error;
@@ -20,6 +19,8 @@ pub(crate) enum Outcome {
     Failed,
     /// The user pressed Ctrl-C.
     Interrupted,
+    /// The process got the signal SIGTERM.
+    Terminated,
 }
 
 /// Prints the reasons for a refusal.
@@ -28,14 +29,15 @@ pub(crate) fn refused(refusals: &[String]) -> Outcome {
     Outcome::Refused
 }
 
-impl From<Outcome> for ExitCode {
-    fn from(outcome: Outcome) -> Self {
-        Self::from(match outcome {
-            Outcome::Done => 0,
-            Outcome::Drift | Outcome::Refused => 1,
-            Outcome::Failed => 2,
-            Outcome::Interrupted => 130,
-        })
+impl Outcome {
+    pub(crate) fn code(self) -> u8 {
+        match self {
+            Self::Done => 0,
+            Self::Drift | Self::Refused => 1,
+            Self::Failed => 2,
+            Self::Interrupted => 130,
+            Self::Terminated => 143,
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Terminal output. Results go to stdout, everything else to stderr.
 
-use std::io::{self, Write as _};
+use std::io::{self, IsTerminal as _, Write as _};
 
 use anstyle::{AnsiColor, Color as AnyColor, Style};
 
@@ -48,6 +48,11 @@ pub(crate) fn print_raw(text: &str) -> io::Result<()> {
 /// Prints a line to stderr, ignoring write errors.
 pub(crate) fn tell(text: &str) {
     let _ = writeln!(anstream::stderr().lock(), "{text}");
+}
+
+/// Whether a person can answer a question.
+pub(crate) fn can_ask() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
 /// Asks for confirmation. Only `y` and `yes` confirm.

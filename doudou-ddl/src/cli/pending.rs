@@ -1,7 +1,7 @@
 //! Formats the part of a sync that isn't in its statements: further work, and postponed changes.
 
 use doudou_schema::plan::Allow;
-use doudou_schema::release::{Difference, Forecast, Pass, Survey, Verdict};
+use doudou_schema::release::{Difference, Pass, Survey, Verdict};
 use serde::Serialize;
 
 use super::output::tame;
@@ -45,13 +45,17 @@ pub(crate) fn list(survey: &Survey) -> Vec<Pending<'_>> {
     pending.collect()
 }
 
-fn section(heading: &str, lines: impl IntoIterator<Item = String>) -> String {
+/// Formats lines under a heading. Empty if there are none.
+pub(crate) fn section(heading: &str, lines: impl IntoIterator<Item = String>) -> String {
     let lines: String =
         lines.into_iter().map(|line| format!("  {}\n", tame(&line).replace('\n', " "))).collect();
     if lines.is_empty() { lines } else { format!("{heading}:\n{lines}\n") }
 }
 
-fn lines(survey: &Survey, test: fn(&Difference) -> bool) -> impl Iterator<Item = String> {
+pub(crate) fn lines(
+    survey: &Survey,
+    test: fn(&Difference) -> bool,
+) -> impl Iterator<Item = String> {
     survey.differences().iter().filter(move |it| test(it)).map(Difference::to_string)
 }
 
@@ -67,26 +71,16 @@ pub(crate) fn tenants(survey: &Survey) -> String {
     section("tenants", survey.second_tenant())
 }
 
-/// Formats all that a plan's statements don't show. Empty if there is nothing.
+/// Formats the work that follows a plan's statements, and what remains. Empty if there is nothing.
 pub(crate) fn text(survey: &Survey, forecast: &[String]) -> String {
     let next = survey.work().into_iter().chain(lines(survey, |it| it.verdict == Verdict::Next));
     [
         section("then", next),
         section("with these statements", forecast.iter().map(|sql| format!("{sql};"))),
-        section("caution", survey.cautions()),
         remaining(survey),
         tenants(survey),
-        section("refused", lines(survey, |it| matches!(it.verdict, Verdict::Refused(_)))),
     ]
     .concat()
-}
-
-/// Formats the drops that follow a backfill, with their risks.
-pub(crate) fn later_drops(forecast: &Forecast) -> String {
-    let lines = forecast.drops.iter().map(|(table, change)| {
-        format!("{table}: {change} ({})", super::text::risk(change).unwrap_or_default())
-    });
-    section("dropped at the end, with --allow-drop", lines)
 }
 
 /// Returns one line per change that would break a version, or that is refused under `allowed`.

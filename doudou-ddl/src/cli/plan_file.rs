@@ -31,6 +31,9 @@ pub(crate) struct Content {
     pub(crate) identity: Identity,
     pub(crate) prefix: String,
     pub(crate) options: Compare,
+    /// Whether the text shows the options, which that of earlier releases doesn't.
+    #[serde(default)]
+    pub(crate) shows_options: bool,
     /// The tables to create for jobs, logins and topics.
     pub(crate) own_tables: Vec<String>,
     pub(crate) plan: SavedPlan,

@@ -1,4 +1,4 @@
-//! Progress display and Ctrl-C handling.
+//! Progress display, and the handling of Ctrl-C and SIGTERM.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -8,43 +8,94 @@ use std::time::{Duration, Instant};
 use doudou_schema::plan::rendered::Statement;
 use doudou_schema::plan::{Plan, Progress, Stage};
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
+#[cfg(unix)]
+use tokio::signal::unix;
 
+use super::outcome::Outcome;
 use super::output::{DIM, tame, tell};
 use super::text;
 
 /// Minimum time between progress lines when stderr is not a terminal.
 const LOG_INTERVAL: Duration = Duration::from_secs(30);
 
-/// The state of the Ctrl-C handler.
+/// The time that the server gets to cancel a statement, before the program ends without it.
+const GRACE: Duration = Duration::from_secs(5);
+
+const ABANDONED: &str =
+    "aborted: the server may still finish the statement; `lock-status` names its session";
+
+/// The state of the signal handler.
 #[derive(Debug, Default)]
 pub(crate) struct Interrupt {
-    asked: AtomicBool,
+    /// Whether a statement outlives the program.
+    has_server: bool,
     running: AtomicBool,
+    /// Whether no further statement is to start.
+    asked: AtomicBool,
+    /// Whether the running statement is to be cancelled.
+    aborted: Arc<AtomicBool>,
+    terminated: AtomicBool,
 }
 
 impl Interrupt {
-    /// Installs the handler. The first Ctrl-C stops before the next statement; the second exits.
-    pub(crate) fn listen() -> Arc<Self> {
-        let interrupt = Arc::new(Self::default());
+    /// Installs the handler. The first Ctrl-C stops before the next statement. The second, or
+    /// SIGTERM, cancels the running one.
+    pub(crate) fn listen(has_server: bool) -> Arc<Self> {
+        let interrupt = Arc::new(Self { has_server, ..Self::default() });
         let listener = Arc::clone(&interrupt);
         tokio::spawn(async move {
             while tokio::signal::ctrl_c().await.is_ok() {
-                listener.pressed();
+                listener.signalled();
             }
         });
+        #[cfg(unix)]
+        if let Ok(mut signal) = unix::signal(unix::SignalKind::terminate()) {
+            let listener = Arc::clone(&interrupt);
+            tokio::spawn(async move {
+                while signal.recv().await.is_some() {
+                    listener.terminated.store(true, Ordering::Relaxed);
+                    listener.asked.store(true, Ordering::Relaxed);
+                    listener.signalled();
+                }
+            });
+        }
         interrupt
     }
 
-    fn pressed(&self) {
+    fn signalled(self: &Arc<Self>) {
         if !self.running.load(Ordering::Relaxed) {
-            tell("stopped: nothing was changed");
-        } else if self.asked.swap(true, Ordering::Relaxed) {
-            tell("aborted: the server may still finish the statement; the next plan shows it");
+            self.exit("stopped: nothing was changed");
+        } else if !self.asked.swap(true, Ordering::Relaxed) {
+            tell("stopping before the next statement; Ctrl-C again cancels the running one");
+        } else if !self.has_server {
+            self.exit("aborted: run again to continue");
+        } else if self.aborted.swap(true, Ordering::Relaxed) {
+            self.exit(ABANDONED);
         } else {
-            tell("stopping before the next statement; Ctrl-C again ends at once");
-            return;
+            let interrupt = Arc::clone(self);
+            tokio::spawn(async move {
+                tokio::time::sleep(GRACE).await;
+                interrupt.exit(ABANDONED);
+            });
         }
-        std::process::exit(130);
+    }
+
+    fn exit(&self, message: &str) {
+        tell(message);
+        std::process::exit(self.outcome().code().into());
+    }
+
+    /// Whether a signal has cancelled the running statement.
+    pub(crate) fn is_aborted(&self) -> bool {
+        self.aborted.load(Ordering::Relaxed)
+    }
+
+    /// Returns the outcome of a run that a signal has ended.
+    pub(crate) fn outcome(&self) -> Outcome {
+        match self.terminated.load(Ordering::Relaxed) {
+            true => Outcome::Terminated,
+            false => Outcome::Interrupted,
+        }
     }
 }
 
@@ -151,5 +202,9 @@ impl Progress for Watch {
 
     fn interrupted(&self) -> bool {
         self.interrupt.asked.load(Ordering::Relaxed)
+    }
+
+    fn abort_flag(&self) -> Option<Arc<AtomicBool>> {
+        Some(Arc::clone(&self.interrupt.aborted))
     }
 }

@@ -26,17 +26,16 @@ pub(crate) fn head(plan: &Plan) -> String {
     script
 }
 
-/// Puts the losses of a script, and the work and the changes that it lacks, before its statements.
+/// Puts the overview of a script, and the work and the changes that it lacks, before its statements.
 pub(crate) fn body(
     Pass { plan, survey, .. }: &Pass,
+    overview: &str,
     forecast: &[String],
     statements: &str,
 ) -> String {
     let mut script = String::new();
-    pending::text(survey, forecast)
-        .lines()
-        .filter(|it| !it.is_empty())
-        .for_each(|it| comment(&mut script, it));
+    let preface = overview.to_owned() + &pending::text(survey, forecast);
+    preface.lines().filter(|it| !it.is_empty()).for_each(|it| comment(&mut script, it));
     if survey.has_only_statements() {
         losses(plan).for_each(|loss| comment(&mut script, &format!("warning: {loss}")));
         return script + statements;
@@ -64,7 +63,7 @@ pub(crate) fn statement(statement: &Statement, sql: &str, cost: Option<Cost>) ->
     let mut script = "\n".to_owned();
     for change in &statement.changes {
         let risk = text::risk(change).map(|risk| format!(" ({risk})")).unwrap_or_default();
-        comment(&mut script, &format!("{}: {}{risk}", statement.table, text::title(change)));
+        comment(&mut script, &format!("{}: {}{risk}", statement.table, change.title()));
     }
     if let Some(cost) = cost {
         comment(&mut script, &cost.to_string());

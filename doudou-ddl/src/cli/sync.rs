@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _};
 use std::ops::ControlFlow::{self, Break, Continue};
+use std::sync::Arc;
 use std::time::Duration;
 
 use doudou_schema::connection::Connection;
+use doudou_schema::own_tables::{self, Missing};
 use doudou_schema::plan::rendered::Plan;
 use doudou_schema::plan::{Allow, ApplyOptions, Change, Error, RefusedChange, Report};
 use doudou_schema::release::{Locking, MigrationLock, Pass, Release, Verdict, protection, records};
@@ -18,7 +20,7 @@ use super::plan_file::{Content, PlanFile};
 use super::progress::{Interrupt, Watch};
 use super::session::Session;
 use super::wrap::wrap;
-use super::{pending, text};
+use super::{overview, pending, text};
 
 pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let file = arguments.plan.as_deref().map(PlanFile::read).transpose()?;
@@ -29,6 +31,10 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
         return Ok(refused(&[output::tame(&reason)]));
     }
     let work = async |compared: Compared<'_>| {
+        if saved.is_some_and(|saved| !saved.shows_options) {
+            let hidden = overview::saved_guards(&compared).into_iter();
+            output::warn(hidden.map(|guard| format!("the plan's text doesn't show {guard}")));
+        }
         let verdict = review(session, arguments, &compared)?;
         let Compared { connection, mut release, declared, pass, for_jobs, warnings, .. } = compared;
         let outcome = match verdict {
@@ -41,10 +47,6 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
                     lock: arguments.lock,
                     wait: arguments.waits().run.unwrap_or(ApplyOptions::default().wait),
                 };
-                doudou_schema::own_tables::create(connection, &for_jobs).await?;
-                for table in for_jobs.iter().filter(|_| !session.common.quiet) {
-                    tell(&output::tame(&format!("created the table {}", table.name)));
-                }
                 file.iter().for_each(|file| file.note(None));
                 let run = Run {
                     options,
@@ -54,7 +56,11 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
                     shown: warnings,
                 };
                 // Unboxed, the nested futures would exceed rustc's recursion limit.
-                let outcome = Box::pin(apply(connection, &mut release, pass, &run)).await;
+                let mut outcome = Box::pin(apply(connection, &mut release, pass, &run)).await;
+                // Up to here, the sync could be refused.
+                if matches!(outcome, Ok(Outcome::Done)) {
+                    outcome = create_own_tables(connection, &for_jobs, run.quiet).await;
+                }
                 if let Some(file) = &file {
                     match outcome {
                         Ok(Outcome::Done) => file.finish(),
@@ -76,6 +82,18 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
         (arguments.algorithm.is_none() && arguments.lock.is_none()).then_some(&arguments.online);
     let options = saved.map_or(&arguments.compare, |saved| &saved.options);
     Box::pin(compare(session, options, Purpose::Sync(arguments, file.as_ref()), online, work)).await
+}
+
+async fn create_own_tables(
+    connection: &mut Connection,
+    tables: &[Missing],
+    quiet: bool,
+) -> Result<Outcome, Failure> {
+    own_tables::create(connection, tables).await?;
+    for table in tables.iter().filter(|_| !quiet) {
+        tell(&output::tame(&format!("created the table {}", table.name)));
+    }
+    Ok(Outcome::Done)
 }
 
 /// Returns the reason why a saved plan is not for this command.
@@ -102,7 +120,7 @@ fn review(
         }
         return Ok(Break(Outcome::Done));
     }
-    let asks = !arguments.yes && io::stdin().is_terminal() && io::stderr().is_terminal();
+    let asks = !arguments.yes && output::can_ask();
     let shown = format!("{}{}\n", compared.text(), compared.summary());
     if !quiet || arguments.dry_run {
         output::print(&shown)?;
@@ -111,8 +129,7 @@ fn review(
         return Ok(Break(refused(&[protection::REFUSAL.to_owned()])));
     }
     let mut refusals = compared.refusals(session, &pass.allow)?;
-    // A saved plan is applied whole or not at all.
-    let later = if arguments.plan.is_some() { &compared.forecast.drops[..] } else { &[] };
+    let later = &compared.forecast.drops;
     refusals.extend(later.iter().filter(|(_, change)| change.is_refused(&pass.allow)).map(
         |(table, change)| {
             text::refusal(&RefusedChange { table: table.clone(), change: change.render() })
@@ -128,6 +145,9 @@ fn review(
 
     if quiet {
         output::warn(text::constraint_risks(&pass.plan).into_iter().chain(pass.survey.cautions()));
+        output::warn(pass.survey.invented_values().to_vec());
+        // Those of the command line are known.
+        output::warn(arguments.plan.iter().flat_map(|_| overview::saved_guards(compared)));
     }
     if asks && (quiet || !io::stdout().is_terminal()) {
         // The question must follow the plan on the same terminal.
@@ -176,7 +196,8 @@ async fn apply(
     if pass.is_empty() {
         return Ok(Outcome::Done);
     }
-    let mut watch = Watch::new(Interrupt::listen(), quiet);
+    let interrupt = Interrupt::listen(connection.server().is_some());
+    let mut watch = Watch::new(Arc::clone(&interrupt), quiet);
     let has_work = !pass.survey.has_only_statements();
     let applied = async {
         let mut migration_lock =
@@ -197,6 +218,10 @@ async fn apply(
                 print_report(&report, &skipped, quiet || has_work && report.done.is_empty());
             match if outcome == Outcome::Done { print_rest(&rest) } else { outcome } {
                 Outcome::Done => verify(connection, release).await,
+                Outcome::Failed | Outcome::Interrupted if interrupt.is_aborted() => {
+                    tell("aborted: no statement of this sync is running");
+                    Ok(interrupt.outcome())
+                }
                 outcome => Ok(outcome),
             }
         }

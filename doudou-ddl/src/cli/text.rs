@@ -51,10 +51,10 @@ fn push_group(text: &mut String, group: &[Statement], allowed: &[Allow], cost: C
     for statement in group {
         for changes in statement
             .changes
-            .chunk_by(|one, next| one.sign() == next.sign() && title(one) == title(next))
+            .chunk_by(|one, next| one.sign() == next.sign() && one.title() == next.title())
         {
             let (sign, style) = self::sign(changes[0].sign());
-            let _ = writeln!(text, "    {style}{sign}{style:#} {}", tame(&title(&changes[0])));
+            let _ = writeln!(text, "    {style}{sign}{style:#} {}", tame(&changes[0].title()));
             changes.iter().for_each(|change| push_risk(text, change, allowed));
         }
         if let Some(cost) = cost(statement) {
@@ -78,11 +78,6 @@ fn push_risk(text: &mut String, change: &Change, allowed: &[Allow]) {
     let _ = writeln!(text, "        {style}{}{refusal}{style:#}", tame(&risk));
 }
 
-/// Formats a change as `object: reason`, or as the object alone if there is no reason.
-pub(crate) fn title(change: &Change) -> String {
-    format!("{change}{}", change.hint)
-}
-
 /// Describes the risk of a change and the affected rows. `None` for a safe change.
 pub(crate) fn risk(change: &Change) -> Option<String> {
     let lost = lost_constraints(change).map(|lost| format!("risk: {lost}"));
@@ -96,7 +91,7 @@ pub(crate) fn risk(change: &Change) -> Option<String> {
     Some(format!("{words}{}{}", rows(&change.render()), lost.unwrap_or_default()))
 }
 
-fn lost_constraints(change: &Change) -> Option<String> {
+pub(crate) fn lost_constraints(change: &Change) -> Option<String> {
     let names = change.lost_constraints.join(" and the ");
     (!names.is_empty())
         .then(|| format!("drops a constraint, so the {names} will reject no more rows"))
@@ -108,7 +103,8 @@ pub(crate) fn constraint_risks(plan: &Plan) -> Vec<String> {
     plan.changes_by_table().filter_map(line).collect()
 }
 
-fn rows(change: &rendered::Change) -> String {
+/// Formats the rows at stake, after a semicolon. Empty if the change has none.
+pub(crate) fn rows(change: &rendered::Change) -> String {
     let Some(stake) = &change.at_stake else { return String::new() };
     let number = stake.rows.map_or_else(|| "not counted".to_owned(), grouped);
     let (what, example) = stake.split_example();
@@ -177,6 +173,13 @@ pub(crate) fn summary(plan: &Plan, more_to_create: usize, later: &[&str]) -> Str
 
 /// Summarises a statement: ``~ users: column `name`, index `i` and 3 more``.
 pub(crate) fn statement(statement: &Statement) -> String {
+    let (sign, style) = sign(table_sign(std::slice::from_ref(statement)));
+    let words = tame(&format!("{}: {}", statement.table, objects(statement)));
+    format!("{style}{sign}{style:#} {words}")
+}
+
+/// Names the first objects that a statement changes.
+pub(crate) fn objects(statement: &Statement) -> String {
     const SHOWN: usize = 3;
     let mut objects: Vec<_> =
         statement.changes.iter().map(|change| change.object().to_string()).collect();
@@ -184,9 +187,7 @@ pub(crate) fn statement(statement: &Statement) -> String {
     let more = objects.len().saturating_sub(SHOWN);
     objects.truncate(SHOWN);
     let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-    let (sign, style) = sign(table_sign(std::slice::from_ref(statement)));
-    let words = tame(&format!("{}: {}{more}", statement.table, objects.join(", ")));
-    format!("{style}{sign}{style:#} {words}")
+    objects.join(", ") + &more
 }
 
 /// Returns whether the statements create, change or drop their table.
@@ -207,7 +208,7 @@ fn sign(sign: Sign) -> (char, Style) {
     }
 }
 
-fn size(estimate: Estimate) -> String {
+pub(crate) fn size(estimate: Estimate) -> String {
     let mib = estimate.bytes as f64 / f64::from(1 << 20);
     format!("about {} rows, {mib:.1} MiB", grouped(estimate.rows))
 }

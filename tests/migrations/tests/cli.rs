@@ -366,7 +366,7 @@ async fn an_interrupt_stops_between_two_statements() {
         waits(&project.database).await;
         interrupt_once(&mut run);
         interrupt(&run);
-        Run::from(run.wait_with_output().unwrap()).ended(130);
+        Run::from(run.wait_with_output().unwrap()).ended(130).prints("aborted: ");
         held.close().await.unwrap();
         project.run("sync").ended(0);
         project.run("check").ended(0);

@@ -9,6 +9,9 @@ pub(crate) mod trigger;
 use self::trigger::Trigger;
 use crate::declared::{Column, Table, TableName, Type};
 
+/// The message of [`Dialect::expect_database`].
+pub(crate) const OTHER_DATABASE: &str = "this script was written for another database";
+
 /// The rows of a query, with all values as text.
 pub(crate) type Rows = Vec<Vec<Option<String>>>;
 
@@ -139,6 +142,20 @@ pub(crate) trait Dialect: Sync {
         &[]
     }
 
+    /// Returns a query for all columns: the table's name as a plan has it, and the column's.
+    fn columns(&self) -> &'static str;
+
+    /// Returns a query for the other sessions that are changing a table: the id and the statement.
+    fn running_changes(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Returns the statements with which a script warns that it runs in another database than
+    /// `name`, or stops if it `is_strict`.
+    fn expect_database(&self, _name: &str, _is_strict: bool) -> String {
+        String::new()
+    }
+
     /// Returns a condition that holds unless the values are exactly the same, or both `NULL`.
     fn differs(&self, one: &str, other: &str) -> String;
 
@@ -257,7 +274,12 @@ pub(crate) trait Dialect: Sync {
     /// a definition that has the events before its first `ON`.
     fn triggers(&self, table: &TableName) -> String;
 
-    /// Returns a query for the account's grants, if the catalogue hides triggers and views without them.
+    /// Returns a query for the kind and the name of each object whose code the account can't read.
+    fn hidden_code(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Returns a query for the account's grants, if the catalogue hides objects without them.
     fn grants(&self) -> Option<&'static str> {
         None
     }
@@ -288,10 +310,14 @@ pub(crate) trait Dialect: Sync {
         format!("length({value}) <> 16")
     }
 
-    /// Returns the clause that gives an optional column its final `definition`, and the work of
-    /// making it required.
-    fn redefine(&self, _column: &Column, _definition: &str) -> Option<(String, &'static str)> {
+    /// Returns the clause that gives an optional column its final `definition`.
+    fn redefine(&self, _column: &Column, _definition: &str) -> Option<String> {
         None
+    }
+
+    /// Whether a column without `NULL` becomes required by a scan that blocks nothing, not a copy.
+    fn requires_in_place(&self) -> bool {
+        false
     }
 
     /// Returns the statements that give a filled column its statistics, and the grants of its twin.

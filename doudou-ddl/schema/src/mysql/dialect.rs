@@ -4,7 +4,7 @@ use super::model::ColumnType;
 use super::{lower, sql};
 use crate::declared::{Column, Table, TableName};
 use crate::dialect::trigger::{Body, Trigger};
-use crate::dialect::{Dialect, Health, Misfit, Probe, Right};
+use crate::dialect::{Dialect, Health, Misfit, OTHER_DATABASE, Probe, Right};
 
 const EVENTS: [&str; 2] = ["insert", "update"];
 
@@ -85,6 +85,27 @@ impl Dialect for MySql {
             "SHOW GLOBAL VARIABLES WHERE Variable_name = 'group_replication_group_name' \
              AND Value <> ''",
         ]
+    }
+
+    fn columns(&self) -> &'static str {
+        "SELECT table_name, column_name FROM information_schema.columns WHERE table_schema = DATABASE()"
+    }
+
+    fn running_changes(&self) -> Option<&'static str> {
+        Some(
+            "SELECT id, info FROM information_schema.processlist WHERE db = DATABASE() \
+             AND UPPER(SUBSTRING_INDEX(info, ' ', 1)) IN ('ALTER', 'CREATE', 'DROP', 'RENAME')",
+        )
+    }
+
+    /// An invalid `sql_mode` fails with its own text.
+    fn expect_database(&self, name: &str, is_strict: bool) -> String {
+        let is_other = format!("NOT DATABASE() <=> {}", sql::string(name));
+        let check = match is_strict {
+            true => format!("SET sql_mode = IF({is_other}, '{OTHER_DATABASE}', @@sql_mode)"),
+            false => format!("SELECT '{OTHER_DATABASE}' AS warning FROM DUAL WHERE {is_other}"),
+        };
+        format!("SET NAMES utf8mb4;\n{check};\n")
     }
 
     /// A collation takes different texts for equal, and a float's text is rounded.
@@ -296,6 +317,15 @@ impl Dialect for MySql {
         )
     }
 
+    fn hidden_code(&self) -> Option<&'static str> {
+        Some(
+            "SELECT 'routine', CAST(routine_name AS BINARY) FROM information_schema.routines \
+             WHERE routine_schema = DATABASE() AND routine_definition IS NULL \
+             UNION ALL SELECT 'view', CAST(table_name AS BINARY) FROM information_schema.views \
+             WHERE table_schema = DATABASE() AND coalesce(view_definition, '') = ''",
+        )
+    }
+
     fn grants(&self) -> Option<&'static str> {
         Some("SHOW GRANTS")
     }
@@ -316,8 +346,8 @@ impl Dialect for MySql {
         Some("SHOW WARNINGS")
     }
 
-    fn redefine(&self, _: &Column, definition: &str) -> Option<(String, &'static str)> {
-        Some((format!("MODIFY COLUMN {definition}"), "copies the table"))
+    fn redefine(&self, _: &Column, definition: &str) -> Option<String> {
+        Some(format!("MODIFY COLUMN {definition}"))
     }
 
     fn utc(&self, milliseconds: &str) -> String {

@@ -17,6 +17,11 @@ pub struct Change {
     pub at_stake: Option<AtStake>,
     /// A remark for people, which follows the description of the edit.
     pub hint: String,
+    /// The value that existing rows get although no struct states it, as SQL: in a new column, or
+    /// in place of `NULL`.
+    pub invented: Option<String>,
+    /// Whether the object isn't a column, but has the name of a column that the struct lacks.
+    pub has_namesake: bool,
     /// Whether this one change has its permission, although others of its kind may not.
     pub is_permitted: bool,
     /// The constraints that end with this change, as the review of the whole plan has found.
@@ -35,6 +40,8 @@ impl Change {
             allow: None,
             at_stake: None,
             hint: String::new(),
+            invented: None,
+            has_namesake: false,
             is_permitted: false,
             lost_constraints: Vec::new(),
         }

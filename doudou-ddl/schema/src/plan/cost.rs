@@ -40,6 +40,12 @@ impl Cost {
         }
     }
 
+    /// Whether the statement copies its table, or blocks writes while it scans it.
+    #[must_use]
+    pub fn is_heavy(&self) -> bool {
+        self.work == Work::Rewrite || self.work == Work::Scan && self.blocks_writes()
+    }
+
     /// Whether writes wait until the statement's work is done.
     #[must_use]
     pub fn blocks_writes(&self) -> bool {

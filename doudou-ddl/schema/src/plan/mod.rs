@@ -24,6 +24,8 @@ pub use options::Options;
 pub use policy::{admit, refused};
 #[cfg(feature = "connect")]
 pub(crate) use run::AdvisoryLock;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+pub(crate) use run::cancel_on;
 pub use run::{Algorithm, ApplyOptions, Done, Failed, Lock, Progress, Report, Stage, Waits};
 pub use wrapper::Wrapper;
 

@@ -32,7 +32,8 @@ pub struct Options {
     /// Default: UTC or the server's zone, as the rows show.
     pub time_zone: Option<String>,
     /// Whether a field reads its column's zero, by full table name and column, where only the Rust
-    /// type shows it: `serde_json::Value` does, and an enum that is numbered from 1 doesn't.
+    /// type shows it: `serde_json::Value` does, and an enum that is numbered from 1 doesn't. Each
+    /// enum with a `repr` has an entry.
     #[doc(hidden)]
     pub reads_zero: BTreeMap<(String, String), bool>,
     /// The database's declared time zone in the server's spelling, unless all is in UTC.

@@ -14,6 +14,16 @@ impl Change {
             && !self.allow.is_some_and(|allow| self.is_permitted || allowed.contains(&allow))
     }
 
+    /// Returns the count beyond which a script must not lose values. A drop is reviewed with all
+    /// its rows, unless it had none.
+    #[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
+    pub(crate) fn limited_loss(&self) -> Option<&AtStake> {
+        self.at_stake.as_ref().filter(|stake| match self.allow {
+            Some(Allow::Drop) => stake.rows == Some(0),
+            allow => allow.is_some(),
+        })
+    }
+
     /// Whether the change can take away a value, a name or a rule.
     #[must_use]
     pub fn is_destructive(&self) -> bool {
@@ -41,19 +51,23 @@ impl Change {
             }
     }
 
-    /// Returns the name by which the drop of this object alone is allowed: `table` or `table.name`.
+    /// Returns the name by which the drop of this object alone is allowed: `table`, `table.name`,
+    /// or `table.index:name` for an object that has the name of a column.
     #[must_use]
     pub fn path(&self, table: &str) -> String {
-        match (self.object(), self.object().kind_and_name()) {
-            (Object::Table, _) => table.to_owned(),
-            (_, (_, Some(name))) => format!("{table}.{name}"),
-            (_, (kind, None)) => {
-                let words = kind.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-                format!(
-                    "{table}.{}",
-                    Vec::from_iter(words.filter(|word| !word.is_empty())).join("-")
-                )
-            }
+        let [short, full] = self.paths(table);
+        if self.has_namesake { full } else { short }
+    }
+
+    /// Returns the [path](Self::path) without and with the kind of the object.
+    pub(crate) fn paths(&self, table: &str) -> [String; 2] {
+        let (kind, name) = self.object().kind_and_name();
+        let words = kind.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+        let kind = Vec::from_iter(words.filter(|word| !word.is_empty())).join("-");
+        match name {
+            _ if self.object == Object::Table => [table.to_owned(), table.to_owned()],
+            Some(name) => [format!("{table}.{name}"), format!("{table}.{kind}:{name}")],
+            None => [format!("{table}.{kind}"), format!("{table}.{kind}")],
         }
     }
 

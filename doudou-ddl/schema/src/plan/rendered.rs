@@ -138,10 +138,13 @@ impl super::Change {
     /// Returns the released form.
     #[must_use]
     pub fn render(&self) -> Change {
+        // A confirmed plan is compared by its reasons, so they must not depend on a count.
+        let value = self.invention().filter(|_| self.sign() == Sign::Add);
+        let value = value.map(|value| format!("; {value}")).unwrap_or_default();
         Change {
             sign: self.sign(),
             object: self.object().to_string(),
-            reason: format!("{}{}", self.edit, self.hint),
+            reason: format!("{}{value}{}", self.edit, self.hint),
             risk: self.risk,
             allow: self.allow,
             at_stake: self.at_stake.as_ref().map(|stake| AtStake {

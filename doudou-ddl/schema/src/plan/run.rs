@@ -1,6 +1,8 @@
 //! The options, the progress and the result of running a plan.
 
 use std::str::FromStr;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use super::rendered::{Plan, Statement};
@@ -142,6 +144,28 @@ pub trait Progress: Send {
     /// Whether to stop before the next statement.
     fn interrupted(&self) -> bool {
         false
+    }
+    /// Returns the flag that is set to cancel the running statement on the server. Default: none.
+    #[doc(hidden)]
+    fn abort_flag(&self) -> Option<Arc<AtomicBool>> {
+        None
+    }
+}
+
+/// Once the flag is set, calls `cancel` twice a second until the future is dropped. A statement may be
+/// between two attempts at the first call.
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+pub(crate) async fn cancel_on<F: Future>(
+    flag: Option<Arc<AtomicBool>>,
+    cancel: impl Fn() -> F,
+) -> std::convert::Infallible {
+    let Some(flag) = flag else { return std::future::pending().await };
+    loop {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        if flag.load(std::sync::atomic::Ordering::Relaxed) {
+            cancel().await;
+            tokio::time::sleep(Duration::from_millis(400)).await;
+        }
     }
 }
 

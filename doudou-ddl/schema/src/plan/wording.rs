@@ -45,6 +45,29 @@ impl fmt::Display for Object<&str> {
     }
 }
 
+impl Change {
+    /// Formats the change as `object: edit`, with its invented value and its hint.
+    #[must_use]
+    pub fn title(&self) -> String {
+        // This edit names the value itself.
+        let value = self.invention().filter(|_| !matches!(self.edit, Edit::NotNull { .. }));
+        format!("{self}{}{}", value.map(|it| format!("; {it}")).unwrap_or_default(), self.hint)
+    }
+
+    /// Names the value that the change invents for existing rows, if it does.
+    #[must_use]
+    pub fn invention(&self) -> Option<String> {
+        let has_no_null = self.at_stake.as_ref().is_some_and(|stake| stake.rows == Some(0));
+        match (&self.edit, &self.invented) {
+            (Edit::Add(_), Some(value)) => Some(format!("existing rows get {value}")),
+            (Edit::NotNull { fill: Some(value), .. }, _) | (_, Some(value)) if !has_no_null => {
+                Some(format!("NULL becomes {value}"))
+            }
+            _ => None,
+        }
+    }
+}
+
 impl fmt::Display for Change {
     /// Writes `object: edit`, without the hint.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

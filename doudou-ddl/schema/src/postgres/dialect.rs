@@ -3,7 +3,7 @@
 use super::{citus, names};
 use crate::declared::{Column, Table, TableName};
 use crate::dialect::trigger::{Body, Source, Trigger};
-use crate::dialect::{Dialect, Misfit, Probe, Right};
+use crate::dialect::{Dialect, Misfit, OTHER_DATABASE, Probe, Right};
 
 pub(crate) enum Postgres {
     Plain,
@@ -92,6 +92,29 @@ impl Dialect for Postgres {
 
     fn names(&self) -> (&'static str, &'static str) {
         ("text COLLATE \"C\"", "text COLLATE \"C\"")
+    }
+
+    fn columns(&self) -> &'static str {
+        "SELECT concat(nullif(nspname, current_schema()) || '.', relname), attname \
+         FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace JOIN pg_attribute ON attrelid = c.oid \
+         WHERE c.oid >= 16384 AND relkind IN ('r', 'p') AND attnum > 0 AND NOT attisdropped"
+    }
+
+    fn running_changes(&self) -> Option<&'static str> {
+        Some(
+            "SELECT pid, query FROM pg_stat_activity WHERE datname = current_database() \
+             AND state = 'active' AND backend_type = 'client backend' \
+             AND query ~* '^(ALTER|CREATE|DROP|REINDEX) '",
+        )
+    }
+
+    fn expect_database(&self, name: &str, is_strict: bool) -> String {
+        let block = format!(
+            "BEGIN IF current_database() <> {} THEN RAISE {} '{OTHER_DATABASE}'; END IF; END",
+            names::string(name),
+            if is_strict { "EXCEPTION" } else { "WARNING" }
+        );
+        format!("DO {};\n", names::string(&block))
     }
 
     fn exists(&self, name: &TableName) -> String {
@@ -312,9 +335,13 @@ impl Dialect for Postgres {
         format!("{value} = NULL::uuid")
     }
 
-    fn redefine(&self, column: &Column, _: &str) -> Option<(String, &'static str)> {
+    fn redefine(&self, column: &Column, _: &str) -> Option<String> {
         let clause = format!("ALTER COLUMN {} SET NOT NULL", names::identifier(&column.name));
-        (!column.nullable).then_some((clause, "scans the table"))
+        (!column.nullable).then_some(clause)
+    }
+
+    fn requires_in_place(&self) -> bool {
+        true
     }
 
     fn after_fill(&self, table: &TableName, column: &str, twin: Option<&str>) -> Option<String> {

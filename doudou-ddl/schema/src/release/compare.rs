@@ -36,6 +36,8 @@ pub fn compare(kind: Kind, old: &[Table], old_name: &str, new: &[Table]) -> Vec<
         has_steps: false,
         obstacles: &Obstacles::new(),
         filled: &BTreeSet::new(),
+        kept: &BTreeSet::new(),
+        has_edition: false,
     });
     for table in &facts.wanted {
         let Some(old) = facts.table_of(table) else { continue };

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::rule::Rule;
+use super::usage::default_text;
 use crate::declared::{
     Action, Auto, Check, Column, DefaultValue, Deferral, Exclusion, ForeignKey, Generated, Index,
     IndexPart, Nulls, Table, TableName, Type,
@@ -94,10 +95,7 @@ values! { value;
     TableName => value.to_string(),
     Action => value.as_sql(),
     Generated => format!("({}){}", value.expression, value.stored.attribute("stored")),
-    DefaultValue => match value {
-        DefaultValue::Bool(flag) => flag.to_string().to_uppercase(),
-        DefaultValue::Number(text) | DefaultValue::Sql(text) => text.clone(),
-    },
+    DefaultValue => default_text(value),
     Auto => match value {
         Auto::ByDefault => "true",
         Auto::Always => "always",

@@ -21,7 +21,7 @@ use crate::Connection;
 use crate::connection::Guard;
 use crate::plan::{
     AdvisoryLock, Allow, ApplyOptions, Blocking, Conflict, Error, Object, Plan, Progress, Report,
-    Statement, Work,
+    Statement, Work, admit,
 };
 
 /// The limit on passes in one sync. It is more than any sync needs: renaming a table and a column,
@@ -222,7 +222,11 @@ impl Release {
             for task in &pass.survey.bridge.tasks {
                 task.check(connection, &pass.survey).await?;
             }
+            let mut undo = Vec::new();
             if number == 0 {
+                let allowed = ApplyOptions { allow: pass.allow.clone(), ..apply.clone() };
+                admit(&pass.plan, &self.options, &allowed)?;
+                undo = self.undo_of_record(connection, &pass.survey).await?;
                 self.record(connection, &pass.survey).await?;
             }
             if !migration_lock.is_wanted() {
@@ -242,7 +246,12 @@ impl Release {
 
             store_transitions(connection, &pass).await?;
             let part =
-                self.run_statements(connection, migration_lock, &pass, apply, progress).await?;
+                self.run_statements(connection, migration_lock, &pass, apply, progress).await;
+            // The connection plans again, and may still refuse.
+            if !matches!(part, Ok(_) | Err(Error::Server { .. } | Error::Connect { .. })) {
+                take_back(connection, &pass, undo).await?;
+            }
+            let part = part?;
             report = Report { done: [report.done, part.done].concat(), ..part };
             self.learned.has_changed = true;
             if report.failed.is_none() && !report.interrupted {
@@ -329,7 +338,7 @@ impl Release {
         let mut options = self.options(&pass.survey.bridge, &pass.survey.facts);
         let sql = pass.plan.statements.iter().map(|statement| statement.sql.clone());
         options.reviewed_sql = self.saved.as_ref().map(|_| sql.collect());
-        let mut statements = Vec::new();
+        let mut wrapped = BTreeSet::new();
         for statement @ Statement { table, sql, estimate, .. } in &pass.plan.statements {
             let cost = connection.cost(statement);
             let is_large =
@@ -340,16 +349,17 @@ impl Release {
                 progress.warned(&format!("`{table}` has more than DB_BLOCKING_ROWS rows and is rebuilt; writes continue, \
                      but replicas fall behind; `doudou ddl sync --alter-wrapper` avoids that"));
             }
-            let is_wrapped = cost.is_some_and(|cost| cost.is_wrapped);
-            statements.push(format!(
-                "{}{sql}",
-                if is_wrapped { "/* through --alter-wrapper */ " } else { "" }
-            ));
+            wrapped.extend(cost.filter(|cost| cost.is_wrapped).map(|_| sql));
         }
+        let show = |sql: &String| match wrapped.contains(sql) {
+            true => format!("/* through --alter-wrapper */ {sql}"),
+            false => sql.clone(),
+        };
+        let statements = pass.plan.statements.iter().map(|one| show(&one.sql)).collect();
         let entry = Entry::begin(self, &pass.survey, connection, statements, progress).await;
         let lock = if migration_lock.is_wanted() { AdvisoryLock::Take } else { AdvisoryLock::Skip };
         let report = connection.apply_with(lock, tables, &options, &apply, progress).await;
-        entry.end_plan(connection, &report).await;
+        entry.end_plan(connection, &report, show).await;
         report.inspect(|report| progress.applied(report))
     }
 
@@ -373,8 +383,10 @@ impl Release {
                 let statements = task.statements(connection.dialect(), table);
                 let entry =
                     Entry::begin(self, &pass.survey, connection, statements, progress).await;
-                result = task.run(connection, table, &self.replicas, progress).await;
-                entry.end(connection, result.as_ref().copied().map_err(Error::to_string)).await;
+                let mut started = Vec::new();
+                result = task.run(connection, table, &self.replicas, progress, &mut started).await;
+                let outcome = result.as_ref().copied().map_err(Error::to_string);
+                entry.end_with(connection, &started, outcome).await;
                 if !matches!(result, Ok(true)) {
                     break;
                 }
@@ -409,6 +421,23 @@ async fn store_transitions(connection: &mut Connection, pass: &Pass) -> Result<(
             store::prepare(connection, false).await?;
             store::add_transition(connection, &task.transition).await?;
         }
+    }
+    Ok(())
+}
+
+/// Removes the records of a pass none of whose statements has run. `undo` restores the versions.
+async fn take_back(
+    connection: &mut Connection,
+    Pass { survey, .. }: &Pass,
+    undo: Vec<String>,
+) -> Result<(), Error> {
+    for task in &survey.bridge.tasks {
+        if !survey.facts.records.has_transition(&task.transition) {
+            store::remove_transition(connection, &task.transition).await?;
+        }
+    }
+    for sql in undo {
+        store::write(connection, sql).await?;
     }
     Ok(())
 }

@@ -1,14 +1,15 @@
 //! Predicts the SQL that a sync will run after its first plan, without changing the database.
 
-use super::bridge::without_history;
+use super::bridge::{Bridge, without_history};
+use super::expression::mentions;
 use super::operations::Operation;
 use super::transition::Action;
-use super::{Pass, Release};
+use super::{Pass, Release, Survey};
 use crate::Connection;
 use crate::declared::Table;
 use crate::declared::names::same_name;
 use crate::plan::{
-    Allow, Change, Edit, Error, Object, Plan, Statement, Work, refused, split_alter,
+    Allow, Change, Edit, Effect, Error, Object, Plan, Statement, Work, refused, split_alter,
 };
 
 /// The maximum number of passes that a forecast simulates.
@@ -21,8 +22,10 @@ pub struct Forecast {
     pub statements: Vec<String>,
     /// The changes from the present tables to the final ones.
     pub(super) whole: Plan,
-    /// The columns that are dropped after the first plan and need a permission, with their tables.
+    /// The drops after the first plan that need a permission or end a constraint, with their tables.
     pub drops: Vec<(String, Change)>,
+    /// The statements that copy their table or block its writes for a scan, each with that cost.
+    pub heavy: Vec<(Statement, String)>,
 }
 
 impl Release {
@@ -40,7 +43,7 @@ impl Release {
     ) -> Result<Forecast, Error> {
         let mut statements = Vec::new();
         let mut whole = Plan::default();
-        let mut drops = Vec::new();
+        let (mut drops, mut heavy) = (Vec::new(), Vec::new());
         // A plan that only lacks a flag is reviewed, and then applied with it.
         let is_hopeless =
             !pass.survey.refusals().is_empty() || !refused(&pass.plan, Allow::ALL).is_empty();
@@ -96,23 +99,27 @@ impl Release {
                     let table = tables
                         .iter()
                         .find(|table| same_name(&table.full_name().to_string(), &later.table));
-                    statements.extend(remainder(connection, later, &pass.plan, table));
-                }
-                for (table, change) in plan.changes_by_table() {
-                    if let (Object::Column(name), Edit::Drop(_)) = (change.object(), &change.edit)
-                        && change.allow == Some(Allow::Drop)
-                        && !stale.contains(&(table.to_lowercase(), name.to_lowercase()))
-                        && !pass.plan.changes_by_table().any(|it| {
-                            it.0 == table
-                                && it.1.object == change.object
-                                && it.1.edit == change.edit
-                        })
-                    {
-                        let is_permitted = self.allows_drop(table, change);
-                        drops.push((table.to_owned(), Change { is_permitted, ..change.clone() }));
+                    let Some(rest) = remainder(connection, later, &pass.plan, table) else {
+                        continue;
+                    };
+                    let comment = rest.cost.as_ref().map(|cost| format!("/* {cost} */ "));
+                    statements.push(comment.unwrap_or_default() + &rest.sql);
+                    if let Some(cost) = rest.cost.filter(|_| rest.is_heavy) {
+                        let mut statement = later.clone();
+                        statement.changes.retain(|change| {
+                            let name = change.object().kind_and_name().1;
+                            name.is_none_or(|name| mentions(&rest.sql, name))
+                        });
+                        let is_named = !statement.changes.is_empty();
+                        heavy.push((if is_named { statement } else { later.clone() }, cost));
                     }
                 }
-                whole = plan;
+                let bridge = Bridge { tables, stale, ..Bridge::default() };
+                let survey = Survey::new(pass.survey.facts.clone(), bridge, false);
+                let mut last = Pass { survey, plan, allow: pass.allow.clone() };
+                Box::pin(self.review_drops(connection, &mut last)).await?;
+                drops = later_drops(&pass.plan, &last);
+                whole = last.plan;
             }
             Err(error) => {
                 statements.push(format!("-- the later changes can't be planned yet: {error}"));
@@ -122,27 +129,65 @@ impl Release {
         // plan, and the caller needs those of the first pass.
         connection.plan(present, &self.options(&pass.survey.bridge, &pass.survey.facts)).await?;
         connection.take_warnings();
-        Ok(Forecast { statements, whole, drops })
+        Ok(Forecast { statements, whole, drops, heavy })
     }
 }
 
-/// Returns the part of the statement `later` that the plan `first` doesn't already do, preceded by
-/// its cost as an SQL comment. Returns `None` if nothing remains.
+/// Returns the drops that `last` has and `first` lacks, without the old columns of renames.
+fn later_drops(first: &Plan, last: &Pass) -> Vec<(String, Change)> {
+    let is_later_drop = |(table, change): &(&str, &Change)| {
+        let is_stale = matches!(change.object(), Object::Column(name)
+            if last.survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase())));
+        let is_same = |(name, other): (&str, &Change)| {
+            name == *table && other.object == change.object && other.edit == change.edit
+        };
+        (change.allow == Some(Allow::Drop) || !change.lost_constraints.is_empty())
+            && !is_stale
+            && !first.changes_by_table().any(is_same)
+    };
+    let drops = last.plan.changes_by_table().filter(is_later_drop);
+    drops.map(|(table, change)| (table.to_owned(), change.clone())).collect()
+}
+
+/// The part of a later statement that the first plan doesn't already do.
+struct Remainder {
+    sql: String,
+    /// The cost as text, if rows are read or written.
+    cost: Option<String>,
+    /// See [`Cost::is_heavy`](crate::plan::Cost::is_heavy).
+    is_heavy: bool,
+}
+
+/// Returns `None` if the plan `first` leaves nothing of the statement `later`.
 fn remainder(
     connection: &Connection,
     later: &Statement,
     first: &Plan,
     table: Option<&Table>,
-) -> Option<String> {
+) -> Option<Remainder> {
     let dialect = connection.dialect();
     let earlier = first.statements.iter().filter(|first| first.table == later.table);
     if earlier.clone().any(|first| first.sql == later.sql) {
         return None;
     }
-    let cost = connection.cost(later).filter(|cost| cost.work != Work::None);
-    let mut cost = cost.map(|cost| format!("/* {cost} */ "));
+    // The cost of `later` includes the first plan's changes, and the `NULL`s before the backfill.
+    let is_new = |change: &&Change| {
+        let mut done = earlier.clone().flat_map(|first| &first.changes);
+        !done.any(|done| done.object == change.object && done.edit == change.edit)
+    };
+    let new = Vec::from_iter(later.changes.iter().filter(is_new).map(|change| &change.edit));
+    let is_light = |edit: &&Edit| {
+        dialect.requires_in_place() && matches!(edit, Edit::NotNull { .. } | Edit::Drop(_))
+    };
+    let is_spared = later.effect() != Effect::Rebuild && new.iter().all(is_light);
+    let mut cost = connection.cost(later).filter(|cost| cost.work != Work::None && !is_spared);
+    cost.iter_mut().for_each(|cost| cost.is_estimate |= new.len() < later.changes.len());
+    let mut is_heavy = cost.is_some_and(|cost| cost.is_heavy());
+    let mut cost = cost.map(|cost| cost.to_string());
+    let mut requires =
+        new.iter().any(|edit| matches!(edit, Edit::NotNull { is_required: true, .. }));
     let Some((head, clauses)) = split_alter(&later.sql) else {
-        return Some(cost.unwrap_or_default() + &later.sql);
+        return Some(Remainder { sql: later.sql.clone(), cost, is_heavy });
     };
     let changes = earlier.clone().flat_map(|first| &first.changes);
     let added = Vec::from_iter(changes.filter_map(|change| {
@@ -163,12 +208,17 @@ fn remainder(
             rest.push(clause.to_owned());
             continue;
         };
-        if let Some((clause, work)) = dialect.redefine(column, &clause["ADD COLUMN ".len()..]) {
-            rest.push(clause);
-            if !column.nullable {
-                cost = Some(format!("/* {work} (an estimate) */ "));
-            }
-        }
+        rest.extend(dialect.redefine(column, &clause["ADD COLUMN ".len()..]));
+        requires |= !column.nullable;
     }
-    (!rest.is_empty()).then(|| format!("{}{head} {}", cost.unwrap_or_default(), rest.join(", ")))
+    if requires && !is_heavy {
+        is_heavy = !dialect.requires_in_place();
+        let work = if is_heavy { "copies" } else { "scans" };
+        cost = Some(format!("{work} the table (an estimate)"));
+    }
+    (!rest.is_empty()).then(|| Remainder {
+        sql: format!("{head} {}", rest.join(", ")),
+        cost,
+        is_heavy,
+    })
 }

@@ -1,6 +1,6 @@
 //! The migration history: which statements ran, when, and from which account and program. It is
 //! kept only in databases that record versions. An entry is written before its statements run, so a
-//! killed sync leaves one too.
+//! killed sync leaves one too. At its end, it keeps only those that have run.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -175,21 +175,45 @@ impl Entry {
         .await;
     }
 
+    /// Like [`end`](Self::end), and keeps only the statements that were started. Removes the entry
+    /// if there are none.
+    pub(super) async fn end_with(
+        self,
+        connection: &mut Connection,
+        started: &[String],
+        result: Result<bool, String>,
+    ) {
+        let Some(id) = self.0 else { return };
+        let statements = connection.dialect().string(&started.join(";\n"));
+        let update = format!("UPDATE {HISTORY} SET statements = {statements} WHERE id = {id}");
+        let _ = store::write(connection, update).await;
+        self.end(connection, result).await;
+        if started.is_empty() {
+            // An account without this right leaves the entry with its outcome.
+            let _ =
+                store::write(connection, format!("DELETE FROM {HISTORY} WHERE id = {id}")).await;
+        }
+    }
+
+    /// Ends the entry of a plan. `show` returns the text for a statement's SQL.
     pub(super) async fn end_plan(
         self,
         connection: &mut Connection,
         report: &Result<Report, Error>,
+        show: impl Fn(&String) -> String,
     ) {
+        let started = report.iter().flat_map(|Report { done, failed, .. }| {
+            done.iter().map(|it| &it.statement).chain(failed.iter().map(|it| &it.statement))
+        });
+        let started = Vec::from_iter(started.map(|statement| show(&statement.sql)));
         let result = match report {
             Ok(Report { done, failed: Some(failed), .. }) => {
                 Err(format!("statement {}: {}", done.len() + 1, failed.message))
             }
             Ok(report) => Ok(!report.interrupted),
-            // Don't store the text of a refusal in the history, because it may quote data from the
-            // rows.
-            Err(Error::Refused(_) | Error::Graver(_)) => Err("the plan was refused".to_owned()),
-            Err(error) => Err(error.to_string()),
+            // The text of an error may quote data from the rows.
+            Err(_) => Err("no statement has run".to_owned()),
         };
-        self.end(connection, result).await;
+        self.end_with(connection, &started, result).await;
     }
 }

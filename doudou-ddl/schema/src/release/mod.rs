@@ -76,6 +76,7 @@ pub mod history;
 mod identity;
 mod kept;
 mod logins;
+mod lookalikes;
 mod meaning;
 mod operations;
 mod pass;
@@ -96,7 +97,9 @@ mod unmanaged;
 mod unmanaged_drops;
 mod unmanaged_objects;
 mod usage;
+mod values;
 mod version;
+mod visibility;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -151,6 +154,14 @@ pub struct Release {
     pub begins_records: bool,
     /// The patterns of the tables that another program owns. They are compared, but never changed.
     pub external_tables: Vec<String>,
+    /// Whether the package of the structs has the edition, which turns some warnings into refusals.
+    pub has_edition: bool,
+    /// Whether the plan is only for review, so that another account may check and apply it.
+    pub is_review: bool,
+    /// The columns whose field is an enum with a `repr`, as pairs of full table name and column name.
+    pub numbered_enums: BTreeSet<(String, String)>,
+    /// The columns that stay although they have no field, as pairs of table and column name.
+    kept_columns: BTreeSet<(String, String)>,
     /// The saved plan that this sync must keep to.
     saved: Option<SavedPlan>,
     tables: Vec<Table>,
@@ -209,6 +220,10 @@ impl Release {
             allowed_drops: Vec::new(),
             begins_records: false,
             external_tables: Vec::new(),
+            has_edition: false,
+            is_review: false,
+            numbered_enums: BTreeSet::new(),
+            kept_columns: BTreeSet::new(),
             saved: None,
             tables,
             options,

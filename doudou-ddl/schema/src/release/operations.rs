@@ -27,6 +27,20 @@ pub(super) enum Operation {
     Forget,
 }
 
+impl Operation {
+    /// Returns the SQL as it is shown, unless the operation only changes doudou's own records.
+    pub(super) fn statement(&self, dialect: &dyn Dialect, table: &Table) -> Option<String> {
+        match self {
+            Self::Run(sql) | Self::ReplaceTrigger(sql) | Self::Try { query: sql, .. } => {
+                Some(sql.clone())
+            }
+            Self::Update(backfill) => Some(backfill.statement(dialect, table)),
+            Self::ExpectNone { query, .. } => Some(format!("/* must find no row */ {query}")),
+            Self::Store(_) | Self::Forget => None,
+        }
+    }
+}
+
 impl Task {
     /// Qualifies `name` with the namespace of the task's table.
     pub(super) fn beside(&self, name: &str) -> TableName {
@@ -87,18 +101,8 @@ impl Task {
 
     /// Returns the SQL of the task's operations, for a displayed plan or the migration history.
     pub(super) fn statements(&self, dialect: &dyn Dialect, table: &Table) -> Vec<String> {
-        let statements =
-            self.operations(dialect, table).into_iter().filter_map(|operation| match operation {
-                Operation::Run(sql)
-                | Operation::ReplaceTrigger(sql)
-                | Operation::Try { query: sql, .. } => Some(sql),
-                Operation::Update(backfill) => Some(backfill.statement(dialect, table)),
-                Operation::ExpectNone { query, .. } => {
-                    Some(format!("/* must find no row */ {query}"))
-                }
-                Operation::Store(_) | Operation::Forget => None,
-            });
-        statements.collect()
+        let operations = self.operations(dialect, table);
+        operations.iter().filter_map(|operation| operation.statement(dialect, table)).collect()
     }
 
     /// Returns an operation that test-evaluates `formula` on the rows of `table` that match

@@ -11,7 +11,7 @@ use super::sources::refuse_lossy_sources;
 use super::survey::Survey;
 use super::transition::Action;
 use super::unmanaged::TableStatements;
-use super::{Mode, Release, logins, unmanaged_drops};
+use super::{Mode, Release, logins, lookalikes, unmanaged_drops, values};
 use crate::Connection;
 use crate::capacity::Capacity;
 use crate::declared::names::same_name;
@@ -108,9 +108,7 @@ impl Release {
             pass.plan
                 .kept
                 .retain(|kept| planned.contains(&kept.table) || !declared.contains(&kept.table));
-            self.permit_drops(&mut pass);
-            let subjects = TableStatements::all(&pass);
-            Box::pin(unmanaged_drops::review(self, connection, &mut pass, &subjects)).await?;
+            let subjects = Box::pin(self.review_drops(connection, &mut pass)).await?;
             Box::pin(logins::review(self, connection, &mut pass, &subjects)).await?;
             // A service tests with its compiled field types whether they can read a zero value.
             if self.role == Role::Command {
@@ -128,9 +126,22 @@ impl Release {
                     refuse_lossy_sources(&pass)?;
                 }
                 Box::pin(self.compare_sources(connection, &mut pass)).await;
+                Box::pin(values::review(self, connection, &mut pass, &subjects)).await?;
+                Box::pin(lookalikes::review_tables(self, connection, &mut pass)).await?;
                 return Ok(pass);
             }
         }
+    }
+
+    /// Decides which drops need a permission, and which have one. Returns the plan's existing tables.
+    pub(super) async fn review_drops(
+        &self,
+        connection: &mut Connection,
+        pass: &mut Pass,
+    ) -> Result<Vec<TableStatements>, Error> {
+        self.permit_drops(pass);
+        let subjects = TableStatements::all(pass);
+        unmanaged_drops::review(self, connection, pass, &subjects).await.map(|()| subjects)
     }
 
     /// Permits the drops that were named, and those of the old columns of finished renames.
@@ -145,7 +156,24 @@ impl Release {
     }
 
     pub(super) fn allows_drop(&self, table: &str, change: &Change) -> bool {
-        self.allowed_drops.iter().any(|given| self.is_path(given, &change.path(table)))
+        let [short, full] = change.paths(table);
+        self.names_drop(&full)
+            || self.names_drop(&short) && !(change.has_namesake && self.has_edition)
+    }
+
+    fn names_drop(&self, path: &str) -> bool {
+        self.allowed_drops.iter().any(|given| self.is_path(given, path))
+    }
+
+    /// Returns a warning if a drop is allowed only by a name that allows a column's drop too.
+    pub(super) fn ambiguous_drop(&self, table: &str, change: &Change) -> Option<String> {
+        let [short, full] = change.paths(table);
+        (change.has_namesake && change.is_permitted && !self.names_drop(&full)).then(|| {
+            format!(
+                "`--allow-drop={short}` names both a column and the {}; write `{full}` for that",
+                change.object()
+            )
+        })
     }
 
     /// Whether a user's name for a table or for a part of it, with or without the prefix, is `path`.

@@ -1,12 +1,14 @@
 //! Records in the database which program versions and external readers use the tables.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use super::bridge::unsettled;
 use super::version::{READER, Version};
 use super::{Mode, Recording, Release, Role, Survey, history, store};
 use crate::Connection;
+use crate::declared::Table;
+use crate::declared::names::{HISTORY, STEPS, VERSIONS, same_name};
 use crate::plan::{ApplyOptions, Error};
 
 /// The rollback window stored for an external reader. It is so long that programs which treat the
@@ -69,14 +71,11 @@ impl Release {
         {
             store::add_version(connection, &predecessor, Some(self.window())).await?;
         }
-        if self.ignores_versions {
-            // With `ignores_versions`, mark the versions that block a change as gone. They count as
-            // running again after their next heartbeat.
-            let heeding = Self { ignores_versions: false, ..self.clone() }.decide(&survey.facts);
-            let ids = heeding.differences.iter().flat_map(|difference| difference.verdict.ids());
-            for id in BTreeSet::from_iter(ids) {
-                store::mark_gone(connection, id).await?;
-            }
+        // With `ignores_versions`, mark the versions that block a change as gone. They count as
+        // running again after their next heartbeat.
+        let overridden = self.overridden(survey);
+        for id in BTreeSet::from_iter(overridden.iter().flat_map(|change| change.verdict.ids())) {
+            store::mark_gone(connection, id).await?;
         }
         if records.version(&self.version.id).is_none() || self.role == Role::Command {
             // Instances that start without the lock may add their version at the same time.
@@ -89,6 +88,38 @@ impl Release {
             store::forget_oldest(connection, records, &self.version.service).await?;
         }
         Ok(())
+    }
+
+    /// Returns the statements that undo the command's [`record`](Self::record). Call it before that.
+    pub(super) async fn undo_of_record(
+        &self,
+        connection: &mut Connection,
+        survey: &Survey,
+    ) -> Result<Vec<String>, Error> {
+        if self.role != Role::Command || !survey.facts.records.has_versions {
+            return Ok(Vec::new());
+        }
+        let dialect = connection.dialect();
+        let own = dialect.string(&self.version.id);
+        let query = format!("SELECT id, number, seen_at, needed_until, definition FROM {VERSIONS}");
+        let mut undo = vec![format!("DELETE FROM {VERSIONS} WHERE id = {own}")];
+        for row in connection.query("reading the recorded versions", &query).await? {
+            let [id, number, seen_at, until, tables] =
+                std::array::from_fn(|at| row[at].as_deref().unwrap_or_default());
+            if id == self.version.id {
+                undo[0] = format!(
+                    "UPDATE {VERSIONS} SET number = {number}, seen_at = {seen_at}, definition = {} \
+                     WHERE id = {own}",
+                    dialect.string(tables)
+                );
+            } else if self.ignores_versions {
+                undo.push(format!(
+                    "UPDATE {VERSIONS} SET needed_until = {until} WHERE id = {} AND needed_until = 0",
+                    dialect.string(id)
+                ));
+            }
+        }
+        Ok(undo)
     }
 
     /// Records, at the end of a sync, which columns, indexes, constraints and options have not yet
@@ -160,6 +191,18 @@ pub async fn create(connection: &mut Connection) -> Result<(), Error> {
     history::prepare(connection).await
 }
 
+/// Returns the names of the tables that [`create`] would create.
+///
+/// # Errors
+/// A query fails.
+pub async fn missing(connection: &mut Connection) -> Result<Vec<&'static str>, Error> {
+    let mut missing = Vec::new();
+    for name in [VERSIONS, STEPS, HISTORY] {
+        missing.extend((!store::exists(connection, name).await?).then_some(name));
+    }
+    Ok(missing)
+}
+
 /// Like [`create`], and records what the structs of `version` declare, so that a later sync knows
 /// those objects from unmanaged ones.
 ///
@@ -168,6 +211,36 @@ pub async fn create(connection: &mut Connection) -> Result<(), Error> {
 pub async fn begin(connection: &mut Connection, version: &Version) -> Result<(), Error> {
     create(connection).await?;
     store::add_baseline(connection, version).await
+}
+
+/// Returns the fields of the structs that lack a column in the `existing` tables, and that no record
+/// shows to have had one, as `table.column`. They may be new, and await their first sync.
+///
+/// # Errors
+/// A query fails.
+pub async fn unsynced_fields(
+    connection: &mut Connection,
+    declared: &[Table],
+    existing: &[Table],
+) -> Result<Vec<String>, Error> {
+    let existing = HashMap::<_, _>::from_iter(existing.iter().map(|it| (it.full_name(), it)));
+    let mut missing = Vec::new();
+    for own in declared {
+        let Some(actual) = existing.get(&own.full_name()) else { continue };
+        let exists = |name: &String| actual.columns.iter().any(|it| same_name(&it.name, name));
+        let fields = own.columns.iter().filter(|field| {
+            !field.is_tenant && !field.renamed_from.iter().chain([&field.name]).any(exists)
+        });
+        missing.extend(fields.map(|field| (own, field)));
+    }
+    if !missing.is_empty() {
+        let mut records = store::read(connection).await?;
+        records.versions.retain(Version::was_applied);
+        missing.retain(|(own, field)| {
+            records.declarations(own).all(|used| used.column(&field.name).is_none())
+        });
+    }
+    Ok(missing.iter().map(|(own, field)| format!("{}.{}", own.full_name(), field.name)).collect())
 }
 
 /// Returns the recorded program versions that have completed a startup, and the external readers.

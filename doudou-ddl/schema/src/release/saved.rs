@@ -12,13 +12,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::definition::definition;
+use super::pass::count;
 use super::unmanaged_drops::is_helper;
 use super::usage::former_names;
 use super::{Forecast, Pass, Release, fingerprint, history};
 use crate::Connection;
-use crate::declared::Table;
+use crate::declared::{Table, TableName, Type};
 use crate::lexer::{self, Syntax};
-use crate::plan::{Allow, Change, Edit, Error, Kept, Object, Risk, Statement};
+use crate::plan::blocking::row_beyond;
+use crate::plan::{Allow, Change, Edit, Error, Kept, Object, Risk, Statement, TableLock, Work};
+
+/// The most rows for which a statement may cost more than the plan has estimated.
+const SMALL: u64 = 10_000;
 
 /// The definitions of tables by their names, with a line for each column, index and constraint.
 pub type Snapshot = BTreeMap<String, Vec<String>>;
@@ -48,6 +53,30 @@ struct SavedStatement {
     is_wrapped: bool,
     /// How often the history shows that it has run, if it is destructive.
     runs: Option<usize>,
+    /// `None` in the plans of earlier releases.
+    #[serde(default)]
+    details: Option<Details>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct Details {
+    table: String,
+    scans: bool,
+    copies: bool,
+    blocks_reads: bool,
+    is_estimate: bool,
+}
+
+impl Details {
+    /// Names the cost that the `reviewed` statement didn't have.
+    fn excess(&self, reviewed: &Self) -> Option<&'static str> {
+        let all = [
+            (self.copies && !reviewed.copies, "copies the table"),
+            (self.scans && !reviewed.scans, "scans the table"),
+            (self.blocks_reads && !reviewed.blocks_reads, "blocks reads"),
+        ];
+        all.into_iter().find(|(is_new, _)| *is_new && !self.is_estimate).map(|(_, cost)| cost)
+    }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -151,9 +180,13 @@ impl Release {
             true => pass.is_empty(),
             false => is_rest && (after.len() < before.len() || pass.is_empty()),
         };
+        let is_continued = has_advanced && !pass.is_empty();
         let mut differences = Vec::new();
         if !has_advanced {
             differences = compare("table", &saved.tables, &tables);
+        } else if is_continued {
+            let done = &saved.statements[..before.len() - after.len()];
+            differences = self.compare_untouched(done, &saved.tables, &tables);
         }
         if !is_rest && !saved.is_begun {
             differences.extend(lines(
@@ -169,7 +202,11 @@ impl Release {
                 Some(one) if one.is_wrapped && !statement.is_wrapped => "without --alter-wrapper",
                 Some(one) if !one.is_wrapped && statement.is_wrapped => "through --alter-wrapper",
                 Some(one) if !one.blocks_writes && statement.blocks_writes => "blocks writes",
-                _ => continue,
+                Some(one) => match excess(connection, statement, one).await {
+                    Some(cost) => cost,
+                    None => continue,
+                },
+                None => continue,
             };
             differences.push(format!("+ {problem}: {}", statement.sql));
         }
@@ -180,21 +217,56 @@ impl Release {
             .iter()
             .filter(|(table, change)| !reviewed(table).any(|one| one.covers(change)));
         differences.extend(drops.map(|(table, change)| difference(table, change)));
-        // A killed run leaves no snapshot, so only its edits show whether someone else was at work.
-        for (table, change) in pass.plan.changes_by_table().filter(|_| saved.tables.is_empty()) {
+        // A killed run leaves no snapshot, and a continued one has changed some tables. There, only
+        // the edits show whether someone else was at work.
+        let later = forecast.whole.changes_by_table().filter(|_| is_continued);
+        let changes = pass.plan.changes_by_table().chain(later);
+        for (table, change) in changes.filter(|_| is_continued || saved.tables.is_empty()) {
             let SavedChange { object, edit, .. } = SavedChange::of(change);
-            if matches!(change.object, Object::Column(_))
+            let is_rule = matches!(change.edit, Edit::Index { from: Some(_), .. });
+            if (matches!(change.object, Object::Column(_)) || is_continued && is_rule)
                 && !matches!(change.edit, Edit::Step(_) | Edit::Verify(_))
                 && !reviewed(table)
                     .any(|one| one.object == object && (one.edit.is_none() || one.edit == edit))
+                && !differences.contains(&difference(table, change))
             {
                 differences.push(difference(table, change));
             }
+        }
+        if !differences.is_empty() {
+            // The account that saved the plan may not have seen the cause.
+            differences.extend(pass.survey.refusals().iter().map(|it| format!("+ refused: {it}")));
         }
         Error::unless_saved(differences)?;
         // From now on, the first pass must stay as it is.
         self.saved = Some(SavedPlan { statements: now, ..saved.clone() });
         self.keep_to_saved(&pass).map(|()| pass)
+    }
+
+    /// Compares the tables that the statements which are `done` can't have changed.
+    fn compare_untouched(
+        &self,
+        done: &[SavedStatement],
+        saved: &Snapshot,
+        now: &Snapshot,
+    ) -> Vec<String> {
+        let keys = Keys::new(&self.tables);
+        let touched = done.iter().map(|one| Some(keys.of(&one.details.as_ref()?.table)));
+        let Some(touched) = touched.collect::<Option<BTreeSet<_>>>() else { return Vec::new() };
+        let is_touched = |name: &TableName| touched.contains(&name.to_string());
+        // A table also changes with those that it names, and with a type that it shares.
+        let is_untouched = |own: &&Table| {
+            !is_touched(&own.full_name())
+                && !own.foreign_keys.iter().any(|key| is_touched(&key.parent))
+                && own.inherits.is_empty()
+                && own.partition_of.is_none()
+                && !own.columns.iter().any(|column| matches!(column.ty, Type::Enum { .. }))
+        };
+        let names = self.tables.iter().filter(is_untouched).map(|own| own.full_name().to_string());
+        let only = |all: &Snapshot| {
+            names.clone().filter_map(|name| Some((name.clone(), all.get(&name)?.clone()))).collect()
+        };
+        compare("table", &only(saved), &only(now))
     }
 
     /// Plans a pass that leaves the tables alone which the saved plan doesn't affect.
@@ -343,9 +415,32 @@ async fn statements(connection: &mut Connection, pass: &Pass) -> Vec<SavedStatem
                         .filter(|it| it.outcome == "done" && it.statements.contains(&statement.sql))
                         .count()
                 }),
+            details: Some(Details {
+                table: statement.table.clone(),
+                scans: cost.is_some_and(|cost| cost.work >= Work::Scan),
+                copies: cost.is_some_and(|cost| cost.work == Work::Rewrite),
+                blocks_reads: cost.is_some_and(|it| it.lock == Some(TableLock::AccessExclusive)),
+                is_estimate: cost.is_some_and(|cost| cost.is_estimate),
+            }),
         }
     };
     pass.plan.statements.iter().map(save).collect()
+}
+
+/// Names the cost that a statement has beyond the reviewed one. An account that can't try a
+/// statement only estimates its cost, which may be too low for a small table.
+async fn excess(
+    connection: &mut Connection,
+    now: &SavedStatement,
+    reviewed: &SavedStatement,
+) -> Option<&'static str> {
+    let (now, reviewed) = now.details.as_ref().zip(reviewed.details.as_ref())?;
+    let cost = now.excess(reviewed)?;
+    if !reviewed.is_estimate {
+        return Some(cost);
+    }
+    let table = connection.dialect().table(&TableName { namespace: None, name: now.table.clone() });
+    (!matches!(count(connection, &row_beyond(&table, SMALL)).await, Ok(None))).then_some(cost)
 }
 
 /// Returns the forecast without its comments, which depend on the rights of the account.

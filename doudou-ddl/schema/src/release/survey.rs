@@ -26,9 +26,15 @@ pub struct Survey {
     pub(super) has_started: bool,
     /// Warnings that don't belong to a particular schema change.
     pub(super) notes: Vec<String>,
+    /// A line for each column in which the pass gives existing rows a value that no struct states.
+    pub(super) invented: Vec<String>,
 }
 
 impl Survey {
+    pub(super) fn new(facts: Facts, bridge: Bridge, has_started: bool) -> Self {
+        Self { facts, bridge, has_started, notes: Vec::new(), invented: Vec::new() }
+    }
+
     /// Returns the differences between the structs and the tables.
     #[must_use]
     pub fn differences(&self) -> &[Difference] {
@@ -54,6 +60,12 @@ impl Survey {
             .filter(is_risky)
             .map(Difference::to_string)
             .chain(self.notes.clone())
+    }
+
+    /// Returns a line for each column in which existing rows get a value that no struct states.
+    #[must_use]
+    pub fn invented_values(&self) -> &[String] {
+        &self.invented
     }
 
     /// Describes the work on triggers, views and backfills that follows the plan's statements.
@@ -183,12 +195,20 @@ impl Release {
     /// A query fails.
     pub async fn survey(&self, connection: &mut Connection) -> Result<Survey, Error> {
         let facts = self.read(connection).await?;
-        Ok(Survey {
-            bridge: self.decide(&facts),
-            notes: Vec::new(),
-            has_started: self.has_started(&facts.records),
-            facts,
-        })
+        let (bridge, has_started) = (self.decide(&facts), self.has_started(&facts.records));
+        Ok(Survey::new(facts, bridge, has_started))
+    }
+
+    /// Returns the changes that would wait for a version or be refused, were it not for
+    /// [`ignores_versions`](Self::ignores_versions).
+    #[must_use]
+    pub fn overridden(&self, survey: &Survey) -> Vec<Difference> {
+        if !self.ignores_versions {
+            return Vec::new();
+        }
+        let mut heeding = Self { ignores_versions: false, ..self.clone() }.decide(&survey.facts);
+        heeding.differences.retain(|difference| !difference.verdict.ids().is_empty());
+        heeding.differences
     }
 
     fn has_started(&self, records: &Records) -> bool {
@@ -237,6 +257,8 @@ impl Release {
             has_steps: self.steps.iter().any(|step| !records.steps.contains_key(step)),
             obstacles: &self.learned.obstacles,
             filled: &self.learned.filled,
+            kept: &self.kept_columns,
+            has_edition: self.has_edition,
         });
         self.leave_external(&mut bridge);
         // A version that has started before must be able to restart. So a refused change that it

@@ -44,8 +44,7 @@ impl Task {
                     Rehearsal { task: self, survey, dialect, actual, planned }.operations(filling);
                 for trial in trials {
                     let reads_rows = matches!(trial, Operation::ExpectNone { .. });
-                    self.perform(connection, actual, vec![trial], &Replicas::default(), &mut ())
-                        .await?;
+                    self.perform(connection, actual, trial, &Replicas::default(), &mut ()).await?;
                     if reads_rows {
                         self.check_warnings(connection).await?;
                     }
@@ -108,19 +107,25 @@ impl Task {
         Ok(())
     }
 
-    /// Runs the task. `table` is the table's current definition. Returns `false` if it was
-    /// interrupted.
+    /// Runs the task, and adds each statement that it starts to `started`. `table` is the table's
+    /// current definition. Returns `false` if it was interrupted.
     pub(super) async fn run(
         &self,
         connection: &mut Connection,
         table: &Table,
         replicas: &Replicas,
         progress: &mut dyn Progress,
+        started: &mut Vec<String>,
     ) -> Result<bool, Error> {
         let dialect = connection.dialect();
-        let result = self
-            .perform(connection, table, self.operations(dialect, table), replicas, progress)
-            .await;
+        let mut result = Ok(true);
+        for operation in self.operations(dialect, table) {
+            started.extend(operation.statement(dialect, table));
+            result = self.perform(connection, table, operation, replicas, progress).await;
+            if !matches!(result, Ok(true)) {
+                break;
+            }
+        }
         if result.is_err() && matches!(self.action, Action::Copy | Action::Fill(_)) {
             // Remove the trigger after a failed backfill, because the same error could make other
             // versions' writes fail in it.
@@ -135,42 +140,38 @@ impl Task {
         &self,
         connection: &mut Connection,
         table: &Table,
-        operations: Vec<Operation>,
+        operation: Operation,
         replicas: &Replicas,
         progress: &mut dyn Progress,
     ) -> Result<bool, Error> {
         let subject = format!("`{}`.`{}`", self.table, self.transition.target);
-        for operation in operations {
-            if let Operation::ReplaceTrigger(_) = operation {
-                connection.admit_table_lock("replacing a trigger")?;
+        if let Operation::ReplaceTrigger(_) = operation {
+            connection.admit_table_lock("replacing a trigger")?;
+        }
+        match operation {
+            Operation::Run(sql) | Operation::ReplaceTrigger(sql) => {
+                connection
+                    .query(&format!("changing the trigger or view for {subject}"), &sql)
+                    .await?;
             }
-            match operation {
-                Operation::Run(sql) | Operation::ReplaceTrigger(sql) => {
-                    connection
-                        .query(&format!("changing the trigger or view for {subject}"), &sql)
-                        .await?;
-                }
-                Operation::Update(backfill) => {
-                    if !backfill.run(connection, table, replicas, progress).await? {
-                        return Ok(false);
-                    }
-                }
-                Operation::ExpectNone { query, problem } => {
-                    let doing = if self.transition.twin().is_some() {
-                        "comparing"
-                    } else {
-                        "trying the `fill` of"
-                    };
-                    if !connection.query(&format!("{doing} {subject}"), &query).await?.is_empty() {
-                        return Err(self.conflict(problem));
-                    }
-                }
-                Operation::Try { query, doing } => _ = connection.query(&doing, &query).await?,
-                Operation::Store(transition) => {
-                    store::update_transition(connection, &transition).await?;
-                }
-                Operation::Forget => store::remove_transition(connection, &self.transition).await?,
+            Operation::Update(backfill) => {
+                return backfill.run(connection, table, replicas, progress).await;
             }
+            Operation::ExpectNone { query, problem } => {
+                let doing = if self.transition.twin().is_some() {
+                    "comparing"
+                } else {
+                    "trying the `fill` of"
+                };
+                if !connection.query(&format!("{doing} {subject}"), &query).await?.is_empty() {
+                    return Err(self.conflict(problem));
+                }
+            }
+            Operation::Try { query, doing } => _ = connection.query(&doing, &query).await?,
+            Operation::Store(transition) => {
+                store::update_transition(connection, &transition).await?;
+            }
+            Operation::Forget => store::remove_transition(connection, &self.transition).await?,
         }
         Ok(true)
     }

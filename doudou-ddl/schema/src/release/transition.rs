@@ -55,8 +55,8 @@ pub(super) enum Purpose {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Stage {
-    /// The rename was abandoned and its trigger removed, so the new column's values are out of
-    /// date.
+    /// The rename or backfill was abandoned and its trigger removed, so the new column's values are
+    /// out of date.
     Abandoned,
     /// The backfill hasn't finished, so some rows may still lack their value.
     Filling,
@@ -219,6 +219,9 @@ impl Task {
             }
             Action::Abandon if !self.transition.is_fill() => {
                 format!("give up the rename of `{twin}`, and remove its copy `{target}`")
+            }
+            Action::Abandon if !self.transition.has_trigger => {
+                format!("give up the backfill of `{target}`")
             }
             Action::Abandon | Action::Forget if self.transition.is_fill() => {
                 format!("remove the trigger of `{target}`")

@@ -10,7 +10,7 @@ use super::difference::Verdict;
 use super::facts::NO_TABLES;
 use super::transition::Action;
 use super::unmanaged_objects::{self, Tie, UnmanagedObject, fires};
-use super::{Pass, Release, Survey};
+use super::{Pass, Release, Survey, visibility};
 use crate::capacity::Capacity;
 use crate::declared::names::same_name;
 use crate::declared::{Table, TableName};
@@ -157,13 +157,14 @@ impl Release {
     ) -> Result<(), Error> {
         let kind = connection.kind();
         let mut found = Vec::new();
-        let mut loses_names = false;
+        let (mut is_risky, mut loses_names) = (false, false);
         for subject in subjects {
             let changes =
                 subject.statements.iter().flat_map(|at| &pass.plan.statements[*at].changes);
             let risky =
                 Vec::from_iter(changes.filter(|change| subject.breakage(change, kind).is_some()));
             loses_names |= risky.iter().any(|change| change.sign() != Sign::Add);
+            is_risky |= !risky.is_empty();
             found.push(match risky.is_empty() {
                 true => Vec::new(),
                 false => self.unmanaged_objects(connection, &pass.survey, subject).await?,
@@ -189,9 +190,12 @@ impl Release {
                     {
                         titles.extend(self.fired(connection, &subject.stored, name).await?);
                     }
+                    // A narrower type may lack a label that code quotes.
+                    loses_names |= is_wrapped
+                        || is_update
+                        || matches!(change.edit, Edit::Type { .. }) && change.allow.is_some();
                     if (is_wrapped || is_update)
-                        && !self.ignores_mentions
-                        && lacks(connection, "TRIGGER", &subject.stored.name).await
+                        && self.may_miss_triggers(connection, &subject.stored.name).await
                     {
                         titles.insert("any trigger, which only the right TRIGGER shows".to_owned());
                     }
@@ -214,10 +218,21 @@ impl Release {
                 }
             }
         }
-        if (loses_names || !pass.survey.has_only_statements()) && !self.ignores_mentions {
-            pass.survey.notes.extend(blindness(connection).await);
+        loses_names |= !pass.survey.has_only_statements();
+        if (is_risky || loses_names) && !self.ignores_mentions {
+            pass.survey.notes.extend(visibility::hidden_code(connection).await?);
+        }
+        if loses_names && !self.ignores_mentions {
+            pass.survey.notes.extend(visibility::missing_rights(connection, self.is_review).await);
         }
         Ok(())
+    }
+
+    /// Whether the account can't see the table's triggers, and no later check makes up for that.
+    async fn may_miss_triggers(&self, connection: &mut Connection, table: &str) -> bool {
+        !self.ignores_mentions
+            && !self.is_review
+            && visibility::hides_triggers(connection, table).await
     }
 
     async fn unmanaged_objects(
@@ -359,8 +374,7 @@ impl Release {
                     dialect.skip_backfill()
                 )
             } else if task.transition.is_fill()
-                && !self.ignores_mentions
-                && lacks(connection, "TRIGGER", &table.name).await
+                && self.may_miss_triggers(connection, &table.name).await
             {
                 "it may fire triggers that the account can't see; grant it TRIGGER".to_owned()
             } else {
@@ -379,44 +393,6 @@ impl Release {
         }
         Ok(())
     }
-}
-
-/// Returns a warning if the database account lacks the privileges to see all triggers and views.
-async fn blindness(connection: &mut Connection) -> Option<String> {
-    let mut missing = Vec::new();
-    for right in ["TRIGGER", "SHOW VIEW"] {
-        missing.extend(lacks(connection, right, "*").await.then_some(right));
-    }
-    (!missing.is_empty()).then(|| {
-        format!(
-            "this sync may break or fire triggers and views that the account can't see; \
-             grant it {}",
-            missing.join(" and ")
-        )
-    })
-}
-
-/// Whether the database account is known to lack the privilege `right` on `table` in the current
-/// database. It is `false` if the grants can't be read.
-async fn lacks(connection: &mut Connection, right: &str, table: &str) -> bool {
-    let Some(query) = connection.dialect().grants() else { return false };
-    let Ok(rows) = connection.query("reading the grants", query).await else { return false };
-    let own = connection.database();
-    let gives = |line: &String| {
-        let (rights, place) = line.split_once(" TO ")?.0.split_once(" ON ")?;
-        let place = place.replace(['`', '\\'], "");
-        let (database, name) = place.split_once('.')?;
-        let is_own = match database.split_once(['%', '*']) {
-            Some((start, end)) => own.starts_with(start) && own.ends_with(end),
-            None => same_name(own, database),
-        };
-        Some(
-            is_own
-                && ["*", table].contains(&name)
-                && (rights.contains(right) || rights.contains("ALL PRIVILEGES")),
-        )
-    };
-    !rows.iter().flatten().flatten().any(|line| gives(line) == Some(true))
 }
 
 /// Reads the current definitions of existing tables. Where a definition is equivalent to the

@@ -7,6 +7,7 @@
 use std::collections::HashMap;
 
 use super::expression::mentions;
+use super::lookalikes::Likeness;
 use super::meaning::of_rule;
 use super::removal::Removal;
 use super::rule::Rule;
@@ -17,7 +18,6 @@ use super::{Pass, Release, Role, Survey, history};
 use crate::declared::Table;
 use crate::declared::names::{foreign_key_name, hashed, qualified, same_name};
 use crate::plan::{Allow, Change, Edit, Error, Object, Risk, Sign, Statement};
-use crate::storage::Storage as _;
 use crate::{Connection, Kind};
 
 pub(super) async fn review(
@@ -53,11 +53,13 @@ pub(super) async fn review(
     let mut notes = Vec::new();
     for (subject, planned, all) in dropping {
         let actual = existing.get(&subject.stored).copied().unwrap_or(&unknown);
-        let origins = Origins { survey, actual, planned, all: &all, has_records };
+        let has_edition = release.has_edition;
+        let origins = Origins { survey, actual, planned, all: &all, has_records, has_edition };
         for &at in &subject.statements {
             let Statement { table, changes, .. } = &mut plan.statements[at];
             for change in changes {
                 change.lost_constraints = origins.lost_constraints(change);
+                change.has_namesake = origins.has_namesake(change);
                 if release.role != Role::Command && !origins.concerns_service(release, change) {
                     continue;
                 }
@@ -68,6 +70,7 @@ pub(super) async fn review(
                 {
                     (change.risk, change.allow) = (Risk::LosesData, Some(Allow::Drop));
                     change.is_permitted = release.allows_drop(table, change);
+                    notes.extend(release.ambiguous_drop(table, change));
                     if change.is_refused(allow) {
                         change.hint = format!(
                             "; no struct is known to have made {what}: to keep that, declare it as \
@@ -110,6 +113,7 @@ struct Origins<'a> {
     all: &'a [Change],
     /// Whether the database has records, or gets them with this sync.
     has_records: bool,
+    has_edition: bool,
 }
 
 impl Origins<'_> {
@@ -124,10 +128,32 @@ impl Origins<'_> {
             .any(|edit| matches!(edit, Edit::Add(_) | Edit::Index { to: Some(_), .. }))
     }
 
+    /// Whether an index or a constraint has the name of a column that the struct lacks.
+    fn has_namesake(&self, change: &Change) -> bool {
+        let Some(Removal::Rule(Some(name))) = Removal::of(change) else { return false };
+        let is_field =
+            |own: &Table| own.full_name() == self.planned.full_name() && own.column(name).is_some();
+        self.actual.column(name).is_some() && !self.survey.facts.wanted.iter().any(is_field)
+    }
+
+    /// Returns the existing index or constraint with this name. A description may omit a default name.
+    fn rule(&self, name: &str) -> Option<Rule<'_>> {
+        Rule::all(self.actual).find(|rule| rule.name().is_some_and(|own| same_name(own, name)))
+    }
+
     fn lost_constraints(&self, change: &Change) -> Vec<String> {
         let object = change.object();
-        let is_temporary = object.kind_and_name().1.is_some_and(is_helper);
-        let is_lost = match Removal::of(change).filter(|_| !is_temporary) {
+        let name = object.kind_and_name().1;
+        let is_renamed = |old: Rule<'_>| {
+            let mut rules = Rule::all(self.planned).filter(|_| change.sign() == Sign::Remove);
+            // An index and a foreign key may have the same name.
+            matches!(old, Rule::Foreign(_)) == matches!(object, Object::ForeignKey(_))
+                && rules.any(|new| new.text().bare() == old.text().bare())
+        };
+        let mut named = Rule::all(self.actual).filter(|rule| name.is_some() && rule.name() == name);
+        let stays = name.is_some_and(is_helper)
+            || !matches!(object, Object::Column(_)) && named.any(is_renamed);
+        let is_lost = match Removal::of(change).filter(|_| !stays) {
             Some(Removal::Constraints(dropped)) => return dropped.to_vec(),
             Some(Removal::ColumnCheck(_)) => {
                 let is_lost = matches!(change.edit, Edit::Check { to: None, .. });
@@ -223,18 +249,26 @@ impl Origins<'_> {
 
     /// Whether the index or constraint `name`, which a change drops or replaces, came from a struct.
     fn is_own_rule(&self, change: &Change, name: &str) -> bool {
-        let rule =
-            Rule::all(self.actual).find(|rule| rule.name().is_some_and(|own| same_name(own, name)));
+        let rule = self.rule(name);
         let has_default_name = is_generated(name, rule, self.actual);
         let is_edited = self.returns(change);
         if is_helper(name)
             || is_edited && change.lost_constraints.is_empty()
             || rule.is_some_and(|rule| self.is_declared(rule))
+            || self.belongs_to_declared_key(change, name)
         {
             return true;
         }
         if !self.has_records {
-            return is_edited || has_default_name;
+            // With the edition, a name doesn't prove that a struct has declared a unique index.
+            let is_unique =
+                matches!(change.object, Object::Index(_)) && !change.lost_constraints.is_empty();
+            let loses_column = |other: &Change| {
+                matches!((other.object(), &other.edit), (Object::Column(column), Edit::Drop(_))
+                    if rule.is_some_and(|rule| rule.uses(column)))
+            };
+            let needs_proof = self.has_edition && is_unique && !self.all.iter().any(loses_column);
+            return (is_edited || has_default_name) && !needs_proof;
         }
         // A description omits default names, so each unnamed rule of the same kind may be this one.
         let may_be_it = |rule: &Rule<'_>| match rule {
@@ -269,6 +303,16 @@ impl Origins<'_> {
             }
     }
 
+    /// Whether a change drops a declared foreign key, or the index that the server has made for it.
+    /// Both have the same name.
+    fn belongs_to_declared_key(&self, change: &Change, name: &str) -> bool {
+        let keys = self.actual.foreign_keys.iter().filter(|key| same_name(&key.name, name));
+        keys.map(Rule::Foreign).filter(|key| self.is_declared(*key)).any(|key| {
+            matches!(change.object, Object::ForeignKey(_))
+                || self.rule(name).is_some_and(|index| index.text().has_columns_of(&key.text()))
+        })
+    }
+
     /// Whether a struct has declared a foreign key on the columns of an index.
     fn had_key(&self, index: Rule<'_>) -> bool {
         let index = index.text();
@@ -282,20 +326,20 @@ pub(super) fn is_helper(name: &str) -> bool {
     name.starts_with("doudou_")
 }
 
-/// Returns an added column that has the same type as the dropped column `old`, and so may be that
-/// column under a new name.
+/// Returns the added column that is most like the dropped column `old`, and so may be that column
+/// under a new name.
 fn lookalike<'a>(
     kind: Kind,
     [actual, planned]: [&Table; 2],
     old: &str,
     changes: &'a [Change],
 ) -> Option<&'a str> {
-    let holds = kind.capacity(actual, actual.column(old)?);
-    changes.iter().filter(|change| change.sign() == Sign::Add).find_map(|change| {
+    let old = actual.column(old)?;
+    let rated = changes.iter().filter(|change| change.sign() == Sign::Add).filter_map(|change| {
         let Object::Column(name) = change.object() else { return None };
-        let new = planned.column(name).filter(|new| new.generated.is_none())?;
-        (kind.capacity(planned, new) == holds).then_some(name)
-    })
+        Some((Likeness::of(kind, (actual, old), (planned, planned.column(name)?))?, name))
+    });
+    rated.min_by_key(|(likeness, _)| *likeness).map(|(_, name)| name)
 }
 
 /// Whether `name` is a default name that an unnamed index or constraint of a struct would get.

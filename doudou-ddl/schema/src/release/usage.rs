@@ -198,3 +198,11 @@ pub(super) fn zero(column: &Column, holds: &Capacity) -> Option<DefaultValue> {
         _ => return None,
     })
 }
+
+/// Returns a default as SQL.
+pub(super) fn default_text(value: &DefaultValue) -> String {
+    match value {
+        DefaultValue::Bool(flag) => flag.to_string().to_uppercase(),
+        DefaultValue::Number(text) | DefaultValue::Sql(text) => text.clone(),
+    }
+}

@@ -39,6 +39,11 @@ impl Dialect for Sqlite {
         format!("SELECT 1 FROM sqlite_schema WHERE name = {} COLLATE NOCASE", string(&name.name))
     }
 
+    fn columns(&self) -> &'static str {
+        "SELECT t.name, c.name FROM sqlite_schema t, pragma_table_info(t.name) c \
+         WHERE t.type = 'table' AND t.rootpage > 0"
+    }
+
     fn differs(&self, one: &str, other: &str) -> String {
         format!("({one} IS NOT {other} COLLATE BINARY)")
     }

@@ -4,7 +4,7 @@ use super::project::Project;
 
 pub(super) fn declare(project: &Project, fields: &str) {
     let start = "#[derive(Table)] pub struct Item { #[dd(pk)] id: i32";
-    let enums = "pub enum Size { S, M } #[repr(i32)] pub enum Rank { First = 1, Second }";
+    let enums = "pub enum Size { S, M } #[repr(i32)] pub enum Rank { First = 1, Second = 2 }";
     project.write("mod.rs", &format!("{enums}\n{start}, {fields} }}"));
 }
 
@@ -136,7 +136,9 @@ async fn a_dropped_and_an_added_column_of_one_type_suggest_a_rename() {
     for mut project in Project::on("maps").await {
         declare(&project, "a: i32");
         project.run("sync").ended(0);
-        for (field, is_alike) in [("b: i32", true), ("b: String", false)] {
+        for (field, is_alike) in
+            [("b: i32", true), ("b: Option<i64>", true), ("b: i16", false), ("b: String", false)]
+        {
             declare(&project, field);
             assert_eq!(project.run("sync").ended(1).err.contains(r#"rename_from = "a""#), is_alike);
         }

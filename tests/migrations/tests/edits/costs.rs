@@ -4,6 +4,7 @@ use doudou_test_support::mysql_server::servers;
 use doudou_test_support::needs;
 
 use super::consent::declare;
+use super::overview::section;
 use super::project::Project;
 use crate::cli::{self, Run};
 
@@ -23,22 +24,33 @@ pub(super) async fn storage(project: &mut Project) -> String {
 }
 
 /// Whether a plan says that it copies `north_item`, now or after a backfill.
-pub(super) fn announces_copy(plan: &str) -> bool {
+fn announces_copy(plan: &str) -> bool {
     let mut parts = plan
         .split("\n\n")
         .filter(|part| part.starts_with("~ north_item") || part.starts_with("with these"));
     parts.any(|part| part.contains("copies the table") || part.contains("rewrites the table"))
 }
 
+/// Fails unless the server has done what the plans in `run` say. `before` is the earlier [`storage`].
+pub(super) async fn is_true(project: &mut Project, run: &Run, before: &str) -> Result<(), String> {
+    let is_copied = storage(project).await != before;
+    let overview = run.out.split("database: ").flat_map(|it| section(it, "blocking or copying"));
+    let is_listed = overview
+        .filter(|line| line.starts_with("north_item"))
+        .any(|line| line.contains("copies the table") || line.contains("rewrites the table"));
+    // SQLite may give a table its former page again when it copies it twice.
+    let fits = is_listed == is_copied || project.letter == 's' && !is_copied;
+    // The statements name their algorithm and lock, so the server refuses to block more.
+    match fits && announces_copy(&run.out) == is_listed && !run.err.contains("refuses") {
+        true => Ok(()),
+        false => Err("the plan's cost is true".to_owned()),
+    }
+}
+
 async fn expect_true_cost(project: &mut Project) {
     let before = storage(project).await;
     let run = project.run("sync --allow-drop").ended(0);
-    assert_eq!(
-        announces_copy(&run.out),
-        storage(project).await != before,
-        "{}: {run:?}",
-        project.letter
-    );
+    assert_eq!(is_true(project, &run, &before).await, Ok(()), "{}: {run:?}", project.letter);
     assert!(!run.out.contains("estimate"), "{run:?}");
 }
 
@@ -175,5 +187,48 @@ async fn a_dropped_fulltext_index_is_taken_into_account() {
             cli::Project::with(server, sql, "struct T { s: Option<String>, n: Option<i32> }").await;
         project.run("plan --format sql").prints("copies the table\n");
         assert!(!project.run("sync").ended(0).err.contains("refuses"));
+    }
+}
+
+#[tokio::test]
+async fn a_foreign_key_changes_without_a_copy() {
+    const KEY: &str = "#[dd(index, references(Item.id))] a: i32";
+    for is_script in [false, true] {
+        for mut project in Project::on("ma").await {
+            project.begin("#[dd(index)] a: i32", "INSERT INTO north_item VALUES (1, 1)").await;
+            let before = storage(&mut project).await;
+            let cascade = KEY.replace("Item.id", r#"Item.id, on_delete = "cascade""#);
+            for fields in [KEY, &cascade, "#[dd(index)] a: i32"] {
+                declare(&project, fields);
+                let run =
+                    project.run(if is_script { "plan --format sql" } else { "sync" }).ended(0);
+                if is_script {
+                    project.script(&run.out).await.unwrap();
+                }
+                assert!(!run.out.contains("copies"), "{run:?}");
+                assert_eq!(storage(&mut project).await, before, "{run:?}");
+                project.run("check").ended(0);
+            }
+
+            declare(&project, KEY);
+            let script = project.run("plan --format sql").ended(0).out;
+            project.sql("INSERT INTO north_item VALUES (2, 9)").await.unwrap();
+            let error = project.script(&script).await.unwrap_err().to_string();
+            assert!(error.contains("missing parent rows"), "{error}");
+            project.sql("INSERT INTO north_item VALUES (3, 9)").await.expect("the key is gone");
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_cost_follows_a_chosen_algorithm() {
+    for algorithm in ["copy", "inplace", "instant"] {
+        for mut project in Project::on("ma").await {
+            project.begin("a: i32", "INSERT INTO north_item VALUES (1, 1)").await;
+            declare(&project, "a: i32, b: Option<i32>");
+            let before = storage(&mut project).await;
+            let run = project.run(&format!("sync --algorithm {algorithm}")).ended(0);
+            assert_eq!(is_true(&mut project, &run, &before).await, Ok(()), "{run:?}");
+        }
     }
 }

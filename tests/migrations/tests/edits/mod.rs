@@ -2,17 +2,22 @@
 //!
 //! `DOUDOU_SOAK` is the number of random edits on each database, and `DOUDOU_SEED` the first seed.
 
+mod accounts;
 mod blocking;
 mod choice;
 mod consent;
 mod costs;
+mod diagrams;
 mod examples;
+mod guesses;
 mod on_sqlite;
 mod origins;
+mod overview;
 mod ownership;
 mod package;
 mod project;
 mod protection;
+mod refusals;
 mod replicated;
 mod routes;
 mod saved;

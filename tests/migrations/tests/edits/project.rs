@@ -97,6 +97,11 @@ impl Project {
         fs::write(self.domain().join(file), text).unwrap();
     }
 
+    pub(super) fn set_edition(&self) {
+        let edition = "[package.metadata.doudou]\nedition = \"2027\"\n";
+        fs::write(self.root().join("Cargo.toml"), super::package::manifest() + edition).unwrap();
+    }
+
     /// Returns the text of each file of the domain.
     pub(super) fn files(&self) -> BTreeMap<String, String> {
         let entries = fs::read_dir(self.domain()).unwrap().map(Result::unwrap);
@@ -148,6 +153,16 @@ impl Project {
         let run = Run::from(self.command(arguments).output().unwrap());
         self.log += &format!("$ {arguments}\n{}{}", run.out, run.err);
         run
+    }
+
+    /// Runs a sync. Fails if it is refused, but has changed a definition, a row or a record.
+    pub(super) async fn refusable(&mut self, arguments: &str) -> Result<Run, String> {
+        let before = self.dump().await;
+        let run = self.run(arguments);
+        match run.code != Some(1) || self.dump().await == before {
+            true => Ok(run),
+            false => Err("a refusal changes nothing".to_owned()),
+        }
     }
 
     pub(super) async fn sql(&mut self, sql: &str) -> sqlx::Result<()> {
@@ -211,6 +226,21 @@ impl Project {
     /// Returns the first value of a query.
     pub(super) async fn value(&mut self, sql: &str) -> String {
         self.query(sql).await.expect(sql).remove(0).remove(0).unwrap()
+    }
+
+    /// Returns the rows of doudou's own tables, or `None` for each that is missing.
+    pub(super) async fn records(&mut self) -> String {
+        let mut all = Vec::new();
+        for table in ["versions", "steps", "history"] {
+            all.push(self.query(&format!("SELECT * FROM doudou_{table} ORDER BY 1")).await.ok());
+        }
+        format!("{all:?}")
+    }
+
+    /// Returns all definitions and rows.
+    pub(super) async fn dump(&mut self) -> (String, Values, String) {
+        let definitions = self.command("--pre= inspect").output().unwrap().stdout;
+        (String::from_utf8(definitions).unwrap(), self.values().await, self.records().await)
     }
 
     pub(super) async fn values(&mut self) -> Values {

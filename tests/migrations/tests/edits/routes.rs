@@ -3,6 +3,8 @@
 use doudou_test_support::{mysql_server, needs};
 
 use super::consent::declare;
+use super::costs::{self, storage};
+use super::guesses::all_are_named;
 use super::project::Project;
 use super::trial::{HEAD, Trial};
 use super::unmanaged::trigger;
@@ -38,7 +40,13 @@ const FORMS: [&[&str]; 4] = [
         r#"#[dd(fill = "id")] o: i32,"#,
         "",
     ],
-    &["", "day: chrono::NaiveDate,", "host: std::net::IpAddr,", "#[dd(unique)] u: i32,"],
+    &[
+        "",
+        "day: chrono::NaiveDate,",
+        "host: std::net::IpAddr,",
+        "#[dd(unique)] u: i32,",
+        "m: Mood,",
+    ],
 ];
 const VALUES: &str = "UPDATE north_item SET n = 70000, s = title, o = nullif(id, 2)";
 
@@ -61,6 +69,19 @@ async fn apply(project: &mut Project, route: usize) -> bool {
             true
         }
     }
+}
+
+/// Syncs without flags, and then with them. Fails unless the plan has told the truth.
+async fn sync_truthfully(project: &mut Project) -> Result<bool, String> {
+    let (before, values) = (storage(project).await, project.values().await);
+    for arguments in ["sync", SYNC] {
+        let run = project.refusable(arguments).await?;
+        if run.code == Some(0) {
+            costs::is_true(project, &run, &before).await?;
+            return all_are_named(project, &run.out, &values).await.map(|()| true);
+        }
+    }
+    Ok(false)
 }
 
 #[tokio::test]
@@ -105,7 +126,10 @@ async fn random_edits_end_alike_by_every_route() {
                         "item.rs",
                         &item.replace(HEAD, &format!("{HEAD}\n{}", fields.join("\n"))),
                     );
-                    let is_accepted = apply(project, route).await;
+                    let is_accepted = match route {
+                        0 => sync_truthfully(project).await.expect(&project.log),
+                        _ => apply(project, route).await,
+                    };
                     project
                         .sql(if step == 0 { VALUES } else { "SELECT 1" })
                         .await
@@ -281,4 +305,39 @@ async fn no_route_gives_a_timestamp_an_implicit_default_or_removes_one() {
     }
     declare(&project, &AT.replace("timestamp", "timestamp(6)"));
     wrapped(&project, "sync", ECHO).ended(2).prints("would give a timestamp a default");
+}
+
+#[tokio::test]
+async fn a_script_drops_no_values_that_it_calls_absent() {
+    for arguments in ["plan --format sql", "plan --format sql --drop-table old"] {
+        for mut project in Project::on("maps").await {
+            project.begin("a: Option<i32>", "CREATE TABLE north_old (id int)").await;
+            let is_table = arguments.contains("old");
+            declare(&project, if is_table { "a: Option<i32>" } else { "" });
+            let script = project.run(arguments).ended(0).out;
+            let row = if is_table { "north_old VALUES (1)" } else { "north_item VALUES (1, 1)" };
+            project.sql(&format!("INSERT INTO {row}")).await.unwrap();
+            let before = project.values().await;
+            let error = project.script(&script).await.unwrap_err().to_string();
+            assert!(error.contains("more rows lose values"), "{error}");
+            assert_eq!(project.values().await, before);
+        }
+    }
+}
+
+#[tokio::test]
+async fn with_the_edition_a_script_stops_in_another_database() {
+    for (mut project, mut other) in
+        Project::on("map").await.into_iter().zip(Project::on("map").await)
+    {
+        declare(&project, "a: i32");
+        let lenient = project.run("plan --format sql").ended(0).prints("another database").out;
+        project.set_edition();
+        let script = project.run("plan --format sql").ended(0).out;
+        let error = other.script(&script).await.unwrap_err().to_string();
+        assert!(error.contains("written for another database"), "{error}");
+        assert!(other.values().await.is_empty());
+        other.script(&lenient).await.unwrap();
+        project.script(&script).await.unwrap();
+    }
 }

@@ -274,3 +274,32 @@ async fn a_plan_follows_its_server_to_another_name() {
         project.run(&format!("{APPLY} --url {url}")).ended(0).prints("1 to create");
     }
 }
+
+#[tokio::test]
+async fn a_continued_plan_undoes_no_hotfix() {
+    const WIDE: &str = r#"#[dd(type = "varchar(100)")] s: String"#;
+    for mut project in Project::on("ma").await {
+        let narrow = WIDE.replace("100", "50");
+        declare_two(&project, "a: i32", &narrow);
+        project.run("sync").ended(0);
+        declare_two(&project, "a: i32, b: Option<i32>", WIDE);
+        project.run(SAVE).ended(0);
+        project.sql("ALTER TABLE north_item ADD b int").await.unwrap();
+        let saved = fs::read_to_string(project.root().join("a.plan")).unwrap();
+        // The plans of 0.1.10 have no details.
+        let body = saved.rsplit_once("\nchecksum: ").unwrap().0.replace("\"details\"", "\"other\"");
+        let checksum = doudou_schema::release::fingerprint(&[&body]);
+        fs::write(project.root().join("old.plan"), format!("{body}\nchecksum: {checksum}"))
+            .unwrap();
+        let modify = "ALTER TABLE north_part MODIFY s";
+        for hotfix in ["varchar(500) NOT NULL", "varchar(50) NOT NULL DEFAULT 'x'"] {
+            project.sql(&format!("{modify} {hotfix}")).await.unwrap();
+            project.run(APPLY).ended(1).prints("outdated").prints("+ table `north_part`");
+            project.run("sync --plan old.plan").ended(1).prints("+ north_part: column `s`");
+        }
+        project.sql(&format!("{modify} varchar(50) NOT NULL")).await.unwrap();
+        project.run("sync --plan old.plan --dry-run").ended(0);
+        project.run(APPLY).ended(0);
+        project.run("check").ended(0);
+    }
+}

@@ -30,6 +30,8 @@ async fn a_write_after_the_backfill_is_reported_before_the_drop() {
         project.begin("a: i32", "INSERT INTO north_item VALUES (1, 1)").await;
         declare(&project, FILLED);
         project.run("sync").ended(1).prints("--allow-drop");
+        assert_eq!(project.values().await.len(), 2);
+        project.run("sync --keep-column item.a").ended(0);
         assert!(!project.run("plan").ended(0).out.contains("differs"));
         project.sql("UPDATE north_item SET a = 5").await.unwrap();
         for arguments in ["plan", "-q sync --allow-drop"] {

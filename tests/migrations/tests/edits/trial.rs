@@ -2,9 +2,11 @@
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use super::costs::{announces_copy, storage};
+use super::costs::{self, storage};
+use super::guesses::all_are_named;
 use super::project::{Project, Values};
 use super::unmanaged::{drop_trigger, trigger};
+use crate::cli::Run;
 
 pub(super) const CATALOG: &str = include_str!("catalog.txt");
 
@@ -232,14 +234,10 @@ impl Trial {
 
     /// Syncs the tables, which must then have the `expected` values. Returns `false` on a refusal.
     async fn forward(&mut self, expected: Values) -> Outcome<bool> {
-        let before = storage(&mut self.project).await;
-        let Some(plan) = self.sync_beside_unmanaged(&expected).await? else { return Ok(false) };
-        let is_copied = storage(&mut self.project).await != before;
-        // SQLite may give a table its former page again when it copies it twice.
-        ensure(
-            announces_copy(&plan) == is_copied || self.project.letter == 's' && !is_copied,
-            "the plan's cost is true",
-        )?;
+        let (before, old) = (storage(&mut self.project).await, self.project.values().await);
+        let Some(run) = self.sync_beside_unmanaged(&expected).await? else { return Ok(false) };
+        costs::is_true(&mut self.project, &run, &before).await?;
+        all_are_named(&mut self.project, &run.out, &old).await?;
         let values = self.project.values().await;
         for (column, rows) in &expected {
             let now = values.get(column);
@@ -251,8 +249,8 @@ impl Trial {
     }
 
     /// Syncs with a trigger, a view and a unique index on the table, and removes each that a refusal
-    /// names. Returns the plan that has run.
-    async fn sync_beside_unmanaged(&mut self, expected: &Values) -> Outcome<Option<String>> {
+    /// names. Returns the output of the runs.
+    async fn sync_beside_unmanaged(&mut self, expected: &Values) -> Outcome<Option<Run>> {
         let (letter, values) = (self.project.letter, self.project.values().await);
         let lost =
             values.keys().find(|key| !expected.contains_key(key) && !key.1.starts_with("up"));
@@ -269,7 +267,7 @@ impl Trial {
         let mut earlier = String::new();
         if letter != 's' {
             // A sync that postpones a drop keeps all that is undeclared, and succeeds.
-            let plain = self.project.run("sync");
+            let plain = self.project.refusable("sync").await?;
             if plain.code == Some(0) {
                 let copy = self.project.sql("CREATE INDEX unmanaged ON north_item (id)").await;
                 ensure(copy.is_err(), "an unmanaged index needs a flag")?;
@@ -280,7 +278,7 @@ impl Trial {
             "DROP INDEX unmanaged{}",
             if "ma".contains(letter) { " ON north_item" } else { "" }
         );
-        let mut run = self.project.run("sync --allow-drop");
+        let mut run = self.project.refusable("sync --allow-drop").await?;
         let has_index = self.project.sql(&drop_index).await.is_ok();
         ensure(
             has_index || letter != 's' && run.out.contains("`unmanaged`"),
@@ -298,15 +296,15 @@ impl Trial {
             .await
             .unwrap();
         if run.code != Some(0) && ["watch", "shown"].iter().any(|name| run.err.contains(name)) {
-            ensure(self.project.values().await == values, "a refusal changes nothing")?;
+            ensure(self.project.values().await == values, "a failure changes no value")?;
             run = self.project.run("sync --allow-drop");
         }
         // Beside `fill`, a change that an object holds up is postponed.
         if run.out.contains("is used by") {
             let rest = self.project.run("sync --allow-drop");
-            run = crate::cli::Run { out: run.out + &rest.out, ..rest };
+            run = Run { out: run.out + &rest.out, ..rest };
         }
-        Ok((run.code == Some(0)).then_some(earlier + &run.out))
+        Ok((run.code == Some(0)).then(|| Run { out: earlier + &run.out, ..run }))
     }
 
     async fn reverse(&mut self, is_renaming: bool) -> Outcome {

@@ -6,13 +6,15 @@
 use doudou_connect::mysql::error;
 
 use super::steps::added_keys;
-use crate::mysql::model::{ForeignKey, Table};
+use crate::mysql::model::{ForeignKey, Server, Table};
 use crate::mysql::session::Connection;
-use crate::mysql::sql::identifier;
+use crate::mysql::sql::{identifier, string};
 use crate::plan::{Object, Sign, Statement};
 
 pub(crate) const CHECKS_OFF: &str = "SET foreign_key_checks = 0";
 pub(crate) const CHECKS_ON: &str = "SET foreign_key_checks = 1";
+
+const ORPHANS: &str = "rows reference missing parent rows";
 
 /// The proof that the existing rows satisfy the foreign keys of a statement.
 #[derive(Debug, Clone)]
@@ -88,11 +90,10 @@ pub(crate) async fn validate(
     for key in keys {
         let cause = match has_orphans(connection, &table, key).await {
             Ok(false) => continue,
-            Ok(true) => "rows reference missing parent rows; fix them and run again".to_owned(),
+            Ok(true) => format!("{ORPHANS}; fix them and run again"),
             Err(error) => error::describe(&error),
         };
-        let drops = keys.iter().map(|key| format!("DROP FOREIGN KEY {}", identifier(&key.name)));
-        let undo = format!("ALTER TABLE {table} {}", Vec::from_iter(drops).join(", "));
+        let undo = undo(&table, keys);
         let state = match connection.query_yielding(&undo).await.error {
             None => "the statement's other changes were made".to_owned(),
             Some(_) => format!("the key exists, but is not validated, so first run: {undo}"),
@@ -102,31 +103,64 @@ pub(crate) async fn validate(
     Ok(())
 }
 
+/// Returns the statements with which a script does what [`validate`] does.
+pub(crate) fn validation(server: &Server, table: &str, keys: &[ForeignKey]) -> String {
+    let table = identifier(table);
+    let mut script = "-- If this check doesn't finish, the key isn't validated: drop it again.\n\
+                      SET @doudou_orphans = FALSE;\n"
+        .to_owned();
+    for key in keys {
+        script.extend(wait_for_deletes(server, key).map(|wait| wait + ";\n"));
+        let orphans = orphans(&table, key, "");
+        script += &format!("SET @doudou_orphans = @doudou_orphans OR EXISTS ({orphans});\n");
+    }
+    format!(
+        "{script}SET @doudou_undo = IF(@doudou_orphans, {}, 'DO 0');\n\
+         PREPARE doudou_undo FROM @doudou_undo;\nEXECUTE doudou_undo;\n\
+         SET sql_mode = IF(@doudou_orphans, '{ORPHANS}', @@sql_mode);\n",
+        string(&undo(&table, keys))
+    )
+}
+
+/// Returns the statement that drops the keys of the quoted table.
+fn undo(table: &str, keys: &[ForeignKey]) -> String {
+    let drops = keys.iter().map(|key| format!("DROP FOREIGN KEY {}", identifier(&key.name)));
+    format!("ALTER TABLE {table} {}", Vec::from_iter(drops).join(", "))
+}
+
+/// MariaDB adds a key without waiting for the open transactions that have deleted parent rows.
+fn wait_for_deletes(server: &Server, key: &ForeignKey) -> Option<String> {
+    server.is_mariadb().then(|| format!("LOCK TABLES {} READ; UNLOCK TABLES", parent(key)))
+}
+
 async fn has_orphans(
     connection: &mut Connection,
     table: &str,
     key: &ForeignKey,
 ) -> sqlx::Result<bool> {
-    let parent = parent(key);
-    // MariaDB adds a key without waiting for the open transactions that have deleted parent rows.
     let mut lock = "";
-    if connection.server().is_mariadb() {
-        let wait = format!("LOCK TABLES {parent} READ; UNLOCK TABLES");
+    if let Some(wait) = wait_for_deletes(connection.server(), key) {
         match connection.query_yielding(&wait).await.error {
             Some(error) if error::is_refusal(&error) => lock = " LOCK IN SHARE MODE",
             Some(error) => return Err(error),
             None => {}
         }
     }
+    let answer = connection.query(orphans(table, key, lock)).await;
+    answer.error.map_or(Ok(answer.sets.iter().any(|rows| !rows.is_empty())), Err)
+}
+
+/// Returns a query that has a row if one in the quoted table lacks its parent, which it reads with
+/// the clause `lock`.
+fn orphans(table: &str, key: &ForeignKey, lock: &str) -> String {
     let own = Vec::from_iter(key.columns.iter().map(|name| format!("c.{}", identifier(name))));
     let pairs = key.references.iter().zip(&own);
     let equal = Vec::from_iter(pairs.map(|(name, own)| format!("p.{} = {own}", identifier(name))));
-    let query = format!(
+    format!(
         "SELECT 1 FROM {table} AS c WHERE {} IS NOT NULL \
-         AND NOT EXISTS (SELECT 1 FROM {parent} AS p WHERE {}{lock}) LIMIT 1",
+         AND NOT EXISTS (SELECT 1 FROM {} AS p WHERE {}{lock}) LIMIT 1",
         own.join(" IS NOT NULL AND "),
+        parent(key),
         equal.join(" AND ")
-    );
-    let answer = connection.query(query).await;
-    answer.error.map_or(Ok(answer.sets.iter().any(|rows| !rows.is_empty())), Err)
+    )
 }

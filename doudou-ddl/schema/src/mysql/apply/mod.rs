@@ -13,7 +13,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::Instant;
 
 use cluster_lock::Lease;
-use monitor::Monitor;
+use monitor::{Canceller, Monitor};
 use wrapper::leftovers;
 
 use super::diff::live::{cluster, rights, scratch, typed_plan};
@@ -21,7 +21,7 @@ use super::session::Connection;
 use crate::mysql::model::Schema;
 use crate::plan::{
     ApplyOptions, Change, Done, Error, Failed, Object, Options, Plan, Progress, Report, Sign,
-    Statement, admit,
+    Statement, admit, cancel_on,
 };
 
 const UNGUARDED: &str = "other sessions could write while a foreign key was dropped";
@@ -103,6 +103,7 @@ async fn run(
     connection.trials.findings.clear();
     let mut report = Report::default();
     let mut monitor = Monitor::new(connection);
+    let canceller = Box::pin(Canceller::new(connection, progress.abort_flag().is_some())).await;
     let mut unconverted: HashMap<_, _> = desired
         .tables
         .iter()
@@ -126,6 +127,8 @@ async fn run(
         // A wrapper prints its own progress.
         let is_wrapped = connection.steps.of(statement).is_some_and(|step| step.cost.is_wrapped);
         let interval = progress.poll_interval().filter(|_| !is_wrapped);
+        let abort_flag = progress.abort_flag().filter(|_| !is_wrapped);
+        let cancel = cancel_on(abort_flag, || Box::pin(canceller.cancel()));
         let watch = monitor.watch(interval, |stage| progress.advanced(number, &shown, stage));
         let work = async {
             if !is_locked {
@@ -140,6 +143,7 @@ async fn run(
         let result = tokio::select! {
             result = work => result,
             never = watch => match never {},
+            never = cancel => match never {},
         };
         // Ctrl-C reaches the tool too.
         if let Err(message) = &result

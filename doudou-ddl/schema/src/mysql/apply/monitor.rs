@@ -1,9 +1,9 @@
-//! Polls the server for the progress of a running statement, over a second connection.
+//! Polls the progress of a running statement, or cancels it, over a second connection.
 
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use doudou_connect::mysql::batch::Batcher;
+use doudou_connect::mysql::batch::{Answer, Batcher};
 use doudou_connect::mysql::{ConnectOptions, error};
 
 use crate::mysql::session::Connection;
@@ -82,6 +82,39 @@ impl Monitor {
             let fraction = row.text(1).parse::<f64>().ok().filter(|fraction| *fraction > 0.0);
             (row.text(0), fraction.map(|fraction| fraction.min(1.0)))
         }))
+    }
+}
+
+/// The query that tells the nodes behind a load balancer apart.
+const NODE: &str = "SELECT CONCAT_WS(' ', @@hostname, @@port, @@server_id)";
+
+fn node(answer: &Answer) -> Option<String> {
+    answer.sets.iter().flatten().next().map(|row| row.text(0))
+}
+
+/// Cancels the statements of one session.
+pub(super) struct Canceller {
+    options: ConnectOptions,
+    session: u64,
+    node: Option<String>,
+}
+
+impl Canceller {
+    /// Returns one that does nothing unless it `is_wanted`.
+    pub(super) async fn new(connection: &mut Connection, is_wanted: bool) -> Self {
+        let node = if is_wanted { node(&connection.query(NODE.to_owned()).await) } else { None };
+        Self { options: connection.target.clone(), session: connection.session.id, node }
+    }
+
+    /// Cancels the running statement. If that fails, `lock-status` still names it.
+    pub(super) async fn cancel(&self) {
+        // On another node, the id is that of someone else's session.
+        if self.node.is_some()
+            && let Ok(mut batcher) = Batcher::open(&self.options, &mut Vec::new()).await
+            && node(&batcher.query(NODE.to_owned()).await) == self.node
+        {
+            batcher.query(format!("KILL QUERY {}", self.session)).await;
+        }
     }
 }
 

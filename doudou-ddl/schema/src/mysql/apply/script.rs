@@ -4,17 +4,13 @@ use std::collections::BTreeSet;
 
 use doudou_connect::mysql::session::{SET_EXPLICIT, STRICT};
 
-use super::key_checks::{CHECKS_OFF, CHECKS_ON, KeyChecks};
+use super::key_checks::{CHECKS_OFF, CHECKS_ON, KeyChecks, validation};
 use super::statement::{is_lossy, lock_for_loss, loose_mode, recounts};
 use super::wrapper::leftovers;
 use crate::mysql::diff::live::{cluster, scratch};
 use crate::mysql::model::Schema;
 use crate::mysql::session::Connection;
-use crate::plan::{Allow, Error, Object, Plan, Statement};
-
-/// A script can't drop a key again when it finds an orphan, so it leaves the check to the server.
-const CHECKED_BY_COPY: &str =
-    "Unlike `sync`, this script blocks writes and copies the table to check the next foreign key.";
+use crate::plan::{Allow, Change, Error, Object, Plan, Statement};
 
 /// SQL has no assertion outside routines, but an invalid `sql_mode` fails with its own text.
 const UNCOUNTED: &str = "more rows lose values than were counted";
@@ -54,9 +50,7 @@ pub(crate) fn write(
         script.extend(is_locked.then(|| format!("\n{};\n", steps.lock)));
         for statement in group {
             let mut pinned = statement.sql.clone();
-            let step = steps.of(statement).filter(|step| {
-                !step.cost.is_estimate && !matches!(step.key_checks, KeyChecks::Afterwards(_))
-            });
+            let step = steps.of(statement).filter(|step| !step.cost.is_estimate);
             pinned.extend(step.and_then(|step| Some(format!(", {}", step.algorithm?))));
             let mut shown = show(statement, &pinned);
             if is_lossy(statement) && converted.insert(&statement.table) {
@@ -65,7 +59,10 @@ pub(crate) fn write(
             script.extend(statement.is_update().then_some("\nSET @doudou_backfill = 1;"));
             script += &match steps.of(statement).map(|step| &step.key_checks) {
                 Some(KeyChecks::Needless) => format!("\n{CHECKS_OFF};{shown}{CHECKS_ON};\n"),
-                Some(KeyChecks::Afterwards(_)) => format!("\n-- {CHECKED_BY_COPY}{shown}"),
+                Some(KeyChecks::Afterwards(keys)) => {
+                    let check = validation(connection.server(), &statement.table, keys);
+                    format!("\n{CHECKS_OFF};{shown}{CHECKS_ON};\n{check}")
+                }
                 Some(KeyChecks::On) | None => shown,
             };
             script.extend(statement.setting.as_ref().map(|_| format!("{restore};\n")));
@@ -75,13 +72,13 @@ pub(crate) fn write(
     script
 }
 
-/// Returns the checks that a statement's conversions still change no value, where the plan has
-/// counted none. Strict mode alone would let the server round numbers and times.
+/// Returns the checks that a statement's conversions and drops still lose no value, where the plan
+/// has counted none. Strict mode alone would let the server round numbers and times.
 fn expect_no_loss(statement: &Statement, restore: &str) -> impl Iterator<Item = String> {
-    let conversions = statement.changes.iter().filter(|change| {
-        change.allow == Some(Allow::DataLoss) && matches!(change.object, Object::Column(_))
+    let changes = statement.changes.iter().filter(|change| {
+        change.allow == Some(Allow::Drop) || matches!(change.object, Object::Column(_))
     });
-    let stakes = conversions.filter_map(|change| change.at_stake.as_ref());
+    let stakes = changes.filter_map(Change::limited_loss);
     stakes.filter(|stake| stake.rows == Some(0)).map(move |stake| {
         let check = format!(
             "SET @doudou_counted = ({}) = 0;\n\

@@ -226,7 +226,17 @@ impl Changes<'_> {
             false if !gets_now && !conversion::reads_zero(self.pair, desired) => {
                 self.push(edit, Risk::MayFail, None, Some(Rows { what: Cause::NoValue, ..rows }));
             }
-            false => self.push(edit, Risk::MayFail, Some(Allow::DataLoss), Some(rows)),
+            false => self.changes.push(Change {
+                risk: Risk::MayFail,
+                allow: Some(Allow::DataLoss),
+                at_stake: Some(self.pair.count(&rows)),
+                invented: match (gets_now, desired.auto_increment) {
+                    (true, _) => Some("the current time".to_owned()),
+                    (_, true) => Some("a new number".to_owned()),
+                    _ => counts::zero_value(&desired.ty),
+                },
+                ..Change::new(self.object, edit)
+            }),
         }
     }
 

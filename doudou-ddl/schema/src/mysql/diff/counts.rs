@@ -199,7 +199,7 @@ fn is_random(canonical: &str) -> bool {
 }
 
 /// Returns the implicit default of a `NOT NULL` column.
-fn zero_value(ty: &ColumnType) -> Option<String> {
+pub(super) fn zero_value(ty: &ColumnType) -> Option<String> {
     use ColumnType as T;
     Some(match ty {
         T::Integer { .. } | T::Decimal { .. } | T::Float { .. } | T::Bit(_) | T::Year => "0".into(),

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use sea_query::ColumnDef;
 
 use super::columns::{self, own_check, sequence};
-use super::counts::Rows;
+use super::counts::{Rows, zero_value};
 use super::method::Method;
 use super::{Options, computed, keys, labels, options, partitions};
 use crate::declared;
@@ -274,7 +274,10 @@ fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
         ColumnType::Json => pair.server.is_mariadb(),
         _ => false,
     };
-    if needs_one && !desired.nullable && desired.default.is_none() && desired.generated.is_none() {
+    let lacks_value = !desired.nullable && desired.default.is_none() && desired.generated.is_none();
+    if lacks_value && !needs_one && !desired.auto_increment {
+        change.invented = zero_value(&desired.ty).or(Some("the zero of the type".to_owned()));
+    } else if lacks_value && needs_one {
         let what = Cause::after_adding("rows without a valid value", &desired.name);
         let rows = pair.count(&Rows { condition: "TRUE".to_owned(), what });
         change = Change { risk: Risk::MayFail, at_stake: Some(rows), ..change };

@@ -20,6 +20,7 @@ use super::names::string;
 use super::session::{Fault, Session};
 use crate::plan::{
     Allow, AtStake, Cause, Change, Done, Error, Failed, Progress, RefusedChange, Report, TableLock,
+    cancel_on,
 };
 
 /// The longest time for which a waiting statement blocks requests. It is below the default of
@@ -129,12 +130,16 @@ impl Run<'_> {
         self.progress.started(first + at, &step.statement.render());
         let start = Instant::now();
         let interval = self.progress.poll_interval().filter(|_| step.cleanup.is_some());
+        let (server, sql) = (self.server, &step.statement.sql);
+        let cancel =
+            cancel_on(self.progress.abort_flag(), || Box::pin(monitor::cancel(server, sql)));
         let watch = monitor::watch(self.server, interval, &step.tables, |stage| {
             self.progress.advanced(first + at, &step.statement.render(), stage);
         });
         let result = tokio::select! {
             result = self.session.query(&step.statement.sql) => result,
             never = watch => match never {},
+            never = cancel => match never {},
         };
         result.map_err(|fault| Stop::Failed(at, fault))?;
         Ok(start.elapsed())
@@ -264,7 +269,7 @@ impl Run<'_> {
 
 /// Returns the statement with which a script repeats the count of a lossy change.
 pub(super) fn recount(change: &Change) -> Option<String> {
-    let stake = change.at_stake.as_ref().filter(|_| change.allow == Some(Allow::DataLoss))?;
+    let stake = change.limited_loss()?;
     let block = format!(
         "BEGIN IF ({}) > {} THEN RAISE 'more rows lose values than were counted'; END IF; END",
         stake.query, stake.rows?

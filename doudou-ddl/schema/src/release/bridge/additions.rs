@@ -8,8 +8,9 @@ use crate::declared::{Column, Table};
 use crate::is_required;
 use crate::release::difference::{Verdict, cost, sentence};
 use crate::release::expression::is_constant;
+use crate::release::lookalikes::Likeness;
 use crate::release::rule::Rule;
-use crate::release::usage::zero;
+use crate::release::usage::{default_text, zero};
 
 impl<'a> TableDiff<'a> {
     pub(super) fn add(&mut self, own: &'a Column) {
@@ -44,25 +45,31 @@ impl<'a> TableDiff<'a> {
         }
         let lacking = self.users(name, |used| used.is_none());
         let mut verdict = Verdict::Now;
-        let mut caution = None;
-        if let Some(old) = self.lookalike(own) {
+        let mut cautions = Vec::new();
+        if let Some((old, likeness)) = self.lookalike(own) {
             let advice = format!(
                 "if it was `{old}`, write `#[dd(rename_from = \"{old}\")]` to keep the values"
             );
-            match self.situation.role {
-                Role::Command | Role::Development => caution = Some(advice),
-                Role::Recorded | Role::Unrecorded => {
+            let is_service = matches!(self.situation.role, Role::Recorded | Role::Unrecorded);
+            let ty = match likeness {
+                Likeness::Same => Some("the same type"),
+                Likeness::Similar => self.situation.has_edition.then_some("a similar type"),
+            };
+            match ty.filter(|_| is_service) {
+                Some(ty) => {
                     verdict = Verdict::refused(format!(
-                        "`{old}` has the same type and no field; {advice}; if it is new, give it a \
+                        "`{old}` has {ty} and no field; {advice}; if it is new, give it a \
                          `fill` or a release of its own; if this version is the older one, run the newer"
                     ));
                 }
+                None => cautions.push(advice),
             }
-        } else if is_required(own) && !self.situation.has_steps {
-            caution = Some(
-                "rows without a value get zero or an empty one, unless the field has a `fill`"
-                    .into(),
-            );
+        }
+        if is_required(own) && !self.situation.has_steps && verdict == Verdict::Now {
+            let value = zero(own, &self.capacity(own)).as_ref().map(default_text);
+            let value = value.as_deref().unwrap_or("the zero of its type");
+            cautions
+                .push(format!("rows without a value get {value}, unless the field has a `fill`"));
         }
         let waits = Verdict::waits(&lacking).filter(|_| is_required(own));
         if waits.is_some() {
@@ -78,7 +85,7 @@ impl<'a> TableDiff<'a> {
         }
         let is_computed = own.generated.is_some() || own.auto.is_some() || !own.has_plain_default();
         let difference = self.need(change, verdict);
-        difference.caution = caution;
+        difference.caution = (!cautions.is_empty()).then(|| cautions.join("; "));
         difference.cost = is_computed.then_some(cost::MAY_COPY);
         if let Some(waits) = waits.filter(|_| column.default.is_some()) {
             self.note(format!("remove the default of `{name}`"), waits);
@@ -101,13 +108,14 @@ impl<'a> TableDiff<'a> {
             .filter(move |column| !self.is_declared(&column.name) && was_used(&column.name))
     }
 
-    /// Returns an existing column that has no field, and has the same type and nullability as the
-    /// new field `own`. The field may be a rename of it whose `rename_from` was forgotten.
-    fn lookalike(&self, own: &Column) -> Option<&'a str> {
-        let mut orphans = self.orphans().filter(|_| own.generated.is_none());
-        let found = orphans
-            .find(|old| old.nullable == own.nullable && self.capacity(old) == self.capacity(own));
-        found.map(|old| &*old.name)
+    /// Returns the existing column without a field that is most like the new field `own`. The
+    /// field may be a rename of it whose `rename_from` was forgotten.
+    fn lookalike(&self, own: &Column) -> Option<(&'a str, Likeness)> {
+        let rate = |old: &'a Column| {
+            let likeness = Likeness::of(self.kind(), (self.actual, old), (self.own, own))?;
+            Some((&*old.name, likeness))
+        };
+        self.orphans().filter_map(rate).min_by_key(|(_, likeness)| *likeness)
     }
 
     /// Returns advice for the error message if a recorded version has renamed this field's column.

@@ -92,11 +92,13 @@ impl TableDiff<'_> {
         if let Some(transition) =
             self.transition(name).filter(|transition| transition.stage > Stage::Abandoned)
         {
-            // A column that mirrors another one is marked as abandoned, and keeps its record until
-            // it is dropped. That record shows later syncs that its values are out of date.
-            let is_copy = transition.stage <= Stage::Open
-                && (transition.twin().is_some() || !transition.down.is_empty());
-            self.plan(transition.clone(), if is_copy { Action::Abandon } else { Action::Forget });
+            // A column that mirrors another one, or whose backfill is unfinished, is marked as
+            // abandoned. It keeps its record until it is dropped, which shows later syncs that its
+            // values are out of date or missing.
+            let is_copy = transition.twin().is_some() || !transition.down.is_empty();
+            let is_stale =
+                transition.stage == Stage::Filling || transition.stage == Stage::Open && is_copy;
+            self.plan(transition.clone(), if is_stale { Action::Abandon } else { Action::Forget });
             return Verdict::Next;
         }
         if self

@@ -93,6 +93,10 @@ impl<'a> TableDiff<'a> {
         if is_tightening && self.is_superseded {
             return false;
         }
+        // The struct that has this field continues its backfill.
+        if self.situation.kept.contains(&(self.own.name.clone(), own.name.clone())) {
+            return true;
+        }
         if transition.stage <= Stage::Filling
             && own.fill.is_some()
             && !(is_tightening && own.nullable)
@@ -122,6 +126,12 @@ impl<'a> TableDiff<'a> {
             if !transition.down.is_empty() && transition.stage == Stage::Open && own.fill.is_some()
             {
                 self.plan(transition.clone(), Action::Prove(self.filling(own).1));
+            }
+            if transition.stage <= Stage::Filling && transition.fills_new_column() {
+                let caution = "the rows that it hasn't reached keep NULL; to finish it, give the \
+                               field its `fill` again";
+                self.note(format!("give up the backfill of `{}`", own.name), Verdict::Now)
+                    .caution = Some(caution.to_owned());
             }
             self.plan(transition.clone(), Action::Forget);
         }

@@ -129,6 +129,10 @@ pub(super) struct Situation<'a> {
     pub(super) obstacles: &'a Obstacles,
     /// The columns that this sync has already backfilled, as pairs of table and column name.
     pub(super) filled: &'a BTreeSet<(String, String)>,
+    /// The columns that have no field, and stay as they are, in the same form.
+    pub(super) kept: &'a BTreeSet<(String, String)>,
+    /// Whether the package of the structs has the edition.
+    pub(super) has_edition: bool,
 }
 
 impl Situation<'_> {

@@ -243,9 +243,8 @@ async fn rename_and_plan(
             let row = row.map_err(|error| rejected(&statement.table, error))?;
             stake.rows = Some(row.try_get(0)?);
             stake.remark.extend(row.try_get::<Option<&str>, _>(1).ok().flatten().map(example));
-            if change.allow == Some(Allow::DataLoss) {
-                losses.push((statement.table.clone(), stake.clone()));
-            }
+            losses
+                .extend(change.limited_loss().map(|loss| (statement.table.clone(), loss.clone())));
         }
         // A redefined column is listed once, plus once for each check that found rows.
         statement.changes.retain(|change| {

@@ -25,8 +25,8 @@ const CREATE_GUARD: &str = r#"CREATE TEMP TABLE doudou_guard (
 pub(crate) struct Basis {
     /// The definitions before any rename.
     pub(crate) catalog: Catalog,
-    /// The counts of the values that conversions would change, each with its table. Unlike the plan,
-    /// this includes the counts of zero.
+    /// The counts of the values that conversions would change, and of empty tables and columns that
+    /// are dropped, each with its table. Unlike the plan, this includes all counts of zero.
     pub(super) losses: Vec<(String, AtStake)>,
 }
 
@@ -47,15 +47,17 @@ pub(crate) fn write(
     for statement @ Statement { table, sql, .. } in &plan.statements {
         let present = renamed.get(table).unwrap_or(table).to_ascii_lowercase();
         let rebuilt = basis.catalog.get(&present).filter(|_| statement.effect() == Effect::Rebuild);
+        let is_lossy = matches!(statement.effect(), Effect::Rebuild | Effect::Drop);
+        for (_, AtStake { query, rows, .. }) in
+            basis.losses.iter().filter(|loss| is_lossy && loss.0 == *table)
+        {
+            body += &check("is_counted", &format!("SELECT ({query}) <= {}", rows.unwrap_or(0)));
+        }
         let Some(actual) = rebuilt else {
             body += &show(statement, sql);
             continue;
         };
         head += &check("is_unchanged", &is_unchanged(actual));
-        for (_, AtStake { query, rows, .. }) in basis.losses.iter().filter(|loss| loss.0 == *table)
-        {
-            body += &check("is_counted", &format!("SELECT ({query}) <= {}", rows.unwrap_or(0)));
-        }
         let rows = format!("count(*) FROM {}", identifier(table));
         body += &check("row_balance", &format!("SELECT {rows}"));
         body += &show(statement, sql);

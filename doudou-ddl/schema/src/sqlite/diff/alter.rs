@@ -168,9 +168,11 @@ impl<'a> Columns<'a> {
         let object = Object::Column(&*column.name);
         let is_stored = column.generated.is_none();
         let Some(stored) = old.column(&column.name) else {
-            self.changes.push(change(object, Edit::Add(ty.to_string()), Risk::Rebuild));
             let is_filled = column.nullable || column.default.is_some() || column.auto_increment;
-            return (is_stored && !is_filled).then(|| zero(ty));
+            let invented = (is_stored && !is_filled).then(|| zero(ty));
+            let added = change(object, Edit::Add(ty.to_string()), Risk::Rebuild);
+            self.changes.push(Change { invented: invented.clone(), ..added });
+            return invented;
         };
         if stored.recorded.is_some()
             && new.column(&column.name).is_some_and(|it| it.own == stored.own)
@@ -232,6 +234,9 @@ impl<'a> Columns<'a> {
                     replaces_null.then_some(Allow::DataLoss),
                     &[],
                 );
+                if let Some(nulls) = self.changes.last_mut().filter(|_| replaces_null) {
+                    nulls.invented = Some(zero(ty));
+                }
             }
         } else {
             let changed = change(object, Edit::set("generated from an expression"), Risk::Rebuild);

@@ -1,13 +1,16 @@
 //! Keeps a sync from giving existing rows a value that their struct cannot read.
 
+use std::collections::BTreeSet;
+
 use doudou_schema::Fill;
+use doudou_schema::declared::Table;
 
 use crate::db::handle::Db;
 use crate::error::{Error, Result};
 use crate::sql::Capabilities;
 use crate::sql::tree::{Node, Rows, Select};
 use crate::table::{Column, Tables, Type};
-use crate::value::{Cell, Content};
+use crate::value::{Cell, Content, FieldKind};
 
 /// Returns whether a field can read the value that existing rows get when its column is added.
 fn reads_initial_value(column: &Column, can: &Capabilities) -> bool {
@@ -50,4 +53,18 @@ impl Db {
         }
         Ok(())
     }
+}
+
+/// Returns the table's and the column's name for each field that is an enum with a `repr`.
+pub(super) fn numbered_enums(tables: Tables, declared: &[Table]) -> BTreeSet<(String, String)> {
+    let mut found = BTreeSet::new();
+    for (shape, table) in tables.0.iter().zip(declared) {
+        for (at, column) in table.columns.iter().enumerate() {
+            // Only such an enum states a range of one number.
+            if matches!(shape.field(at).kind, FieldKind::Integer { min, max } if min == max) {
+                found.insert((table.full_name().to_string(), column.name.clone()));
+            }
+        }
+    }
+    found
 }

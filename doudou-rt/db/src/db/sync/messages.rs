@@ -32,10 +32,6 @@ impl Progress for Log {
     }
 }
 
-fn title(change: &Change) -> String {
-    format!("{change}{}", change.hint)
-}
-
 /// Logs a statement that has run.
 fn log(statement: &Statement) {
     let verb = match statement.effect() {
@@ -48,9 +44,9 @@ fn log(statement: &Statement) {
         Some(match (change.object(), change.sign()) {
             (Object::Rows, _) => return None,
             (Object::Table, _) => change.edit.to_string(),
-            (_, Sign::Add) => format!("added {}", title(change)),
-            (_, Sign::Change) => format!("changed {}", title(change)),
-            (_, Sign::Remove) => format!("removed {}", title(change)),
+            (_, Sign::Add) => format!("added {}", change.title()),
+            (_, Sign::Change) => format!("changed {}", change.title()),
+            (_, Sign::Remove) => format!("removed {}", change.title()),
         })
     };
     let Statement { table, changes, .. } = statement;
@@ -157,7 +153,7 @@ fn lines(pass: &Pass, is_listed: impl Fn(&Change) -> bool) -> String {
                 .as_ref()
                 .and_then(|stake| Some(format!(" ({stake}: {})", stake.rows?)));
             let _ =
-                writeln!(lines, "  {table}: {verb} {}{}", title(change), rows.unwrap_or_default());
+                writeln!(lines, "  {table}: {verb} {}{}", change.title(), rows.unwrap_or_default());
         }
     }
     lines

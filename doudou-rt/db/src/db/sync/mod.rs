@@ -24,6 +24,7 @@ use doudou_schema::release::{
 };
 use doudou_schema::{Connection, Fill};
 
+use self::additions::numbered_enums;
 use self::messages::{Log, Restraint};
 use self::readable::Doubt;
 use self::steps::Step;
@@ -117,7 +118,9 @@ impl Db {
             None => (Role::Unrecorded, String::new(), Duration::ZERO),
         };
         let version = Version::new(service, &name, settings.target.kind(), &declared, window);
+        let numbered_enums = numbered_enums(tables, &declared);
         let mut release = Release::new(declared, options, role, version);
+        (release.has_edition, release.numbered_enums) = (tables.has_edition(), numbered_enums);
         release.mode = match settings.sync {
             _ if names.is_some() && settings.is_sync_unset => Mode::Apply,
             SyncMode::Apply => Mode::Apply,

@@ -18,7 +18,8 @@ use crate::mysql::session::Connection;
 use crate::mysql::sql::{identifier, string};
 use crate::plan::blocking::{COUNTING, row_beyond};
 use crate::plan::{
-    Cost, Edit, Error, Object, Sign, Statement, Work, Wrapper, rendered, split_alter,
+    Algorithm, Cost, Edit, Error, Lock, Object, Sign, Statement, TableLock, Work, Wrapper,
+    rendered, split_alter,
 };
 
 const INSTANT: &str = "ALGORITHM=INSTANT";
@@ -58,6 +59,30 @@ impl Connection {
     #[must_use]
     pub fn cost(&self, statement: &rendered::Statement) -> Option<Cost> {
         self.steps.by_sql.get(&statement.sql).map(|step| step.cost)
+    }
+
+    /// Returns the cost of an `ALTER TABLE` with the user's `ALGORITHM` and `LOCK`.
+    pub(crate) fn forced_cost(
+        &self,
+        statement: &Statement,
+        algorithm: Option<Algorithm>,
+        lock: Option<Lock>,
+    ) -> Option<Cost> {
+        let mut cost = self.steps.of(statement)?.cost;
+        // Unlike MariaDB, MySQL takes this for more than a limit.
+        let rebuilds = algorithm == Some(Algorithm::Inplace)
+            && !self.server().is_mariadb()
+            && changes_layout(statement);
+        let copies = algorithm == Some(Algorithm::Copy);
+        if copies || rebuilds {
+            cost.work = Work::Rewrite;
+        }
+        cost.lock = cost.lock.max(match lock {
+            Some(Lock::Exclusive) => Some(TableLock::AccessExclusive),
+            _ if copies || lock == Some(Lock::Shared) => Some(TableLock::Share),
+            _ => rebuilds.then_some(TableLock::ShareUpdateExclusive),
+        });
+        Some(cost)
     }
 
     /// Returns the work for which a statement blocks writes, if its table has more than `rows` rows.
@@ -190,6 +215,11 @@ impl Connection {
         let (_, all) = split_alter(zone::without_setting(statement)).filter(|_| statement.alter)?;
         let clauses =
             Vec::from_iter(all.iter().filter_map(|clause| for_copy(clause, table, is_mariadb)));
+        // MySQL rejects `LOCK=NONE` for a statement without clauses, but not for foreign keys.
+        if clauses.is_empty() {
+            let algorithm = if is_mariadb { NO_COPY } else { IN_PLACE };
+            return Some(Finding { method: Method::Definition, algorithm, is_estimate: false });
+        }
         let mut renamed = statement.changes.iter().filter_map(|change| match &change.edit {
             Edit::Rename { from } => Some(from),
             _ => None,

@@ -153,7 +153,7 @@ impl Diff<'_> {
         let is_computed = column.counter.is_some() || column.generated.is_some();
         if column.is_required && column.default.is_none() && !is_computed && self.has_rows(table) {
             if let Some(zero) = self.zero(&column) {
-                added.hint = format!("; existing rows get {zero}");
+                added.invented = Some(zero.clone());
                 column.default = Some(Sql::new(zero));
                 let dropped =
                     Change::new(Object::Column(name), Edit::Step("no default for new rows".into()));

@@ -1,0 +1,107 @@
+//! Draws tables as an entity-relationship diagram in Mermaid's syntax.
+
+use std::collections::HashSet;
+use std::fmt::Write as _;
+
+use doudou_schema::declared::{Column, ForeignKey, Index, IndexKind, Table};
+
+/// The most characters that Mermaid draws by default.
+pub(crate) const LARGEST: usize = 50_000;
+
+/// The most tables that stay legible side by side on a page.
+const WIDEST: usize = 8;
+
+/// Returns the diagram. A foreign key has a line only if its parent is among the tables.
+pub(crate) fn diagram(tables: &[Table], type_of: impl Fn(&Table, &Column) -> String) -> String {
+    let mut text = "erDiagram\n".to_owned();
+    let drawn = HashSet::<_>::from_iter(tables.iter().map(Table::full_name));
+    // Mermaid puts all tables without a parent into one row. Turned, the row can be scrolled.
+    let is_root =
+        |table: &&Table| !table.foreign_keys.iter().any(|key| drawn.contains(&key.parent));
+    text.extend((tables.iter().filter(is_root).count() > WIDEST).then_some("  direction LR\n"));
+    for table in tables {
+        let _ = writeln!(text, "  {} {{", quoted(&table.full_name().to_string()));
+        for column in &table.columns {
+            let _ = writeln!(text, "    {}", attribute(table, column, &type_of(table, column)));
+        }
+        text += "  }\n";
+    }
+    for table in tables {
+        for key in table.foreign_keys.iter().filter(|key| drawn.contains(&key.parent)) {
+            let [parent, child, label] =
+                [key.parent.to_string(), table.full_name().to_string(), key.columns.join(", ")]
+                    .map(|name| quoted(&name));
+            let _ = writeln!(text, "  {parent} {} {child} : {label}", cardinality(table, key));
+        }
+    }
+    text
+}
+
+/// Formats a column as `type name PK, FK`. A name that Mermaid can't spell follows as a comment.
+fn attribute(table: &Table, column: &Column, sql_type: &str) -> String {
+    let name = &column.name;
+    let is_alone = |index: &Index| index.parts.len() == 1 && index.columns().eq([name]);
+    let marks = [
+        ("PK", table.key_columns().any(|key| key == name)),
+        ("FK", table.foreign_keys.iter().any(|key| key.columns.contains(name))),
+        ("UK", table.indexes.iter().any(|index| is_unique(index) && is_alone(index))),
+    ];
+    let marks = Vec::from_iter(marks.iter().filter(|mark| mark.1).map(|mark| mark.0)).join(", ");
+    // Mermaid takes no comma or quote in a type, so its arguments are left out.
+    let (head, rest) = sql_type.split_once('(').unwrap_or((sql_type, ""));
+    let bare = format!("{head}{}", rest.rsplit_once(')').map_or("", |(_, tail)| tail));
+    let list = if bare.ends_with("[]") { "[]" } else { "" };
+    let spelled = word(name);
+    let comment = if spelled == *name { String::new() } else { quoted(name) };
+    let parts = [word(&bare) + list, spelled, marks, comment];
+    Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join(" ")
+}
+
+fn is_unique(index: &Index) -> bool {
+    index.kind <= IndexKind::Unique && index.condition.is_none()
+}
+
+/// Returns the ends of a foreign key's line: whether a row needs a parent, and how many share one.
+fn cardinality(table: &Table, key: &ForeignKey) -> String {
+    let is_optional = key.columns.iter().filter_map(|it| table.column(it)).any(|it| it.nullable);
+    let is_single = table.keys().filter(|index| is_unique(index)).any(|index| {
+        let within = index.columns().filter(|name| key.columns.iter().any(|own| own == name));
+        within.count() == index.parts.len()
+    });
+    format!("{}--{}", if is_optional { "|o" } else { "||" }, if is_single { "o|" } else { "o{" })
+}
+
+/// Whether Mermaid accepts a character in the words of an attribute, and shows it as it is.
+fn is_letter(letter: char) -> bool {
+    letter.is_alphanumeric() && matches!(letter, '0'..='z' | '\u{c0}'..='\u{faff}')
+}
+
+/// Joins the letters of a text with underscores, as a word that is no keyword and no Markdown.
+fn word(text: &str) -> String {
+    let parts = text.split(|letter| !is_letter(letter)).filter(|part| !part.is_empty());
+    let word = Vec::from_iter(parts).join("_");
+    let start = word.split(|letter: char| !letter.is_ascii()).next().unwrap_or_default();
+    let is_keyword = ["PK", "FK", "UK"].iter().any(|mark| start.eq_ignore_ascii_case(mark));
+    match is_keyword || !word.starts_with(|letter: char| !letter.is_ascii_digit()) {
+        true => format!("_{word}"),
+        false => word,
+    }
+}
+
+/// Quotes a text. Each character that Mermaid, Markdown or HTML could read becomes an entity code.
+fn quoted(text: &str) -> String {
+    let letters = Vec::from_iter(text.chars());
+    let is_letter_at = |at: usize| letters.get(at).is_some_and(|letter| is_letter(*letter));
+    // Mermaid takes any line with `direction LR` for a command.
+    let has_command = text.to_lowercase().contains("direction ");
+    let escape = |(at, letter): (usize, &char)| {
+        let is_inner = at > 0 && is_letter_at(at - 1) && is_letter_at(at + 1);
+        let is_plain = match letter {
+            '_' | '-' | '.' => is_inner,
+            ' ' => at > 0 && !has_command,
+            _ => *letter == ',' || is_letter(*letter),
+        };
+        if is_plain { letter.to_string() } else { format!("#{};", u32::from(*letter)) }
+    };
+    format!("\"{}\"", String::from_iter(letters.iter().enumerate().map(escape)))
+}

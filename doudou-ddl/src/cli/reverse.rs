@@ -8,6 +8,7 @@ use doudou_ddl::model::Mapping;
 use doudou_ddl::parse::has_wide_columns;
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::{Described, Table};
+use doudou_schema::release::records::unsynced_fields;
 use doudou_schema::reverse::{self, Reversed};
 
 use super::arguments::Sync;
@@ -60,11 +61,21 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
             }
             false => None,
         };
-        Ok((reversed, fresh))
+        let unsynced = unsynced_fields(connection, &parsed.declared, &reversed.described.tables);
+        let unsynced = unsynced.await?;
+        Ok((reversed, fresh, unsynced))
     };
-    let (Reversed { described, optional, warnings, .. }, fresh) =
+    let (Reversed { described, optional, warnings, .. }, fresh, unsynced) =
         session.connected(Waits::default(), describe).await?;
     output::warn(warnings);
+    output::warn(unsynced.iter().map(|field| {
+        format!("`{field}` has no column, so it stops being stored; if it is new, run `sync` first")
+    }));
+    let asks = !unsynced.is_empty() && !arguments.dry_run && !arguments.yes && output::can_ask();
+    if asks && !output::confirm("edit the structs?")? {
+        output::tell("nothing was changed");
+        return Ok(Outcome::Refused);
+    }
     let Described { tables, omitted: kept, approximate } = described;
     let edits = update_for_rows(&folder, prefix, &parsed, &tables, fresh.as_deref(), optional, "");
     let mut edits = edits.map_err(|error| failed(&error))?;

@@ -157,3 +157,25 @@ async fn a_named_foreign_key_of_the_first_records_is_known() {
         project.run("check").ended(0);
     }
 }
+
+#[tokio::test]
+async fn a_reverse_asks_before_it_skips_a_field_that_may_be_new() {
+    for mut project in Project::on("maps").await {
+        declare(&project, "a: i32, old: i32");
+        project.run("sync --records").ended(0);
+        project.sql("ALTER TABLE north_item DROP old").await.unwrap();
+        declare(&project, r#"#[dd(rename_from = "a")] b: i32, old: i32, new: i32"#);
+        let run = project.run("sync --reverse --dry-run").ended(0);
+        assert_eq!(run.err.matches("has no column").count(), 1, "{run:?}");
+        run.prints("`north_item.new` has no column");
+
+        // `script` gives the program a terminal.
+        let line = format!("'{}' --pre=north_ sync --reverse", crate::cli::executable().display());
+        let mut command = std::process::Command::new("sh");
+        command.args(["-c", r#"echo n | script -qec "$0" /dev/null"#, &line]);
+        let before = project.text();
+        let output = command.current_dir(project.root()).env("DATABASE_URL", &project.url).output();
+        crate::cli::Run::from(output.unwrap()).ended(1).prints("edit the structs?");
+        assert_eq!(project.text(), before);
+    }
+}

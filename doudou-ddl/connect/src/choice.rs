@@ -13,10 +13,9 @@ const NAMING: [&str; 4] = [URL, "DB_HOST", "DB_SCHEMA", "DB_PORT"];
 
 /// Returns the first doubt.
 fn doubt(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Option<String> {
-    let is_selected = profile.selection != Selection::None;
-    let of_profile = is_selected.then(|| match statements(profile).next() {
-        Some(_) => overruled_profile(chosen, lookup, profile),
-        None => silent_profile(chosen, profile),
+    let of_profile = (profile.selection != Selection::None).then(|| {
+        overruled_profile(chosen, lookup, profile)
+            .or_else(|| silent_profile(chosen, lookup, profile))
     });
     of_profile.flatten().or_else(|| overruled_part(chosen, lookup))
 }
@@ -78,7 +77,7 @@ impl Target {
                 let mut all = hosts.iter().flat_map(|list| list.split(',').chain([*list]));
                 all.any(|host| is_same_host(host, value))
             }
-            "DB_SCHEMA" => database == value,
+            "DB_SCHEMA" => database == value || self.has_namespace(value),
             // Kubernetes sets it to a URL for any service named `db`.
             _ => port.zip(value.trim().parse().ok()).is_none_or(|(own, it): (_, u16)| own == it),
         };
@@ -111,10 +110,12 @@ fn overruled_profile(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> 
     let loser = chosen.target.contradiction(lookup, profile)?;
     let cure = match (&chosen.winner.file, &profile.selection) {
         // Developers override their own profile, and a file that selects one is meant for it.
-        (Some(_), _) | (None, Selection::File(_)) if profile.is_development() => return None,
+        (Some(_), Selection::Environment) | (_, Selection::File(_)) if profile.is_development() => {
+            return None;
+        }
         (Some(file), Selection::File(selecting)) if file == selecting => return None,
         (Some(file), _) if profile.paths.contains(file) => "remove one of them".to_owned(),
-        (Some(_), Selection::Environment | Selection::File(_)) => {
+        (Some(_), Selection::Environment | Selection::File(_) | Selection::Name) => {
             format!("set {URL} in .env.{}.local", profile.name)
         }
         _ => "unset the variables in the environment, or give them the same database".to_owned(),
@@ -123,7 +124,19 @@ fn overruled_profile(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> 
 }
 
 /// Finds the reason why a profile that names no database was probably expected to.
-fn silent_profile(chosen: &Chosen, profile: &Profile) -> Option<String> {
+fn silent_profile(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Option<String> {
+    // A port or a name alone counts only if it moves the profile away from development.
+    let is_decisive = |name: &str| {
+        matches!(name, URL | "DB_HOST")
+            || !chosen.has_url && profile.repeated.iter().all(|repeated| repeated != name)
+    };
+    if statements(profile).any(|(name, _)| is_decisive(name)) {
+        return None;
+    }
+    let mut source = chosen.winner.file.clone();
+    if source.as_ref().is_some_and(|file| profile.paths.contains(file)) {
+        source = lookup("DB_HOST").ok()??.file;
+    }
     let Profile { name, selection, others, .. } = profile;
     let subject = match selection {
         Selection::Path => name.clone(),
@@ -134,14 +147,17 @@ fn silent_profile(chosen: &Chosen, profile: &Profile) -> Option<String> {
         Selection::File(selecting) => selecting != file && !selecting.ends_with(".env"),
         _ => true,
     };
-    let falls_back =
-        !profile.is_development() && chosen.winner.file.as_ref().is_some_and(is_borrowed);
-    let (problem, cure) = if let Some((wrong, entry, meant)) = misspelling(profile) {
+    let falls_back = !profile.is_development() && source.as_ref().is_some_and(is_borrowed);
+    let mut unresolved = NAMING.iter().filter_map(|name| Some((name, profile.entries.get(*name)?)));
+    let (problem, cure) = if let Some((name, entry)) = unresolved.find(|it| it.1.is_truncated) {
+        let problem = format!("names no database ({}: {name} is empty)", entry.location());
+        (problem, "set the variable that it refers to".to_owned())
+    } else if let Some((wrong, entry, meant)) = misspelling(profile) {
         (format!("names no database ({} has {wrong})", entry.location()), format!("write {meant}"))
-    } else if *selection == Selection::Path {
+    } else if *selection == Selection::Path && statements(profile).next().is_none() {
         ("names no database".to_owned(), format!("set {URL} there, or leave out `--env`"))
     } else if !others.is_empty() {
-        let cure = format!("correct the name, or create .env.{name}");
+        let cure = format!("correct the name, or create .env.{name}, which may be empty");
         (format!("has no file (there is {})", others.join(", ")), cure)
     } else if falls_back {
         let cure = format!("set {URL} in .env.{name}.local or in the environment");
@@ -157,7 +173,10 @@ fn silent_profile(chosen: &Chosen, profile: &Profile) -> Option<String> {
 fn misspelling(profile: &Profile) -> Option<(&str, &Entry, &'static str)> {
     let mut unknown = profile.entries.iter().filter(|(it, _)| settings::names().all(|n| n != *it));
     unknown.find_map(|(name, entry)| {
-        let meant = NAMING.into_iter().find(|meant| doudou_text::is_slip(name, meant))?;
+        // `LB_HOST` and `DB2_HOST` name other things.
+        let start = name.get(..2).filter(|_| !name.contains(|it: char| it.is_ascii_digit()))?;
+        let mut alike = NAMING.into_iter().filter(|meant| meant[..2].eq_ignore_ascii_case(start));
+        let meant = alike.find(|meant| doudou_text::is_slip(name, meant))?;
         Some((&**name, entry, meant))
     })
 }

@@ -26,7 +26,10 @@ mod tests;
 #[cfg(feature = "network")]
 pub mod topology;
 mod variables;
+#[cfg(feature = "network")]
 mod zone;
+#[cfg(not(feature = "network"))]
+mod zoneless;
 
 pub use error::Error;
 #[cfg(feature = "mysql")]
@@ -36,4 +39,7 @@ pub use mysql::Tls;
 pub use replicas::Replicas;
 pub use target::Target;
 pub use variables::{Chosen, Lookup, Variable};
+#[cfg(feature = "network")]
 pub use zone::Zone;
+#[cfg(not(feature = "network"))]
+pub use zoneless::Zone;

@@ -162,6 +162,17 @@ impl Target {
         }
     }
 
+    /// Whether a name is that of the namespace in the database, for which others use `DB_SCHEMA`.
+    #[cfg_attr(not(feature = "postgres"), expect(unused_variables))]
+    pub(crate) fn has_namespace(&self, name: &str) -> bool {
+        match self {
+            #[cfg(feature = "postgres")]
+            Self::Postgres(it) => it.schema.as_deref().unwrap_or("public") == name,
+            #[allow(unreachable_patterns, reason = "PostgreSQL may be the only database")]
+            _ => false,
+        }
+    }
+
     /// Returns the user and the password, if the database has accounts.
     fn account(&mut self) -> Option<(&mut String, &mut Option<String>)> {
         match self {

@@ -112,12 +112,10 @@ pub(crate) fn coming_year() -> impl Iterator<Item = i64> {
 }
 
 /// A regular expression for the names of the columns that record a write, and so hold no future time.
-#[cfg(feature = "network")]
 pub(crate) const STAMPS: &str = "^(gmt_)?(creat|updat|modif|insert)";
 
 /// Describes the first of some columns whose newest time is ahead of UTC by as many minutes as a zone
 /// can be.
-#[cfg(feature = "network")]
 pub(crate) fn column_ahead(columns: impl IntoIterator<Item = (String, i64)>) -> Option<String> {
     let (column, minutes) = columns.into_iter().find(|it| (20..=14 * 60 + 5).contains(&it.1))?;
     Some(format!(

@@ -93,10 +93,10 @@ pub(crate) struct Common {
     /// Write `--pre=sync` for a prefix that is also a command name.
     #[arg(long, global = true, value_name = "PREFIX", num_args = 0..=1)]
     pub(crate) pre: Option<Option<String>>,
-    /// Folder or file of the structs (default: `src/domain[.rs]` or `domain[.rs]`).
+    /// Folder or file of the structs (default: `[src/]domain[.rs]`).
     #[arg(long, global = true, value_name = "DIR")]
     pub(crate) domain: Option<PathBuf>,
-    /// The profile, such as `prod`, or a file of variables (default: the service's `.env` files).
+    /// A profile such as `prod`, or a file of variables (default: as a service).
     #[arg(long, global = true, value_name = "PROFILE|FILE")]
     pub(crate) env: Option<PathBuf>,
     /// The database URL, such as mysql://user:password@host:port/database.

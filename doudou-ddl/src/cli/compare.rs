@@ -183,9 +183,6 @@ pub(crate) async fn compare(
     // The structs come first, so that invalid ones create no database file.
     let declared = domain::declared(session)?;
     let target = session.database()?;
-    if matches!(purpose, Purpose::Check) {
-        session.note_database()?;
-    }
     if compare.time_zone.is_some() && !target.kind().computes_in_session_zone() {
         return Err(Failure::new("`--time-zone` has no effect on this database: leave it out"));
     }
@@ -194,6 +191,7 @@ pub(crate) async fn compare(
     let mut options = selection::options(session);
     options.dropped_tables.clone_from(&dropped);
     options.ignored_tables.extend(declared.views.iter().map(|view| view.name.clone()));
+    options.ignored_tables.extend(external.iter().cloned());
     options.time_zone.clone_from(&compare.time_zone);
     options.shows_values = matches!(purpose, Purpose::Review | Purpose::Sync(..));
     options.ignore_order = compare.ignore_order;
@@ -422,6 +420,7 @@ pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outco
 }
 
 fn report_drift(session: &Session<'_>, compared: &Compared<'_>) -> Result<Outcome, Failure> {
+    session.note_database()?;
     if let Some(text) = compared.nothing_to_do().filter(|_| !compared.pass.survey.has_faults()) {
         if !session.common.quiet {
             output::print(&text)?;

@@ -118,7 +118,7 @@ impl PlanFile {
                      after a rehearsal or a failover, pass --any-database"
                 ));
             }
-            let hash = fingerprint(&[identity.server.as_deref().unwrap_or(place)]);
+            let hash = identity.key(place);
             self.other_progress
                 .get_or_init(|| progress_file(&self.path.with_added_extension(hash)));
         }

@@ -134,8 +134,11 @@ pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Databas
             output::warn(warnings.iter().map(|warning| format!("--url: {warning}")));
             output::warn(target.read_zone(&lookup).map_err(failed)?);
             let other = target.contradiction(&lookup, profile);
-            output::warn(other.map(|it| format!("{it}, but --url selects {}", target.place())));
-            (target, "--url".to_owned(), None)
+            let other = other.map(|it| format!("{it}, but --url selects {}", target.place()));
+            // Two flags contradict each other. The other ways to select a profile always gave way.
+            let doubt = other.clone().filter(|_| profile.selection == Selection::Name);
+            output::warn(other.filter(|_| doubt.is_none()));
+            (target, "--url".to_owned(), doubt)
         }
         None => {
             let chosen = Target::choose(&lookup, profile).map_err(failed)?;

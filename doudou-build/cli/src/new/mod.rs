@@ -93,6 +93,14 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
         if is_repository_root(&workspace.root) && !workspace.root.join("Dockerfile").exists() {
             shared.extend(workflow);
         }
+        let has_workflow = workspace.root.join(".github/workflows/ci.yml").exists();
+        if let (Start::Sample(server, _), true) = (&start, has_workflow) {
+            output::note(format!(
+                "the tests need their server in CI too; unless .github/workflows/ci.yml has one, \
+                 add this above `steps:`\n{}",
+                server.for_workflow().trim_end()
+            ));
+        }
         shared.retain(|path, _| !workspace.root.join(path).exists());
         write(&workspace.root, &shared)?;
         workspace.manifest.save()?;

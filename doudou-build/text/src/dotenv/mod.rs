@@ -147,6 +147,8 @@ impl Files {
                 files.profile = Profile::new(name, selection);
                 let own = [".local", ""].map(|it| files.profile.read(directory, it, environment));
                 files.profile.list_others(directory);
+                files.profile.compare(&local);
+                files.profile.compare(&base);
                 own
             }
             None => {

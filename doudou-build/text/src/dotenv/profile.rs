@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
+use std::{env, fs, io, iter};
 
 use super::{
     Entry, Environment, Error, Files, PROFILE, is_development, is_present, is_profile, process,
@@ -37,7 +37,10 @@ pub struct Profile {
     /// Its own files that exist, by descending precedence.
     pub paths: Vec<PathBuf>,
     /// The assignments of those files, as if no other source overrode any of their variables.
+    /// One that is empty because of an unset variable counts as truncated.
     pub entries: BTreeMap<String, Entry>,
+    /// The variables whose values only repeat those of `.env` or `.env.local`.
+    pub repeated: Vec<String>,
     /// The files of the other profiles that may have been meant, if this one has none.
     pub others: Vec<String>,
 }
@@ -83,10 +86,23 @@ impl Profile {
         let files = Files::parse(path, &bytes, environment);
         // The environment can also override a variable that the file's own URL refers to.
         let others = |name: &str| environment(name).filter(|_| !files.entries.contains_key(name));
-        for (name, entry) in Files::parse(path, &bytes, &others).entries {
+        let filled = Files::parse(path, &bytes, &|name| environment(name).or(Some("set".into())));
+        let is_empty =
+            |all: &Files, name: &str| all.entries.get(name).is_none_or(|it| it.value.is_empty());
+        for (name, mut entry) in Files::parse(path, &bytes, &others).entries {
+            entry.is_truncated = is_empty(&files, &name) && !is_empty(&filled, &name);
             self.entries.entry(name).or_insert(entry);
         }
         files
+    }
+
+    /// Notes which of its variables are the same in a file of no profile.
+    pub(super) fn compare(&mut self, shared: &Files) {
+        let own = self.entries.iter();
+        let same = own.filter(|(name, own)| {
+            shared.entries.get(*name).is_some_and(|it| it.value == own.value)
+        });
+        self.repeated.extend(same.map(|(name, _)| name.clone()));
     }
 
     pub(super) fn list_others(&mut self, directory: &Path) {
@@ -114,7 +130,7 @@ fn profile_of(file: &str) -> Option<&str> {
 impl Files {
     /// Reads the files of `--env`: a file with this path, or else the profile with this name.
     pub fn of_argument(argument: &Path) -> Self {
-        let is_name = |name: &&str| !name.is_empty() && is_profile(name) && *name != "local";
+        let is_name = |name: &&str| !name.is_empty() && is_profile(name);
         match argument.to_str().filter(is_name) {
             Some(name) if !is_present(argument) => Self::of_name(name),
             _ => Self::of_path(argument),
@@ -125,16 +141,21 @@ impl Files {
     /// a developer's `.env.local`, unless the profile is for development.
     fn of_name(name: &str) -> Self {
         let mut profile = Profile::new(name.to_owned(), Selection::Name);
-        let is_member = Path::new("../Cargo.toml").is_file();
-        let directories = &[Path::new(""), Path::new("..")][..=usize::from(is_member)];
+        let directories = Vec::from_iter([PathBuf::new()].into_iter().chain(workspace_root()));
         let mut files = Self::default();
+        let mut unused = Self::default();
         for (suffix, shared) in [(".local", ".env.local"), ("", ".env")] {
             directories.iter().for_each(|it| files.append(profile.read(it, suffix, &process)));
-            if suffix.is_empty() || profile.is_development() && name != "test" {
-                let path = directories.iter().map(|it| it.join(shared)).find(|it| is_present(it));
-                path.iter().for_each(|path| files.append(Self::of_file(path, &process)));
+            let path = directories.iter().map(|it| it.join(shared)).find(|it| is_present(it));
+            let shared = path.map(|path| Self::of_file(&path, &process)).unwrap_or_default();
+            profile.compare(&shared);
+            match suffix.is_empty() || profile.is_development() && name != "test" {
+                true => files.append(shared),
+                false => unused = shared,
             }
         }
+        profile.compare(&unused);
+        files.keep_table_settings(unused);
         if profile.paths.is_empty() {
             let cause =
                 format!("it is no file, and no profile with .env.{name} or .env.{name}.local");
@@ -143,27 +164,38 @@ impl Files {
         Self { profile, ..files }
     }
 
-    /// Reads one file. Unless that has its own, the project's prefix and time zone stay: they describe
-    /// the tables, not the database.
     fn of_path(path: &Path) -> Self {
-        const KEPT: [&str; 2] = ["DB_PREFIX", "DB_TIME_ZONE"];
         let mut profile = Profile::new(path.display().to_string(), Selection::Path);
         let mut files = profile.add(path, &process);
         let own = path.file_name().and_then(|file| profile_of(file.to_str()?));
-        let mut project = Self::search(&|name| match own {
+        files.keep_table_settings(Self::search(&|name| match own {
             Some(own) if name == PROFILE => Some(own.to_owned()),
             _ => process(name),
-        });
-        project
-            .entries
-            .retain(|name, _| KEPT.contains(&&**name) && !files.entries.contains_key(name));
-        if !project.entries.is_empty() {
-            files.append(Self {
-                entries: project.entries,
-                paths: project.paths,
-                ..Self::default()
-            });
-        }
+        }));
         Self { profile, ..files }
     }
+
+    /// Takes the prefix and the time zone from files that `--env` replaces, unless these have their
+    /// own. They describe the tables, not the database.
+    fn keep_table_settings(&mut self, mut replaced: Self) {
+        for name in ["DB_PREFIX", "DB_TIME_ZONE"] {
+            if let Some(entry) = replaced.entries.remove(name) {
+                self.paths.push(entry.file.clone());
+                self.entries.entry(name.to_owned()).or_insert(entry);
+            }
+        }
+    }
+}
+
+/// Returns the root of the workspace above the working directory. The files of a root that is a
+/// package are its own.
+fn workspace_root() -> Option<PathBuf> {
+    let depth = env::current_dir().ok()?.ancestors().count();
+    let mut above = (0..depth).map(|levels| PathBuf::from_iter(iter::repeat_n("..", levels)));
+    let has = |text: &str, table| text.lines().any(|line| line.trim_start().starts_with(table));
+    let (root, manifest) = above.find_map(|directory| {
+        let text = fs::read_to_string(directory.join("Cargo.toml")).ok()?;
+        has(&text, "[workspace").then_some((directory, text))
+    })?;
+    (root != Path::new("") && !has(&manifest, "[package")).then_some(root)
 }

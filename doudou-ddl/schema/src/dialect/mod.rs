@@ -127,9 +127,22 @@ pub(crate) trait Dialect: Sync {
     /// Returns a query that has a row if the account can read a table or view of this name.
     fn exists(&self, name: &TableName) -> String;
 
-    /// Like [`exists`](Self::exists), also for a table that the account may not read.
-    fn is_in_catalogue(&self, name: &TableName) -> String {
-        self.exists(name)
+    /// Returns a query for the tables with a plain name in any namespace, as `DROP TABLE` takes them.
+    /// It includes those that the account may not read, as far as the catalogue does.
+    fn all_named(&self, name: &str) -> String {
+        let exists = self.exists(&TableName { namespace: None, name: name.to_owned() });
+        format!("SELECT {} FROM ({exists}) AS found", self.string(name))
+    }
+
+    /// Returns a query for the tables that use a type, if tables can share one.
+    fn users_of_type(&self, _name: &str) -> Option<String> {
+        None
+    }
+
+    /// Returns queries whose rows change when the server restarts. Only a server whose copies can
+    /// have the same [identity](Self::server_identity) needs any.
+    fn process_identity(&self) -> &'static [&'static str] {
+        &[]
     }
 
     /// Returns queries whose rows tell this server from all others, whatever its address.

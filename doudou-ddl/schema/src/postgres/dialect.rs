@@ -118,19 +118,40 @@ impl Dialect for Postgres {
     }
 
     fn exists(&self, name: &TableName) -> String {
-        self.is_in_catalogue(name) + " AND has_table_privilege(pg_class.oid, 'SELECT')"
-    }
-
-    fn is_in_catalogue(&self, name: &TableName) -> String {
         let namespace = name.namespace.as_deref().map_or("current_schema()".into(), names::string);
         format!(
             "SELECT 1 FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace \
-             WHERE nspname = {namespace} AND relname = {}",
+             WHERE nspname = {namespace} AND relname = {} \
+             AND has_table_privilege(pg_class.oid, 'SELECT')",
             names::string(names::clip(&name.name))
         )
     }
 
-    /// A restored base backup keeps the identifier, but gets another timeline.
+    fn all_named(&self, name: &str) -> String {
+        format!("SELECT oid::regclass::text FROM pg_class WHERE relname = {}", names::string(name))
+    }
+
+    fn users_of_type(&self, name: &str) -> Option<String> {
+        let label = |namespace: &str, name: &str| {
+            format!(
+                "(SELECT concat(nullif(nspname, current_schema()) || '.', {name}) FROM pg_namespace \
+                 WHERE oid = {namespace})"
+            )
+        };
+        Some(format!(
+            "SELECT {} FROM pg_type t JOIN pg_attribute ON atttypid IN (t.oid, typarray) \
+             JOIN pg_class c ON c.oid = attrelid WHERE relkind IN ('r', 'p') AND {} = {}",
+            label("relnamespace", "relname"),
+            label("typnamespace", "typname"),
+            names::string(name)
+        ))
+    }
+
+    fn process_identity(&self) -> &'static [&'static str] {
+        &["SELECT extract(epoch FROM pg_postmaster_start_time())::text"]
+    }
+
+    /// A copy of the files keeps the identifier. It gets another timeline only if it is promoted.
     fn server_identity(&self) -> &'static [&'static str] {
         &["SELECT system_identifier::text, timeline_id::text, current_setting('port'), \
            current_schema()::text FROM pg_control_system(), pg_control_checkpoint()"]

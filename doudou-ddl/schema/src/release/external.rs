@@ -6,9 +6,11 @@
 use super::Release;
 use super::bridge::Bridge;
 use super::difference::Verdict;
+use super::facts::Facts;
 use super::usage::former_names;
+use crate::Connection;
 use crate::matching::is_listed;
-use crate::plan::{Conflict, Error, Plan};
+use crate::plan::{Conflict, Error, Object, Plan};
 
 impl Release {
     /// Whether another program owns a table, also one that its struct would rename.
@@ -34,7 +36,7 @@ impl Release {
         )
     }
 
-    pub(super) fn leave_external(&self, bridge: &mut Bridge) {
+    pub(super) fn leave_external(&self, facts: &Facts, bridge: &mut Bridge) {
         if self.external_tables.is_empty() {
             return;
         }
@@ -42,17 +44,42 @@ impl Release {
         bridge.tasks.retain(|task| !self.is_external(&task.table.to_string()));
         for difference in bridge.differences.iter_mut().filter(|it| self.is_external(&it.table)) {
             let verdict = if difference.is_needed { Verdict::refused } else { Verdict::Left };
-            difference.verdict = verdict(self.external_advice());
+            let mut own =
+                facts.wanted.iter().filter(|it| it.full_name().to_string() == difference.table);
+            difference.verdict = verdict(match own.any(|own| facts.table_of(own).is_none()) {
+                true => "another program owns the table, so run that program's migration, or take \
+                         the table over: remove it from `external-tables` in Cargo.toml"
+                    .to_owned(),
+                false => self.external_advice(),
+            });
             difference.caution = None;
         }
     }
 
-    /// Fails if the change of an own table would reach such a table, as through a foreign key.
-    pub(super) fn refuse_external(&self, plan: &Plan) -> Result<(), Error> {
-        let Some(statement) = plan.statements.iter().find(|it| self.is_external(&it.table)) else {
+    /// Fails if the change of an own table would reach such a table, through a foreign key or a
+    /// shared type.
+    pub(super) async fn refuse_external(
+        &self,
+        connection: &mut Connection,
+        plan: &Plan,
+    ) -> Result<(), Error> {
+        if self.external_tables.is_empty() {
+            return Ok(());
+        }
+        let mut reached = Vec::from_iter(plan.statements.iter().map(|it| it.table.clone()));
+        for change in plan.changes() {
+            if let Object::Type(name) = change.object()
+                && let Some(query) = connection.dialect().users_of_type(name)
+            {
+                let users = connection.query("reading the tables", &query).await?;
+                reached.extend(users.into_iter().flatten().flatten());
+            }
+        }
+        let Some(table) = reached.into_iter().find(|it| self.is_external(it)) else {
             return Ok(());
         };
-        let message = "this sync would have to alter it too, but another program owns it".into();
-        Err(Error::Conflicts(vec![Conflict { table: statement.table.clone(), message }]))
+        let message = "another program owns it, but this sync would change its foreign key or the \
+                       type of its column";
+        Err(Error::Conflicts(vec![Conflict { table, message: message.into() }]))
     }
 }

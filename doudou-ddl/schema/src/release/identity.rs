@@ -9,11 +9,12 @@ use super::fingerprint;
 use crate::Connection;
 use crate::plan::Error;
 
-/// Hashes of a database's name together with its server, and with its cluster.
+/// Hashes of a database's name together with its server, its process and its cluster.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Identity {
     /// `None` for a file, or if the server doesn't tell.
-    pub server: Option<String>,
+    server: Option<String>,
+    process: Option<String>,
     cluster: Option<String>,
 }
 
@@ -26,8 +27,15 @@ impl Identity {
         let dialect = connection.dialect();
         Ok(Self {
             server: hash(connection, dialect.server_identity()).await?,
+            process: hash(connection, dialect.process_identity()).await?,
             cluster: hash(connection, dialect.cluster_identity()).await?,
         })
+    }
+
+    /// Returns a name for the database at `place` that tells it from others, also after a restart.
+    #[must_use]
+    pub fn key(&self, place: &str) -> String {
+        fingerprint(&[self.server.as_deref().unwrap_or_default(), place])
     }
 
     /// Whether both are the same database. The address decides if a server doesn't tell. It must
@@ -36,7 +44,10 @@ impl Identity {
     pub fn is(&self, other: &Self, has_same_address: bool) -> bool {
         let is_peer = self.cluster.is_some() && self.cluster == other.cluster;
         match (&self.server, &other.server) {
-            (Some(own), Some(other)) => own == other || is_peer && has_same_address,
+            (Some(own), Some(theirs)) => match has_same_address {
+                true => own == theirs || is_peer,
+                false => own == theirs && self.process == other.process,
+            },
             _ => has_same_address,
         }
     }

@@ -100,7 +100,7 @@ impl Release {
             }
             let Survey { bridge, facts, .. } = &pass.survey;
             pass.plan = connection.plan(&bridge.tables, &self.options(bridge, facts)).await?;
-            self.refuse_external(&pass.plan)?;
+            self.refuse_external(connection, &pass.plan).await?;
             // Don't report a table as having no struct if it has one, and was only left out of the
             // plan because a later version defines it.
             let planned = BTreeSet::from_iter(bridge.tables.iter().map(|table| &table.name));

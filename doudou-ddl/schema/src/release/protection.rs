@@ -5,7 +5,6 @@
 
 use super::{history, store};
 use crate::Connection;
-use crate::declared::TableName;
 use crate::declared::names::{HISTORY, PROTECTION};
 use crate::plan::Error;
 
@@ -19,9 +18,19 @@ pub const REFUSAL: &str = "the database is protected, so it needs `doudou ddl pl
 /// # Errors
 /// The query fails.
 pub async fn is_on(connection: &mut Connection) -> Result<bool, Error> {
-    let name = TableName { namespace: None, name: PROTECTION.to_owned() };
-    let query = connection.dialect().is_in_catalogue(&name);
-    Ok(!connection.query("reading the tables", &query).await?.is_empty())
+    Ok(!marks(connection).await?.is_empty())
+}
+
+/// Lists the marks. A sync can reach the tables of any namespace, so each one counts.
+async fn marks(connection: &mut Connection) -> Result<Vec<String>, Error> {
+    let query = connection.dialect().all_named(PROTECTION);
+    Ok(connection
+        .query("reading the tables", &query)
+        .await?
+        .into_iter()
+        .flatten()
+        .flatten()
+        .collect())
 }
 
 /// Turns the protection on or off. Returns whether that changed it.
@@ -29,14 +38,17 @@ pub async fn is_on(connection: &mut Connection) -> Result<bool, Error> {
 /// # Errors
 /// The account may not create or drop the table.
 pub async fn set(connection: &mut Connection, is_wanted: bool) -> Result<bool, Error> {
-    if is_on(connection).await? == is_wanted {
+    let marks = marks(connection).await?;
+    if marks.is_empty() != is_wanted {
         return Ok(false);
     }
     if is_wanted {
         // Clusters demand a primary key.
         store::create(connection, PROTECTION, "id integer NOT NULL PRIMARY KEY").await?;
     } else {
-        connection.query("lifting the protection", &format!("DROP TABLE {PROTECTION}")).await?;
+        connection
+            .query("lifting the protection", &format!("DROP TABLE {}", marks.join(", ")))
+            .await?;
     }
     if store::exists(connection, HISTORY).await? {
         history::note(connection, if is_wanted { "protect" } else { "unprotect" }).await?;

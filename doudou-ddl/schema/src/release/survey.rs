@@ -260,7 +260,7 @@ impl Release {
             kept: &self.kept_columns,
             has_edition: self.has_edition,
         });
-        self.leave_external(&mut bridge);
+        self.leave_external(facts, &mut bridge);
         // A version that has started before must be able to restart. So a refused change that it
         // doesn't need is left to an operator, and doesn't fail the startup.
         let has_started = self.has_started(records);

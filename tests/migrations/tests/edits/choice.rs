@@ -110,6 +110,12 @@ impl Layout {
             (Selection::Misspelt, _) | (Selection::File, None) => true,
             (Selection::Variable | Selection::Name, None) if !is_exported => true,
             _ if read[0].2 != used => true,
+            // A name alone may only repeat that of development.
+            (_, Some(_))
+                if read.iter().all(|it| !matches!(it.0, 1 | 3) || it.1 == Form::NameAlone) =>
+            {
+                return None;
+            }
             // The environment may repeat the name of a file's URL, or hide a file's disagreement.
             (Selection::Variable | Selection::Name, None) if read[0].1 != Form::Url => return None,
             _ if read.iter().all(|it| it.2 == used) || read[0].1 == Form::Url && read[0].0 != 0 => {
@@ -212,6 +218,61 @@ async fn random_settings_select_the_database_of_the_model() {
     assert!(doubts.iter().all(|&count| count > 30), "{doubts:?}");
 }
 
+#[test]
+fn only_a_sign_of_another_database_is_a_doubt() {
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let port = socket.local_addr().unwrap().port();
+    let parts = format!("DB_HOST=127.0.0.1\nDB_PORT={port}\nDB_USER=u\nDB_SCHEMA=shop");
+    let postgres = format!("DATABASE_URL=postgres://u@127.0.0.1:{port}/shop\nDB_SCHEMA=public");
+    let (sample, exported) = ("DATABASE_URL=sqlite://sample.db", "sqlite://exported.db");
+    for (base, profile, url, doubt) in [
+        (sample, "DB_PORT=1", "", "names no database"),
+        (&*parts, "DB_SCHEMA=shop", "", "names no database"),
+        (&*parts, "DB_SCHEMA=live", "", ""),
+        (sample, "DATABASE_URL=${LIVE_URL}", exported, ".env.prod:1: DATABASE_URL is empty"),
+        (sample, "DATABASE_URL=${DATABASE_URL}", exported, ""),
+        (sample, "database_url=x", exported, "write DATABASE_URL"),
+        (sample, "LB_HOST=a\nDB2_HOST=b\nGDD_HOST=c\nDB_PASS=d\nDATABASE_URL2=e", exported, ""),
+        (sample, &*postgres, "", ""),
+    ] {
+        let folder = Folder::new().with(".env", base).with(".env.prod", profile);
+        for (flag, name) in [("--env prod", ""), ("", "prod")] {
+            let variables = [("GDD_ENV", name), ("DATABASE_URL", url)];
+            let log =
+                folder.run(&format!("-v {flag} lock-status"), &variables).prints("connecting").err;
+            let warning = log.lines().find(|line| line.contains(" is used, from "));
+            let is_expected =
+                warning.map_or(doubt.is_empty(), |it| !doubt.is_empty() && it.contains(doubt));
+            assert!(is_expected, "{profile}: {log}");
+        }
+    }
+    let folder =
+        Folder::new().with(".env.dev", sample).with(".env.local", "DATABASE_URL=sqlite://mine.db");
+    folder.run("--env dev protect", &[]).ended(2).prints("two databases");
+    folder
+        .run(&format!("--env dev --url {exported} protect"), &[])
+        .ended(2)
+        .prints("--url selects");
+}
+
+#[test]
+fn a_named_profile_has_the_files_of_a_deployment_and_the_prefix() {
+    let folder = Folder::new()
+        .with(".env.prod.local", "DATABASE_URL=sqlite://root.db")
+        .with("services/m/Cargo.toml", "[package]")
+        .with("services/m/.env.local", "DATABASE_URL=sqlite://mine.db\nDB_PREFIX=shop_")
+        .with("services/m/.env.prod", "DATABASE_URL=sqlite://member.db");
+    for (manifest, chosen) in [("[workspace]", "root.db"), ("[package]\n[workspace]", "member.db")]
+    {
+        folder.write("Cargo.toml", manifest);
+        let mut command = Command::new(crate::cli::executable());
+        command.args(["-v", "--env", "prod", "--pre", "lock-status"]).env_clear();
+        let run = Run::from(command.current_dir(folder.0.join("services/m")).output().unwrap());
+        run.prints(&format!("connecting to sqlite://{chosen}")).prints("prefix is `shop_`");
+    }
+}
+
 #[tokio::test]
 async fn a_profile_drops_nothing_in_another_database() {
     for mut project in Project::on("maps").await {
@@ -238,7 +299,7 @@ async fn a_service_in_doubt_destroys_nothing_and_with_the_edition_fails() {
         let db = connect(&project.url, &[("DB_SCHEMA", "other"), ("GDD_ENV", "dev")]).await;
         fails!(db.sync(dao::TABLES.with_edition()), Error::Config(_), "two databases");
         db.sync(before_dao::TABLES).await.unwrap();
-        fails!(db.sync(after_dao::TABLES), Error::Schema(_), "nothing is dropped, renamed");
+        fails!(db.sync(after_dao::TABLES), Error::Schema(_), "nothing is dropped or renamed");
     }
 }
 

@@ -84,7 +84,7 @@ async fn a_service_leaves_them_alone_and_starts_if_it_can() {
         let db = doudou_db::Db::test_on(&project.url, tables).await;
         assert_eq!(db.count(dao::user::ID.eq(1)).await.unwrap(), 0);
         let db = connect(&project.url, &[]).await;
-        fails!(db.sync(tables), Error::Schema(_), REVERSE);
+        fails!(db.sync(tables), Error::Schema(_), "run that program's migration");
         db.sync(dao::TABLES).await.unwrap();
         project.sql(r#"ALTER TABLE "user" ALTER score SET DEFAULT 55"#).await.unwrap();
         let before = project.run("--pre= inspect").out;
@@ -95,5 +95,26 @@ async fn a_service_leaves_them_alone_and_starts_if_it_can() {
         }
         project.sql(r#"ALTER TABLE "user" DROP score"#).await.unwrap();
         fails!(db.release(tables, "shop", "1.0.0").into_future(), Error::Schema(_), REVERSE);
+    }
+}
+
+#[tokio::test]
+async fn a_type_that_they_share_stays() {
+    for mut project in Project::on("p").await {
+        let note = |variant| {
+            format!(
+                "#[derive(Value)] pub enum State {{ Open, {variant} }}
+                 #[derive(Table)] pub struct Note {{ #[dd(pk)] id: i32, state: State }}"
+            )
+        };
+        project.write("mod.rs", &note("Done"));
+        project.run("sync").ended(0);
+        project.sql("CREATE TABLE north_customer AS SELECT * FROM north_note").await.unwrap();
+        list(&project, "\"customer\"");
+        assert!(!project.run("sync").ended(0).out.contains("--prune"));
+        for variant in [r#"#[dd(rename_from = "Done")] Closed"#, "Done, Late"] {
+            project.write("mod.rs", &note(variant));
+            project.run("sync").ended(2).prints("`north_customer`: another program owns it");
+        }
     }
 }

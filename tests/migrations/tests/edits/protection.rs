@@ -71,7 +71,7 @@ async fn no_service_changes_a_table() {
 }
 
 #[tokio::test]
-async fn a_role_that_may_not_read_the_mark_is_held_to_it() {
+async fn the_mark_holds_for_every_role_and_schema() {
     for mut project in Project::on("p").await {
         project.run("protect").ended(0);
         let role = format!("deployer_{}", std::process::id());
@@ -82,6 +82,11 @@ async fn a_role_that_may_not_read_the_mark_is_held_to_it() {
         declare(&project, "a: i32");
         let url = format!("postgres://{role}:secret@{}", project.url.rsplit_once('@').unwrap().1);
         project.run(&format!("sync --url {url}")).ended(1).prints(LIFT);
+        project.sql("CREATE SCHEMA other").await.unwrap();
+        let other = format!("--url {}?schema=other", project.url);
+        project.run(&format!("sync {other}")).ended(1).prints(LIFT);
+        project.run(&format!("unprotect {other}")).ended(0).prints("no longer");
+        project.run("sync").ended(0);
     }
 }
 

@@ -74,8 +74,8 @@ pub(super) fn quoted_url(url: &str) -> String {
 }
 
 /// Returns the lines of the manifest that leave these tables to the program that made them.
-fn external_tables(tables: &[Table]) -> String {
-    let names = tables.iter().map(|table| format!("    {},\n", quoted(&name(table))));
+fn external_tables(tables: &[&String]) -> String {
+    let names = tables.iter().map(|name| format!("    {},\n", quoted(name)));
     format!(
         "# Another program migrates these tables, so no sync changes them. To take one over, remove it.\n\
          external-tables = [\n{}]\n",
@@ -91,6 +91,7 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
     let all: Vec<String> = tables.iter().map(name).collect();
     let known: Vec<&String> = all.iter().chain(left_out.iter().map(|it| &it.0)).collect();
     output::line(format_args!("Found {}", output::count(known.len(), "table")));
+    let mut metadata = external_tables(&known);
     let mut options = arguments.conventions.clone();
     let prefix = omitted_prefix(options.prefix.clone(), &tables);
     options.prefix = options.prefix.or(Some(prefix.clone()).filter(|it| !it.is_empty()));
@@ -190,7 +191,6 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
     features.extend(crates.iter().map(|(name, _)| *name).filter(|name| *name == "bigdecimal"));
     let dependencies = crates.iter().map(|(name, entry)| format!("{name} = {entry}\n")).collect();
     files.insert(".env.local".into(), format!("DATABASE_URL={}\n", quoted_url(&url)));
-    let mut metadata = external_tables(&tables);
     metadata.extend((!remembered.is_empty()).then_some("# The options of `doudou crud`.\n"));
     metadata.extend(remembered.iter().flat_map(|(key, value)| [key, " = ", value, "\n"]));
     Ok(Application { files, dependencies, features, metadata, settings, sync })

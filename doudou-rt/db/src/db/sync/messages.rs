@@ -103,7 +103,7 @@ impl fmt::Display for Restraint {
                  production; connect to a database of your own"
             ),
             Self::Protected => f.write_str(protection::REFUSAL),
-            Self::Doubt(doubt) => write!(f, "nothing is dropped, renamed or overwritten: {doubt}"),
+            Self::Doubt(doubt) => write!(f, "nothing is dropped or renamed: {doubt}"),
         }
     }
 }

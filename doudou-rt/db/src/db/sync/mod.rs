@@ -256,7 +256,14 @@ impl Db {
         let Some(role) = &settings.tenant_role else { return Ok(()) };
         let applies = sync.release.mode == Mode::Apply;
         let admin = backend::admin(&settings.target)?;
-        admin.limit_role(connection, sync.release.tables(), role, applies).await
+        let all = sync.release.tables();
+        let mut own = all.to_vec();
+        own.retain(|table| !sync.release.is_external(&table.full_name().to_string()));
+        admin.limit_role(connection, &own, role, applies).await?;
+        if own.len() == all.len() {
+            return Ok(());
+        }
+        admin.limit_role(connection, all, role, false).await
     }
 
     /// Changes the tables, runs the steps, and makes the changes that waited for those. Returns the

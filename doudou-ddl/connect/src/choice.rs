@@ -53,7 +53,11 @@ impl Target {
     pub fn read_zone(&mut self, lookup: Lookup<'_>) -> Result<Option<String>, Error> {
         let text = lookup(settings::TIME_ZONE.about.name)?.map(|variable| variable.value);
         let zone = settings::TIME_ZONE.read(&|_| text.clone())?;
-        zone.map_or(Ok(None), |zone| self.declare_zone(&zone))
+        let Some(zone) = zone else { return Ok(None) };
+        if text.is_some_and(|text| text.trim().eq_ignore_ascii_case("Local")) {
+            self.prefer_client_zone(&zone);
+        }
+        self.declare_zone(&zone)
     }
 
     /// Describes the first statement of a profile that names another database.

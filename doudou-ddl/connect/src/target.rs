@@ -117,6 +117,42 @@ impl Target {
         }
     }
 
+    /// Returns the URL parameters that give another connection the same times. Empty for UTC.
+    pub fn zone_parameters(&self) -> String {
+        let all: Vec<Option<String>> = match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(options) => {
+                let is_plain = |zone: &&Zone| zone.is_utc() && options.client_zone.is_none();
+                let session = options.session_zone.as_ref().filter(|zone| !is_plain(zone));
+                vec![
+                    options.client_zone.as_ref().map(|zone| format!("loc={zone}")),
+                    session.map(|zone| format!("time_zone={zone}")),
+                ]
+            }
+            #[cfg(feature = "postgres")]
+            Self::Postgres(options) => {
+                let is_utc = options.zone().is_some_and(|zone| zone.is_utc());
+                let zone = options.time_zone.as_ref().filter(|_| !is_utc);
+                vec![zone.map(|zone| format!("TimeZone={zone}"))]
+            }
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(_) => Vec::new(),
+        };
+        Vec::from_iter(all.into_iter().flatten()).join("&")
+    }
+
+    /// Declares the zone of this process as `loc=Local` does, even if that is UTC here.
+    #[cfg_attr(not(feature = "mysql"), allow(unused_variables, clippy::unused_self))]
+    pub(crate) fn prefer_client_zone(&mut self, zone: &Zone) {
+        #[cfg(feature = "mysql")]
+        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
+        if let Self::MySql(options) = self
+            && options.time_zone().is_none()
+        {
+            options.client_zone = Some(zone.clone());
+        }
+    }
+
     /// Declares a zone as `DB_TIME_ZONE` does. Returns a warning if the database has no zone.
     ///
     /// # Errors

@@ -23,6 +23,8 @@ impl FromStr for Zone {
         let offset = ["GMT", "UTC", ""].into_iter().find_map(|start| upper.strip_prefix(start));
         let rules = match &*upper {
             "Z" => Some(TimeZone::UTC),
+            // Java's name, which is common in JDBC URLs.
+            "CTT" => TimeZone::get("Asia/Shanghai").ok(),
             // An image without zone files is in UTC.
             "LOCAL" if std::env::var_os("TZ").is_none() => {
                 Some(TimeZone::try_system().unwrap_or(TimeZone::UTC))

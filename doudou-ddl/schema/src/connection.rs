@@ -183,7 +183,7 @@ impl Connection {
         }
     }
 
-    /// Returns a write with the clock of the declared time zone, if the server's is in another one.
+    /// Returns SQL with the clock of the declared time zone, if the server's is in another one.
     #[cfg_attr(not(feature = "mysql"), allow(clippy::unused_self))]
     pub(crate) fn with_clock(&self, sql: String) -> String {
         #[cfg(feature = "mysql")]
@@ -294,6 +294,18 @@ impl Connection {
                 own.0.forced_cost(statement, apply.algorithm, apply.lock)
             }
             _ => self.cost(statement),
+        }
+    }
+
+    /// Returns the quoted names of the other tables that can't be read while a statement runs.
+    #[must_use]
+    #[cfg_attr(not(feature = "mysql"), expect(unused_variables))]
+    pub fn locked_with(&self, statement: &Statement) -> Vec<String> {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(own) => own.0.steps.locked_with(statement),
+            #[allow(unreachable_patterns, reason = "MySQL may be the only database")]
+            _ => Vec::new(),
         }
     }
 

@@ -14,7 +14,7 @@ use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
 use doudou_schema::plan::{Allow, ApplyOptions, Cost, Error, Statement};
 use doudou_schema::release::{
-    Forecast, Identity, Pass, Release, Role, Verdict, Version, protection, records,
+    Difference, Forecast, Identity, Pass, Release, Role, Verdict, Version, protection, records,
 };
 
 use super::arguments::{self, Compare, Online, PlanFormat};
@@ -31,6 +31,8 @@ pub(crate) struct Compared<'a> {
     /// The arguments of the sync that runs the plan, if one does.
     pub(crate) sync: Option<&'a arguments::Sync>,
     pub(crate) allows_unsafe_topology: bool,
+    /// The parameters of the time zone.
+    pub(crate) zone: String,
     /// The database's address for display, without the password.
     pub(crate) database: String,
     pub(crate) connection: &'a mut Connection,
@@ -274,6 +276,7 @@ pub(crate) async fn compare(
             options: compare,
             sync,
             allows_unsafe_topology: session.variables.setting(&ALLOW_UNSAFE_TOPOLOGY)?,
+            zone: target.zone_parameters(),
             for_records,
             database,
             connection,
@@ -366,6 +369,7 @@ async fn write_plan(
                     database: session.database()?.place(),
                     identity: Identity::read(connection).await?,
                     prefix: session.prefix.clone(),
+                    zone: Some(session.database()?.zone_parameters()),
                     options: arguments.compare.clone(),
                     shows_options: true,
                     own_tables: for_jobs.iter().map(|table| table.name.clone()).collect(),
@@ -390,7 +394,11 @@ async fn write_plan(
             if refusals.is_empty() { script } else { script::refused(&refusals, &script) }
         }
         PlanFormat::Markdown => {
-            let sections = overview::sections(&compared);
+            let mut sections = overview::sections(&compared);
+            // The text has them at its end, which is folded away here.
+            let later =
+                Vec::from_iter(pending::lines(&compared.pass.survey, Difference::is_pending));
+            sections.extend((!later.is_empty()).then_some(("postponed or not done", later)));
             markdown::plan(&compared.database, &compared.summary(), &sections, &compared.details())
         }
         PlanFormat::Json => {

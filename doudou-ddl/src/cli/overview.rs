@@ -19,7 +19,7 @@ pub(crate) fn sections(compared: &Compared<'_>) -> Vec<Section> {
     let all = [
         ("refused", refused.chain(text::refusals(plan, Allow::ALL)).collect()),
         ("guards that are off", guards(compared)),
-        ("options", options(compared.options)),
+        ("options", options(compared.options, &compared.zone)),
         ("losses", losses(compared)),
         ("invented values", survey.invented_values().to_vec()),
         ("blocking or copying", heavy(compared)),
@@ -68,7 +68,7 @@ fn given<const N: usize>(all: [(bool, &str); N]) -> Vec<String> {
 }
 
 /// Lists the other options that a saved plan keeps.
-fn options(options: &Compare) -> Vec<String> {
+fn options(options: &Compare, zone: &str) -> Vec<String> {
     // A new option doesn't compile until a plan shows it.
     let Compare {
         prune,
@@ -82,6 +82,7 @@ fn options(options: &Compare) -> Vec<String> {
     let mut all = given([(*prune, "`--prune`"), (*ignore_order, "`--ignore-order`")]);
     all.extend(drop_table.iter().map(|name| format!("`--drop-table={name}`")));
     all.extend(keep_column.iter().map(|name| format!("`--keep-column={name}`")));
+    all.extend((!zone.is_empty()).then(|| format!("the time zone `{zone}`")));
     all.extend(time_zone.iter().map(|zone| format!("`--time-zone={zone}`")));
     all
 }
@@ -109,7 +110,12 @@ fn heavy(compared: &Compared<'_>) -> Vec<String> {
     let created = statements.iter().filter(|one| one.effect() == Effect::Create);
     let created = BTreeSet::from_iter(created.map(|one| &one.table));
     let first = statements.iter().filter_map(|statement| {
-        Some((statement, compared.cost(statement).filter(Cost::is_heavy)?.to_string()))
+        let mut cost = compared.cost(statement).filter(Cost::is_heavy)?.to_string();
+        let others = compared.connection.locked_with(statement).join(", ");
+        cost.extend(
+            (!others.is_empty()).then(|| format!("; also blocks reads and writes of {others}")),
+        );
+        Some((statement, cost))
     });
     let later = compared.forecast.heavy.iter().map(|(one, cost)| (one, format!("later, {cost}")));
     let line = |(statement, cost): (&Statement, String)| {

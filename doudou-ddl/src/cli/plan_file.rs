@@ -30,6 +30,9 @@ pub(crate) struct Content {
     #[serde(default)]
     pub(crate) identity: Identity,
     pub(crate) prefix: String,
+    /// The parameters of the time zone. `None` in the plans of earlier releases.
+    #[serde(default)]
+    pub(crate) zone: Option<String>,
     pub(crate) options: Compare,
     /// Whether the text shows the options, which that of earlier releases doesn't.
     #[serde(default)]

@@ -1,11 +1,13 @@
 //! The `sync --reverse` command: tables → structs.
 
 use std::collections::HashSet;
+use std::path::Path;
 
+use doudou_build::syntax::package_settings;
 use doudou_ddl::Parsed;
 use doudou_ddl::emit::{EmitError, FileEdit, list_as_external, update_for_rows, write};
 use doudou_ddl::model::Mapping;
-use doudou_ddl::parse::has_wide_columns;
+use doudou_ddl::parse::{CRUD_PREFIX, has_wide_columns, manifest_path};
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::{Described, Table};
 use doudou_schema::release::records::unsynced_fields;
@@ -77,7 +79,15 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         return Ok(Outcome::Refused);
     }
     let Described { tables, omitted: kept, approximate } = described;
-    let edits = update_for_rows(&folder, prefix, &parsed, &tables, fresh.as_deref(), optional, "");
+    let edits = update_for_rows(
+        &folder,
+        prefix,
+        &parsed,
+        &tables,
+        fresh.as_deref(),
+        optional,
+        &omitted_prefix(&folder),
+    );
     let mut edits = edits.map_err(|error| failed(&error))?;
     let own =
         parsed.declared.iter().chain(&parsed.views).map(Table::full_name).collect::<HashSet<_>>();
@@ -109,6 +119,12 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         ));
     }
     Ok(Outcome::Done)
+}
+
+/// Returns the prefix that the project's structs omit, as `doudou crud` remembers it.
+fn omitted_prefix(domain: &Path) -> String {
+    let settings = manifest_path(domain).parent().map(package_settings).unwrap_or_default();
+    settings.into_iter().find(|(key, _)| key == CRUD_PREFIX).map(|it| it.1).unwrap_or_default()
 }
 
 fn failed(error: &EmitError) -> Failure {

@@ -26,7 +26,7 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
     let file = arguments.plan.as_deref().map(PlanFile::read).transpose()?;
     let saved = file.as_ref().map(|file| &file.content);
     if let Some(saved) = saved
-        && let Some(reason) = mismatch(session, arguments, saved)
+        && let Some(reason) = mismatch(session, arguments, saved)?
     {
         return Ok(refused(&[output::tame(&reason)]));
     }
@@ -97,14 +97,22 @@ async fn create_own_tables(
 }
 
 /// Returns the reason why a saved plan is not for this command.
-fn mismatch(session: &Session<'_>, arguments: &Sync, saved: &Content) -> Option<String> {
-    if saved.prefix != session.prefix {
+fn mismatch(
+    session: &Session<'_>,
+    arguments: &Sync,
+    saved: &Content,
+) -> Result<Option<String>, Failure> {
+    let zone = session.database()?.zone_parameters();
+    Ok(if saved.prefix != session.prefix {
         Some(format!("the plan was saved with another prefix: pass `--pre={}`", saved.prefix))
+    } else if let Some(saved) = saved.zone.as_ref().filter(|saved| **saved != zone) {
+        let [saved, zone] = [saved, &zone].map(|it| if it.is_empty() { "UTC" } else { it });
+        Some(format!("the plan was saved with the time zone `{saved}`, but now it is `{zone}`"))
     } else {
         (arguments.compare != Compare::default() && arguments.compare != saved.options).then(|| {
             "the plan was saved with other options, such as `--prune`: leave them out".to_owned()
         })
-    }
+    })
 }
 
 /// Shows the plan and decides whether it runs. Continues with the plan if the user confirmed it.
@@ -216,7 +224,7 @@ async fn apply(
         Ok((report, rest)) => {
             let outcome =
                 print_report(&report, &skipped, quiet || has_work && report.done.is_empty());
-            match if outcome == Outcome::Done { print_rest(&rest) } else { outcome } {
+            match if outcome == Outcome::Done { print_rest(&rest, release) } else { outcome } {
                 Outcome::Done => verify(connection, release).await,
                 Outcome::Failed | Outcome::Interrupted if interrupt.is_aborted() => {
                     tell("aborted: no statement of this sync is running");
@@ -262,9 +270,11 @@ fn lines(changes: &[RefusedChange]) -> Vec<String> {
 }
 
 /// Prints the changes that turned out to need a person after the first pass.
-fn print_rest(rest: &Pass) -> Outcome {
+fn print_rest(rest: &Pass, release: &Release) -> Outcome {
     let left = rest.survey.differences().iter().filter(|it| matches!(it.verdict, Verdict::Left(_)));
+    // The plan has named the differences in another program's tables.
     let lines: Vec<_> = left
+        .filter(|it| !release.is_external(&it.table))
         .map(|it| output::tame(&it.to_string()))
         .chain(pending::refusals(rest, &rest.allow))
         .collect();

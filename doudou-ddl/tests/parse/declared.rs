@@ -29,6 +29,7 @@ pub(crate) const RICH: &str = r#"
     #[dd(index(columns(note collation = "C" ops = "text_pattern_ops" desc nulls_last, day nulls_first),
                include(state), where = "state = 'Open'", options = "fillfactor = 70"))]
     pub struct Order {
+        // doudou: keep
         #[dd(references(Account.id, on_delete = "set null", on_delete_sets(account), deferred,
                         match_full, not_valid, not_enforced))]
         pub account: Option<i64>,

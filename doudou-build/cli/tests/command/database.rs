@@ -82,6 +82,7 @@ fn becomes_a_service(server: &'static TestServer) {
         &["Found 7 tables", "`log`", "zero dates", "`_prisma_migrations`"],
     );
     folder.enter("crm");
+    assert_has(&folder.read("Cargo.toml"), &["ignore-tables = [\"_prisma_migrations\"]"]);
     sql("CREATE TABLE t_pet (id int PRIMARY KEY, name text, created_at datetime(6), \
          update_at datetime ON UPDATE current_timestamp, deleted_at datetime(3), \
          fed datetime NOT NULL DEFAULT current_timestamp); INSERT INTO t_pet VALUES \
@@ -318,7 +319,8 @@ fn the_time_zone_is_a_setting_and_needs_no_code() {
         let (output, zone) = new("export TZ=CST-8;", "local", "", "--local-time");
         assert!(output.contains("local time of +08:00") && zone.unwrap() == "Local", "{output}");
         let (output, zone) = new("", "go", "?loc=Asia%2FShanghai", "--local-time");
-        assert!(output.contains("local time of Asia/Shanghai") && zone.is_none(), "{output}");
+        assert!(output.contains("local time of Asia/Shanghai"), "{output}");
+        assert_eq!(zone.unwrap(), "Asia/Shanghai");
         let (output, zone) = new("DB_TIME_ZONE=UTC", "utc", "", "");
         assert!(!output.contains("UTC") && zone.unwrap() == "UTC", "{output}");
     }

@@ -287,6 +287,11 @@ impl ConnectOptions {
             {
                 return Ok(false);
             }
+            "loc" if value.is_empty() => return Ok(false),
+            // Java's abbreviations are ambiguous: `CST` is in Chicago, but also in China.
+            "connectiontimezone" | "servertimezone" if value.len() == 3 && zone().is_err() => {
+                return Ok(false);
+            }
             "timezone" | "time-zone" => self.session_zone = zone()?,
             "loc" | "connectiontimezone" | "servertimezone" => self.client_zone = zone()?,
             // The values of Go's MySQL driver.
@@ -411,6 +416,8 @@ mod tests {
             ("loc=Asia/Tokyo&time_zone=%27%2B09%3A00%27", "Asia/Tokyo", "+09:00"),
             ("forceConnectionTimeZoneToSession=true&connectionTimeZone=UTC", "", "UTC"),
             ("connectionTimeZone=SERVER", "", ""),
+            ("serverTimezone=CTT", "Asia/Shanghai", ""),
+            ("serverTimezone=CST&loc=", "", ""),
         ] {
             let options = read(&format!("mysql://h/s?{parameters}")).unwrap();
             let zones = [options.client_zone, options.session_zone];

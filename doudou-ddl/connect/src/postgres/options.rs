@@ -111,8 +111,17 @@ impl Options {
     /// Fails if the text is malformed, has an unknown keyword, or asks for a security feature that
     /// is not supported.
     pub fn parse(text: &str, variables: Environment<'_>) -> Result<(Self, Vec<String>), Error> {
+        // `PGTZ` is often a person's preference for psql, so the project's own setting wins.
+        let own_zone = variables("DB_TIME_ZONE").filter(|zone| !zone.is_empty());
+        let variables =
+            &|name: &str| variables(name).filter(|_| name != "PGTZ" || own_zone.is_none());
         let mut keywords = Keywords::read(text, variables)?;
-        let mut warnings = Vec::new();
+        let personal_zone = variables("PGTZ").filter(|zone| {
+            !["", "UTC"].contains(&&**zone) && !text.to_lowercase().contains("timezone")
+        });
+        let mut warnings = Vec::from_iter(personal_zone.map(|zone| {
+            format!("PGTZ declares {zone} as the zone of the stored times; set DB_TIME_ZONE to confirm or replace that")
+        }));
         let defaults = sqlx::postgres::PgConnectOptions::new_without_pgpass();
         let user = keywords.take("user").unwrap_or_else(|| defaults.get_username().to_owned());
         let wanted = [

@@ -61,7 +61,7 @@ impl Backfill {
         progress: &mut dyn Progress,
     ) -> Result<bool, Error> {
         let dialect = connection.dialect();
-        let condition = format!("({})", dialect.in_update(&self.condition));
+        let condition = connection.with_clock(format!("({})", dialect.in_update(&self.condition)));
         let doing = format!("filling `{}`.`{}`", table.full_name(), self.column);
         let set = connection.with_clock(self.set(dialect, table));
         let key: Vec<&Column> = table.key_columns().filter_map(|name| table.column(name)).collect();

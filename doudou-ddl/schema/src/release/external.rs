@@ -12,6 +12,13 @@ use crate::Connection;
 use crate::matching::is_listed;
 use crate::plan::{Conflict, Error, Object, Plan};
 
+const MISSING: &str = "another program owns the table, so run that program's migration, or take the \
+    table over: remove it from `external-tables` in Cargo.toml";
+
+/// `sync --reverse` can't remove the keys that `#[dd(tenant)]` implies.
+const TENANT_KEYS: &str = "; a key with the tenant column needs a migration of that program, whose \
+    SQL `doudou ddl check` shows, or `across_tenants`, which lets a row refer to another tenant's";
+
 impl Release {
     /// Whether another program owns a table, also one that its struct would rename.
     #[must_use]
@@ -44,14 +51,16 @@ impl Release {
         bridge.tasks.retain(|task| !self.is_external(&task.table.to_string()));
         for difference in bridge.differences.iter_mut().filter(|it| self.is_external(&it.table)) {
             let verdict = if difference.is_needed { Verdict::refused } else { Verdict::Left };
-            let mut own =
-                facts.wanted.iter().filter(|it| it.full_name().to_string() == difference.table);
-            difference.verdict = verdict(match own.any(|own| facts.table_of(own).is_none()) {
-                true => "another program owns the table, so run that program's migration, or take \
-                         the table over: remove it from `external-tables` in Cargo.toml"
-                    .to_owned(),
-                false => self.external_advice(),
-            });
+            let own = facts.wanted.iter().find(|it| it.full_name().to_string() == difference.table);
+            let mut advice = self.external_advice();
+            if own.is_some_and(|own| facts.table_of(own).is_none()) {
+                advice = MISSING.to_owned();
+            } else if difference.is_needed
+                && own.is_some_and(|own| own.columns.iter().any(|column| column.is_tenant))
+            {
+                advice += TENANT_KEYS;
+            }
+            difference.verdict = verdict(advice);
             difference.caution = None;
         }
     }

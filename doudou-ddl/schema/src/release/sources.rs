@@ -154,7 +154,7 @@ async fn count_differing(
         "{}SELECT count(*) FROM {} WHERE {}",
         connection.like_writers(),
         dialect.table(&table.full_name()),
-        disagrees(dialect, table, formula)
+        connection.with_clock(disagrees(dialect, table, formula))
     );
     Ok(count(connection, &query).await?.unwrap_or(0))
 }

@@ -150,6 +150,7 @@ impl Task {
         }
         match operation {
             Operation::Run(sql) | Operation::ReplaceTrigger(sql) => {
+                let sql = connection.with_clock(sql);
                 connection
                     .query(&format!("changing the trigger or view for {subject}"), &sql)
                     .await?;
@@ -158,6 +159,7 @@ impl Task {
                 return backfill.run(connection, table, replicas, progress).await;
             }
             Operation::ExpectNone { query, problem } => {
+                let query = connection.with_clock(query);
                 let doing = if self.transition.twin().is_some() {
                     "comparing"
                 } else {

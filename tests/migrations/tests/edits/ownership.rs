@@ -37,7 +37,8 @@ async fn the_command_changes_only_the_own_tables() {
         // The structs are behind the owner's migration.
         declare(&project, THEIRS, OURS);
         project.run("check").ended(1).prints(REVERSE);
-        project.run("sync --allow-drop --allow-data-loss").prints(REVERSE);
+        project.run("plan --format markdown").ended(0).prints("**Postponed or not done**");
+        project.run("sync --allow-drop --allow-data-loss").ended(0).prints(REVERSE);
         project.sql("SELECT customer FROM north_note").await.unwrap();
         for fields in [
             "level: i64, phone: Option<i32>",
@@ -117,4 +118,45 @@ async fn a_type_that_they_share_stays() {
             project.run("sync").ended(2).prints("`north_customer`: another program owns it");
         }
     }
+}
+
+#[tokio::test]
+async fn a_plan_names_the_parent_that_a_copy_locks() {
+    const KEY: &str = "#[dd(references(Customer.id))] customer: i32, n: i32";
+    for mut project in Project::on("ma").await {
+        declare(&project, "", KEY);
+        project.run("sync").ended(0);
+        list(&project, "\"customer\"");
+        let changed =
+            KEY.replace("id))", "id, on_delete = \"cascade\"))").replace("n: i32", "n: i64");
+        declare(&project, "", &changed);
+        project.run("plan").ended(0).prints("also blocks reads and writes of `north_customer`");
+    }
+}
+
+#[tokio::test]
+async fn the_keys_of_tenants_have_advice_of_their_own() {
+    const KEY: &str = "#[dd(references(Customer.id))] customer: i32";
+    for mut project in Project::on("map").await {
+        declare(&project, "org: i32", &format!("org: i32, {KEY}"));
+        project.run("sync").ended(0);
+        list(&project, "\"*\"");
+        let auto = |text: String| {
+            project.write("mod.rs", &text.replace("#[dd(pk)]", "#[dd(pk(across_tenants))]"));
+        };
+        declare(&project, "#[dd(tenant)] org: i32", &format!("#[dd(tenant)] org: i32, {KEY}"));
+        auto(project.text());
+        project.run("sync").ended(1).prints("`across_tenants`");
+    }
+}
+
+#[tokio::test]
+async fn a_new_struct_omits_the_remembered_prefix() {
+    let mut project = Project::on("s").await.remove(0);
+    declare(&project, "", "");
+    project.run("--pre= sync").ended(0);
+    list(&project, "\"note\"]\r\ncrud-prefix = \"crm_\"\r\nignore-tables = [");
+    project.sql("CREATE TABLE crm_coupon (id integer NOT NULL PRIMARY KEY)").await.unwrap();
+    project.run("--pre= sync --reverse").ended(0);
+    assert!(project.text().contains("struct Coupon"), "{}", project.text());
 }

@@ -70,6 +70,70 @@ async fn existing_rows_get_the_local_time() {
 }
 
 #[tokio::test]
+async fn a_saved_plan_keeps_its_zone() {
+    for mut project in projects().await {
+        project.begin("", "INSERT INTO north_item (id) VALUES (1)").await;
+        declare(&project, "#[dd(fill = \"now()\")] pub seen: chrono::NaiveDateTime,");
+        project.run("plan").ended(0).prints("=Asia/Shanghai`");
+        project.run("plan --out a.plan").ended(0);
+        let plain = format!("sync --plan a.plan --url {}", project.url.split('?').next().unwrap());
+        project.run(&plain).ended(1).prints("=Asia/Shanghai`, but now it is `UTC`");
+        project.run("sync --plan a.plan").ended(0);
+    }
+}
+
+#[tokio::test]
+async fn the_trigger_of_a_fill_has_the_clock_of_its_backfill() {
+    for mut project in projects().await.into_iter().filter(|it| it.letter != 'p') {
+        project.begin("", "INSERT INTO north_item (id) VALUES (1)").await;
+        project.run("sync --records").ended(0);
+        let db = doudou_test_support::orm::connect(&project.url, &[]).await;
+        db.release(doudou_db::Tables::new(&[]), "shop", "1.0.0").await.unwrap();
+        // The running version gets the tables that the command has recorded.
+        let tables = "SELECT state FROM doudou_steps WHERE kind = 'baseline'";
+        project.sql(&format!("UPDATE doudou_versions SET definition = ({tables})")).await.unwrap();
+        declare(&project, "#[dd(fill = \"now()\")] pub seen: chrono::NaiveDateTime,");
+        project.run("sync").ended(0);
+        project.sql("INSERT INTO north_item (id) VALUES (2)").await.unwrap();
+        let spread =
+            "SELECT timestampdiff(HOUR, min(seen), max(seen)), count(seen) FROM north_item";
+        let found = project.query(spread).await.unwrap().remove(0);
+        assert_eq!(found, [Some("0".into()), Some("2".into())], "{}", project.log);
+    }
+}
+
+#[tokio::test]
+async fn a_zone_from_the_shell_is_named_and_gives_way() {
+    for project in Project::on("p").await {
+        declare(&project, "a: i32");
+        let plan = |own| {
+            let mut command = project.command("plan");
+            crate::cli::Run::from(
+                command.envs([("PGTZ", "Asia/Tokyo"), ("DB_TIME_ZONE", own)]).output().unwrap(),
+            )
+        };
+        plan("").ended(0).prints("PGTZ declares Asia/Tokyo");
+        assert!(!format!("{:?}", plan("UTC").ended(0)).contains("Tokyo"));
+    }
+    for project in Project::on("am").await {
+        declare(&project, "a: i32");
+        let run = project.command("plan").envs([("TZ", "UTC"), ("DB_TIME_ZONE", "Local")]).output();
+        crate::cli::Run::from(run.unwrap()).ended(0).prints("`loc=UTC`");
+    }
+}
+
+#[tokio::test]
+async fn a_field_that_stays_naive_keeps_its_time() {
+    for mut project in projects().await.into_iter().filter(|it| it.letter == 'p') {
+        let field = "pub at: chrono::NaiveDateTime,";
+        project.begin(field, &format!("INSERT INTO north_item VALUES (1, '{NOON}')")).await;
+        declare(&project, &format!("#[dd(type = \"timestamptz\")] {field}"));
+        project.run("sync --allow-data-loss").ended(0);
+        assert_eq!(project.value("SELECT at AT TIME ZONE 'UTC' FROM north_item").await, NOON);
+    }
+}
+
+#[tokio::test]
 async fn the_reverse_names_rows_in_an_undeclared_zone() {
     for mut project in Project::on("amp").await {
         let ahead = if project.letter == 'p' { "INTERVAL '8 hours'" } else { "INTERVAL 8 HOUR" };

@@ -92,6 +92,10 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
     let known: Vec<&String> = all.iter().chain(left_out.iter().map(|it| &it.0)).collect();
     output::line(format_args!("Found {}", output::count(known.len(), "table")));
     let mut metadata = external_tables(&known);
+    let bookkeeping = tables.iter().filter(|it| is_bookkeeping(it)).map(|it| quoted(&name(it)));
+    let bookkeeping = Vec::from_iter(bookkeeping).join(", ");
+    metadata
+        .extend((!bookkeeping.is_empty()).then(|| format!("ignore-tables = [{bookkeeping}]\n")));
     let mut options = arguments.conventions.clone();
     let prefix = omitted_prefix(options.prefix.clone(), &tables);
     options.prefix = options.prefix.or(Some(prefix.clone()).filter(|it| !it.is_empty()));

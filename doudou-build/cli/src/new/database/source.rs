@@ -108,7 +108,7 @@ impl Source {
 
 /// Opens a URL or the path of a SQLite file. The database is neither changed nor created. Also
 /// returns a value for `DATABASE_URL` that is valid in any folder, and one for `DB_TIME_ZONE` if the
-/// project needs it: that of the environment, or `Local` for `--local-time`.
+/// project needs it: that of the environment or the URL, or `Local` for `--local-time`.
 pub(super) fn open(given: &str, is_local: bool) -> Result<(Source, String, Option<String>)> {
     let (url, options) = match file_of(given) {
         Some(path) => (url_of(path.as_ref())?, "?mode=ro"),
@@ -118,6 +118,11 @@ pub(super) fn open(given: &str, is_local: bool) -> Result<(Source, String, Optio
     warnings.into_iter().for_each(output::warning);
     let exported = std::env::var(TIME_ZONE.about.name).ok().filter(|zone| !zone.is_empty());
     let zone = exported.or_else(|| (is_local && target.zone().is_none()).then(|| "Local".into()));
+    // The URL goes into a file that colleagues and production don't have.
+    let zone = zone.or_else(|| match url.split(['?', '&']).any(|it| it == "loc=Local") {
+        true => Some("Local".to_owned()),
+        false => Some(target.zone().filter(|zone| !zone.is_utc())?.to_string()),
+    });
     let zone = zone.filter(|_| target.kind() != Kind::Sqlite);
     target.read_zone(&|_| Ok(zone.clone().map(Variable::exported))).context(UNREADABLE)?;
     Ok((Source::open(&target)?, url, zone))

@@ -48,6 +48,8 @@ pub(crate) struct Steps {
     pub(crate) altered: BTreeMap<String, Arc<Altered>>,
     /// The `LOCK TABLES` that keeps other sessions out while a foreign key is missing.
     pub(crate) lock: String,
+    /// The quoted names of the tables in `lock`.
+    pub(crate) locked: BTreeSet<String>,
 }
 
 /// The canonical form of each changed table before and after the plan. New tables have only one.
@@ -110,7 +112,7 @@ impl Steps {
             let key_columns = key_columns.remove(&stored.name).unwrap_or_default();
             Some((name, Arc::new(Altered { old: old?, new, stored, key_columns, statements })))
         });
-        Self { by_sql, altered: altered.collect(), lock: lock_tables(locked) }
+        Self { by_sql, altered: altered.collect(), lock: lock_tables(locked.clone()), locked }
     }
 
     /// Notes that Galera runs each change of an existing table while all writes wait.
@@ -126,6 +128,13 @@ impl Steps {
 
     pub(crate) fn of(&self, statement: &Statement) -> Option<&Step> {
         self.by_sql.get(&statement.sql)
+    }
+
+    /// Returns the other tables that are locked while a statement runs.
+    pub(crate) fn locked_with(&self, statement: &Statement) -> Vec<String> {
+        let own = identifier(&statement.table);
+        let others = self.locked.iter().filter(|name| self.is_locked(statement) && **name != own);
+        others.cloned().collect()
     }
 
     pub(crate) fn is_locked(&self, statement: &Statement) -> bool {

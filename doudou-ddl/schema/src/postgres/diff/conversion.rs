@@ -6,7 +6,7 @@
 use super::Diff;
 use crate::declared::reading::{UUID, is_parsed_text};
 use crate::declared::{Column, Type as Rust};
-use crate::postgres::model::Type;
+use crate::postgres::model::{self, Table, Type};
 use crate::postgres::names::string;
 use crate::postgres::types::{Spelling, rust_type};
 
@@ -96,7 +96,16 @@ fn widens(old: &Type, new: &Type) -> Option<bool> {
 }
 
 impl Diff<'_> {
-    pub(super) fn conversion(&mut self, old: &Type, new: &Type) -> Conversion {
+    pub(super) fn conversion(
+        &mut self,
+        table: &Table,
+        old: &Type,
+        column: &model::Column,
+    ) -> Conversion {
+        let new = &column.ty;
+        // Such a field reads an instant in UTC.
+        let field = self.options.field(&table.name.name, &column.name);
+        let stays_naive = is_instant(new) && field.is_some_and(|field| field.ty == Rust::DateTime);
         let wraps = new.is_array() && !old.is_array();
         let mut old = old.clone();
         if wraps {
@@ -106,7 +115,7 @@ impl Diff<'_> {
             && !new.enumeration.as_ref().is_some_and(|it| self.replaced_enums.contains(it));
         let crosses = is_instant(&old) != is_instant(new);
         let has_local = is_local(&old) || is_local(new);
-        let local = self.declared_zone().filter(|_| crosses && has_local);
+        let local = self.declared_zone().filter(|_| crosses && has_local && !stays_naive);
         let widens = if stays { Some(true) } else { widens(&old, new).filter(|_| local.is_none()) };
         let zone = (crosses && local.is_none())
             .then(|| self.declared_zone().or_else(|| self.server_zone()))

@@ -194,6 +194,7 @@ pub(crate) async fn compare(
     options.dropped_tables.clone_from(&dropped);
     options.ignored_tables.extend(declared.views.iter().map(|view| view.name.clone()));
     options.ignored_tables.extend(external.iter().cloned());
+    options.shares_database = !external.is_empty();
     options.time_zone.clone_from(&compare.time_zone);
     options.shows_values = matches!(purpose, Purpose::Review | Purpose::Sync(..));
     options.ignore_order = compare.ignore_order;
@@ -211,7 +212,7 @@ pub(crate) async fn compare(
     release.ignores_mentions = compare.ignore_mentions;
     release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
     release.begins_records = sync.is_some_and(|sync| sync.records);
-    // A check lists all that differs, whoever may change it.
+    // `check` lists the differences in external tables too.
     if !matches!(purpose, Purpose::Check) {
         release.external_tables.clone_from(&external);
     }

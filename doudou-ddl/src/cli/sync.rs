@@ -138,6 +138,10 @@ fn review(
     }
     let mut refusals = compared.refusals(session, &pass.allow)?;
     let later = &compared.forecast.drops;
+    let idle = compared.release.idle_drops(pass, later);
+    output::warn(
+        idle.iter().map(|name| format!("`--allow-drop={name}` names nothing that is dropped")),
+    );
     refusals.extend(later.iter().filter(|(_, change)| change.is_refused(&pass.allow)).map(
         |(table, change)| {
             text::refusal(&RefusedChange { table: table.clone(), change: change.render() })

@@ -92,8 +92,11 @@ impl Tables {
                 (_, Some(reason)) => kept.push(Kept { table, reason }),
                 (Fate::Foreign(prefix), None) => kept.push(Kept::foreign(table, prefix)),
                 (Fate::Kept, None) => {
-                    let reason = "no struct declares it; `--prune` would drop it".to_owned();
-                    kept.push(Kept { table, reason });
+                    let next = match options.shares_database {
+                        true => "`sync --reverse` would write one",
+                        false => "`--prune` would drop it",
+                    };
+                    kept.push(Kept { table, reason: format!("no struct declares it; {next}") });
                 }
             }
         }

@@ -28,6 +28,9 @@ pub struct Options {
     /// Whether the rows of dropped tables and columns stay uncounted, which saves a scan.
     #[doc(hidden)]
     pub skips_drop_counts: bool,
+    /// Whether another program owns some tables, so that a table without a struct may be its own.
+    #[doc(hidden)]
+    pub shares_database: bool,
     /// MySQL and MariaDB: the time zone of the sessions that use the tables, such as `+08:00`.
     /// Default: UTC or the server's zone, as the rows show.
     pub time_zone: Option<String>,

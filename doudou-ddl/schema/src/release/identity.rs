@@ -32,7 +32,7 @@ impl Identity {
         })
     }
 
-    /// Returns a name for the database at `place` that tells it from others, also after a restart.
+    /// Returns a name for the database at `place` that is unique, and survives a restart.
     #[must_use]
     pub fn key(&self, place: &str) -> String {
         fingerprint(&[self.server.as_deref().unwrap_or_default(), place])

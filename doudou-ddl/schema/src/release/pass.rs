@@ -165,6 +165,23 @@ impl Release {
         self.allowed_drops.iter().any(|given| self.is_path(given, path))
     }
 
+    /// Returns the names in [`Self::allowed_drops`] that concern nothing in this pass or after it.
+    #[must_use]
+    pub fn idle_drops(&self, pass: &Pass, later: &[(String, Change)]) -> Vec<&str> {
+        let later = later.iter().map(|(table, change)| (&**table, change));
+        let changes = pass.plan.changes_by_table().chain(later);
+        let paths = Vec::from_iter(changes.flat_map(|(table, change)| change.paths(table)));
+        let waiting = pass.survey.differences().iter().filter(|it| it.verdict != Verdict::Now);
+        let is_idle = |given: &&str| {
+            let tables = [*given, given.rsplit_once('.').map_or(given, |(table, _)| table)];
+            !paths.iter().any(|path| self.is_path(given, path))
+                && !waiting
+                    .clone()
+                    .any(|it| tables.iter().any(|name| self.is_path(name, &it.table)))
+        };
+        self.allowed_drops.iter().map(String::as_str).filter(is_idle).collect()
+    }
+
     /// Returns a warning if a drop is allowed only by a name that allows a column's drop too.
     pub(super) fn ambiguous_drop(&self, table: &str, change: &Change) -> Option<String> {
         let [short, full] = change.paths(table);

@@ -35,10 +35,12 @@ pub(crate) fn lost(cause: impl std::fmt::Display) -> Error {
     Error::Connection(format!("the database connection was lost: {cause}"))
 }
 
-pub(crate) const SEE_PLAN: &str = "`doudou ddl plan` shows how the tables differ from the structs";
+/// A plan would leave out the tables that another program owns.
+pub(crate) const SEE_DRIFT: &str =
+    "`doudou ddl check` shows how the tables differ from the structs";
 
 pub(crate) fn missing(message: &str) -> Error {
-    Error::Schema(format!("{message}; {SEE_PLAN}"))
+    Error::Schema(format!("{message}; {SEE_DRIFT}"))
 }
 
 /// Returns the error for a missing table or view. The statement's own table doesn't show which of
@@ -46,7 +48,7 @@ pub(crate) fn missing(message: &str) -> Error {
 pub(crate) fn missing_table(message: &str) -> Error {
     Error::Schema(format!(
         "{message}; if it is a view, run its `CREATE VIEW`, because migrations don't create views; \
-         otherwise {SEE_PLAN}"
+         otherwise {SEE_DRIFT}"
     ))
 }
 
@@ -55,7 +57,7 @@ pub(crate) fn missing_column(message: &str, shape: Option<&Shape>) -> Error {
     let Some(view) = shape.filter(|shape| shape.table().is_view) else { return missing(message) };
     Error::Schema(format!(
         "{message}; if the view `{}` lacks the column, replace the view in SQL, because migrations \
-         don't change views; otherwise {SEE_PLAN}",
+         don't change views; otherwise {SEE_DRIFT}",
         view.name()
     ))
 }

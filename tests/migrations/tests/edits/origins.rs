@@ -93,6 +93,9 @@ async fn one_drop_is_allowed_and_another_column_is_kept() {
         for names in ["item.a", "item", ""] {
             project.run(&format!("sync --allow-drop={names}")).ended(1).prints("north_item.b");
         }
+        let misspelt = project.run("sync --allow-drop=item.a,itme.b").ended(1);
+        assert!(!misspelt.err.contains("item.a`"), "{}", project.log);
+        misspelt.prints("`--allow-drop=itme.b` names nothing");
         project.run("sync --keep-column item.x").ended(2).prints("can't be kept");
         project.run("sync --allow-drop=item.a --keep-column item.b").ended(0);
         assert!(project.sql("SELECT a FROM north_item").await.is_err());

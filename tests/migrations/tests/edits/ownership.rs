@@ -62,6 +62,7 @@ async fn the_command_changes_only_the_own_tables() {
         // A table that gets its struct from the database is the owner's too.
         declare(&project, THEIRS, OURS);
         project.sql("CREATE TABLE north_coupon (id integer NOT NULL PRIMARY KEY)").await.unwrap();
+        project.run("check").prints("north_coupon: no struct declares it; `sync --reverse`");
         project.run(REVERSE).ended(0);
         let manifest = fs::read_to_string(project.root().join("Cargo.toml")).unwrap();
         assert!(

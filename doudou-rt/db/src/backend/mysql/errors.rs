@@ -46,7 +46,7 @@ fn beyond_charset(cause: &str, shape: Option<&'static Shape>) -> Error {
     let table = shape.map(|shape| format!(" of `{}`", shape.name())).unwrap_or_default();
     warn_once(format!(
         "the charset of a column{table} cannot hold a text ({cause}); declare \
-         `#[dd(charset = \"utf8mb4\")]` and sync"
+         `#[dd(charset = \"utf8mb4\")]` and sync, or convert it in the program that owns the table"
     ));
     Error::invalid("a text has a character that is not supported here, such as an emoji")
 }

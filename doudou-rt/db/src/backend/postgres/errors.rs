@@ -6,7 +6,7 @@ use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
 use super::server_error::reworded;
 use crate::driver::errors::{
-    self, SEE_PLAN, duplicate, lost, missing, missing_column, missing_table,
+    self, SEE_DRIFT, duplicate, lost, missing, missing_column, missing_table,
 };
 use crate::driver::{Damage, Failure};
 use crate::error::Error;
@@ -121,7 +121,7 @@ fn recognize(
         (_, "42P01") => missing_table(message),
         (_, "42804" | "42883") if shape.is_some() => Error::Schema(format!(
             "{message}; if the query has raw SQL, use a function or operator that PostgreSQL has \
-             for these types, or add a cast; otherwise {SEE_PLAN}"
+             for these types, or add a cast; otherwise {SEE_DRIFT}"
         )),
         (_, "40001" | "40P01") => Error::Deadlock,
         (_, "55P03") => Error::LockTimeout,

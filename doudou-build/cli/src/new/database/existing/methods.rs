@@ -124,7 +124,8 @@ impl<'a> Site<'a> {
             return Err(failure!("it is a view"));
         } else if table.tenant().is_some() {
             return Err(failure!(
-                "it has tenants, and only your code knows the tenant of a caller"
+                "it has tenants, and only your code knows the tenant of a caller: generate the \
+                 methods before you add `#[dd(tenant)]`, as in docs/guides/crud.md#tables-with-tenants"
             ));
         }
         let fields = binding.fields.iter().zip(&table.columns).map(|(written, column)| {

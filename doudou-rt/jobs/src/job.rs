@@ -217,7 +217,7 @@ impl Later {
     }
 
     /// Gives the job a key, such as a customer. The jobs of a method with the same key run one at a
-    /// time across all replicas, in the order in which they were stored, and keys take turns.
+    /// time across all instances, in the order in which they were stored, and keys take turns.
     /// `#[job(per_key = 3)]` lets three run at once. All calls of an outbox share their keys.
     ///
     /// When a key's next job becomes eligible, it queues behind the method's other due jobs of the

@@ -17,7 +17,7 @@ static KINDS: RwLock<BTreeMap<String, Kind>> = RwLock::new(BTreeMap::new());
 
 #[derive(Clone)]
 pub(super) struct Kind {
-    /// The value in the header of a token. Replicas of different versions must agree on it.
+    /// The value in the header of a token. Instances of different versions must agree on it.
     pub(super) id: String,
     type_name: &'static str,
     /// The crate and the audiences. Kinds that differ in these belong to different services.

@@ -323,7 +323,7 @@ impl<C> Jwt<C> {
     }
 
     /// Returns a [readiness check](crate::Server::ready_check), which keeps requests away from a
-    /// replica that hasn't yet fetched the keys of all providers. A later outage of a provider
+    /// instance that hasn't yet fetched the keys of all providers. A later outage of a provider
     /// doesn't fail it.
     pub fn ready(&self) -> impl Fn() -> BoxFuture<Result<(), String>> + Send + Sync + use<C> {
         let shared = self.shared.clone();

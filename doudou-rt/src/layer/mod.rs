@@ -71,7 +71,7 @@
 )]
 //!
 //! These rate limits count in one process. `Quota` (feature `quotas`) counts in the database, for
-//! all replicas together.
+//! all instances together.
 //!
 //! The last layer that is added sees a request first:
 //!

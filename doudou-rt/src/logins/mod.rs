@@ -2,7 +2,7 @@
 //!
 //! [`Passwords`] hashes and verifies passwords, with brute-force protection. [`Sessions`] issues
 //! and verifies session tokens, single-use tokens and API keys. Both keep their state in the table
-//! `doudou_logins`, so all replicas share it. The manual's guide to accounts and authentication has
+//! `doudou_logins`, so all instances share it. The manual's guide to accounts and authentication has
 //! a complete example.
 
 mod api_keys;

@@ -1,4 +1,4 @@
-//! Pub/sub topics: events that are published in a transaction, streamed by every replica, and
+//! Pub/sub topics: events that are published in a transaction, streamed by every instance, and
 //! handled once by each subscriber. They are stored in the service's own database.
 //!
 //! ```no_run

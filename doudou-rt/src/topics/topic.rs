@@ -94,7 +94,7 @@ impl<T: Serialize + DeserializeOwned + Send + 'static> Topic<T> {
     }
 
     /// Returns the events of a key after `last_event_id`, or else those from now on. The stream
-    /// doesn't end, and has the same order on every replica.
+    /// doesn't end, and has the same order on every instance.
     ///
     /// The id `since-0` selects all events that are still kept. `since-N` with a larger `N` selects
     /// the events from the time `N` on, in milliseconds since 1970, and fails if one of them has

@@ -10,7 +10,7 @@
 //! with its own once it sees that no process enqueues that rule's ticks any more.
 //!
 //! A second row stores the current rule. With it, a restart of the current version ignores an old
-//! rule that an outgoing replica has written during a rolling deployment.
+//! rule that an outgoing instance has written during a rolling deployment.
 //!
 //! A third row lists the *siblings* of a scheduled method: the other methods of its trait. A worker
 //! that has a sibling but lacks the method shows that the method was removed. Any other worker may

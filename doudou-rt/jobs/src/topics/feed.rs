@@ -23,7 +23,7 @@ const RESCUE: Duration = Duration::from_secs(1);
 /// The interval of heartbeats, which report the topic's current position to every reader.
 const HEARTBEAT: Duration = Duration::from_secs(10);
 /// The time without a successful read after which the feed ends its streams, so that their clients
-/// reconnect to another replica.
+/// reconnect to another instance.
 const PATIENCE: Duration = Duration::from_secs(30);
 /// Maximum size of the cache of recent events that all readers share, in bytes.
 const LARGEST_RECENT: usize = 4 << 20;
@@ -298,7 +298,7 @@ impl Feed {
         })
     }
 
-    /// Ends the streams that wait, so that their clients try another replica.
+    /// Ends the streams that wait, so that their clients try another instance.
     fn cut_off(&self) {
         let mut state = lock(&self.state);
         state.is_cut_off = true;

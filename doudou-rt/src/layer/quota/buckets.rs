@@ -13,7 +13,7 @@ use crate::db::Db;
 use crate::login_table::digest;
 
 /// Number of timeouts after which requests stop waiting for a slow database. After only one, a
-/// brief delay would let each replica admit a whole burst.
+/// brief delay would let each instance admit a whole burst.
 pub(super) const PATIENCE: u32 = 3;
 
 /// Time after an error or a timeout before the next refill.

@@ -1,4 +1,4 @@
-//! Rate limits that all replicas share. `share` has the algorithm, `ledger` the queue of
+//! Rate limits that all instances share. `share` has the algorithm, `ledger` the queue of
 //! statements, and `buckets` the reaction to an outage.
 
 mod buckets;
@@ -30,7 +30,7 @@ const GENERATION: usize = 25_000;
 /// Time for which refunded tokens stay in this process. A flood would otherwise write for each.
 const REFUND_DELAY: Duration = Duration::from_millis(200);
 
-/// A rate limit per user, API key or tenant, which all replicas share through the database.
+/// A rate limit per user, API key or tenant, which all instances share through the database.
 ///
 /// Create a quota once. It keeps at most 50,000 keys in memory, which its clones share. All quotas of
 /// a [`Db`] together open up to three connections beyond `DB_POOL_SIZE`, so that a flood can't
@@ -47,13 +47,13 @@ const REFUND_DELAY: Duration = Duration::from_millis(200);
 ///
 /// # Batches
 ///
-/// Each key has a token bucket in one row of `doudou_logins`. A replica takes tokens from it in
+/// Each key has a token bucket in one row of `doudou_logins`. An instance takes tokens from it in
 /// batches, and spends them in memory. A batch starts at one token, and grows with the key's
 /// traffic to about 3% of the burst, or up to 10% if the burst refills within two seconds. When the
-/// bucket is empty, the replica rejects requests, and reads the row again at most every two seconds.
+/// bucket is empty, the instance rejects requests, and reads the row again at most every two seconds.
 /// The row expires when the bucket is full again.
 ///
-/// A key's first ten requests on a replica need a write each, unless they arrive together. So does
+/// A key's first ten requests on an instance need a write each, unless they arrive together. So does
 /// every admitted request under a low rate with a burst below 64. Keys that wait at the same time
 /// share their statements.
 ///
@@ -63,10 +63,10 @@ const REFUND_DELAY: Duration = Duration::from_millis(200);
 /// # Database outages
 ///
 /// A request waits for its turn for as long as the database responds. If the database doesn't respond
-/// within [the timeout](Self::with_timeout), the replica admits the request, logs a warning, and
+/// within [the timeout](Self::with_timeout), the instance admits the request, logs a warning, and
 /// counts it in `quota_fallback_requests_total`. After an error, or three times the timeout without a
-/// timely response, requests stop waiting until the database responds in time again, which the replica
-/// tests every second. Meanwhile, each replica allows the whole rate by itself. It reports those
+/// timely response, requests stop waiting until the database responds in time again, which the instance
+/// tests every second. Meanwhile, each instance allows the whole rate by itself. It reports those
 /// requests with the key's next batch, so a caller who has exceeded the quota waits longer
 /// afterwards.
 #[derive(Clone)]
@@ -142,7 +142,7 @@ impl Quota {
         self.admit(key.to_string()).await
     }
 
-    /// Gives `key` its whole burst again. Other replicas follow within two seconds.
+    /// Gives `key` its whole burst again. Other instances follow within two seconds.
     ///
     /// # Errors
     ///

@@ -96,7 +96,7 @@ impl Share {
     }
 
     /// Gives up the refunded credit that is still unspent, and returns the order that frees it for
-    /// the other replicas.
+    /// the other instances.
     pub(super) fn give_back(&mut self, rate: Rate) -> Option<Order> {
         let credit =
             std::mem::take(&mut self.refunded).min(self.credit) / MILLISECOND * MILLISECOND;
@@ -174,7 +174,7 @@ mod tests {
 
     const SECOND: u64 = 1_000_000_000;
 
-    /// Three replicas and their row, in virtual time.
+    /// Three instances and their row, in virtual time.
     #[derive(Default)]
     struct Fleet {
         shares: [Share; 3],

@@ -8,7 +8,7 @@
 //! period. So a repeated renewal gets the same refresh token, in whichever order the responses arrive.
 //!
 //! Tokens are opaque, and bound to the salt of the password. So a logout or a new password takes
-//! effect at once on all replicas.
+//! effect at once on all instances.
 
 pub(super) mod owners;
 mod tenants;
@@ -63,7 +63,7 @@ pub(super) struct SessionSettings {
 /// The sessions, single-use tokens and API keys of the accounts in the table `T`.
 ///
 /// It implements [`Authenticate`]. The principal is the account's row, which is read for each
-/// request. So a logout, a deleted account and a changed role take effect at once, on all replicas.
+/// request. So a logout, a deleted account and a changed role take effect at once, on all instances.
 ///
 /// Clones are cheap. Each method fails if the database does.
 ///

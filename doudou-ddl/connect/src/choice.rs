@@ -152,7 +152,13 @@ fn silent_profile(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Opt
         _ => true,
     };
     let falls_back = !profile.is_development() && source.as_ref().is_some_and(is_borrowed);
-    let mut unresolved = NAMING.iter().filter_map(|name| Some((name, profile.entries.get(*name)?)));
+    // A profile that passes on the environment's database may list variables that aren't needed.
+    let is_passed_on = |name| {
+        profile.entries.get(name).is_some_and(|entry| !entry.is_truncated)
+            && lookup(name).is_ok_and(|it| it.is_some_and(|it| it.file.is_none()))
+    };
+    let needed = NAMING.iter().filter(|_| !is_passed_on(URL) && !is_passed_on("DB_HOST"));
+    let mut unresolved = needed.filter_map(|name| Some((name, profile.entries.get(*name)?)));
     let (problem, cure) = if let Some((name, entry)) = unresolved.find(|it| it.1.is_truncated) {
         let problem = format!("names no database ({}: {name} is empty)", entry.location());
         (problem, "set the variable that it refers to".to_owned())

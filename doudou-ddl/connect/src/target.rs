@@ -157,7 +157,7 @@ impl Target {
     ///
     /// # Errors
     /// The URL declares another zone.
-    pub fn declare_zone(&mut self, zone: &Zone) -> Result<Option<String>, Error> {
+    pub(crate) fn declare_zone(&mut self, zone: &Zone) -> Result<Option<String>, Error> {
         match (self.zone(), self) {
             (Some(own), _) if own.agrees_with(zone) => {}
             (Some(own), _) => {

@@ -321,6 +321,8 @@ fn the_time_zone_is_a_setting_and_needs_no_code() {
         let (output, zone) = new("", "go", "?loc=Asia%2FShanghai", "--local-time");
         assert!(output.contains("local time of Asia/Shanghai"), "{output}");
         assert_eq!(zone.unwrap(), "Asia/Shanghai");
+        let (output, zone) = new("export TZ=CST-8;", "java", "?connectionTimeZone=LOCAL", "");
+        assert_eq!(zone.unwrap(), "Local", "{output}");
         let (output, zone) = new("DB_TIME_ZONE=UTC", "utc", "", "");
         assert!(!output.contains("UTC") && zone.unwrap() == "UTC", "{output}");
     }

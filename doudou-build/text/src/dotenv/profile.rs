@@ -155,6 +155,8 @@ impl Files {
             }
         }
         profile.compare(&unused);
+        // The deployed service doesn't get that zone. The prefix applies only with `--pre`.
+        unused.entries.remove("DB_TIME_ZONE");
         files.keep_table_settings(unused);
         if profile.paths.is_empty() {
             let cause =

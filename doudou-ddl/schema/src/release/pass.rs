@@ -168,6 +168,10 @@ impl Release {
     /// Returns the names in [`Self::allowed_drops`] that concern nothing in this pass or after it.
     #[must_use]
     pub fn idle_drops(&self, pass: &Pass, later: &[(String, Change)]) -> Vec<&str> {
+        // Such a pass has no plan.
+        if !pass.survey.refusals().is_empty() {
+            return Vec::new();
+        }
         let later = later.iter().map(|(table, change)| (&**table, change));
         let changes = pass.plan.changes_by_table().chain(later);
         let paths = Vec::from_iter(changes.flat_map(|(table, change)| change.paths(table)));

@@ -5,7 +5,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use doudou_connect::Zone;
+use doudou_connect::Variable;
 use doudou_connect::settings::{TEST_URL, TIME_ZONE};
 use tokio::runtime::Handle;
 
@@ -32,8 +32,7 @@ impl Db {
         let files = crate::env::load().unwrap_or_else(|error| panic!("{error}"));
         let lookup = crate::env::lookup(&files);
         let url = lookup(TEST_URL);
-        let zone = TIME_ZONE.read(&|name| Some(lookup(name)?.value));
-        let zone = zone.unwrap_or_else(|error| panic!("{error}"));
+        let zone = lookup(TIME_ZONE.about.name).map(|zone| zone.value);
         let is_stand_in = url.is_none() && cfg!(any(feature = "mysql", feature = "postgres"));
         let url = url.as_ref().map_or(backend::TEST_URL, |url| &url.value);
         Self::scratch(url, zone, tables, is_stand_in).await
@@ -46,7 +45,7 @@ impl Db {
         Self::scratch(url, None, tables, false).await
     }
 
-    async fn scratch(url: &str, zone: Option<Zone>, tables: Tables, is_stand_in: bool) -> Self {
+    async fn scratch(url: &str, zone: Option<String>, tables: Tables, is_stand_in: bool) -> Self {
         let create = async {
             let mut options = Options {
                 sync: SyncMode::Apply,
@@ -55,9 +54,8 @@ impl Db {
                 is_stand_in,
                 ..Options::new(url)?
             };
-            if let Some(zone) = &zone {
-                options.target.declare_zone(zone).map_err(|it| Error::Config(it.to_string()))?;
-            }
+            let read = options.target.read_zone(&|_| Ok(zone.clone().map(Variable::exported)));
+            read.map_err(|it| Error::Config(it.to_string()))?;
             let name = format!("doudou_test_{:016x}", RandomState::new().hash_one(0));
             let created = backend::admin(&options.target)?.create(&name).await?;
             let beside = std::mem::replace(&mut options.target, created);

@@ -232,6 +232,7 @@ fn only_a_sign_of_another_database_is_a_doubt() {
         (&*parts, "DB_SCHEMA=live", "", ""),
         (sample, "DATABASE_URL=${LIVE_URL}", exported, ".env.prod:1: DATABASE_URL is empty"),
         (sample, "DATABASE_URL=${DATABASE_URL}", exported, ""),
+        (sample, "DATABASE_URL=${DATABASE_URL}\nDB_PORT=${DB_PORT}", exported, ""),
         (sample, "database_url=x", exported, "write DATABASE_URL"),
         (sample, "LB_HOST=a\nDB2_HOST=b\nGDD_HOST=c\nDB_PASS=d\nDATABASE_URL2=e", exported, ""),
         (sample, &*postgres, "", ""),
@@ -261,7 +262,10 @@ fn a_named_profile_has_the_files_of_a_deployment_and_the_prefix() {
     let folder = Folder::new()
         .with(".env.prod.local", "DATABASE_URL=sqlite://root.db")
         .with("services/m/Cargo.toml", "[package]")
-        .with("services/m/.env.local", "DATABASE_URL=sqlite://mine.db\nDB_PREFIX=shop_")
+        .with(
+            "services/m/.env.local",
+            "DATABASE_URL=sqlite://mine.db\nDB_PREFIX=shop_\nDB_TIME_ZONE=+08:00",
+        )
         .with("services/m/.env.prod", "DATABASE_URL=sqlite://member.db");
     for (manifest, chosen) in [("[workspace]", "root.db"), ("[package]\n[workspace]", "member.db")]
     {
@@ -269,6 +273,7 @@ fn a_named_profile_has_the_files_of_a_deployment_and_the_prefix() {
         let mut command = Command::new(crate::cli::executable());
         command.args(["-v", "--env", "prod", "--pre", "lock-status"]).env_clear();
         let run = Run::from(command.current_dir(folder.0.join("services/m")).output().unwrap());
+        assert!(!run.err.contains("DB_TIME_ZONE"), "{run:?}");
         run.prints(&format!("connecting to sqlite://{chosen}")).prints("prefix is `shop_`");
     }
 }

@@ -114,12 +114,19 @@ pub(super) fn open(given: &str, is_local: bool) -> Result<(Source, String, Optio
         Some(path) => (url_of(path.as_ref())?, "?mode=ro"),
         None => (given.to_owned(), ""),
     };
-    let (mut target, warnings) = Target::parse(&format!("{url}{options}")).context(UNREADABLE)?;
+    // `PGTZ` is a person's preference, which must not become the project's zone.
+    let variables = |name: &str| std::env::var(name).ok().filter(|_| name != "PGTZ");
+    let parsed = Target::parse_with(&format!("{url}{options}"), &variables);
+    let (mut target, warnings) = parsed.context(UNREADABLE)?;
     warnings.into_iter().for_each(output::warning);
     let exported = std::env::var(TIME_ZONE.about.name).ok().filter(|zone| !zone.is_empty());
     let zone = exported.or_else(|| (is_local && target.zone().is_none()).then(|| "Local".into()));
+    let names_local = url
+        .to_lowercase()
+        .split(['?', '&'])
+        .any(|it| it == "loc=local" || it.ends_with("zone=local"));
     // The URL goes into a file that colleagues and production don't have.
-    let zone = zone.or_else(|| match url.split(['?', '&']).any(|it| it == "loc=Local") {
+    let zone = zone.or_else(|| match names_local {
         true => Some("Local".to_owned()),
         false => Some(target.zone().filter(|zone| !zone.is_utc())?.to_string()),
     });

@@ -40,9 +40,20 @@ impl Target {
             && statements(profile).any(|(name, _)| matches!(name, "DB_HOST" | "DB_SCHEMA"));
         let lookup =
             |name: &str| Ok(lookup(name)?.filter(|it| !(hides_url && name == URL) || is_own(it)));
-        let mut chosen = Self::from_variables(&lookup)?;
+        let mut chosen = Self::from_variables(&lookup).map_err(|error| {
+            let hidden = [URL, "DB_HOST", "DB_SCHEMA", "DB_USER"];
+            match (error, emptied(&hidden, &lookup, profile)) {
+                (Error::Options(text), Some(cause)) => Error::Options(format!("{cause}: {text}")),
+                (error, _) => error,
+            }
+        })?;
         chosen.doubt = doubt(&chosen, &lookup, profile);
         chosen.warnings.extend(chosen.target.read_zone(&lookup)?);
+        if let Some(cause) = emptied(&[settings::TIME_ZONE.about.name], &lookup, profile)
+            && chosen.target.zone().is_none()
+        {
+            return Err(Error::Options(format!("{cause}: set that variable, or remove the line")));
+        }
         Ok(chosen)
     }
 
@@ -87,6 +98,17 @@ impl Target {
         };
         (!fits).then(|| format!("`{value}`"))
     }
+}
+
+/// Describes the variables that a profile leaves empty because it refers to one that isn't set.
+fn emptied(names: &[&str], lookup: Lookup<'_>, profile: &Profile) -> Option<String> {
+    let empty = names.iter().filter(|name| lookup(name).is_ok_and(|found| found.is_none()));
+    let all = Vec::from_iter(empty.filter_map(|name| {
+        let entry = profile.entries.get(*name).filter(|entry| entry.is_truncated)?;
+        Some(format!("{name} ({})", entry.location()))
+    }));
+    let all = Some(all.join(", ")).filter(|all| !all.is_empty())?;
+    Some(format!("an unset variable empties {all}, whatever .env says"))
 }
 
 fn is_same_host(one: &str, other: &str) -> bool {

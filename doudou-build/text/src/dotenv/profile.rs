@@ -10,6 +10,7 @@ use super::{
 
 /// The endings of `.env.*` files that are no profiles.
 const NO_PROFILES: &str = "local example sample template dist defaults bak backup old orig swp";
+const ZONE: &str = "DB_TIME_ZONE";
 
 /// The way in which a profile was selected.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -156,7 +157,16 @@ impl Files {
         }
         profile.compare(&unused);
         // The deployed service doesn't get that zone. The prefix applies only with `--pre`.
-        unused.entries.remove("DB_TIME_ZONE");
+        if let Some(zone) = unused.entries.remove(ZONE)
+            && files.entry(ZONE, &process).is_none()
+            && process(ZONE).is_none_or(|it| it.is_empty())
+        {
+            files.profile_warnings.push(format!(
+                "{}: {ZONE} doesn't apply to the profile `{name}`; move it to .env, which all \
+                 environments share",
+                zone.location()
+            ));
+        }
         files.keep_table_settings(unused);
         if profile.paths.is_empty() {
             let cause =
@@ -180,7 +190,7 @@ impl Files {
     /// Takes the prefix and the time zone from files that `--env` replaces, unless these have their
     /// own. They describe the tables, not the database.
     fn keep_table_settings(&mut self, mut replaced: Self) {
-        for name in ["DB_PREFIX", "DB_TIME_ZONE"] {
+        for name in ["DB_PREFIX", ZONE] {
             if let Some(entry) = replaced.entries.remove(name) {
                 self.paths.push(entry.file.clone());
                 self.entries.entry(name.to_owned()).or_insert(entry);

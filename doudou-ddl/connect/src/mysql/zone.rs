@@ -151,8 +151,8 @@ pub async fn doubt(batcher: &mut Batcher, options: &ConnectOptions) -> Option<St
     };
     Some(format!(
         "{sign}, but no time zone is declared, so times are read and written in UTC; if other \
-         programs store local time, set DB_TIME_ZONE to their zone, such as Asia/Shanghai, and \
-         otherwise to UTC"
+         programs store local time, set DB_TIME_ZONE in .env to their zone, such as \
+         Asia/Shanghai, and otherwise to UTC"
     ))
 }
 

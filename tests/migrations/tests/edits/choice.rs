@@ -258,6 +258,19 @@ fn only_a_sign_of_another_database_is_a_doubt() {
 }
 
 #[test]
+fn an_unset_variable_that_hides_a_setting_is_named() {
+    for name in ["DATABASE_URL", "DB_TIME_ZONE"] {
+        let folder = Folder::new()
+            .with(".env", "DATABASE_URL=sqlite://sample.db\nDB_TIME_ZONE=+08:00")
+            .with(".env.prod", &format!("{name}=${{{name}}}"));
+        for (flag, profile) in [("--env prod", ""), ("", "prod")] {
+            let run = folder.run(&format!("{flag} lock-status"), &[("GDD_ENV", profile)]);
+            run.ended(2).prints(&format!("an unset variable empties {name} (.env.prod:1)"));
+        }
+    }
+}
+
+#[test]
 fn a_named_profile_has_the_files_of_a_deployment_and_the_prefix() {
     let folder = Folder::new()
         .with(".env.prod.local", "DATABASE_URL=sqlite://root.db")
@@ -273,7 +286,8 @@ fn a_named_profile_has_the_files_of_a_deployment_and_the_prefix() {
         let mut command = Command::new(crate::cli::executable());
         command.args(["-v", "--env", "prod", "--pre", "lock-status"]).env_clear();
         let run = Run::from(command.current_dir(folder.0.join("services/m")).output().unwrap());
-        assert!(!run.err.contains("DB_TIME_ZONE"), "{run:?}");
+        assert!(!run.err.contains("stay in UTC"), "{run:?}");
+        let run = run.prints("DB_TIME_ZONE doesn't apply to the profile `prod`");
         run.prints(&format!("connecting to sqlite://{chosen}")).prints("prefix is `shop_`");
     }
 }

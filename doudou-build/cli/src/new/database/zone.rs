@@ -7,8 +7,8 @@ use super::conventions::Recogniser;
 use crate::output;
 
 const UTC: &str = "timestamps without a time zone are written in UTC: if another program writes \
-    local time, as go-doudou does, set DB_TIME_ZONE to its zone, such as Asia/Shanghai, and \
-    otherwise to UTC. SQLite has no zone, and needs --local-time instead";
+    local time, as go-doudou does, set DB_TIME_ZONE in .env to its zone, such as Asia/Shanghai, \
+    and otherwise to UTC. SQLite has no zone, and needs --local-time instead";
 
 const ONLY_GENERATED: &str = "only the generated methods and soft deletes write local time; your own \
     writes and the database's defaults use UTC. On a database server, set DB_TIME_ZONE=Local instead \

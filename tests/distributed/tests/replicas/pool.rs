@@ -209,6 +209,9 @@ async fn a_full_pooler_moves_no_running_read(servers: &Replicated) {
     assert_eq!(request(db.replica().query::<i64>(&report, ())).await.unwrap(), [replica.port]);
     // A server that was frozen before the read is still left.
     until_served_by(&db, replica).await;
+    // The pooler may replace its connection, and a frozen server answers no new one either.
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    switch.lead_to(silent.local_addr().ok());
     switch.freeze.notify_waiters();
     tokio::time::sleep(std::time::Duration::from_millis(50)).await;
     let moved = tokio::time::timeout(std::time::Duration::from_mins(1), request(port(&db)));

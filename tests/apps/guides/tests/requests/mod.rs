@@ -25,6 +25,8 @@ fn start(ip: &str, next: Option<&Node>, variables: &[(&str, &str)]) -> Node {
     let (url, port) = (format!("http://{address}"), address.port().to_string());
     let base = [
         ("GDD_ENV", "dev"),
+        // Another profile may not fall back to the database in `.env`.
+        ("DATABASE_URL", "sqlite::memory:"),
         ("GDD_HOST", ip),
         ("GDD_PORT", &port),
         ("BOOKSHOP", &url),

@@ -120,17 +120,24 @@ fn cors_applies_to_a_generated_service() {
 }
 
 #[test]
-fn a_local_database_that_overrides_that_of_the_profile_is_reported() {
+fn a_local_database_that_overrides_that_of_the_profile_is_refused() {
     let own = "DATABASE_URL=sqlite://own.db?mode=rwc";
-    for (file, variables, is_reported) in [
+    for (file, variables, is_refused) in [
         (".env.prod", "GDD_ENV=prod", true),
         (".env.prod", "GDD_ENV=prod DATABASE_URL=sqlite://own.db?mode=rwc", false),
         (".env.prod.local", "GDD_ENV=prod", false),
         (".env.dev", "GDD_ENV=dev", false),
     ] {
         let files = [(".env.local", "DATABASE_URL=sqlite://local.db?mode=rwc"), (file, own)];
-        let log = spawn(&files, variables).started().log();
-        assert_eq!(log.contains(".env.local:1: DATABASE_URL overrides"), is_reported, "{log}");
+        let mut example = spawn(&files, variables);
+        if is_refused {
+            assert_eq!(example.exit_code(), Some(1));
+            let errors = example.output("stderr");
+            assert!(errors.contains("two databases") && errors.contains(".env.local"), "{errors}");
+        } else {
+            let errors = example.started().output("stderr");
+            assert!(!errors.contains("two databases"), "{errors}");
+        }
     }
 }
 

@@ -12,13 +12,14 @@ fn refusal(variables: &[(&str, &str)]) -> String {
     let mut example = Example::spawn(home(), variables);
     assert_eq!(example.exit_code(), Some(1), "{variables:?}");
     let errors = example.output("stderr");
-    let errors: String = errors.split_inclusive('\n').skip_while(|it| is_of_sync(it)).collect();
+    let errors: String = errors.split_inclusive('\n').skip_while(|it| is_of_database(it)).collect();
     assert!(errors.starts_with("Error: ") && errors.ends_with('\n'), "{errors}");
     errors
 }
 
-fn is_of_sync(line: &str) -> bool {
-    line.contains("Z  INFO doudou_db::") && line.contains(r#" table=""#)
+fn is_of_database(line: &str) -> bool {
+    line.contains("Z  INFO doudou_db::")
+        && (line.contains(r#" table=""#) || line.contains(": the database is sqlite:"))
 }
 
 /// Returns the cells of the table in the log, without the header row.
@@ -51,16 +52,17 @@ fn the_start_shows_a_banner_the_routes_the_address_and_the_time() {
     assert!(!log.contains('\x1b'), "colours are for terminals: {log}");
 
     let mut expected: Vec<_> =
-        ROUTES.iter().map(|route| vec![route.name, route.method, route.path]).collect();
+        ROUTES.iter().map(|route| vec![route.name, route.method, route.path, "public"]).collect();
     assert_eq!(expected.len(), 7);
-    expected.extend(PAGES.map(|(name, path)| vec![name, "GET", path]));
+    let access = |path: &str| if path.contains("/health/") { "public" } else { "this machine" };
+    expected.extend(PAGES.map(|(name, path)| vec![name, "GET", path, access(path)]));
     assert_eq!(rows(&log), expected);
 
     assert!(log.contains(&format!("listening on http://{}\n", example.address)), "{log}");
     let last = log.lines().last().unwrap();
     assert!(last.contains("Usersvc started in ") && last.ends_with('s'), "{last}");
     let errors = example.output("stderr");
-    assert!(errors.lines().all(is_of_sync), "{errors}");
+    assert!(errors.lines().all(is_of_database), "{errors}");
 }
 
 #[test]
@@ -88,7 +90,7 @@ fn changes_of_tables_are_logged_although_the_server_never_starts() {
         assert!(example.output("logs/app.log").contains(&line));
         Some(line)
     };
-    assert!(is_of_sync(&logged(("GDD_LOG_FORMAT", "text")).unwrap()));
+    assert!(is_of_database(&logged(("GDD_LOG_FORMAT", "text")).unwrap()));
     let event: serde_json::Value = logged(("GDD_LOG_FORMAT", "json")).unwrap().parse().unwrap();
     assert_eq!([&event["level"], &event["fields"]["table"]], ["INFO", "users"]);
     assert_eq!(logged(("GDD_LOG_LEVEL", "warn")), None);

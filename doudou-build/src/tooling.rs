@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::compat::Change;
-pub use crate::compat::{summarise, wider_access};
+pub use crate::compat::{summarise, summarise_stored, wider_access};
 use crate::diagnostics::Diagnostic;
 pub use crate::document::{
     CORRECTIONS, DocumentError, read_document, read_value, schema_name, to_openapi, yaml_documents,

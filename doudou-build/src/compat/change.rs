@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use super::words::Sentence;
+
 /// One difference between two documents that a client can notice.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
@@ -23,6 +25,10 @@ pub struct Change {
     pub message: String,
     /// A suggestion for keeping compatibility.
     pub help: Option<String>,
+    /// The parts of the message, if a schema has changed.
+    pub(super) sentence: Option<Sentence>,
+    /// Whether that schema allows values that it didn't allow before.
+    pub(super) is_wider: bool,
 }
 
 /// The effect of a change on clients of the old document.

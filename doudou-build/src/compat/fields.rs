@@ -8,8 +8,6 @@ use super::normal::{Alternative, STRING, Unknown, is_null, unwrap};
 use super::pair::{Medium, Usage};
 use super::{ChangeKind, Direction, Effect};
 
-pub(super) const NOW_OPTIONAL: &str = "it is now optional";
-
 impl<'a> Alternatives<'_, 'a> {
     pub(super) fn objects(&mut self) {
         let names = [self.old, self.new]
@@ -56,7 +54,7 @@ impl<'a> Alternatives<'_, 'a> {
                 let (effect, text) = match (a.required, b.required) {
                     (false, true) if is_request => (Effect::NARROWER, "it is now required"),
                     (false, true) => (Effect::NARROWER, "it is now always present"),
-                    (true, false) => (Effect::WIDER, NOW_OPTIONAL),
+                    (true, false) => (Effect::WIDER, "it is now optional"),
                     _ => return,
                 };
                 (ChangeKind::FieldRequired, effect, text)

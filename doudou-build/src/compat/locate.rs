@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 
 use super::document::steps;
-use super::fields::NOW_OPTIONAL;
 use super::{Change, ChangeKind, summarise};
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::{Data, Field, Method, Param, Place, Service, Type, TypeKind, flat_fields};
@@ -85,7 +84,8 @@ impl<'a> Index<'a> {
         let ["components", "schemas", schema, .., "properties", field] = steps[..] else {
             return false;
         };
-        change.message.ends_with(NOW_OPTIONAL)
+        change.kind == ChangeKind::FieldRequired
+            && change.is_wider
             && self.fields.get(&(schema, field)).is_some_and(|field| field.always_written)
     }
 

@@ -69,7 +69,8 @@ pub use error::{CompatError, Side};
 use graph::{Graph, PairId};
 pub(crate) use locate::diagnostics;
 use pair::{Context, Finding, Medium, Pair};
-pub use summary::summarise;
+pub use summary::{summarise, summarise_stored};
+use words::Sentence;
 
 use crate::document::read_document;
 
@@ -144,7 +145,7 @@ fn compare_operations(
 }
 
 /// The direction in which a value is sent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 enum Direction {
     Request,
     Response,
@@ -241,7 +242,7 @@ impl<'a> Comparison<'a> {
         self.changes
     }
 
-    fn push_finding(&mut self, Finding { kind, impact, context, text }: Finding) {
+    fn push_finding(&mut self, Finding { kind, impact, is_wider, context, text }: Finding) {
         let Context { direction, at: [old, new], .. } = context;
         let named = match kind {
             ChangeKind::FieldRemoved | ChangeKind::VariantRemoved => {
@@ -249,8 +250,11 @@ impl<'a> Comparison<'a> {
             }
             _ => words::schema(&self.new, &new, direction),
         };
-        let said = (&*named.subject, format!("{}: {text}", named.text));
-        self.push_with_help(kind, impact, (&old, &new), said, words::schema_help(kind, direction));
+        let sentence = Sentence { element: named.element, text };
+        let said = (&*named.subject, sentence.to_string());
+        let help = words::schema_help(kind, direction);
+        let change = self.push_with_help(kind, impact, (&old, &new), said, help);
+        (change.sentence, change.is_wider) = (Some(sentence), is_wider);
     }
 
     /// Counts the work of a cheap pairwise comparison of two lists.
@@ -289,8 +293,8 @@ impl<'a> Comparison<'a> {
         (old, new): (&Pointer, &Pointer),
         (subject, message): (&str, String),
         help: Option<&str>,
-    ) {
-        self.changes.push(Change {
+    ) -> &mut Change {
+        self.changes.push_mut(Change {
             new: new.to_string(),
             old: old.to_string(),
             kind,
@@ -299,6 +303,8 @@ impl<'a> Comparison<'a> {
             subject: subject.to_owned(),
             message,
             help: help.filter(|_| impact == Impact::Breaking).map(str::to_owned),
-        });
+            sentence: None,
+            is_wider: false,
+        })
     }
 }

@@ -59,7 +59,13 @@ impl Context {
 
     pub(super) fn finding(&self, kind: ChangeKind, effect: Effect, text: &str) -> Finding {
         let impact = effect.impact(self.direction);
-        Finding { kind, impact, context: self.clone(), text: text.to_owned() }
+        Finding {
+            kind,
+            impact,
+            is_wider: effect.wider,
+            context: self.clone(),
+            text: text.to_owned(),
+        }
     }
 }
 
@@ -68,6 +74,7 @@ impl Context {
 pub(super) struct Finding {
     pub(super) kind: ChangeKind,
     pub(super) impact: Impact,
+    pub(super) is_wider: bool,
     pub(super) context: Context,
     /// The message without the name of the location.
     pub(super) text: String,

@@ -1,48 +1,56 @@
 //! Combines the changes of one element into one message.
 
 use std::collections::{HashMap, HashSet};
+use std::hash::Hash;
 
+use super::words::Sentence;
 use super::{Change, ChangeKind};
 
 /// Returns one change for each changed element. For example, `i32` to `i64` changes two bounds, and
 /// a new type breaks both requests and responses.
 pub fn summarise(changes: &[Change]) -> Vec<Change> {
+    let element = |sentence: &Sentence| sentence.element.clone();
+    let place = |change: &Change| (change.new.clone(), change.sentence.as_ref().map(element));
     let required = changes.iter().filter(|change| change.kind == ChangeKind::FieldRequired);
-    let required: HashSet<_> = required.map(|change| (&*change.new, split(change).0)).collect();
+    let required: HashSet<_> = required.map(place).collect();
     // Adding or removing `Option` changes two keywords, but is one change in svc.rs.
     let repeats =
-        |it: &Change| it.kind == ChangeKind::Null && required.contains(&(&*it.new, split(it).0));
+        |change: &Change| change.kind == ChangeKind::Null && required.contains(&place(change));
     let changes = changes.iter().filter(|change| !repeats(change)).cloned().collect();
-    let by_element = merge(
-        changes,
-        |change| split(change).0.to_owned(),
-        |message, other| message.extend(["; ", split(other).1]),
-    );
-    merge(by_element, both_directions, |message, other| *message = both_directions(other))
+    let by_element = merge(changes, element, |first, other| first.text.extend(["; ", &other.text]));
+    merge(
+        by_element,
+        |sentence| (sentence.element.name.clone(), sentence.text.clone()),
+        |first, other| first.element.directions.extend(other.element.directions),
+    )
 }
 
-/// Splits a message into the element and its change.
-fn split(change: &Change) -> (&str, &str) {
-    change.message.split_once(": ").unwrap_or((&change.message, ""))
+/// Returns the messages of [`summarise`] for stored values, which are neither requests nor responses.
+pub fn summarise_stored(changes: &[Change]) -> Vec<String> {
+    let message = |change: Change| match change.sentence {
+        Some(Sentence { element, text }) => format!("{}: {text}", element.name),
+        None => change.message,
+    };
+    summarise(changes).into_iter().map(message).collect()
 }
 
-fn both_directions(change: &Change) -> String {
-    let both = "` in requests and responses: ";
-    change.message.replacen("` in requests: ", both, 1).replacen("` in responses: ", both, 1)
-}
-
-/// Merges the messages of changes that have the same location and key.
-fn merge(
+/// Merges the changes of schemas that have the same location and key.
+fn merge<K: Eq + Hash>(
     changes: Vec<Change>,
-    key: fn(&Change) -> String,
-    combine: fn(&mut String, &Change),
+    key: fn(&Sentence) -> K,
+    combine: fn(&mut Sentence, Sentence),
 ) -> Vec<Change> {
     let (mut merged, mut positions) = (Vec::<Change>::new(), HashMap::new());
     for change in changes {
-        let at = *positions.entry((change.new.clone(), key(&change))).or_insert(merged.len());
-        match merged.get_mut(at) {
-            Some(first) => combine(&mut first.message, &change),
-            None => merged.push(change),
+        if let Some(sentence) = &change.sentence
+            && let at =
+                *positions.entry((change.new.clone(), key(sentence))).or_insert(merged.len())
+            && let Some(Change { sentence: Some(first), message, .. }) = merged.get_mut(at)
+        {
+            combine(first, sentence.clone());
+            *message = first.to_string();
+        } else {
+            merged.push(change);
         }
     }
     merged

@@ -1,13 +1,53 @@
 //! Names of locations, and help texts, for messages.
 
+use std::fmt;
+
 use super::document::{Document, Node, Pointer};
 use super::{ChangeKind, Direction};
 
+/// The message for a change of a schema.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Sentence {
+    pub(super) element: Element,
+    /// The description of the change.
+    pub(super) text: String,
+}
+
+/// A schema, field, item or parameter, as a message names it.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(super) struct Element {
+    pub(super) name: String,
+    /// The affected uses. Empty if the name implies the direction.
+    pub(super) directions: Vec<Direction>,
+}
+
+impl fmt::Display for Sentence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { element: Element { name, directions }, text } = self;
+        match directions[..] {
+            [] => write!(f, "{name}: {text}"),
+            [only] => write!(f, "{name} in {}: {text}", only.senders()),
+            _ => write!(f, "{name} in requests and responses: {text}"),
+        }
+    }
+}
+
 /// A description of a location.
 pub(super) struct Named {
-    pub(super) text: String,
+    pub(super) element: Element,
     /// The bare name of the element.
     pub(super) subject: String,
+}
+
+impl Named {
+    fn new(name: String, subject: &str) -> Self {
+        Self { element: Element { name, directions: Vec::new() }, subject: subject.to_owned() }
+    }
+
+    fn used_in(mut self, direction: Direction) -> Self {
+        self.element.directions.push(direction);
+        self
+    }
 }
 
 /// Describes the schema, field, item or parameter at a pointer.
@@ -17,21 +57,21 @@ pub(super) fn schema(document: &Document<'_>, at: &Pointer, direction: Direction
     match &steps[..] {
         ["components", "schemas", name, rest @ ..] => {
             let tail = tail(rest);
-            let text = format!("`{name}{tail}` in {}", direction.senders());
-            Named { text, subject: last_field(rest).unwrap_or(name).to_owned() }
+            Named::new(format!("`{name}{tail}`"), last_field(rest).unwrap_or(name))
+                .used_in(direction)
         }
         ["paths", path, verb, "parameters", _, ..] => {
             let name = name_of(document, &steps[..5]);
             let text = format!("the parameter `{name}` of {}", owner(document, path, verb));
-            Named { text, subject: name }
+            Named::new(text, &name)
         }
         ["paths", path, "parameters", _, ..] => {
             let name = name_of(document, &steps[..4]);
-            Named { text: format!("the parameter `{name}` of `{path}`"), subject: name }
+            Named::new(format!("the parameter `{name}` of `{path}`"), &name)
         }
         ["components", "parameters", _, ..] => {
             let name = name_of(document, &steps[..3]);
-            Named { text: format!("the parameter `{name}`"), subject: name }
+            Named::new(format!("the parameter `{name}`"), &name)
         }
         ["paths", path, verb, "requestBody", rest @ ..] => {
             let of = format!("the body of {}", owner(document, path, verb));
@@ -40,16 +80,17 @@ pub(super) fn schema(document: &Document<'_>, at: &Pointer, direction: Direction
         ["paths", path, verb, "responses", status, "headers", name, ..] => {
             let owner = owner(document, path, verb);
             let text = format!("the header `{name}` of the {status} response of {owner}");
-            Named { text, subject: (*name).to_owned() }
+            Named::new(text, name)
         }
         ["paths", path, verb, "responses", status, rest @ ..] => {
             let of = format!("the {status} response of {}", owner(document, path, verb));
             within(rest, &of)
         }
         ["components", _, name, rest @ ..] => {
-            within(rest, &format!("`{name}` in {}", direction.senders()))
+            let subject = within(rest, &format!("`{name}` in {}", direction.senders())).subject;
+            Named { subject, ..within(rest, &format!("`{name}`")) }.used_in(direction)
         }
-        _ => Named { text: format!("`{at}` in {}", direction.senders()), subject: at.to_string() },
+        _ => Named::new(format!("`{at}`"), &at.to_string()).used_in(direction),
     }
 }
 
@@ -59,7 +100,7 @@ fn within(rest: &[&str], of: &str) -> Named {
         "" => of.to_owned(),
         tail => format!("`{tail}` in {of}"),
     };
-    Named { text, subject: last_field(rest).unwrap_or(of).to_owned() }
+    Named::new(text, last_field(rest).unwrap_or(of))
 }
 
 /// Formats a pointer into a schema as an access path, such as `.tags[]`.

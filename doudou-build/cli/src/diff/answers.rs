@@ -28,8 +28,7 @@ pub(super) fn changes(old: &str, new: &Declared) -> Result<Vec<String>> {
         FieldAdded | FieldRequired => !may_be_absent(new, change),
         kind => matches!(kind, Enum | Null | VariantRemoved),
     });
-    let changes = tooling::summarise(&found).into_iter().map(|change| {
-        let message = change.message.replace(" in requests", "");
+    let changes = tooling::summarise_stored(&found).into_iter().map(|message| {
         format!("answers that `#[idempotency_key]` has recorded would fail to decode: {message}")
     });
     Ok(changes.collect())

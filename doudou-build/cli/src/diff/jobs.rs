@@ -25,9 +25,8 @@ pub(super) fn changes(old: &Path, new: &Path, prefix: &str) -> Result<Vec<String
             doudou_build::compat(document, &job.document).context("can't compare the jobs")?;
         let location = job.location.strip_prefix(prefix).unwrap_or(&job.location);
         let subject = format!("{prefix}{location}: stored {rows} of `{kind}`");
-        changes.extend(tooling::summarise(&found).iter().map(|change| {
-            format!("{subject} would fail: {}", change.message.replace(" in requests", ""))
-        }));
+        let messages = tooling::summarise_stored(&found);
+        changes.extend(messages.iter().map(|message| format!("{subject} would fail: {message}")));
         changes.extend(renames(old, job).iter().map(|(old, new)| {
             format!(
                 "{subject} would lose `{old}`, if `{new}` is its new name; keep the name, or add \

@@ -153,6 +153,19 @@ fn a_changed_field_is_reported_once_however_often_it_is_used() {
 }
 
 #[test]
+fn a_field_may_be_named_like_a_part_of_its_message() {
+    let document = |ty: &str| {
+        let user = json!({ "properties": { "dc: id in requests": { "type": ty } } });
+        echo(&json!({ "$ref": "#/components/schemas/User" }), &json!({ "User": user }))
+    };
+    let changes = tooling::summarise(&compat(&document("integer"), &document("string")).unwrap());
+    let messages = Vec::from_iter(changes.iter().map(|change| &*change.message));
+    let expected = "`User.dc: id in requests` in requests and responses: the type changed from \
+                    integer to string";
+    assert_eq!(messages, [expected]);
+}
+
+#[test]
 fn a_baseline_may_be_swagger_in_yaml_and_utf_16() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("compat-baseline");
     std::fs::create_dir_all(folder.join("out")).unwrap();

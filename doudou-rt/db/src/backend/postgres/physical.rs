@@ -470,9 +470,7 @@ impl PhysicalConnection for PostgresPhysical {
     }
 
     fn only_reads(&self, sql: &str, _is_query: bool) -> bool {
-        // A `SELECT` with a parenthesis may call a function, which may write.
-        !sql.contains('(')
-            && sql.split_whitespace().next().is_some_and(|word| word.eq_ignore_ascii_case("SELECT"))
+        raw_sql::only_reads(sql)
     }
 
     fn canceller(&self) -> Option<Arc<dyn Cancel>> {

@@ -58,6 +58,19 @@ pub(super) fn replace_marks(
     text + &sql[end..]
 }
 
+/// Whether the server reads a token as the lexer does. Where a string with a backslash ends depends
+/// on `standard_conforming_strings`. Dollar-quoted strings are unambiguous.
+fn is_certain(token: &Token<'_>) -> bool {
+    token.text.starts_with('$') || !token.text.contains('\\')
+}
+
+/// Whether a statement is a `SELECT` that creates no table, and calls no function, which may write.
+pub(super) fn only_reads(sql: &str) -> bool {
+    let tokens = tokens::split(sql, PLAIN);
+    is_at(&tokens, 0, "SELECT")
+        && tokens.iter().all(|token| !token.is("( INTO") && is_certain(token))
+}
+
 /// Returns the SQL type to cast an argument to. Returns `None` for values such as strings and
 /// integers, which fit several column types, so that the server infers the type.
 fn type_of(value: &Bound) -> Option<&'static str> {
@@ -182,9 +195,6 @@ pub(super) async fn run(
         Some(None) => format!("(${})", at + 1),
         None => mark.to_owned(),
     });
-    // Where a string with a backslash ends depends on `standard_conforming_strings`, so our
-    // tokenizer may disagree with the server. Dollar-quoted strings are unambiguous.
-    let is_certain = |token: &Token<'_>| token.text.starts_with('$') || !token.text.contains('\\');
     let is_one_block = || {
         is_at(&tokens, 0, "DO") && tokens.iter().all(|token| !token.is(";") && is_certain(token))
     };
@@ -216,4 +226,21 @@ pub(super) async fn run(
         physical.server.forget_statements();
     }
     Ok(outcome.of_script(&tokens))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::only_reads;
+
+    #[test]
+    fn a_select_reads_unless_it_calls_a_function_or_creates_a_table() {
+        for sql in ["SELECT * INTO copy FROM t", "SELECT f ()", r"SELECT 'a\'', f() -- '", "CALL p"]
+        {
+            assert!(!only_reads(sql), "{sql}");
+        }
+        for sql in ["/* report (daily) */ select*from t", "SELECT '(', \"into\" FROM t FOR UPDATE"]
+        {
+            assert!(only_reads(sql), "{sql}");
+        }
+    }
 }

@@ -249,7 +249,7 @@ impl Release {
                 self.run_statements(connection, migration_lock, &pass, apply, progress).await;
             // The connection plans again, and may still refuse.
             if !matches!(part, Ok(_) | Err(Error::Server { .. } | Error::Connect { .. })) {
-                take_back(connection, &pass, undo).await?;
+                take_back(connection, migration_lock, &pass, undo).await?;
             }
             let part = part?;
             report = Report { done: [report.done, part.done].concat(), ..part };
@@ -428,6 +428,7 @@ async fn store_transitions(connection: &mut Connection, pass: &Pass) -> Result<(
 /// Removes the records of a pass none of whose statements has run. `undo` restores the versions.
 async fn take_back(
     connection: &mut Connection,
+    migration_lock: &MigrationLock,
     Pass { survey, .. }: &Pass,
     undo: Vec<String>,
 ) -> Result<(), Error> {
@@ -438,6 +439,11 @@ async fn take_back(
     }
     for sql in undo {
         store::write(connection, sql).await?;
+    }
+    let has_created = !survey.facts.records.has_steps_table && !survey.bridge.tasks.is_empty();
+    if has_created && !migration_lock.is_wanted() {
+        // An account that may not drop the table must still learn why its sync was refused.
+        let _ = store::drop_unused(connection).await;
     }
     Ok(())
 }

@@ -41,6 +41,8 @@ pub fn heartbeat_interval(window: Duration) -> Duration {
 pub(super) struct Records {
     /// Whether the table of versions exists in this database.
     pub(super) has_versions: bool,
+    /// Whether the table of transitions and steps exists.
+    pub(super) has_steps_table: bool,
     /// The recorded versions, in the order in which they first appeared.
     pub(super) versions: Vec<Version>,
     /// The running versions whose records can't be parsed, because a newer doudou has written them.
@@ -163,6 +165,7 @@ pub(super) async fn read(connection: &mut Connection) -> Result<Records, Error> 
         records.unreadable.retain(|version| version.needed_for.is_some());
     }
     if exists(connection, STEPS).await? {
+        records.has_steps_table = true;
         let query = format!("SELECT kind, name, state FROM {STEPS} ORDER BY name");
         for row in connection.query("reading the recorded steps", &query).await? {
             let [kind, name, state] = [0, 1, 2].map(|at| row[at].as_deref().unwrap_or_default());
@@ -209,6 +212,17 @@ pub(super) async fn prepare(connection: &mut Connection, with_versions: bool) ->
              INSERT INTO {table} SELECT * FROM {table} WHERE 1 = 0"
         );
         connection.query(&format!("writing to the table `{table}`"), &probe).await?;
+    }
+    Ok(())
+}
+
+/// Drops the table of transitions and steps if nothing uses it. Needs the migration lock.
+pub(super) async fn drop_unused(connection: &mut Connection) -> Result<(), Error> {
+    let any = format!("SELECT 1 FROM {STEPS} LIMIT 1");
+    if !exists(connection, VERSIONS).await?
+        && connection.query("reading the recorded steps", &any).await?.is_empty()
+    {
+        write(connection, format!("DROP TABLE {STEPS}")).await?;
     }
     Ok(())
 }

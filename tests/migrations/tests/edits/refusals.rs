@@ -83,6 +83,26 @@ async fn a_sync_that_the_server_would_reject_records_nothing() {
 }
 
 #[tokio::test]
+async fn a_late_refusal_leaves_no_table_for_the_records() {
+    const SHORTER: &str = r#"#[dd(type = "varchar(3)")] name: String"#;
+    for mut project in Project::on("map").await {
+        project.begin("name: String, a: i32", "INSERT INTO north_item VALUES (1, 'long', 1)").await;
+        declare(&project, &format!("{SHORTER}, {FILLED}"));
+        if project.letter == 'p' {
+            project.sql("BEGIN; INSERT INTO north_item VALUES (2, 'late', 2)").await.unwrap();
+            let sync =
+                project.start_blocked("sync --allow-data-loss --lock-wait-timeout 300").await;
+            project.sql("COMMIT").await.unwrap();
+            Run::from(sync.wait_with_output().unwrap()).ended(1);
+        } else {
+            project.sql("CREATE TABLE _north_item_ghc (hint text, value text)").await.unwrap();
+            project.run("sync --allow-data-loss").ended(2).prints("gh-ost is paused");
+        }
+        assert!(project.query("SELECT 1 FROM doudou_steps").await.is_err(), "{}", project.log);
+    }
+}
+
+#[tokio::test]
 async fn a_terminated_sync_cancels_its_statement_and_lists_only_what_has_run() {
     const SLOW: &str =
         r#"#[dd(index(name = "slow", columns(expr = "md5(repeat(id::text, 9000000))")))]"#;

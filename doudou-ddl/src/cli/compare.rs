@@ -1,6 +1,6 @@
-//! Compares structs and database: the `plan` and `check` commands.
+//! Compares structs and database, and writes the result for the `plan` command.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::time::Duration;
 
@@ -8,7 +8,6 @@ use doudou_connect::settings::{ALLOW_UNSAFE_TOPOLOGY, BACKFILL_REPLICAS};
 use doudou_ddl::Parsed;
 use doudou_ddl::parse::{has_edition, has_jobs, has_logins, has_topics};
 use doudou_schema::connection::Connection;
-use doudou_schema::declared::Type;
 use doudou_schema::fills;
 use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
@@ -207,15 +206,12 @@ pub(crate) async fn compare(
     let folder = domain::folder(session.common.domain.as_deref())?;
     release.has_edition = has_edition(&folder);
     release.is_review = matches!(purpose, Purpose::Document | Purpose::Review);
-    release.numbered_enums = numbered_enums(&declared);
+    release.numbered_enums.extend(declared.numbered_enums());
     release.ignores_versions = compare.ignore_versions;
     release.ignores_mentions = compare.ignore_mentions;
     release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
     release.begins_records = sync.is_some_and(|sync| sync.records);
-    // `check` lists the differences in external tables too.
-    if !matches!(purpose, Purpose::Check) {
-        release.external_tables.clone_from(&external);
-    }
+    release.external_tables = external;
     release.replicas = session.variables.setting(&BACKFILL_REPLICAS)?;
     let wrapper = online.map(Online::wrapper).transpose()?;
     let work = async |connection: &mut Connection| {
@@ -266,7 +262,6 @@ pub(crate) async fn compare(
             for_jobs.extend(own_tables::missing(feature, connection, &session.prefix).await?);
         }
         for_jobs.retain(|table| saved.is_none_or(|saved| saved.own_tables.contains(&table.name)));
-        release.external_tables = external;
         let is_protected = protection::is_on(connection).await?;
         let for_records = match release.begins_records {
             true => records::missing(connection).await?,
@@ -291,17 +286,6 @@ pub(crate) async fn compare(
         .await
     };
     session.connected(waits, work).await
-}
-
-/// Returns the table's and the column's name for each field that is an enum with a `repr`.
-fn numbered_enums(Parsed { declared, reads_zero, .. }: &Parsed) -> BTreeSet<(String, String)> {
-    let mut found = BTreeSet::new();
-    for table in declared {
-        let numbers = table.columns.iter().filter(|it| matches!(it.ty, Type::Int { .. }));
-        let keys = numbers.map(|column| (table.full_name().to_string(), column.name.clone()));
-        found.extend(keys.filter(|key| reads_zero.contains_key(key)));
-    }
-    found
 }
 
 /// Formats a planning error with the source locations of the structs.
@@ -421,31 +405,4 @@ async fn write_plan(
         }
     }
     Ok(if refusals.is_empty() { Outcome::Done } else { refused(&refusals) })
-}
-
-pub(crate) async fn check(session: &Session<'_>, side: &Compare) -> Result<Outcome, Failure> {
-    let report = async |compared: Compared<'_>| report_drift(session, &compared);
-    compare(session, side, Purpose::Check, None, report).await
-}
-
-fn report_drift(session: &Session<'_>, compared: &Compared<'_>) -> Result<Outcome, Failure> {
-    session.note_database()?;
-    if let Some(text) = compared.nothing_to_do().filter(|_| !compared.pass.survey.has_faults()) {
-        if !session.common.quiet {
-            output::print(&text)?;
-        }
-        return Ok(Outcome::Done);
-    }
-    if !session.common.quiet {
-        output::print(&compared.text())?;
-        output::print(&format!("drift: {}\n", compared.summary()))?;
-    }
-    let Compared { release, pass, .. } = compared;
-    let altered = pass.plan.statements.iter().map(|statement| &statement.table);
-    let tables =
-        BTreeSet::from_iter(altered.chain(pass.survey.differences().iter().map(|it| &it.table)));
-    for table in tables.into_iter().filter(|table| release.is_external(table)) {
-        session.note(&format!("`{table}`: {}", release.external_advice()));
-    }
-    Ok(Outcome::Drift)
 }

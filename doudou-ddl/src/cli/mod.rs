@@ -1,6 +1,7 @@
 //! The command-line program, which is both `doudou-ddl` and `doudou ddl`. Not a stable API.
 
 mod arguments;
+mod check;
 mod compare;
 mod diagram;
 mod document;
@@ -109,7 +110,7 @@ fn execute(command: &Command, common: &Common) -> Result<Outcome, Failure> {
             Command::Sync(sync) if sync.reverse => reverse::reverse(&session, sync).await,
             Command::Sync(sync) => sync::sync(&session, sync).await,
             Command::Plan(plan) => compare::show(&session, plan).await,
-            Command::Check(compare) => compare::check(&session, compare).await,
+            Command::Check(compare) => check::run(&session, compare).await,
             Command::Inspect(inspect) => inspect::inspect(&session, inspect).await,
             Command::LockStatus => inspect::lock_status(&session).await,
             Command::History { limit } => records::history(&session, *limit).await,

@@ -1,12 +1,13 @@
 //! Compares the tables of two versions of a package, without a database.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use doudou_ddl::parse::{ParseError, StoredTypes, database, declare};
+use doudou_ddl::parse::{ParseError, StoredTypes, database, declare, has_edition};
 use doudou_schema::Kind;
 use doudou_schema::declared::Table;
-use doudou_schema::release::{Verdict, compare};
+use doudou_schema::release::{Verdict, compare_with};
 
 use crate::outcome::{Result, failure};
 use crate::output;
@@ -17,9 +18,13 @@ use crate::project::domains;
 /// Only `Db::release` postpones and refuses changes, so a package without it only gets a warning.
 pub(super) fn report(old: &Path, new: &Path) -> usize {
     let kind = database(&new.join("src"));
+    let has_edition = has_edition(&new.join("src"));
     let mut unreadable = Vec::new();
     let differences = match read(old, kind).and_then(|old| Ok((old, read(new, kind)?))) {
-        Ok(((mut old, old_types), (mut new, new_types))) => {
+        Ok((
+            Domains { tables: mut old, types: old_types, .. },
+            Domains { tables: mut new, types: new_types, numbered_enums },
+        )) => {
             for (is, was) in
                 new_types.iter().flat_map(|is| old_types.iter().map(move |was| (is, was)))
             {
@@ -38,7 +43,13 @@ pub(super) fn report(old: &Path, new: &Path) -> usize {
             for tables in [&mut old, &mut new] {
                 tables.retain(|table| !views.contains(&table.full_name()));
             }
-            compare(kind, &old, "the old version", &new)
+            compare_with(
+                kind,
+                &old,
+                "the old version",
+                &new,
+                has_edition.then_some(&numbered_enums),
+            )
         }
         Err(failure) => {
             output::warning(format_args!("the tables aren't compared: {}", failure.message));
@@ -78,9 +89,16 @@ pub(super) fn report(old: &Path, new: &Path) -> usize {
     breaking
 }
 
-/// Returns the tables and the stored types of all domains that a package's build script compiles.
-fn read(package: &Path, kind: Kind) -> Result<(Vec<Table>, Vec<StoredTypes>)> {
-    let (mut tables, mut types) = (Vec::new(), Vec::new());
+/// The contents of all domains that a package's build script compiles.
+#[derive(Default)]
+struct Domains {
+    tables: Vec<Table>,
+    types: Vec<StoredTypes>,
+    numbered_enums: BTreeSet<(String, String)>,
+}
+
+fn read(package: &Path, kind: Kind) -> Result<Domains> {
+    let mut all = Domains::default();
     for domain in domains(package) {
         let mut path = package.join("src").join(&domain);
         let parsed = match declare(&path, "", kind) {
@@ -94,11 +112,12 @@ fn read(package: &Path, kind: Kind) -> Result<(Vec<Table>, Vec<StoredTypes>)> {
         if parsed.diagnostics.has_errors() {
             return Err(failure!("the structs in `{}` have errors", domain.display()));
         }
-        tables.append(&mut parsed.declared);
-        tables.append(&mut parsed.views);
-        types.push(StoredTypes::read(&path).map_err(|error| failure!("{error}"))?);
+        all.numbered_enums.extend(parsed.numbered_enums());
+        all.tables.append(&mut parsed.declared);
+        all.tables.append(&mut parsed.views);
+        all.types.push(StoredTypes::read(&path).map_err(|error| failure!("{error}"))?);
     }
-    Ok((tables, types))
+    Ok(all)
 }
 
 fn calls_release(path: &Path) -> bool {

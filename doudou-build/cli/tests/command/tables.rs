@@ -41,6 +41,35 @@ fn diff_says_which_table_changes_are_safe_postponed_or_breaking() {
 }
 
 #[test]
+fn diff_reports_the_additions_that_the_edition_refuses() {
+    let folder = Folder::project("enumshop");
+    let (book, price) = ("src/domain/book.rs", "    pub price: u32,\n");
+    let rest = "#[serde(skip)] pub stock: Option<u16> }
+        #[repr(i32)] pub enum Rank { Low = 0, High = 1 }
+        pub enum Kind { Shop, Depot";
+    folder.replace(book, price, &[price, rest].concat());
+    folder.run(
+        0,
+        "git init -q && git add . && git -c user.name=a -c user.email=a@example.com commit -qm a",
+    );
+    let stock = "pub stock: Option<u16>";
+    let beside = |field: &str| format!("{stock}, #[serde(skip)] {field}");
+    for (fields, code, text) in [
+        (beside("pub kind: Kind"), 1, "`kind`: the existing rows need a variant"),
+        (beside("pub rank: Rank"), 1, "`rank`: the existing rows need a variant"),
+        (beside("pub kind: Option<Kind>"), 0, "1 safe"),
+        (beside("#[dd(default = 1)] pub rank: Rank"), 0, "1 safe"),
+        ("pub copies: Option<u32>".to_owned(), 1, "`stock` has a similar type"),
+    ] {
+        folder.replace(book, stock, &fields);
+        folder.expect(code, "doudou diff", &[text]);
+        folder.replace("Cargo.toml", "edition = \"2027\"", "");
+        folder.expect(0, "doudou diff", &["0 breaking"]);
+        folder.run(0, "git checkout -q .");
+    }
+}
+
+#[test]
 fn diff_reports_types_that_may_not_read_the_stored_values() {
     let folder = Folder::project("jsonshop");
     let (book, price) = ("src/domain/book.rs", "    pub price: u32,\n");

@@ -144,6 +144,22 @@ pub struct Parsed {
     pub files: Vec<PathBuf>,
 }
 
+impl Parsed {
+    /// Returns the table's and the column's name for each field that is an enum with a `repr`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn numbered_enums(&self) -> Vec<(String, String)> {
+        let mut found = Vec::new();
+        for table in &self.declared {
+            let columns = table.columns.iter();
+            let numbers = columns.filter(|column| matches!(column.ty, declared::Type::Int { .. }));
+            let keys = numbers.map(|column| (table.full_name().to_string(), column.name.clone()));
+            found.extend(keys.filter(|key| self.reads_zero.contains_key(key)));
+        }
+        found
+    }
+}
+
 /// The position of a struct in its source file.
 #[derive(Debug)]
 #[doc(hidden)]

@@ -7,6 +7,7 @@ use super::bridge::{self, Obstacles, Role, Situation, choose_former_names, witho
 use super::difference::{Difference, Verdict, cost};
 use super::facts::Facts;
 use super::store::Records;
+use super::values;
 use super::version::Version;
 use crate::Kind;
 use crate::declared::Table;
@@ -15,6 +16,19 @@ use crate::declared::Table;
 /// assuming that the old version is still running. The verdicts call that version `old_name`.
 #[must_use]
 pub fn compare(kind: Kind, old: &[Table], old_name: &str, new: &[Table]) -> Vec<Difference> {
+    compare_with(kind, old, old_name, new, None)
+}
+
+/// Like [`compare`]. With `edition`, which has the [numbered enums](super::Release::numbered_enums)
+/// of `new`, it applies the edition's rules as for tables that have rows.
+#[must_use]
+pub fn compare_with(
+    kind: Kind,
+    old: &[Table],
+    old_name: &str,
+    new: &[Table],
+    edition: Option<&BTreeSet<(String, String)>>,
+) -> Vec<Difference> {
     let actual: Vec<_> = old.iter().map(without_history).collect();
     let version =
         Version { needed_for: None, ..Version::new("", old_name, kind, old, Duration::ZERO) };
@@ -37,7 +51,10 @@ pub fn compare(kind: Kind, old: &[Table], old_name: &str, new: &[Table]) -> Vec<
         obstacles: &Obstacles::new(),
         filled: &BTreeSet::new(),
         kept: &BTreeSet::new(),
-        has_edition: false,
+        has_edition: edition.is_some(),
+        addition_refusal: &|table, field| {
+            values::is_enum(kind, edition?, table, field).then(values::missing_variant)
+        },
     });
     for table in &facts.wanted {
         let Some(old) = facts.table_of(table) else { continue };

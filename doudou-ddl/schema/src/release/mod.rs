@@ -106,7 +106,7 @@ use std::time::Duration;
 
 pub use bridge::Role;
 pub(crate) use bridge::choose_former_names;
-pub use compare::compare;
+pub use compare::{compare, compare_with};
 pub use difference::{Difference, Refusal, Verdict};
 pub use driver::{Locking, MigrationLock};
 pub use forecast::Forecast;

@@ -259,6 +259,8 @@ impl Release {
             filled: &self.learned.filled,
             kept: &self.kept_columns,
             has_edition: self.has_edition,
+            // `values::review` asks whether the table has rows.
+            addition_refusal: &|_, _| None,
         });
         self.leave_external(facts, &mut bridge);
         // A version that has started before must be able to restart. So a refused change that it

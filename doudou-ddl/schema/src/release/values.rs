@@ -1,18 +1,36 @@
 //! Reviews the values that existing rows get although no struct states them.
 
+use std::collections::BTreeSet;
+
 use super::difference::Verdict;
 use super::pass::count;
 use super::unmanaged::TableStatements;
 use super::usage::{default_text, former_name};
 use super::{Pass, Release};
 use crate::capacity::Capacity;
-use crate::declared::Table;
+use crate::declared::{Column, Table};
 use crate::plan::{Edit, Error, Object};
 use crate::storage::Storage as _;
-use crate::{Connection, is_required};
+use crate::{Connection, Kind, is_required};
 
 const CURE: &str = "say what they get with `#[dd(default = …)]` or `#[dd(fill = …)]`, or make the \
                     field an `Option`";
+
+/// Whether a field is an enum, which is stored as a label or is among the `numbered` ones.
+pub(super) fn is_enum(
+    kind: Kind,
+    numbered: &BTreeSet<(String, String)>,
+    table: &Table,
+    field: &Column,
+) -> bool {
+    numbered.contains(&(table.full_name().to_string(), field.name.clone()))
+        || matches!(kind.capacity(table, field), Capacity::Labels(_))
+}
+
+/// Returns the edition's refusal of a new enum column in a table that has rows.
+pub(super) fn missing_variant() -> Verdict {
+    Verdict::refused(format!("the existing rows need a variant; {CURE}"))
+}
 
 /// Lists the invented values in the survey. With the edition, it refuses one for a new enum column,
 /// because the first variant means something, unlike a zero.
@@ -40,17 +58,13 @@ pub(super) async fn review(
                 // The column has a temporary default while a running version omits it.
                 let temporary = added.default.as_ref().map(default_text);
                 invention = temporary.map(|it| format!("existing rows get {it}")).or(invention);
-                let key = (own.full_name().to_string(), column.to_owned());
-                let is_enum = release.numbered_enums.contains(&key)
-                    || matches!(connection.kind().capacity(own, field), Capacity::Labels(_));
-                if is_enum && release.has_edition {
+                if release.has_edition
+                    && is_enum(connection.kind(), &release.numbered_enums, own, field)
+                {
                     let table = connection.dialect().table(stored);
                     let add = format!("add the column `{column}`");
                     match count(connection, &format!("SELECT 1 FROM {table} LIMIT 1")).await? {
-                        Some(_) => {
-                            let problem = format!("the existing rows need a variant; {CURE}");
-                            survey.bridge.note(own, add, Verdict::refused(problem));
-                        }
+                        Some(_) => _ = survey.bridge.note(own, add, missing_variant()),
                         None => survey.notes.push(format!(
                             "{name}: {add}: this is refused where the table has rows; {CURE}"
                         )),

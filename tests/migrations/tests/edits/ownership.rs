@@ -36,7 +36,9 @@ async fn the_command_changes_only_the_own_tables() {
 
         // The structs are behind the owner's migration.
         declare(&project, THEIRS, OURS);
-        project.run("check").ended(1).prints(REVERSE);
+        let check = project.run("check").ended(1).prints(REVERSE).prints("`phone`");
+        let drift = check.prints("1 to change, 0 to drop; 1 external table differs").out;
+        assert!(["losses", "--allow-drop"].iter().all(|text| !drift.contains(text)), "{drift}");
         project.run("plan --format markdown").ended(0).prints("**Postponed or not done**");
         project.run("sync --allow-drop --allow-data-loss").ended(0).prints(REVERSE);
         project.sql("SELECT customer FROM north_note").await.unwrap();
@@ -76,6 +78,22 @@ async fn the_command_changes_only_the_own_tables() {
         list(&project, "");
         project.run("sync").ended(0);
         project.run("check").ended(0);
+    }
+}
+
+#[tokio::test]
+async fn check_reports_any_difference_without_advising_a_drop() {
+    for mut project in Project::on("map").await {
+        declare(&project, "/** Theirs. */ a: i32, b: Option<i32>", "");
+        project.run("sync").ended(0);
+        list(&project, "\"customer\"");
+        project.run("check").ended(0);
+        for fields in ["/** Ours. */ a: i32, b: Option<i32>", "a: i32", "a: i32, c: String"] {
+            declare(&project, fields, "");
+            let check = project.run("check").ended(1).prints(REVERSE);
+            let drift = check.prints("0 to change, 0 to drop; 1 external table differs").out;
+            assert!(!drift.contains("DROP COLUMN") && !drift.contains("losses"), "{drift}");
+        }
     }
 }
 
@@ -148,6 +166,7 @@ async fn the_keys_of_tenants_have_advice_of_their_own() {
         declare(&project, "#[dd(tenant)] org: i32", &format!("#[dd(tenant)] org: i32, {KEY}"));
         auto(project.text());
         project.run("sync").ended(1).prints("`across_tenants`");
+        project.run("check").ended(1).prints("SQL for the owner").prints("FOREIGN KEY");
     }
 }
 

@@ -65,6 +65,9 @@ impl<'a> TableDiff<'a> {
                 None => cautions.push(advice),
             }
         }
+        if is_required(own) && verdict == Verdict::Now {
+            verdict = (self.situation.addition_refusal)(self.own, own).unwrap_or(verdict);
+        }
         if is_required(own) && !self.situation.has_steps && verdict == Verdict::Now {
             let value = zero(own, &self.capacity(own)).as_ref().map(default_text);
             let value = value.as_deref().unwrap_or("the zero of its type");

@@ -74,7 +74,7 @@ use super::facts::Facts;
 use super::meaning::effect;
 use super::transition::{Action, Task};
 use super::version::Version;
-use crate::declared::{ForeignKey, Table, TableName};
+use crate::declared::{Column, ForeignKey, Table, TableName};
 use crate::plan::options::ReplacedKey;
 
 pub(crate) use former::choose_former_names;
@@ -133,6 +133,8 @@ pub(super) struct Situation<'a> {
     pub(super) kept: &'a BTreeSet<(String, String)>,
     /// Whether the package of the structs has the edition.
     pub(super) has_edition: bool,
+    /// Returns the refusal of a new required field that has neither a default nor a fill, if any.
+    pub(super) addition_refusal: &'a (dyn Fn(&Table, &Column) -> Option<Verdict> + Sync),
 }
 
 impl Situation<'_> {

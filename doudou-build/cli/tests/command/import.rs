@@ -329,7 +329,10 @@ definitions:
     folder.enter("labels");
     assert_has(
         &folder.read("IMPORT.md"),
-        &["fields of one object\n  - `POST /labels`", "Response > data"],
+        &[
+            "one object, so they aren't read from the query string\n  - `POST /labels`",
+            "Response > data",
+        ],
     );
     assert_code(
         &folder,

@@ -105,7 +105,11 @@ fn request_body(
             new
         }
         _ => {
-            notes.push("the body parameters are taken to be the fields of one object".into());
+            notes.push(
+                "the body parameters are taken to be the fields of one object, so they aren't \
+                        read from the query string"
+                    .into(),
+            );
             if old.get("consumes").or(root.get("consumes")).is_none() {
                 notes.push("without `consumes`, these fields may be JSON or a form".into());
                 consumes.extend([FORM, MULTIPART]);

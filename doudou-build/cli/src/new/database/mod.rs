@@ -217,7 +217,9 @@ fn omitted_prefix(given: Option<String>, tables: &[Table]) -> String {
     let names = tables.iter().filter(|it| !is_bookkeeping(it)).map(|table| &*table.name);
     let prefix = given.or_else(|| shared_prefix(&Vec::from_iter(names))).unwrap_or_default();
     if !prefix.is_empty() {
-        output::line(format_args!("Table prefix `{prefix}`: structs and routes omit it"));
+        output::line(format_args!(
+            "Table prefix `{prefix}`: structs and routes omit it; it needs no DB_PREFIX or `--pre`"
+        ));
     }
     prefix
 }

@@ -52,7 +52,8 @@ impl Marker {
 
     pub(super) fn report(&self, table: &Table) {
         let place = place(table, &table.columns[self.at]);
-        output::line(format_args!("Soft delete {place}: {}", self.attribute()));
+        let role = if self.is_deleted { "Soft delete" } else { "Update time" };
+        output::line(format_args!("{role} {place}: {}", self.attribute()));
     }
 }
 

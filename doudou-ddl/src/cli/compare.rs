@@ -45,6 +45,8 @@ pub(crate) struct Compared<'a> {
     pub(crate) for_records: Vec<&'static str>,
     /// Whether the database accepts only saved plans.
     pub(crate) is_protected: bool,
+    /// The warning that the plan creates tables which exist under the service's prefix.
+    pub(crate) forgotten_prefix: Option<String>,
     /// The warnings that have been printed.
     pub(crate) warnings: Vec<String>,
 }
@@ -212,6 +214,7 @@ pub(crate) async fn compare(
     release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
     release.begins_records = sync.is_some_and(|sync| sync.records);
     release.external_tables = external;
+    release.unused_prefix = session.unused_prefix();
     release.replicas = session.variables.setting(&BACKFILL_REPLICAS)?;
     let wrapper = online.map(Online::wrapper).transpose()?;
     let work = async |connection: &mut Connection| {
@@ -235,7 +238,11 @@ pub(crate) async fn compare(
             return Ok(refused(&[output::tame(&error.to_string())]));
         }
         let pass = planned.map_err(|error| failure(&error, &declared.places))?;
-        output::warn(selection::forgotten_prefix(session, &pass));
+        let forgotten_prefix = selection::forgotten_prefix(session, &pass);
+        if let Some(mistake) = forgotten_prefix.as_ref().filter(|_| release.has_edition) {
+            return Err(Failure::new(mistake.clone()));
+        }
+        output::warn(forgotten_prefix.clone());
         let forecast = release.forecast(connection, &pass).await?;
         // An empty table isn't refused, but the next database may have rows.
         let mut fills = fills(&pass.plan, &declared.declared);
@@ -281,6 +288,7 @@ pub(crate) async fn compare(
             forecast,
             for_jobs,
             is_protected,
+            forgotten_prefix,
             warnings,
         })
         .await

@@ -104,7 +104,8 @@ fn execute(command: &Command, common: &Common) -> Result<Outcome, Failure> {
         .enable_all()
         .build()
         .map_err(|error| Failure::new(format!("can't start the async runtime: {error}")))?;
-    let session = Session::begin(common)?;
+    let session =
+        Session::begin(common, !matches!(command, Command::Protect | Command::Unprotect))?;
     runtime.block_on(async {
         match command {
             Command::Sync(sync) if sync.reverse => reverse::reverse(&session, sync).await,

@@ -23,7 +23,7 @@ pub(crate) fn sections(compared: &Compared<'_>) -> Vec<Section> {
         ("losses", losses(compared)),
         ("invented values", survey.invented_values().to_vec()),
         ("blocking or copying", heavy(compared)),
-        ("caution", survey.cautions().collect()),
+        ("caution", compared.forgotten_prefix.iter().cloned().chain(survey.cautions()).collect()),
     ];
     all.into_iter().filter(|(_, lines)| !lines.is_empty()).collect()
 }

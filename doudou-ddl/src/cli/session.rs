@@ -27,12 +27,12 @@ pub(crate) struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    /// Reads `.env` and resolves the prefix.
-    pub(crate) fn begin(common: &'a Common) -> Result<Self, Failure> {
+    /// Reads `.env` and resolves the prefix, which it names if the command `uses_prefix`.
+    pub(crate) fn begin(common: &'a Common, uses_prefix: bool) -> Result<Self, Failure> {
         let variables = Variables::read(common.env.as_deref())?;
         let (prefix, note) = settings::prefix(common.pre.as_ref(), &variables)?;
         let session = Self { common, prefix, variables, database: OnceCell::new() };
-        if let Some(note) = note {
+        if let Some(note) = note.filter(|_| uses_prefix) {
             session.note(&note);
         }
         Ok(session)
@@ -41,6 +41,18 @@ impl<'a> Session<'a> {
     /// Returns the prefix that the service uses, if `--pre` is missing.
     pub(crate) fn unused_prefix(&self) -> Option<String> {
         self.variables.prefix().filter(|_| self.common.pre.is_none())
+    }
+
+    /// Returns the options with which another command reaches the same database.
+    pub(crate) fn database_options(&self) -> Vec<String> {
+        let profile = self
+            .common
+            .env
+            .as_ref()
+            .and_then(|name| Some(format!("--env {}", shlex::try_quote(name.to_str()?).ok()?)));
+        // The URL may have a password.
+        let url = self.common.url.as_ref().map(|_| "--url URL".to_owned());
+        profile.into_iter().chain(url).collect()
     }
 
     /// Resolves the database without connecting.

@@ -101,7 +101,8 @@ pub(crate) fn prefix(
             }
             None => Err(Failure::new(
                 "`--pre` has no value, and DB_PREFIX is set neither in the environment nor in \
-                 .env: write `--pre biz_`, or set DB_PREFIX=biz_",
+                 .env: write `--pre biz_`, or set DB_PREFIX=biz_; leave it out if the structs have \
+                 the full names of their tables, as after `doudou new --database`",
             )),
         },
         None => {

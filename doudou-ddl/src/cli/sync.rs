@@ -134,7 +134,8 @@ fn review(
         output::print(&shown)?;
     }
     if compared.is_protected && arguments.plan.is_none() {
-        return Ok(Break(refused(&[protection::REFUSAL.to_owned()])));
+        let refusal = protection::refusal(&session.database_options(), &session.prefix);
+        return Ok(Break(refused(&[output::tame(&refusal)])));
     }
     let mut refusals = compared.refusals(session, &pass.allow)?;
     let later = &compared.forecast.drops;
@@ -152,6 +153,9 @@ fn review(
         return Ok(Break(refused(&refusals)));
     }
     if arguments.dry_run {
+        if arguments.plan.is_some() {
+            session.note("the saved plan still fits; nothing was changed");
+        }
         return Ok(Break(Outcome::Done));
     }
 

@@ -210,7 +210,8 @@ fn sign(sign: Sign) -> (char, Style) {
 
 pub(crate) fn size(estimate: Estimate) -> String {
     let mib = estimate.bytes as f64 / f64::from(1 << 20);
-    format!("about {} rows, {mib:.1} MiB", grouped(estimate.rows))
+    let noun = if estimate.rows == 1 { "row" } else { "rows" };
+    format!("about {} {noun}, {mib:.1} MiB", grouped(estimate.rows))
 }
 
 /// Formats a number with thousands separators.

@@ -206,7 +206,7 @@ impl Release {
         let kept = pass.plan.kept.iter().filter(|_| self.options.prune);
         self.options.ignored_tables.extend(kept.map(|kept| kept.table.clone()));
         if self.saved.is_none() && !pass.is_empty() && protection::is_on(connection).await? {
-            return Err(Error::Unsupported(protection::REFUSAL.into()));
+            return Err(Error::Unsupported(protection::refusal(&[], &self.options.prefix)));
         }
         let mut cautions: BTreeSet<_> = pass.survey.cautions().collect();
         for number in 0..MAX_PASSES {

@@ -69,6 +69,9 @@ pub(super) async fn review_tables(
     for name in claimed.chain(release.tables.iter().chain(&survey.bridge.tables).map(key)) {
         unclaimed.remove(&name);
     }
+    if let Some(prefix) = release.unused_prefix.as_deref().map(str::to_lowercase) {
+        unclaimed.retain(|name| !name.starts_with(&prefix));
+    }
     if created.is_empty() || unclaimed.is_empty() {
         return Ok(());
     }

@@ -154,6 +154,8 @@ pub struct Release {
     pub begins_records: bool,
     /// The patterns of the tables that another program owns. They are compared, but never changed.
     pub external_tables: Vec<String>,
+    /// The service's table prefix, if this sync lacks it. Its tables are not taken for renamed ones.
+    pub unused_prefix: Option<String>,
     /// Whether the package of the structs has the edition, which turns some warnings into refusals.
     pub has_edition: bool,
     /// Whether the plan is only for review, so that another account may check and apply it.
@@ -220,6 +222,7 @@ impl Release {
             allowed_drops: Vec::new(),
             begins_records: false,
             external_tables: Vec::new(),
+            unused_prefix: None,
             has_edition: false,
             is_review: false,
             numbered_enums: BTreeSet::new(),

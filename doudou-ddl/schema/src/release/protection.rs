@@ -8,10 +8,18 @@ use crate::Connection;
 use crate::declared::names::{HISTORY, PROTECTION};
 use crate::plan::Error;
 
-/// The reason why a change without a saved plan is refused.
-pub const REFUSAL: &str = "the database is protected, so it needs `doudou ddl plan --out FILE` \
-    and `doudou ddl sync --plan FILE`; if it is only a copy, such as a restored dump, lift that \
-    with `doudou ddl unprotect`";
+/// Returns the reason why a change without a saved plan is refused. Its commands have `options`,
+/// which select the database, and the table prefix. Without those they would reach other tables.
+#[must_use]
+pub fn refusal(options: &[String], prefix: &str) -> String {
+    let options = String::from_iter(options.iter().map(|option| format!(" {option}")));
+    let pre = if prefix.is_empty() { String::new() } else { format!(" --pre={prefix}") };
+    format!(
+        "the database is protected, so it needs `doudou ddl{options}{pre} plan --out FILE` and \
+         `doudou ddl{options}{pre} sync --plan FILE`; if it is only a copy, such as a restored dump, \
+         lift that with `doudou ddl{options} unprotect`"
+    )
+}
 
 /// Whether the database is protected.
 ///

@@ -42,11 +42,15 @@ pub(super) async fn missing_rights(connection: &mut Connection, is_review: bool)
     let missing = all.into_iter().filter(|(.., is_given)| !is_given);
     let (objects, rights): (Vec<_>, Vec<_>) = missing.map(|(kind, right, _)| (kind, right)).unzip();
     let later = if is_review { "`sync` checks them with its own account, or " } else { "" };
+    let list = |words: &[&str]| match words {
+        [others @ .., last] if !others.is_empty() => format!("{} and {last}", others.join(", ")),
+        _ => words.concat(),
+    };
     (!rights.is_empty()).then(|| {
         format!(
             "this sync may break or fire {} that the account can't see; {later}grant it {}",
-            objects.join(" and "),
-            rights.join(" and ")
+            list(&objects),
+            list(&rights)
         )
     })
 }

@@ -105,14 +105,25 @@ async fn one_drop_is_allowed_and_another_column_is_kept() {
 }
 
 #[tokio::test]
-async fn a_forgotten_prefix_is_a_warning() {
+async fn a_forgotten_prefix_is_in_the_plan_and_with_the_edition_an_error() {
+    const MISTAKE: &str = "a second set of tables";
     for mut project in Project::on("maps").await {
         project.begin(PLAIN, "SELECT 1").await;
-        let mut command = std::process::Command::new(crate::cli::executable());
-        command.args(["-q", "plan", "--url", &project.url]).env("DB_PREFIX", "north_");
-        Run::from(command.current_dir(project.root()).output().unwrap())
-            .ended(0)
-            .prints("a second set of tables");
+        let run = |arguments: &str| {
+            let mut command = std::process::Command::new(crate::cli::executable());
+            command.args(arguments.split(' ')).args(["--url", &project.url]);
+            command.env("DB_PREFIX", "north_").current_dir(project.root());
+            Run::from(command.output().unwrap())
+        };
+        for format in ["text", "markdown", "sql"] {
+            let plan = run(&format!("-q plan --format {format}")).ended(0);
+            assert!(plan.err.contains(MISTAKE) && plan.out.contains(MISTAKE), "{plan:?}");
+            assert!(!plan.out.contains("rename_from"), "{plan:?}");
+        }
+        project.set_edition();
+        run("plan --out a.plan").ended(2).prints(MISTAKE);
+        run("sync").ended(2).prints(MISTAKE);
+        run("--pre= sync").ended(0).prints("1 to create");
     }
 }
 

@@ -32,9 +32,13 @@ async fn the_command_needs_a_saved_plan() {
             project.run(&format!("sync --allow-drop{flags}")).ended(1).prints(LIFT);
         }
         project.run("--pre=south_ sync").ended(1).prints(LIFT);
-        assert_eq!(project.values().await, before);
+        std::fs::write(project.root().join(".env.prod"), "").unwrap();
+        let refusal = project.run("--env prod sync").ended(1).prints("ddl --env prod unprotect");
+        refusal.prints("ddl --env prod --pre=north_ plan --out");
 
         project.run("plan --out a.plan").ended(0);
+        project.run("sync --plan a.plan --allow-drop --dry-run").ended(0).prints("still fits");
+        assert_eq!(project.values().await, before);
         project.run("sync --plan a.plan --allow-drop").ended(0);
         declare(&project, "b: Option<i32>, c: Option<i32>");
         project.run("sync").ended(1);

@@ -89,7 +89,7 @@ pub(super) enum Restraint {
     /// A development run has found this version in production.
     Production(String),
     /// The database accepts only saved plans.
-    Protected,
+    Protected { prefix: String },
     /// A change is destructive, and there is this sign that another database is meant.
     Doubt(String),
 }
@@ -102,7 +102,7 @@ impl fmt::Display for Restraint {
                 "a development run changes nothing here, because {version} uses this database in \
                  production; connect to a database of your own"
             ),
-            Self::Protected => f.write_str(protection::REFUSAL),
+            Self::Protected { prefix } => f.write_str(&protection::refusal(&[], prefix)),
             Self::Doubt(doubt) => write!(f, "nothing is dropped or renamed: {doubt}"),
         }
     }

@@ -201,7 +201,7 @@ impl Db {
         let mut connection = self.admin().await?;
         sync.restraint = if protection::is_on(&mut connection).await.map_err(failed)? {
             sync.release.stand_back();
-            Some(Restraint::Protected)
+            Some(Restraint::Protected { prefix: settings.prefix.clone() })
         } else {
             let production = sync.release.yield_to_production(&mut connection).await;
             production.map_err(failed)?.map(Restraint::Production)

@@ -64,7 +64,7 @@ async fn require(
     let is_protected =
         !missing.is_empty() && protection::is_on(connection).await.map_err(failed)?;
     let cure = match is_protected {
-        true => protection::REFUSAL.to_owned(),
+        true => protection::refusal(&[], &options.prefix),
         false => format!("run {command}, or start with DB_SYNC=apply"),
     };
     let provided = match missing.first() {

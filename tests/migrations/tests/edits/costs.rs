@@ -232,3 +232,54 @@ async fn the_cost_follows_a_chosen_algorithm() {
         }
     }
 }
+
+#[tokio::test]
+async fn the_checks_of_a_script_lock_no_row() {
+    for mut project in Project::on("ma").await {
+        let row = "INSERT INTO north_item VALUES (1, 1, NULL)";
+        project.begin("#[dd(index)] a: i32, b: Option<i32>", row).await;
+        declare(&project, "#[dd(index, references(Item.id))] a: i32");
+        let script = project.run("plan --format sql").ended(0).out;
+        let checks = Vec::from_iter(script.split(";\n").filter(|sql| sql.contains(" FROM `")));
+        assert_eq!(checks.len(), 2, "{script}");
+        let other = doudou_test_support::orm::connect(&project.url, &[]).await;
+        for check in checks {
+            project.sql(&format!("BEGIN; {check}")).await.unwrap();
+            let lock = "SELECT id FROM north_item WHERE id = 1 FOR UPDATE NOWAIT";
+            other.transaction(async |db| db.query::<i32>(lock, ()).await).await.expect(check);
+            project.sql("COMMIT").await.unwrap();
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_required_column_can_become_a_reference_that_is_set_to_null() {
+    const CLEARED: &str = r#"#[dd(references(Owner.id, on_delete = "set null"))] a: Option<i32>"#;
+    let structs = |field: &str| {
+        format!(
+            "#[derive(Table)] pub struct Owner {{ #[dd(pk)] id: i32 }}
+             #[derive(Table)] pub struct Item {{ #[dd(pk)] id: i32, {field} }}"
+        )
+    };
+    for (kept, old) in [("", ""), ("#[dd(index)]", ""), ("", "#[dd(references(Owner.id))]")] {
+        for is_script in [false, true] {
+            for mut project in Project::on("ma").await {
+                project.write("mod.rs", &structs(&format!("{kept} {old} a: i32")));
+                project.run("sync").ended(0);
+                let rows =
+                    "INSERT INTO north_owner VALUES (1); INSERT INTO north_item VALUES (1, 1)";
+                project.sql(rows).await.unwrap();
+                project.write("mod.rs", &structs(&format!("{kept} {CLEARED}")));
+                if is_script {
+                    let script = project.run("plan --format sql").ended(0).out;
+                    project.script(&script).await.expect(&script);
+                } else {
+                    project.run("sync").ended(0);
+                }
+                project.run("check").ended(0);
+                project.sql("DELETE FROM north_owner").await.unwrap();
+                assert_eq!(project.value("SELECT count(a) FROM north_item").await, "0");
+            }
+        }
+    }
+}

@@ -6,7 +6,7 @@
 use doudou_connect::mysql::error;
 
 use super::steps::added_keys;
-use crate::mysql::model::{ForeignKey, Server, Table};
+use crate::mysql::model::{Action, ForeignKey, Server, Table, same_name};
 use crate::mysql::session::Connection;
 use crate::mysql::sql::{identifier, string};
 use crate::plan::{Object, Sign, Statement};
@@ -45,6 +45,9 @@ impl KeyChecks {
             let mut columns = new.foreign_keys.iter().flat_map(|key| &key.columns);
             return if columns.any(becomes_required) { Self::Needless } else { Self::On };
         }
+        if keys.iter().any(|key| sets_required_null(key, old)) {
+            return Self::On;
+        }
         // Without its checks, the server also accepts a missing parent. A count has read the parent.
         let is_counted = statement.changes.iter().all(|change| match change.object() {
             Object::ForeignKey(_) => change.sign() == Sign::Remove || change.at_stake.is_some(),
@@ -69,6 +72,19 @@ impl KeyChecks {
             false => Self::Afterwards(keys),
         }
     }
+}
+
+/// Whether a key sets a column to `NULL` that an index of the old table has as required. Without a
+/// copy, the servers test the action against that index, and reject it with error 1825.
+fn sets_required_null(key: &ForeignKey, old: &Table) -> bool {
+    let is_required = |name: &String| old.column(name).is_some_and(|column| !column.nullable);
+    let is_indexed = old.primary_key.iter().chain(&old.indexes).any(|index| {
+        let mut indexed = index.columns();
+        key.columns.iter().all(|name| indexed.next().is_some_and(|own| same_name(own, name)))
+    });
+    [key.on_delete, key.on_update].contains(&Some(Action::SetNull))
+        && is_indexed
+        && key.columns.iter().any(is_required)
 }
 
 /// Returns the quoted name of the table that a key references.
@@ -112,7 +128,8 @@ pub(crate) fn validation(server: &Server, table: &str, keys: &[ForeignKey]) -> S
     for key in keys {
         script.extend(wait_for_deletes(server, key).map(|wait| wait + ";\n"));
         let orphans = orphans(&table, key, "");
-        script += &format!("SET @doudou_orphans = @doudou_orphans OR EXISTS ({orphans});\n");
+        // In a `SET`, the subquery would lock every row that it reads.
+        script += &format!("SELECT @doudou_orphans OR EXISTS ({orphans}) INTO @doudou_orphans;\n");
     }
     format!(
         "{script}SET @doudou_undo = IF(@doudou_orphans, {}, 'DO 0');\n\

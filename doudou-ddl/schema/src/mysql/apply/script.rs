@@ -80,8 +80,9 @@ fn expect_no_loss(statement: &Statement, restore: &str) -> impl Iterator<Item = 
     });
     let stakes = changes.filter_map(Change::limited_loss);
     stakes.filter(|stake| stake.rows == Some(0)).map(move |stake| {
+        // In a `SET`, the subquery would lock every row that it reads.
         let check = format!(
-            "SET @doudou_counted = ({}) = 0;\n\
+            "SELECT ({}) = 0 INTO @doudou_counted;\n\
              SET sql_mode = IF(@doudou_counted, '{STRICT}', '{UNCOUNTED}');\n",
             stake.query
         );

@@ -48,13 +48,26 @@ impl Target {
             }
         })?;
         chosen.doubt = doubt(&chosen, &lookup, profile);
-        chosen.warnings.extend(chosen.target.read_zone(&lookup)?);
-        if let Some(cause) = emptied(&[settings::TIME_ZONE.about.name], &lookup, profile)
-            && chosen.target.zone().is_none()
+        chosen.warnings.extend(chosen.target.read_zone_of(&lookup, profile)?);
+        Ok(chosen)
+    }
+
+    /// Like [`read_zone`](Self::read_zone), and warns if the zone may not be that of the profile.
+    ///
+    /// # Errors
+    /// Also fails if the profile takes its zone from a variable that isn't set.
+    pub fn read_zone_of(
+        &mut self,
+        lookup: Lookup<'_>,
+        profile: &Profile,
+    ) -> Result<Vec<String>, Error> {
+        let warning = self.read_zone(lookup)?;
+        if let Some(cause) = emptied(&[settings::TIME_ZONE.about.name], lookup, profile)
+            && self.zone().is_none()
         {
             return Err(Error::Options(format!("{cause}: set that variable, or remove the line")));
         }
-        Ok(chosen)
+        Ok(warning.into_iter().chain(personal_zone(lookup, profile)).collect())
     }
 
     /// Applies `DB_TIME_ZONE`. Returns a warning if the database has no zone.
@@ -109,6 +122,29 @@ fn emptied(names: &[&str], lookup: Lookup<'_>, profile: &Profile) -> Option<Stri
     }));
     let all = Some(all.join(", ")).filter(|all| !all.is_empty())?;
     Some(format!("an unset variable empties {all}, whatever .env says"))
+}
+
+/// Finds a time zone that a deployed profile gets from this shell, this checkout or this machine.
+fn personal_zone(lookup: Lookup<'_>, profile: &Profile) -> Option<String> {
+    let name = settings::TIME_ZONE.about.name;
+    let is_flag = matches!(profile.selection, Selection::Name | Selection::Path);
+    let is_named = is_flag || profile.selection == Selection::Environment;
+    let used = lookup(name).ok()?.filter(|_| is_named && !profile.is_development())?;
+    let is_personal = used
+        .file
+        .as_ref()
+        .is_some_and(|file| file.ends_with(".env.local") && !profile.paths.contains(file));
+    let problem = match profile.entries.get(name).filter(|own| !own.value.is_empty()) {
+        Some(own) if own.value != used.value => {
+            format!("overrides {} in {}; remove one of them", own.value, own.file.display())
+        }
+        None if is_personal => "doesn't reach a deployed service; move it to .env".to_owned(),
+        _ if is_flag && used.value.trim().eq_ignore_ascii_case("Local") => {
+            "means the zone of this machine; name the service's zone in its profile".to_owned()
+        }
+        _ => return None,
+    };
+    Some(format!("{} is {}, which {problem}", used.source(name), used.value))
 }
 
 fn is_same_host(one: &str, other: &str) -> bool {

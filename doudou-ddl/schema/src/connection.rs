@@ -194,6 +194,27 @@ impl Connection {
         sql
     }
 
+    /// Describes a conversion in an expression that [`with_clock`](Self::with_clock) can't correct.
+    #[cfg_attr(not(feature = "mysql"), allow(unused_variables, clippy::unused_self))]
+    pub(crate) fn wrong_conversion(&self, sql: &str) -> Option<String> {
+        #[cfg(feature = "mysql")]
+        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
+        if let Self::MySql(own) = self {
+            return own.0.wrong_conversion(sql);
+        }
+        None
+    }
+
+    /// Whether a zone is declared, but a trigger computes a field's time in that of the writer.
+    pub(crate) fn follows_writers_zone(&self, is_instant: bool) -> bool {
+        #[cfg(feature = "mysql")]
+        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
+        if let Self::MySql(own) = self {
+            return own.0.follows_writers_zone();
+        }
+        !is_instant && !self.like_writers().is_empty()
+    }
+
     /// Returns the statements that make those after them compute values as the service's writes do.
     pub(crate) fn like_writers(&self) -> String {
         #[cfg(feature = "postgres")]

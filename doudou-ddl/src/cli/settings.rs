@@ -133,7 +133,7 @@ pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Databas
                 Target::parse_with(url, &|name| Some(lookup(name).ok()??.value))
                     .map_err(|error| failed(format!("--url: {error}")))?;
             output::warn(warnings.iter().map(|warning| format!("--url: {warning}")));
-            output::warn(target.read_zone(&lookup).map_err(failed)?);
+            output::warn(target.read_zone_of(&lookup, profile).map_err(failed)?);
             let other = target.contradiction(&lookup, profile);
             let other = other.map(|it| format!("{it}, but --url selects {}", target.place()));
             // Two flags contradict each other. The other ways to select a profile always gave way.

@@ -103,6 +103,11 @@ fn mismatch(
     saved: &Content,
 ) -> Result<Option<String>, Failure> {
     let zone = session.database()?.zone_parameters();
+    if saved.zone.is_none() && !zone.is_empty() {
+        output::warn([format!(
+            "the plan's text doesn't show the time zone `{zone}`, which applies"
+        )]);
+    }
     Ok(if saved.prefix != session.prefix {
         Some(format!("the plan was saved with another prefix: pass `--pre={}`", saved.prefix))
     } else if let Some(saved) = saved.zone.as_ref().filter(|saved| **saved != zone) {

@@ -223,6 +223,54 @@ async fn raw_sql_that_gets_the_servers_clock_is_warned_of() {
 }
 
 #[tokio::test]
+async fn a_write_is_warned_of_unless_it_sets_the_time() {
+    const WRITES: [(&str, bool); 8] = [
+        ("UPDATE {} SET id = 2 WHERE at = now()", true),
+        ("UPDATE {} SET id = 2, at = DEFAULT", true),
+        ("UPDATE {} t SET id = 2, t.at = now()", false),
+        ("INSERT INTO {} (id, at) VALUES (least(1, 2), now()), (2, DEFAULT)", true),
+        ("INSERT INTO {} (id, at) VALUES (DEFAULT, now())", false),
+        ("INSERT INTO {} (id) VALUES (1) ON DUPLICATE KEY UPDATE id = 1, at = now()", true),
+        ("INSERT INTO {} SET at = now()", false),
+        ("INSERT INTO {schema}.{} (id) VALUES (1)", true),
+    ];
+    for (number, server) in mysql_server::servers().enumerate() {
+        let database = server.database("zones").await;
+        let db = connect(&database.url, &[("DB_TIME_ZONE", "+08:00")]).await;
+        // A warning appears once per table, and these are newer than the pool.
+        let table = |at: usize| format!("late_{number}_{at}");
+        for at in 0..WRITES.len() {
+            let columns = "id int, at datetime DEFAULT now() ON UPDATE now()";
+            database.run(&format!("CREATE TABLE {} ({columns})", table(at))).await.unwrap();
+        }
+        db.sync(TABLES).await.unwrap();
+        let schema = database.column("SELECT DATABASE()").await.remove(0);
+        for (at, (sql, warns)) in WRITES.into_iter().enumerate() {
+            let sql = sql.replace("{schema}", &schema).replace("{}", &table(at));
+            assert_eq!(
+                logged(db.execute(&sql, ())).await.contains("to the server"),
+                warns,
+                "{sql}"
+            );
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_clock_in_a_call_or_a_variable_is_local() {
+    for server in mysql_server::servers() {
+        let database = server.database("zones").await;
+        database.run("CREATE PROCEDURE keep(at datetime) SET @at = at").await.unwrap();
+        let db = connect(&database.url, &[("DB_TIME_ZONE", "+08:00")]).await;
+        for sql in ["CALL keep(now())", "SET @at = now()"] {
+            let session = db.connection().await.unwrap();
+            session.execute(sql, ()).await.unwrap();
+            assert_recent(session.query("SELECT cast(@at AS datetime)", ()).await.unwrap()[0]);
+        }
+    }
+}
+
+#[tokio::test]
 async fn offsets_and_domains_on_postgres_mean_what_the_server_means() {
     needs!(Postgres);
     let database = postgres_server::servers()[0].database("zones").await;

@@ -321,6 +321,9 @@ fn the_time_zone_is_a_setting_and_needs_no_code() {
         let (output, zone) = new("", "go", "?loc=Asia%2FShanghai", "--local-time");
         assert!(output.contains("local time of Asia/Shanghai"), "{output}");
         assert_eq!(zone.unwrap(), "Asia/Shanghai");
+        assert!(!output.contains("every environment"), "{output}");
+        let (output, _) = new("", "session", "?TimeZone=Asia%2FShanghai", "");
+        assert!(output.contains("the URL of every environment"), "{output}");
         let (output, zone) = new("export TZ=CST-8;", "java", "?connectionTimeZone=LOCAL", "");
         assert_eq!(zone.unwrap(), "Local", "{output}");
         let (output, zone) = new("DB_TIME_ZONE=UTC", "utc", "", "");

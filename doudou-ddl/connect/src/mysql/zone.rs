@@ -7,7 +7,7 @@
 
 use std::borrow::Cow;
 
-use doudou_model::lexer::{self, Kind, Syntax, is_at};
+use doudou_model::lexer::{self, Kind, Syntax, Token, is_at};
 use doudou_model::mysql::sql::{identifier, string};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -106,6 +106,19 @@ impl Clock {
             false => sql.into(),
         }
     }
+}
+
+/// Returns the first function that converts between a Unix time and the zone of the session, unless
+/// a `CONVERT_TZ` corrects its time.
+pub fn conversion<'a>(tokens: &[Token<'a>]) -> Option<&'a str> {
+    let is = |at, words| is_at(tokens, at, words);
+    let converts = |at: &usize| {
+        is(*at, "FROM_UNIXTIME UNIX_TIMESTAMP")
+            && is(at + 1, "(")
+            && !is(at + 2, ") NOW CURRENT_TIMESTAMP CONVERT_TZ")
+            && !at.checked_sub(2).is_some_and(|outer| is(outer, "CONVERT_TZ"))
+    };
+    (0..tokens.len()).find(converts).map(|at| tokens[at].text)
 }
 
 fn with_offset(sql: &str, offset: i32) -> Cow<'_, str> {

@@ -64,6 +64,7 @@
 mod adoption;
 mod backfill;
 mod bridge;
+mod clocks;
 mod compare;
 mod definition;
 mod difference;

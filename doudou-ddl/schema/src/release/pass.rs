@@ -127,6 +127,7 @@ impl Release {
                 }
                 Box::pin(self.compare_sources(connection, &mut pass)).await;
                 Box::pin(values::review(self, connection, &mut pass, &subjects)).await?;
+                super::clocks::review(self, connection, &mut pass.survey);
                 Box::pin(lookalikes::review_tables(self, connection, &mut pass)).await?;
                 return Ok(pass);
             }

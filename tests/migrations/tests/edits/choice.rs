@@ -271,6 +271,27 @@ fn an_unset_variable_that_hides_a_setting_is_named() {
 }
 
 #[test]
+fn a_zone_that_is_not_the_profiles_own_is_named() {
+    for (local, own, exported, flags, expected) in [
+        ("+09:00", "", "", "--env .env.prod", "in .env.local is +09:00, which doesn't reach"),
+        ("", "+08:00", "+09:00", "--env prod", "is +09:00, which overrides +08:00 in .env.prod"),
+        ("", "Local", "", "--env prod", "the zone of this machine"),
+        ("", "${ZONE}", "", "--env prod --url sqlite://a.db", "an unset variable empties"),
+        ("", "+08:00", "+08:00", "--env prod", ""),
+    ] {
+        let line = |zone: &str| {
+            if zone.is_empty() { String::new() } else { format!("DB_TIME_ZONE={zone}") }
+        };
+        let folder = Folder::new()
+            .with(".env.local", &line(local))
+            .with(".env.prod", &format!("DATABASE_URL=sqlite://a.db\n{}", line(own)));
+        let run = folder.run(&format!("{flags} lock-status"), &[("DB_TIME_ZONE", exported)]);
+        assert!(!expected.is_empty() || !run.err.contains(", which"), "{run:?}");
+        run.prints(expected);
+    }
+}
+
+#[test]
 fn a_named_profile_has_the_files_of_a_deployment_and_the_prefix() {
     let folder = Folder::new()
         .with(".env.prod.local", "DATABASE_URL=sqlite://root.db")

@@ -93,7 +93,8 @@ async fn the_trigger_of_a_fill_has_the_clock_of_its_backfill() {
         let tables = "SELECT state FROM doudou_steps WHERE kind = 'baseline'";
         project.sql(&format!("UPDATE doudou_versions SET definition = ({tables})")).await.unwrap();
         declare(&project, "#[dd(fill = \"now()\")] pub seen: chrono::NaiveDateTime,");
-        project.run("sync").ended(0);
+        let warns = project.run("sync").ended(0).out.contains("each writer's session");
+        assert_eq!(warns, project.url.contains("time_zone="), "{}", project.log);
         project.sql("INSERT INTO north_item (id) VALUES (2)").await.unwrap();
         let spread =
             "SELECT timestampdiff(HOUR, min(seen), max(seen)), count(seen) FROM north_item";
@@ -153,5 +154,50 @@ async fn the_projects_zone_applies_to_a_database_that_a_flag_selects() {
         for flag in ["--env other.env".to_owned(), format!("--url {}", project.url)] {
             project.run(&format!("{flag} plan")).ended(2).prints("DB_TIME_ZONE is +08:00");
         }
+    }
+}
+
+#[tokio::test]
+async fn a_new_column_gets_the_same_default_as_a_new_row() {
+    const DEFAULTS: [&str; 7] = [
+        "NOW()",
+        "current_timestamp(3)",
+        "localtimestamp",
+        "(now() + interval '1' hour)",
+        "pg_catalog.clock_timestamp()",
+        "(now() at time zone 'utc')",
+        "timezone('Asia/Tokyo', now())",
+    ];
+    for mut project in projects().await.into_iter().filter(|project| project.letter == 'p') {
+        project.begin("", "INSERT INTO north_item (id) VALUES (1)").await;
+        let field = |(at, sql)| format!("#[dd(default = {sql:?})] c{at}: chrono::NaiveDateTime,");
+        declare(&project, &String::from_iter(DEFAULTS.iter().enumerate().map(field)));
+        project.run("sync").ended(0);
+        project.run("check").ended(0);
+        project.sql("INSERT INTO north_item (id) VALUES (2)").await.unwrap();
+        for (at, default) in DEFAULTS.iter().enumerate() {
+            let hours =
+                format!("SELECT extract(hour FROM max(c{at}) - min(c{at})) FROM north_item");
+            assert_eq!(project.value(&hours).await, "0", "{default}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_plan_names_the_values_that_follow_the_servers_zone() {
+    const KEPT: &str = "s: i64, t: Option<chrono::DateTime<chrono::Utc>>";
+    for mut project in projects().await.into_iter().filter(|project| project.url.contains("loc=")) {
+        project.begin(KEPT, "INSERT INTO north_item VALUES (1, 1782878400, NULL)").await;
+        declare(&project, "s: i64, #[dd(default = \"now()\")] t: chrono::DateTime<chrono::Utc>");
+        project.run("plan").ended(0).prints("`t` from the server's clock");
+
+        let filled = |sql| format!("s: i64, #[dd(fill = {sql:?})] at: chrono::NaiveDateTime");
+        declare(&project, &filled("from_unixtime(s)"));
+        project.run("plan").ended(0).prints("`from_unixtime` converts times in the server's");
+        project.set_edition();
+        project.run("sync --allow-drop").ended(1).prints("convert_tz");
+        declare(&project, &filled("convert_tz(from_unixtime(s), @@time_zone, '+08:00')"));
+        project.run("sync --allow-drop").ended(0);
+        assert_eq!(project.value("SELECT left(concat(at), 19) FROM north_item").await, NOON);
     }
 }

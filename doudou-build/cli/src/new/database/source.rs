@@ -131,7 +131,19 @@ pub(super) fn open(given: &str, is_local: bool) -> Result<(Source, String, Optio
         false => Some(target.zone().filter(|zone| !zone.is_utc())?.to_string()),
     });
     let zone = zone.filter(|_| target.kind() != Kind::Sqlite);
-    target.read_zone(&|_| Ok(zone.clone().map(Variable::exported))).context(UNREADABLE)?;
+    let declared = |_: &str| Ok(zone.clone().map(Variable::exported));
+    target.read_zone(&declared).context(UNREADABLE)?;
+    if let Some((address, _)) = url.rsplit_once('?')
+        && let Ok((mut plain, _)) = Target::parse_with(address, &variables)
+        && plain.read_zone(&declared).is_ok()
+        && plain.zone_parameters() != target.zone_parameters()
+    {
+        output::warning(format_args!(
+            "DB_TIME_ZONE can't express `{}`, so give the URL of every environment the same time \
+             zone parameters as this one",
+            target.zone_parameters()
+        ));
+    }
     Ok((Source::open(&target)?, url, zone))
 }
 

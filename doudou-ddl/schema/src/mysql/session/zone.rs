@@ -3,6 +3,7 @@
 use doudou_connect::mysql::zone;
 
 use super::Connection;
+use crate::lexer::{self, Syntax};
 use crate::mysql::sql::string;
 use crate::plan::Options;
 
@@ -23,6 +24,22 @@ impl Connection {
 
     pub(crate) fn with_clock(&self, sql: String) -> String {
         self.session.clock.as_ref().map(|clock| clock.correct(&sql).into_owned()).unwrap_or(sql)
+    }
+
+    pub(crate) fn wrong_conversion(&self, sql: &str) -> Option<String> {
+        let offset = self.session.clock.as_ref().filter(|clock| clock.is_wrong)?.offset();
+        let name = zone::conversion(&Vec::from_iter(lexer::with_comments(sql, Syntax::BACKTICKS)))?;
+        Some(format!(
+            "`{name}` converts times in the server's time zone, not the declared one; write \
+             `convert_tz(from_unixtime(…), @@time_zone, '{offset}')` or \
+             `unix_timestamp(convert_tz(…, '{offset}', @@time_zone))`, with the zone's name if it \
+             has summer time"
+        ))
+    }
+
+    /// A wrong clock is replaced by an offset, which is the same in every session.
+    pub(crate) fn follows_writers_zone(&self) -> bool {
+        self.session.clock.as_ref().is_some_and(|clock| !clock.is_wrong)
     }
 
     pub(crate) async fn zone_doubt(&mut self) -> Option<String> {

@@ -6,6 +6,7 @@
 use super::Diff;
 use crate::declared::reading::{UUID, is_parsed_text};
 use crate::declared::{Column, Type as Rust};
+use crate::lexer::{self, is_at};
 use crate::postgres::model::{self, Table, Type};
 use crate::postgres::names::string;
 use crate::postgres::types::{Spelling, rust_type};
@@ -143,11 +144,33 @@ impl Diff<'_> {
 
     /// Returns a default that reads the clock as the service's sessions compute it, if that differs.
     pub(super) fn local_default(&self, ty: &Type, default: &str) -> Option<String> {
-        const CLOCKS: [&str; 4] = ["now", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP", "CURRENT_DATE"];
-        let name = default.trim_end_matches(|it: char| it.is_ascii_digit() || "()".contains(it));
-        let zone = self.declared_zone().filter(|_| is_local(ty) && CLOCKS.contains(&name))?;
-        let day = if name == "CURRENT_DATE" { "::date" } else { "" };
-        Some(format!("(now() AT TIME ZONE {zone}){day}::{}", ty.sql))
+        const CLOCKS: &str = "NOW CURRENT_TIMESTAMP LOCALTIMESTAMP CURRENT_DATE CLOCK_TIMESTAMP \
+                              STATEMENT_TIMESTAMP TRANSACTION_TIMESTAMP";
+        let zone = self.declared_zone().filter(|_| is_local(ty))?;
+        let tokens = Vec::from_iter(lexer::code(default, doudou_model::postgres::lex::SYNTAX));
+        // These expect an instant, as in `now() AT TIME ZONE 'utc'`.
+        if tokens.iter().any(|token| token.is("AT TIMEZONE EPOCH")) {
+            return None;
+        }
+        let (mut local, mut end) = (String::new(), 0);
+        for (at, clock) in tokens.iter().enumerate().filter(|(_, token)| token.is(CLOCKS)) {
+            // Another schema may have a function of the same name.
+            let first = at.checked_sub(2).filter(|_| tokens[at - 1].is(".")).unwrap_or(at);
+            if first < at && !tokens[first].is("PG_CATALOG") {
+                continue;
+            }
+            let last = match is_at(&tokens, at + 1, "(") {
+                true => tokens[at..].iter().find(|token| token.is(")"))?,
+                false => clock,
+            };
+            let day = if clock.is("CURRENT_DATE") { "::date" } else { "" };
+            local += &format!(
+                "{}(now() AT TIME ZONE {zone}){day}",
+                default.get(end..tokens[first].start)?
+            );
+            end = last.range().end;
+        }
+        (end > 0).then(|| format!("({local}{})::{}", &default[end..], ty.sql))
     }
 
     /// Returns the zone of sessions that choose none, unless it is UTC. Ours hides the server's

@@ -2,32 +2,65 @@
 //! warns of those that can't be corrected.
 
 use std::borrow::Cow;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{PoisonError, RwLock};
 
-use doudou_connect::mysql::batch::Batcher;
+use doudou_connect::mysql::zone;
+use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
 
 use super::raw_sql::SYNTAX;
 use super::server::Server;
 use crate::driver::errors::warn_once;
-use crate::sql::tokens::{self, is_at};
+use crate::sql::tokens::{self, Token, is_at};
 
 const CURE: &str = "set the time in the statement or, if no `timestamp` column is shared with a \
                     program that leaves its session in the server's zone, declare the zone as \
                     `time_zone=` in the URL";
 
-/// Returns the table, the column and the first words of each write that the server's clock takes part
-/// in. Names are in lower case. The column of a trigger is unknown, and so empty.
-pub(super) async fn stamped_tables(batcher: &mut Batcher) -> Vec<[String; 3]> {
-    const CLOCKS: &str = r"REGEXP 'now *[(]|sysdate|cur(date|time)|current_(date|time)|localtime'";
-    let columns = "FROM information_schema.columns WHERE table_schema = DATABASE()";
-    let query = format!(
-        "SELECT table_name, column_name, 'INSERT REPLACE' {columns} \
-         AND LOWER(CONVERT(column_default USING utf8mb4)) {CLOCKS}; \
-         SELECT table_name, column_name, 'UPDATE' {columns} AND LOWER(extra) {CLOCKS}; \
-         SELECT event_object_table, '', event_manipulation FROM information_schema.triggers \
-         WHERE event_object_schema = DATABASE() AND LOWER(action_statement) {CLOCKS}"
-    );
-    let rows = batcher.query(query).await.sets.into_iter().flatten();
-    rows.map(|row| [0, 1, 2].map(|at| row.text(at).to_lowercase())).collect()
+/// The writes that the server's clock takes part in.
+#[derive(Default)]
+pub(super) struct Stamps {
+    /// The table, the column and the first words of each write, in lower case. The column of a
+    /// trigger is unknown, and so empty.
+    all: RwLock<Vec<[String; 3]>>,
+    /// Whether the tables may have changed since.
+    is_stale: AtomicBool,
+}
+
+impl Stamps {
+    /// Reads the catalogue. A failed query only costs warnings.
+    pub(super) async fn read(&self, connection: &mut MySqlConnection) {
+        const CLOCKS: &str =
+            r"REGEXP 'now *[(]|sysdate|cur(date|time)|current_(date|time)|localtime'";
+        let columns = "FROM information_schema.columns WHERE table_schema = DATABASE()";
+        let mut all = Vec::new();
+        for query in [
+            format!(
+                "SELECT table_name, column_name, 'INSERT REPLACE' {columns} \
+                 AND LOWER(CONVERT(column_default USING utf8mb4)) {CLOCKS}"
+            ),
+            format!("SELECT table_name, column_name, 'UPDATE' {columns} AND LOWER(extra) {CLOCKS}"),
+            format!(
+                "SELECT event_object_table, '', event_manipulation FROM information_schema.triggers \
+                 WHERE event_object_schema = DATABASE() AND LOWER(action_statement) {CLOCKS}"
+            ),
+        ] {
+            for row in connection.fetch_all(AssertSqlSafe(query)).await.unwrap_or_default() {
+                let text = |at: usize| row.try_get_unchecked::<&str, _>(at).unwrap_or_default();
+                all.push([0, 1, 2].map(|at| text(at).to_lowercase()));
+            }
+        }
+        *self.all.write().unwrap_or_else(PoisonError::into_inner) = all;
+    }
+
+    pub(super) fn mark_stale(&self) {
+        self.is_stale.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns whether the caller should [`read`](Self::read) them again.
+    pub(super) fn take_stale(&self) -> bool {
+        self.is_stale.swap(false, Ordering::Relaxed)
+    }
 }
 
 impl Server {
@@ -50,20 +83,42 @@ impl Server {
     fn uncorrectable(&self, sql: &str) -> Option<String> {
         let tokens = tokens::split(sql, SYNTAX);
         let is = |at, words| is_at(&tokens, at, words);
-        let converts = |at: &usize| is(*at, "FROM_UNIXTIME UNIX_TIMESTAMP") && !is(at + 2, ") NOW");
-        if let Some(at) = (0..tokens.len()).find(converts) {
-            return Some(format!("`{}` converts times in", tokens[at].text));
+        if let Some(function) = zone::conversion(&tokens) {
+            return Some(format!("`{function}` converts times in"));
         }
-        let target = (1..tokens.len()).find(|at| !is(*at, "INTO FROM IGNORE LOW_PRIORITY"))?;
-        let table = tokens[target].name()?;
-        let is_named = |column: &str| tokens.iter().any(|it| it.name().as_deref() == Some(column));
-        let [_, column, _] = self
-            .stamped
-            .iter()
-            .find(|[own, column, writes]| *own == table && is(0, writes) && !is_named(column))?;
+        let is_table = |at: &usize| !is(*at, "INTO FROM IGNORE LOW_PRIORITY .") && !is(at + 1, ".");
+        let table = tokens[(1..tokens.len()).find(is_table)?].name()?;
+        let stamps = self.stamps.as_ref()?.all.read().unwrap_or_else(PoisonError::into_inner);
+        let [_, column, _] = stamps.iter().find(|[own, column, writes]| {
+            *own == table && is_at(&tokens, 0, writes) && !sets(&tokens, column)
+        })?;
         Some(match column.is_empty() {
             true => format!("a trigger of `{table}` reads the time in"),
             false => format!("a write leaves `{table}.{column}` to the server, which fills it in"),
         })
     }
+}
+
+/// Whether a write gives a column a value other than `DEFAULT`.
+fn sets(tokens: &[Token<'_>], column: &str) -> bool {
+    let is = |at, words| is_at(tokens, at, words);
+    // The positions count the items of the outermost parentheses, which have columns or values.
+    let (mut depth, mut position, mut listed) = (0, 0, None);
+    for (at, token) in tokens.iter().enumerate().skip(1) {
+        let is_column = token.name().as_deref() == Some(column);
+        let before = if at > 2 && is(at - 1, ".") { at - 3 } else { at - 1 };
+        match depth {
+            0 if token.is("(") => position = 0,
+            0 if token.is("DUPLICATE") => break,
+            0 if is_column && is(before, "SET ,") && is(at + 1, "=") => {
+                return !is(at + 2, "DEFAULT");
+            }
+            1 if token.is(",") => position += 1,
+            1 if is_column && !is(0, "UPDATE") => listed = listed.or(Some(position)),
+            1 if token.is("DEFAULT") && listed == Some(position) => return false,
+            _ => {}
+        }
+        depth += i32::from(token.is("(")) - i32::from(token.is(")"));
+    }
+    listed.is_some()
 }

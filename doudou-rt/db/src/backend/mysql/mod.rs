@@ -49,10 +49,10 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
     }
     let clock = first.session.clock.take();
     let zone = clock.as_ref().map_or("+00:00", |clock| &clock.session).to_owned();
-    let stamped = match clock.as_ref().is_some_and(|clock| clock.is_wrong) {
-        true => clock::stamped_tables(&mut first.batcher).await,
-        false => Vec::new(),
-    };
+    let stamps = clock.as_ref().is_some_and(|clock| clock.is_wrong).then(clock::Stamps::default);
+    if let Some(stamps) = &stamps {
+        stamps.read(&mut first.batcher.inner).await;
+    }
     for warning in &first.warnings {
         doudou_text::log!(WARN, "{warning}");
     }
@@ -97,7 +97,7 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
         addresses: hosts.into_iter().map(address).map(Arc::new).collect(),
         allows_unsafe_topology: options.allow_unsafe_topology,
         clock: clock.map(Arc::new),
-        stamped,
+        stamps,
     });
     Ok(Pool::new(Box::new(server), options.pool_size, options))
 }

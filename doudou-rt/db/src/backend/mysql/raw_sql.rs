@@ -86,7 +86,19 @@ pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<
     state::note(physical, &tokens, is_pinned);
     // These hold locks until the session ends.
     physical.tenure.is_spoiled |= is_at(&tokens, 0, "LOCK FLUSH HANDLER");
-    let result = send(physical, sql, values, fetch, is_at(&tokens, 0, PLAIN)).await;
+    // In a transaction or a pinned session, further queries could disturb a snapshot or a count.
+    if let Some(stamps) = &physical.server.stamps
+        && !(is_inside || is_pinned)
+        && tokens::writes(&tokens)
+        && stamps.take_stale()
+    {
+        Box::pin(stamps.read(&mut physical.inner)).await;
+    }
+    let is_query = is_at(&tokens, 0, PLAIN);
+    // A definition keeps its clock, because it outlasts the present offset.
+    let computes = is_query || is_at(&tokens, 0, "CALL SET") && !is_at(&tokens, 1, "STATEMENT");
+    let corrected = if computes { physical.server.corrected(sql) } else { None };
+    let result = send(physical, corrected.as_deref().unwrap_or(sql), values, fetch, is_query).await;
     let result = result.map_err(|error| physical.failure(error, None));
     let is_testable = result.as_ref().err().is_none_or(|failure| match failure.damage {
         Damage::Statement => true,
@@ -115,9 +127,6 @@ async fn send(
     fetch: bool,
     is_query: bool,
 ) -> sqlx::Result<Outcome> {
-    // A definition keeps its clock, because it outlasts the present offset.
-    let corrected = if is_query { physical.server.corrected(sql) } else { None };
-    let sql = corrected.as_deref().unwrap_or(sql);
     let text = AssertSqlSafe(sql.to_owned()).into_sql_str();
     if !is_query && values.is_empty() {
         // The attempt also proves that the text is a single statement.

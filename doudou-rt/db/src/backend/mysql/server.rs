@@ -7,6 +7,7 @@ use doudou_connect::topology;
 use sqlx::Executor as _;
 use tokio::time::timeout;
 
+use super::clock::Stamps;
 use super::fence::Fence;
 use super::hosts::{self, Address, Host};
 use super::identity::Identity;
@@ -24,8 +25,8 @@ pub(super) struct Server {
     pub(super) allows_unsafe_topology: bool,
     /// The declared time zone, unless all is in UTC.
     pub(super) clock: Option<Arc<Clock>>,
-    /// See [`super::clock::stamped_tables`]. Empty unless the clock is wrong.
-    pub(super) stamped: Vec<[String; 3]>,
+    /// `None` unless the clock is wrong.
+    pub(super) stamps: Option<Stamps>,
 }
 
 impl Server {
@@ -41,6 +42,10 @@ impl remote::Server for Server {
 
     fn remote(&self) -> &Remote {
         &self.remote
+    }
+
+    fn forget_statements(&self) {
+        self.stamps.iter().for_each(Stamps::mark_stale);
     }
 
     async fn log_in(self: &Arc<Self>, tenure: Tenure) -> Result<MySqlPhysical, Refusal> {

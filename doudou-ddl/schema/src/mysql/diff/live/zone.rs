@@ -140,19 +140,24 @@ fn correct_clock(
     let is_changed = |column: &&Column| {
         statement.changes.iter().any(|change| change.object() == Object::Column(&column.name))
     };
-    let reads_clock = |column: &&Column| match &column.default {
+    let reads_clock = |column: &Column| match &column.default {
         Some(DefaultValue::Expression(sql)) => clock.correct(sql) != **sql,
         default => matches!(default, Some(DefaultValue::CurrentTimestamp(_))),
     };
-    let mut stamps = new.columns.iter().filter(is_changed).filter(reads_clock);
-    let Some(stamp) = stamps.find(|it| !old.columns.iter().any(|old| succeeds(it, old))) else {
-        return;
+    let gets_clock = |column: &&Column| {
+        // The server itself replaces `NULL` in a `TIMESTAMP` that becomes required.
+        let replaces_null = !column.nullable && matches!(column.ty, ColumnType::Timestamp(_));
+        match old.columns.iter().find(|old| succeeds(column, old)) {
+            Some(old) => old.nullable && replaces_null,
+            None => reads_clock(column),
+        }
     };
+    let Some(stamp) = new.columns.iter().filter(is_changed).find(gets_clock) else { return };
     let mut changed = old.columns.iter().chain(&new.columns).filter(is_changed);
     if has_generated || changed.any(|column| matches!(column.ty, ColumnType::Timestamp(_))) {
         return connection.warn(format!(
-            "the existing rows get `{}`.`{}` from the server's clock, which isn't in the declared \
-             time zone; to set it in that zone, add the column with `fill = \"now()\"` and no default",
+            "rows without a value get `{}`.`{}` from the server's clock, which isn't in the declared \
+             time zone; to set it in that zone, give the field `fill = \"now()\"` and no default",
             new.name, stamp.name
         ));
     }

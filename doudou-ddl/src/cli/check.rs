@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use doudou_schema::plan::{Risk, Statement};
+use doudou_schema::plan::{Change, Object, Sign, Statement};
 use doudou_schema::release::Pass;
 
 use super::arguments::Compare;
@@ -64,29 +64,37 @@ impl ExternalDrift {
         Ok(Self { tables, statements: plan.statements })
     }
 
-    /// Formats the tables that the ordinary plan doesn't mention, and the SQL for those that the
-    /// structs can't work with. SQL that loses data is left out, because that data is the owner's.
-    fn text(&self, Compared { release, pass, .. }: &Compared<'_>) -> String {
-        let differences = pass.survey.differences();
-        let mentioned = BTreeSet::from_iter(differences.iter().map(|difference| &difference.table));
-        let needed = differences.iter().filter(|difference| difference.is_needed);
-        let needed = BTreeSet::from_iter(needed.map(|difference| &difference.table));
-        let (mut others, mut scripts) = (Vec::new(), Vec::new());
-        for Statement { table, changes, sql, .. } in &self.statements {
-            if !mentioned.contains(table) {
-                let advice = release.external_advice();
-                others.extend(changes.iter().map(|change| format!("{table}: {change}: {advice}")));
-            } else if needed.contains(table)
-                && changes.iter().all(|change| change.risk != Risk::LosesData)
-            {
-                scripts.push(format!("{sql};"));
-            }
+    /// Lists all differences, and the cure for each table that the ordinary plan doesn't mention.
+    fn text(&self, compared @ Compared { release, pass, .. }: &Compared<'_>) -> String {
+        let mut lines = Vec::new();
+        for Statement { table, changes, .. } in &self.statements {
+            lines.extend(changes.iter().map(|change| match change.sign() {
+                Sign::Remove => format!("{table}: only the table has the {change}"),
+                Sign::Add => format!("{table}: only the struct has the {change}"),
+                Sign::Change => format!("{table}: from the table to the struct: {change}"),
+            }));
         }
-        pending::section("other differences", others)
-            + &pending::section(
-                "SQL for the owner of these tables, if the structs are right",
-                scripts,
-            )
+        let differences = pass.survey.differences().iter();
+        let mentioned = BTreeSet::from_iter(differences.map(|difference| &difference.table));
+        let others = self.tables.iter().filter(|table| !mentioned.contains(table));
+        lines.extend(others.map(|table| format!("{table}: {}", release.external_advice())));
+        pending::section("external tables, which no sync changes", lines)
+            + &pending::section("SQL for the owner to review", self.tenant_keys(compared))
+    }
+
+    /// Returns the SQL for the keys that `#[dd(tenant)]` implies, if a sync is refused. For any
+    /// other difference, the struct should follow the table.
+    fn tenant_keys(&self, Compared { release, pass, .. }: &Compared<'_>) -> Vec<String> {
+        let tables = release.tables().iter().filter(|_| pass.is_refused());
+        let tables = tables.filter(|table| table.columns.iter().any(|column| column.is_tenant));
+        let names = BTreeSet::from_iter(tables.map(|table| table.full_name().to_string()));
+        let is_key = |change: &Change| {
+            matches!(change.object, Object::PrimaryKey | Object::Index(_) | Object::ForeignKey(_))
+        };
+        let statements = self.statements.iter().filter(|statement| {
+            names.contains(&statement.table) && statement.changes.iter().all(is_key)
+        });
+        statements.map(|statement| format!("{};", statement.sql)).collect()
     }
 
     fn summary(&self) -> String {

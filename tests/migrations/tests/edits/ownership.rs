@@ -92,8 +92,14 @@ async fn check_reports_any_difference_without_advising_a_drop() {
             declare(&project, fields, "");
             let check = project.run("check").ended(1).prints(REVERSE);
             let drift = check.prints("0 to change, 0 to drop; 1 external table differs").out;
-            assert!(!drift.contains("DROP COLUMN") && !drift.contains("losses"), "{drift}");
+            assert!(!drift.contains("ALTER TABLE") && !drift.contains("losses"), "{drift}");
         }
+        project.sql("CREATE UNIQUE INDEX theirs ON north_customer (a)").await.unwrap();
+        project
+            .run("check")
+            .ended(1)
+            .prints("only the table has the column `b`")
+            .prints("`theirs`");
     }
 }
 

@@ -56,6 +56,9 @@ impl Files {
                 earlier.line
             ));
         }
+        if name == super::profile::ZONE && text.is_empty() {
+            warnings.push("is empty, so times are in UTC unless the URL declares a zone".into());
+        }
         let file = path.to_owned();
         let entry = Entry { value: text, file, line, is_truncated, warnings };
         self.entries.insert(name.to_owned(), entry);

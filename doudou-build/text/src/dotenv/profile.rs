@@ -10,7 +10,7 @@ use super::{
 
 /// The endings of `.env.*` files that are no profiles.
 const NO_PROFILES: &str = "local example sample template dist defaults bak backup old orig swp";
-const ZONE: &str = "DB_TIME_ZONE";
+pub(super) const ZONE: &str = "DB_TIME_ZONE";
 
 /// The way in which a profile was selected.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

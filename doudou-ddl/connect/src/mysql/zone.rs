@@ -125,12 +125,13 @@ fn with_offset(sql: &str, offset: i32) -> Cow<'_, str> {
     const KEYWORDS: &str = "CURRENT_TIMESTAMP LOCALTIMESTAMP LOCALTIME CURRENT_DATE CURRENT_TIME";
     let tokens = Vec::from_iter(lexer::code(sql, Syntax::BACKTICKS));
     let (mut corrected, mut end) = (String::new(), 0);
-    // The depth of brackets within `UNIX_TIMESTAMP(…)`, which expects the session's own time.
+    // The depth of brackets within `UNIX_TIMESTAMP(…)`, which expects the session's own time,
+    // unless it converts a local one.
     let mut depth = 0;
     for (at, token) in tokens.iter().enumerate() {
         let is = |ahead: usize, words| is_at(&tokens, at + ahead, words);
         let follows = |words| at > 0 && tokens[at - 1].is(words);
-        if depth > 0 || follows("UNIX_TIMESTAMP") {
+        if depth > 0 || follows("UNIX_TIMESTAMP") && !is(1, "CONVERT_TZ") {
             depth += i32::from(is(0, "(")) - i32::from(depth > 0 && is(0, ")"));
             continue;
         }
@@ -209,6 +210,8 @@ mod tests {
             ),
             format!("SELECT {}, {}, unix_timestamp((now())), DATE{}", now("3"), now(""), now(""))
         );
+        let converted = "unix_timestamp(convert_tz(now(), '-00:01', @@time_zone))";
+        assert_eq!(with_offset(converted, -60), converted.replace("now()", &now("")));
         let kept = "INSERT INTO now (now) SELECT 'now()', `localtime`, t.current_date, @localtime, \
                     shop.now(), utc_timestamp(3) /* now() */";
         assert_eq!(with_offset(kept, 60), kept);

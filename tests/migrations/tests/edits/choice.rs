@@ -275,6 +275,7 @@ fn a_zone_that_is_not_the_profiles_own_is_named() {
     for (local, own, exported, flags, expected) in [
         ("+09:00", "", "", "--env .env.prod", "in .env.local is +09:00, which doesn't reach"),
         ("", "+08:00", "+09:00", "--env prod", "is +09:00, which overrides +08:00 in .env.prod"),
+        ("${ZONE}", "", "", "--url sqlite://a.db", "DB_TIME_ZONE is empty"),
         ("", "Local", "", "--env prod", "the zone of this machine"),
         ("", "${ZONE}", "", "--env prod --url sqlite://a.db", "an unset variable empties"),
         ("", "+08:00", "+08:00", "--env prod", ""),

@@ -159,7 +159,9 @@ async fn the_projects_zone_applies_to_a_database_that_a_flag_selects() {
 
 #[tokio::test]
 async fn a_new_column_gets_the_same_default_as_a_new_row() {
-    const DEFAULTS: [&str; 7] = [
+    const DEFAULTS: [&str; 9] = [
+        "(current_date + localtime)",
+        "date_trunc('year', now(), 'Asia/Tokyo')",
         "NOW()",
         "current_timestamp(3)",
         "localtimestamp",
@@ -190,6 +192,8 @@ async fn a_plan_names_the_values_that_follow_the_servers_zone() {
         project.begin(KEPT, "INSERT INTO north_item VALUES (1, 1782878400, NULL)").await;
         declare(&project, "s: i64, #[dd(default = \"now()\")] t: chrono::DateTime<chrono::Utc>");
         project.run("plan").ended(0).prints("`t` from the server's clock");
+        declare(&project, "s: i64, #[dd(fill = \"now()\")] t: chrono::DateTime<chrono::Utc>");
+        assert!(!project.run("sync").ended(0).err.contains("server's clock"), "{}", project.log);
 
         let filled = |sql| format!("s: i64, #[dd(fill = {sql:?})] at: chrono::NaiveDateTime");
         declare(&project, &filled("from_unixtime(s)"));

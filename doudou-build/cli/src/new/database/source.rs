@@ -133,7 +133,8 @@ pub(super) fn open(given: &str, is_local: bool) -> Result<(Source, String, Optio
     let zone = zone.filter(|_| target.kind() != Kind::Sqlite);
     let declared = |_: &str| Ok(zone.clone().map(Variable::exported));
     target.read_zone(&declared).context(UNREADABLE)?;
-    if let Some((address, _)) = url.rsplit_once('?')
+    if target.kind().computes_in_session_zone()
+        && let Some((address, _)) = url.rsplit_once('?')
         && let Ok((mut plain, _)) = Target::parse_with(address, &variables)
         && plain.read_zone(&declared).is_ok()
         && plain.zone_parameters() != target.zone_parameters()

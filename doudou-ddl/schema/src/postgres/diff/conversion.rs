@@ -145,7 +145,7 @@ impl Diff<'_> {
     /// Returns a default that reads the clock as the service's sessions compute it, if that differs.
     pub(super) fn local_default(&self, ty: &Type, default: &str) -> Option<String> {
         const CLOCKS: &str = "NOW CURRENT_TIMESTAMP LOCALTIMESTAMP CURRENT_DATE CLOCK_TIMESTAMP \
-                              STATEMENT_TIMESTAMP TRANSACTION_TIMESTAMP";
+                              STATEMENT_TIMESTAMP TRANSACTION_TIMESTAMP LOCALTIME";
         let zone = self.declared_zone().filter(|_| is_local(ty))?;
         let tokens = Vec::from_iter(lexer::code(default, doudou_model::postgres::lex::SYNTAX));
         // These expect an instant, as in `now() AT TIME ZONE 'utc'`.
@@ -160,15 +160,22 @@ impl Diff<'_> {
                 continue;
             }
             let last = match is_at(&tokens, at + 1, "(") {
-                true => tokens[at..].iter().find(|token| token.is(")"))?,
-                false => clock,
+                true => (at..tokens.len()).find(|at| tokens[*at].is(")"))?,
+                false => at,
             };
-            let day = if clock.is("CURRENT_DATE") { "::date" } else { "" };
-            local += &format!(
-                "{}(now() AT TIME ZONE {zone}){day}",
-                default.get(end..tokens[first].start)?
-            );
-            end = last.range().end;
+            // With a zone as its third argument, this function takes and returns an instant.
+            if first >= 3 && tokens[first - 3].is("DATE_TRUNC") && is_at(&tokens, last + 1, ",") {
+                return Some(format!("(({default}) AT TIME ZONE {zone})::{}", ty.sql));
+            }
+            let now = match last - at {
+                3 => format!("CURRENT_TIMESTAMP({})", tokens[at + 2].text),
+                _ => "now()".to_owned(),
+            };
+            let parts = [("CURRENT_DATE", "::date"), ("LOCALTIME", "::time")];
+            let part = parts.iter().find(|(name, _)| clock.is(name)).map_or("", |(_, cast)| cast);
+            local += default.get(end..tokens[first].start)?;
+            local += &format!("({now} AT TIME ZONE {zone}){part}");
+            end = tokens[last].range().end;
         }
         (end > 0).then(|| format!("({local}{})::{}", &default[end..], ty.sql))
     }

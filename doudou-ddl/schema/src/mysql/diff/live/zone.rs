@@ -144,13 +144,18 @@ fn correct_clock(
         Some(DefaultValue::Expression(sql)) => clock.correct(sql) != **sql,
         default => matches!(default, Some(DefaultValue::CurrentTimestamp(_))),
     };
-    let gets_clock = |column: &&Column| {
-        // The server itself replaces `NULL` in a `TIMESTAMP` that becomes required.
-        let replaces_null = !column.nullable && matches!(column.ty, ColumnType::Timestamp(_));
-        match old.columns.iter().find(|old| succeeds(column, old)) {
-            Some(old) => old.nullable && replaces_null,
-            None => reads_clock(column),
-        }
+    // The server itself replaces `NULL` in a `TIMESTAMP` that becomes required.
+    let replaces_null = |column: &Column| {
+        matches!(column.ty, ColumnType::Timestamp(_))
+            && statement.changes.iter().any(|change| {
+                change.object() == Object::Column(&column.name)
+                    && change.invented.is_some()
+                    && change.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0))
+            })
+    };
+    let gets_clock = |column: &&Column| match old.columns.iter().any(|old| succeeds(column, old)) {
+        true => replaces_null(column),
+        false => reads_clock(column),
     };
     let Some(stamp) = new.columns.iter().filter(is_changed).find(gets_clock) else { return };
     let mut changed = old.columns.iter().chain(&new.columns).filter(is_changed);

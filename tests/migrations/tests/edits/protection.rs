@@ -15,6 +15,7 @@ use super::project::Project;
 use super::replicated::{replicated, until};
 
 const LIFT: &str = "doudou ddl unprotect";
+const LIFT_BY_URL: &str = "doudou ddl --url URL unprotect";
 
 #[tokio::test]
 async fn the_command_needs_a_saved_plan() {
@@ -85,10 +86,10 @@ async fn the_mark_holds_for_every_role_and_schema() {
         project.sql(&grants).await.unwrap();
         declare(&project, "a: i32");
         let url = format!("postgres://{role}:secret@{}", project.url.rsplit_once('@').unwrap().1);
-        project.run(&format!("sync --url {url}")).ended(1).prints(LIFT);
+        project.run(&format!("sync --url {url}")).ended(1).prints(LIFT_BY_URL);
         project.sql("CREATE SCHEMA other").await.unwrap();
         let other = format!("--url {}?schema=other", project.url);
-        project.run(&format!("sync {other}")).ended(1).prints(LIFT);
+        project.run(&format!("sync {other}")).ended(1).prints(LIFT_BY_URL);
         project.run(&format!("unprotect {other}")).ended(0).prints("no longer");
         project.run("sync").ended(0);
     }
@@ -134,7 +135,7 @@ async fn fail_over(letter: char) {
     *upstream.lock().unwrap() = address(&replica);
 
     let sync = format!("sync --allow-drop --url {url}");
-    project.run(&sync).ended(1).prints(LIFT);
+    project.run(&sync).ended(1).prints(LIFT_BY_URL);
     project.run(&format!("{sync} --plan a.plan")).ended(1).prints("another server");
     project.run(&format!("{sync} --plan a.plan --any-database")).ended(0);
     assert_eq!(project.value("SELECT a FROM north_item").await, "7");

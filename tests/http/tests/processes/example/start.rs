@@ -19,7 +19,7 @@ fn refusal(variables: &[(&str, &str)]) -> String {
 
 fn is_of_database(line: &str) -> bool {
     line.contains("Z  INFO doudou_db::")
-        && (line.contains(r#" table=""#) || line.contains(": the database is sqlite:"))
+        && (line.contains(r#" table=""#) || line.contains(": the database is "))
 }
 
 /// Returns the cells of the table in the log, without the header row.
@@ -252,7 +252,7 @@ fn a_cluster_startup_failure_reports_its_cause() {
 fn a_database_that_cant_be_opened_is_named() {
     let errors = refusal(&[("DB_URL", "sqlite:///nowhere/at/all/users.db?mode=rwc")]);
     assert!(errors.contains("/nowhere/at/all/users.db") && errors.contains("DB_URL"), "{errors}");
-    let errors = refusal(&[("DB_URL", "postgres://localhost/users")]);
+    let errors = refusal(&[("DB_URL", "postgres:///users?host=/nowhere")]);
     assert!(errors.contains("DB_URL") && errors.contains("sqlite://users.db"), "{errors}");
 }
 

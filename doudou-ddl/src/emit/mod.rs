@@ -93,4 +93,5 @@ pub use mysql::{emit, emit_wide, update, update_understood};
 #[doc(hidden)]
 pub use types::type_path;
 pub use update::{EmitError, FileEdit, write};
+#[doc(hidden)]
 pub use update::{update_declared, update_for_rows};

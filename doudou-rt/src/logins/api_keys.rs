@@ -6,7 +6,6 @@ use doudou_db::__private::warn_once;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::sessions::owners::Marks;
 use super::sessions::{Sessions, invalid};
 use crate::db::{self, Db, Keyed};
 use crate::login_table::{New, Row};
@@ -38,10 +37,19 @@ struct Detail {
     /// The account's tenant at the key's creation, by which `Db::delete_tenant` finds the key.
     #[serde(skip_serializing_if = "Option::is_none")]
     tenant: Option<String>,
-    /// The tag of the account's table, and the marks of its row; see `owners`.
+    /// The tag of the account's table; see `owners`.
     table: Option<String>,
-    #[serde(default)]
-    marks: Marks,
+    /// Under the name `marks`, doudou 0.1.11 refuses a key whose digests are outdated.
+    #[serde(default, alias = "marks")]
+    digests: Digests,
+}
+
+/// Evidence that a key is for an account whose table has been renamed.
+#[derive(Default, Serialize, Deserialize)]
+struct Digests {
+    /// The digest of the password at the key's last use.
+    #[serde(rename = "", skip_serializing_if = "Option::is_none")]
+    password: Option<String>,
 }
 
 impl ApiKey {
@@ -98,7 +106,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             scopes: scopes.iter().copied().map(str::to_owned).collect(),
             tenant: row.as_ref().and_then(Db::tenant_of),
             table: Some(Self::own_tag()),
-            marks: row.map(|row| self.marks(&row)).unwrap_or_default(),
+            digests: Digests { password: row.and_then(|row| self.password_digest(&row)) },
         };
         let detail = &serde_json::to_string(&content)?;
         let new = New { kind: KIND, account, detail, lifetime, ..New::default() };
@@ -116,22 +124,30 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         }
     }
 
-    /// Fails unless the key of `row` was created for this very account.
+    /// Whether a key is for the table `T`. `password` is the digest of its account's password.
+    fn owns_key(&self, key: &Detail, password: Option<&String>) -> bool {
+        let has_password = password.is_some() && key.digests.password.as_ref() == password;
+        key.table.as_ref().is_none_or(|tag| self.has_tag(tag, has_password))
+    }
+
+    /// Fails unless the key of `row` was created for the table of this account.
     pub(super) async fn verify_key(&self, row: &Row, account: &T) -> Result<ApiKey>
     where
         T: Sync,
     {
         let detail: Detail = serde_json::from_str(&row.detail)?;
-        let marks = self.marks(account);
-        if !self.owns_key(&marks, detail.table.as_deref(), &detail.marks) {
-            tracing::info!(account = row.account, "refused an API key of another table or row");
+        let password = self.password_digest(account);
+        if !self.owns_key(&detail, password.as_ref()) {
+            tracing::info!(account = row.account, "refused an API key of another table");
             return Err(invalid());
         }
-        let table = detail.table.as_ref().map(|_| Self::own_tag());
-        if table.is_some() && (table != detail.table || marks != detail.marks) {
-            let current = serde_json::to_string(&Detail { table, marks, ..detail })?;
-            // After a failure, the remaining marks still identify the row.
-            let _ = self.table.rewrite(&row.id, &row.detail, &current).await;
+        if detail.table.is_some() {
+            let (table, digests) = (Some(Self::own_tag()), Digests { password });
+            let current = serde_json::to_string(&Detail { table, digests, ..detail })?;
+            if current != row.detail {
+                // The stored form works too, so a failure does no harm.
+                let _ = self.table.rewrite(&row.id, &row.detail, &current).await;
+            }
         }
         read(row)
     }
@@ -140,11 +156,11 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     pub async fn keys(&self, account: T::Key) -> Result<Vec<ApiKey>> {
         let mut rows = self.list(KIND, &serde_json::to_string(&account)?).await?;
         // The key of a sharded account can be ambiguous.
-        let marks = self.owner(account).await.ok().flatten().map(|row| self.marks(&row));
-        let marks = marks.unwrap_or_default();
+        let owner = self.owner(account).await.ok().flatten();
+        let password = owner.and_then(|row| self.password_digest(&row));
         rows.retain(|row| {
             let detail = serde_json::from_str::<Detail>(&row.detail).ok();
-            detail.is_none_or(|it| self.owns_key(&marks, it.table.as_deref(), &it.marks))
+            detail.is_none_or(|key| self.owns_key(&key, password.as_ref()))
         });
         rows.sort_by_key(|row| row.age);
         rows.iter().map(read).collect()

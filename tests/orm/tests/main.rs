@@ -65,9 +65,11 @@ macro_rules! on_each_url {
 
 mod basics;
 mod cancellation;
+mod credentials;
 mod differential;
 mod faults;
 mod foreign;
+mod given_keys;
 mod job_servers;
 mod jobs;
 mod keepalives;

@@ -2,9 +2,9 @@
 
 use doudou_db::{Db, Error, Result};
 use doudou_test_support::counter::Counter;
-use doudou_test_support::fails;
 use doudou_test_support::mysql_server::{Database, servers};
-use doudou_test_tables::dao::{r#match, team, user};
+use doudou_test_support::{fails, needs};
+use doudou_test_tables::dao::{team, user};
 use doudou_test_tables::domain::{Match, Team};
 use futures_util::future::{BoxFuture, join_all};
 use rand::rngs::StdRng;
@@ -12,19 +12,31 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use crate::{named, start};
 
+/// The privileges of an account that may only change rows. MySQL hides triggers from it.
+pub(crate) const ROWS: &str = "SELECT, INSERT, UPDATE, DELETE";
+
 /// Runs a test with and without the edition.
 async fn on_each(test: impl AsyncFn(&Db, &Counter, &Database)) {
+    with_rights(ROWS, test).await;
+}
+
+/// Like [`on_each`], for an account with these privileges.
+pub(crate) async fn with_rights(rights: &str, test: impl AsyncFn(&Db, &Counter, &Database)) {
     for has_edition in [false, true] {
-        with_edition(has_edition, &test).await;
+        with_edition(has_edition, rights, &test).await;
     }
 }
 
-/// Runs a test on each server, with one connection of an account that may only change rows.
-async fn with_edition(has_edition: bool, test: impl AsyncFn(&Db, &Counter, &Database)) {
+/// Runs a test on each server, with one connection of an account with these privileges.
+pub(crate) async fn with_edition(
+    has_edition: bool,
+    rights: &str,
+    test: impl AsyncFn(&Db, &Counter, &Database),
+) {
     for server in servers() {
         let database = server.database("read_back").await;
         start(&database.url, &[]).await.unwrap();
-        let account = database.account("GRANT SELECT, INSERT, UPDATE, DELETE ON * TO {}").await;
+        let account = database.account(&format!("GRANT {rights} ON * TO {{}}")).await;
         let counter = Counter::new(&account.url).await;
         let db = counter.connect_without_edition().await.without_returning();
         if has_edition {
@@ -41,7 +53,7 @@ fn new(name: impl Into<String>) -> team::New {
 #[tokio::test]
 async fn only_a_write_that_may_need_undoing_has_a_transaction_with_the_edition() {
     for (has_edition, expected) in [(true, [2, 2, 4, 1]), (false, [4, 4, 4, 1])] {
-        with_edition(has_edition, async |db, counter, _| {
+        with_edition(has_edition, ROWS, async |db, counter, _| {
             let trips = async |db: Db, name: &str| {
                 let new = |kind, run| new(format!("{name}{kind}{run}"));
                 Ok::<_, Error>([
@@ -63,7 +75,7 @@ async fn only_a_write_that_may_need_undoing_has_a_transaction_with_the_edition()
 
 #[tokio::test]
 async fn a_row_that_is_deleted_before_its_read_is_unreturned() {
-    with_edition(true, async |db, _, database| {
+    with_edition(true, ROWS, async |db, _, database| {
         db.insert(new("a")).await.unwrap();
         let trigger = "CREATE TRIGGER t BEFORE UPDATE ON team FOR EACH ROW \
                        SET NEW.name = concat(NEW.name, get_lock(DATABASE(), 60))";
@@ -93,60 +105,42 @@ async fn a_row_that_is_deleted_before_its_read_is_unreturned() {
 }
 
 #[tokio::test]
-async fn a_key_from_a_trigger_never_returns_another_row() {
-    on_each(async |db, _, database| {
+async fn an_account_that_may_only_select_and_insert_can_insert() {
+    with_rights("SELECT, INSERT", async |db, _, database| {
         let user_id = db.insert(named("a")).await.unwrap().id;
-        let row =
-            |order: &str, kind| Match { user_id, order: order.into(), r#type: kind, gone: false };
-        db.insert(&row("old", 1)).await.unwrap();
-        for event in ["INSERT", "UPDATE"] {
-            let trigger = format!(
-                "CREATE TRIGGER t_{event} BEFORE {event} ON `match` FOR EACH ROW SET \
-                 NEW.`order` = IF(NEW.type = 9, NEW.`order`, concat(uuid())), NEW.type = NEW.type % 9"
-            );
-            database.run(&trigger).await.unwrap();
-        }
-        let is_lost = |result: Result<Match>| {
-            assert!(
-                matches!(result, Err(Error::Unreturned(_) | Error::Unsupported(_))),
-                "{result:?}"
-            );
+        let write = async |db: Db, name: &str| {
+            let row = Match { user_id, order: name.into(), r#type: 1, gone: false };
+            assert_eq!(db.insert(&row).await?, row);
+            assert_eq!(db.insert_or_ignore(&row).await?, None);
+            assert_eq!(db.insert_or_ignore(new(name)).await?.unwrap().name, name);
+            assert_eq!(db.insert(new(format!("{name}2"))).await?.name, format!("{name}2"));
+            Ok::<_, Error>(())
         };
-        for given in [row("old", 1), row("old", 2), row("free", 1)] {
-            is_lost(db.insert(&given).await);
-        }
-        // A trigger that changes only other columns does no harm, also in a transaction.
-        assert_eq!(db.insert(&row("kept", 9)).await.unwrap(), row("kept", 0));
         let inside = db.transaction(async |db| {
-            is_lost(db.insert(&row("old", 2)).await);
-            db.insert(&row("inside", 9)).await
+            write(db.clone(), "inside").await?;
+            // The reads of those rows have taken no snapshot.
+            database.run("INSERT INTO team (name) VALUES ('other')").await.unwrap();
+            db.count(team::all()).await
         });
-        assert_eq!(inside.await.unwrap(), row("inside", 0));
-        is_lost(db.patch(("kept".into(), user_id), r#match::ORDER.set("old")).await);
-        is_lost(db.patch(("kept".into(), user_id), r#match::TYPE.set(3)).await);
+        assert_eq!(inside.await.unwrap(), 3);
+        write(db.clone(), "outside").await.unwrap();
+        write(db.clone(), "again").await.unwrap();
     })
     .await;
 }
 
+/// A proxy that splits reads from writes sends a read to the primary if it has `FOR UPDATE`, or
+/// is in a transaction.
 #[tokio::test]
-async fn a_trigger_that_fills_a_placeholder_makes_an_insert_lock_no_gap() {
-    on_each(async |db, _, database| {
-        let user_id = db.insert(named("a")).await.unwrap().id;
-        let trigger = "CREATE TRIGGER t BEFORE INSERT ON `match` FOR EACH ROW \
-            SET NEW.`order` = lower(NEW.`order`), NEW.type = 7";
-        database.run(trigger).await.unwrap();
-        let inside = db.transaction(async |db| {
-            let row =
-                db.insert(&Match { user_id, order: "B".into(), r#type: 0, gone: false }).await;
-            let other = format!(
-                "SET innodb_lock_wait_timeout = 1; \
-                 INSERT INTO `match` (user_id, `order`, gone) \
-                 VALUES ({user_id}, 'a', 0), ({user_id}, 'c', 0)"
-            );
-            database.run(&other).await.unwrap();
-            row
-        });
-        assert_eq!(inside.await.unwrap().r#type, 7);
+async fn a_read_back_that_may_not_lock_is_in_a_transaction() {
+    needs!(MySql);
+    with_edition(true, "SELECT, INSERT", async |db, counter, database| {
+        if database.server.mariadb {
+            return;
+        }
+        db.insert(new("first")).await.unwrap();
+        let trips = counter.lowest(async |run| db.insert(new(run.to_string())).await).await;
+        assert_eq!(trips, 4);
     })
     .await;
 }
@@ -242,7 +236,7 @@ fn write_randomly(db: Db, seed: u64, depth: u32) -> BoxFuture<'static, Result<Ve
 
 #[tokio::test]
 async fn a_failure_undoes_exactly_its_own_writes() {
-    with_edition(false, async |db, _, database| {
+    with_edition(false, ROWS, async |db, _, database| {
         let trigger = "ALTER TABLE team MODIFY name varchar(64); CREATE TRIGGER t BEFORE INSERT \
                        ON team FOR EACH ROW SET NEW.name = nullif(NEW.name, 'unreadable')";
         database.run(trigger).await.unwrap();

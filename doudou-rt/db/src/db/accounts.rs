@@ -1,13 +1,10 @@
 //! Keeps the sessions and API keys of an account in step with its row.
 //!
 //! They are deleted with the row, because a restored row looks as if it had never been deleted. They
-//! are also deleted when a new row gets the same key. An API key holds *marks*, digests of the values
-//! that identify its row, which an update replaces.
+//! are also deleted when a new row gets the same key.
 
-use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
-use doudou_model::declared::IndexKind;
 use doudou_model::declared::names::LOGINS;
 use sea_query::BinOper;
 
@@ -17,34 +14,15 @@ use super::upsert::Upsert;
 use crate::driver::Script;
 use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
-use crate::sql::Settings;
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
-use crate::table::{Live, Mark, Shape, Table};
+use crate::table::{Keyed, Live, Mark, Shape, Table};
 use crate::value::{Bound, Fetched};
 
-/// The value of `doudou_logins.holder` for an account, and its marks by their names.
-type Identity = (String, BTreeMap<String, String>);
-
-/// Returns the identity of a row of accounts.
-type Holder = Arc<dyn Fn(&Fetched, usize) -> Option<Identity> + Send + Sync>;
-
-/// An account with API keys: its primary key, and its identity for each `Sessions`.
-type Owner = (Vec<Bound>, Vec<Identity>);
+/// Returns the value of `doudou_logins.holder` for a row of accounts.
+type Holder = Arc<dyn Fn(&Fetched, usize) -> Option<String> + Send + Sync>;
 
 /// The maximum number of accounts in one statement.
-const BATCH: usize = 256;
-
-/// Returns the columns of each unique index that tells a row from an earlier one with its key.
-fn witnesses(shape: &Shape) -> impl Iterator<Item = Vec<usize>> {
-    shape.indexes().filter(|index| index.kind == IndexKind::Unique).filter_map(move |index| {
-        let is_given =
-            |at: &usize| !shape.columns()[*at].nullable && shape.columns()[*at].generated.is_none();
-        let columns =
-            Vec::from_iter(index.columns().filter_map(|it| shape.position(it)).filter(is_given));
-        let has_key = shape.key().iter().all(|at| columns.contains(at));
-        (columns.len() == index.parts.len() && !has_key).then_some(columns)
-    })
-}
+pub(super) const BATCH: usize = 256;
 
 fn qualified(shape: &Shape, name: &str) -> String {
     shape.table().namespace.as_ref().map_or_else(|| name.to_owned(), |it| format!("{it}.{name}"))
@@ -67,16 +45,13 @@ impl Accounts {
         all.map(|all| work(&all)).unwrap_or_default()
     }
 
-    fn holders(&self, shape: &Shape) -> Vec<Holder> {
+    /// Returns the holders of some rows, one for each row and `Sessions`.
+    pub(super) fn holders(&self, shape: &Shape, found: &Fetched) -> Vec<String> {
         let is_own = |known: &&Registration| std::ptr::eq(known.shape, shape);
-        self.read(|all| all.iter().filter(is_own).map(|known| Arc::clone(&known.holder)).collect())
-    }
-
-    /// Returns the identities of each row, one for each `Sessions`.
-    fn identities(&self, shape: &Shape, found: &Fetched) -> Vec<Vec<Identity>> {
-        let holders = self.holders(shape);
-        let of_row = |row| holders.iter().filter_map(|holder| holder(found, row)).collect();
-        (0..found.len()).map(of_row).collect()
+        let holders: Vec<Holder> =
+            self.read(|all| all.iter().filter(is_own).map(|it| Arc::clone(&it.holder)).collect());
+        let of_row = |row| holders.iter().filter_map(move |holder| holder(found, row));
+        (0..found.len()).flat_map(of_row).collect()
     }
 
     /// Returns another table whose `Sessions` has the name of one of this table's.
@@ -93,22 +68,11 @@ impl Accounts {
         self.read(|all| all.iter().any(|known| std::ptr::eq(known.shape, shape)))
     }
 
-    /// Whether an update may leave an account without any of its marks. If the table has no unique
-    /// index, the only mark is that of the password, which may be in any text column.
-    pub(super) fn changes_marks(&self, shape: &Shape, changes: &Changes) -> bool {
-        self.has(shape) && {
-            let unique = Vec::from_iter(witnesses(shape).flatten());
-            let is_mark =
-                |at| unique.contains(&at) || unique.is_empty() && shape.columns()[at].is_text();
-            changes.0.iter().any(|(at, _)| is_mark(*at))
-        }
-    }
-
     /// Returns the accounts among `rows` that a write deletes or restores. `None` as `changes`
     /// removes the rows.
     pub(super) fn affected(&self, rows: &Rows, changes: Option<&Changes>) -> Option<Rows> {
         let shape = rows.shape;
-        self.holders(shape).first()?;
+        self.has(shape).then_some(())?;
         let Some(changes) = changes else { return Some(rows.clone()) };
         let (column, live) = shape.live()?;
         let restores = match changes.get(column)? {
@@ -137,7 +101,7 @@ impl Accounts {
 
     /// Returns the account that an upsert may delete or restore.
     pub(super) fn upserted(&self, upsert: &Upsert) -> Option<Rows> {
-        self.holders(upsert.shape).first()?;
+        self.has(upsert.shape).then_some(())?;
         self.affected(
             &upsert.among.having(&upsert.columns, upsert.values.clone()),
             Some(&upsert.changes),
@@ -152,7 +116,7 @@ impl Db {
     pub fn register_accounts<T: Table>(
         &self,
         name: &str,
-        holder: impl Fn(&T) -> Option<Identity> + Send + Sync + 'static,
+        holder: impl Fn(&T) -> Option<String> + Send + Sync + 'static,
     ) -> Option<String> {
         let (shape, accounts) = (T::shape(), &self.0.shared.accounts);
         let all = accounts.0.get_or_init(RwLock::default);
@@ -183,69 +147,51 @@ impl Db {
         shapes.map(|shape| qualified(shape, shape.name())).collect()
     }
 
-    /// Returns the columns and the values of each unique index that tells a row from an earlier one
-    /// with its key. Databases hold digests of these texts, so they must never change.
+    /// Whether the package of `T` has the edition.
     #[doc(hidden)]
-    pub fn unique_values<T: Table>(row: &T) -> Vec<(String, String)> {
-        let describe = |columns: Vec<usize>| {
-            let names = columns.iter().map(|at| &*T::shape().columns()[*at].name);
-            let values = columns.iter().map(|at| row.bind_column(*at).to_tagged());
-            (Vec::from_iter(names).join(","), Vec::from_iter(values).join("\0"))
-        };
-        witnesses(T::shape()).map(describe).collect()
+    pub fn has_edition<T: Table>() -> bool {
+        T::shape().domain.has_edition()
+    }
+
+    /// Returns the holders of the accounts with these keys, also of soft-deleted ones.
+    #[doc(hidden)]
+    pub async fn holders_of<T: Keyed>(&self, keys: Vec<T::Key>) -> Result<Vec<String>> {
+        let shape = T::shape();
+        let keys = Vec::from_iter(keys.into_iter().flat_map(T::bind_key));
+        let select = Select::new(Rows::among(shape, shape.key(), &keys).with_deleted());
+        Ok(self.0.shared.accounts.holders(shape, &self.select("list", &select).await?))
     }
 }
 
 impl Session<'_> {
     /// Returns the statement `start FROM doudou_logins WHERE holder IN (…)`.
-    fn of_holders(&self, start: &str, holders: &[Bound]) -> Script {
+    pub(super) fn of_holders(&self, start: &str, holders: &[String], fetch: bool) -> Script {
         let table = self.builder.own_table(LOGINS);
         let marks = ", ?".repeat(holders.len() - 1);
-        script(format!("{start} FROM {table} WHERE holder IN (?{marks})"), holders.to_vec())
-    }
-
-    /// Whether a read without a lock could take the snapshot of the caller's transaction too early.
-    fn shares_snapshot(&self) -> bool {
-        self.depth > 0 && !self.builder.can.sees_conflicts
-    }
-
-    /// Returns those of some holders that have a login of any kind, or an API key. Unlike a write, a
-    /// plain read locks no gap of the index, in which concurrent logins would deadlock.
-    ///
-    /// A program may write accounts although it lacks the table or the privilege to read it.
-    async fn with_logins(&mut self, holders: &[Bound], only_keys: bool) -> Result<Vec<String>> {
-        let mut found = Vec::new();
-        for some in holders.chunks(BATCH) {
-            let mut query =
-                Script { fetch: true, ..self.of_holders("SELECT DISTINCT holder", some) };
-            query.text += if only_keys { " AND kind = 'api-key'" } else { "" };
-            query.text += if self.shares_snapshot() { " FOR UPDATE" } else { "" };
-            let connection = self.checkout.connection()?;
-            let depth = connection.depth;
-            connection.begin(None).await?;
-            match connection.run_script(query).await {
-                Ok(done) => {
-                    connection.commit(depth).await?;
-                    found.extend(done.rows.all::<String>()?);
-                }
-                Err(error @ (Error::Schema(_) | Error::Other(_))) => {
-                    connection.recover(depth).await?;
-                    warn_once(format!("cannot keep logins in step with their accounts: {error}"));
-                }
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(found)
+        let text = format!("{start} FROM {table} WHERE holder IN (?{marks})");
+        Script::new(text, holders.iter().map(Bound::from).collect(), fetch)
     }
 
     /// Deletes the logins of some accounts. It may leave a transaction for [`Self::end`].
     pub(super) async fn end_logins(&mut self, accounts: Rows) -> Result<()> {
         let shape = accounts.shape;
         let found = self.select(&Select::new(accounts)).await?;
-        self.delete_logins(shape, &holders(&self.shared.accounts.identities(shape, &found))).await
+        for some in self.shared.accounts.holders(shape, &found).chunks(BATCH) {
+            self.begin().await?;
+            self.delete_logins(shape, some).await?;
+        }
+        Ok(())
+    }
+
+    async fn delete_logins(&mut self, shape: &Shape, holders: &[String]) -> Result<()> {
+        let mut script = self.of_holders("DELETE", holders, false);
+        self.spare_other_tenants(shape, &mut script);
+        self.checkout.connection()?.run_script(script).await.map(drop)
     }
 
     /// Deletes the logins of an earlier row that had the key of a new account.
+    ///
+    /// A program may insert accounts although it lacks the table of logins, or a privilege for it.
     pub(super) async fn end_inherited_logins(
         &mut self,
         shape: &Shape,
@@ -254,84 +200,30 @@ impl Session<'_> {
         // They could belong to a living account of another table or shard.
         let may_be_foreign =
             self.shared.accounts.namesake(shape).is_some() || self.builder.key_omits_shard(shape);
-        // With a lock, two transactions that each add an account and its session would deadlock.
-        if may_be_foreign || self.shares_snapshot() {
+        // A plain read would take the snapshot of the caller's transaction. With a lock, two
+        // transactions that each add an account and its session would deadlock.
+        let shares_snapshot = self.depth > 0 && !self.builder.can.sees_conflicts;
+        let holders = self.shared.accounts.holders(shape, new);
+        if may_be_foreign || shares_snapshot || holders.is_empty() {
             return Ok(());
         }
-        let all = holders(&self.shared.accounts.identities(shape, new));
-        if self.with_logins(&all, false).await?.is_empty() {
-            return Ok(());
-        }
-        self.delete_logins(shape, &all).await
-    }
-
-    async fn delete_logins(&mut self, shape: &Shape, holders: &[Bound]) -> Result<()> {
-        for some in holders.chunks(BATCH) {
-            self.begin().await?;
-            let mut script = self.of_holders("DELETE", some);
-            self.spare_other_tenants(shape, &mut script);
-            self.checkout.connection()?.run_script(script).await?;
-        }
-        Ok(())
-    }
-
-    /// Reads the current versions of some accounts.
-    async fn current(&mut self, accounts: Rows) -> Result<Fetched> {
-        // Rows can't be locked across shards.
-        let can_lock = !self.builder.spans_shards(accounts.shape);
-        let select = Select::new(accounts);
-        self.select(&if can_lock { select.locked() } else { select }).await
-    }
-
-    /// Returns those of some accounts that have API keys. It begins a transaction for their update and
-    /// [`Self::replace_marks`].
-    pub(super) async fn key_owners(&mut self, accounts: &Rows) -> Result<Vec<Owner>> {
-        let shape = accounts.shape;
-        self.begin().await?;
-        let found = self.current(accounts.clone()).await?;
-        let all = self.shared.accounts.identities(shape, &found);
-        let with_keys = HashSet::<_>::from_iter(self.with_logins(&holders(&all), true).await?);
-        let mut owners = Vec::new();
-        for (row, identities) in all.into_iter().enumerate() {
-            if identities.iter().any(|(holder, _)| with_keys.contains(holder)) {
-                let key = shape.key().iter().map(|at| found.rebind(row, *at, shape.field(*at)));
-                owners.push((key.collect::<Result<_>>()?, identities));
+        let depth = self.checkout.connection()?.depth;
+        self.checkout.connection()?.begin(None).await?;
+        let end = async {
+            // A deletion locks a gap even if it finds nothing.
+            let query = self.of_holders("SELECT DISTINCT holder", &holders, true);
+            if self.checkout.connection()?.run_script(query).await?.rows.is_empty() {
+                return Ok(());
             }
-        }
-        Ok(owners)
-    }
-
-    /// Gives the API keys of some accounts the marks that these have after an update.
-    pub(super) async fn replace_marks(
-        &mut self,
-        shape: &'static Shape,
-        owners: Vec<Owner>,
-    ) -> Result<()> {
-        let text = format!(
-            "UPDATE {} SET detail = replace(detail, ?, ?) WHERE holder = ? AND kind = 'api-key'",
-            self.builder.own_table(LOGINS)
-        );
-        for (key, before) in owners {
-            let found = self.current(Rows::by(shape, shape.key(), key).with_deleted()).await?;
-            // On shards, several rows may have the key.
-            let [after] = &self.shared.accounts.identities(shape, &found)[..] else { continue };
-            for ((holder, old), (_, new)) in before.iter().zip(after) {
-                for (name, old) in old {
-                    let Some(new) = new.get(name).filter(|new| *new != old) else { continue };
-                    let arguments = [old, new, holder].map(Bound::from).into();
-                    self.checkout.connection()?.run_script(script(text.clone(), arguments)).await?;
-                }
+            self.delete_logins(shape, &holders).await
+        };
+        match end.await {
+            Ok(()) => self.checkout.connection()?.commit(depth).await,
+            Err(error @ (Error::Schema(_) | Error::Other(_))) => {
+                warn_once(format!("cannot keep logins in step with their accounts: {error}"));
+                self.checkout.connection()?.recover(depth).await
             }
+            Err(error) => Err(error),
         }
-        self.has_written = true;
-        Ok(())
     }
-}
-
-fn holders(identities: &[Vec<Identity>]) -> Vec<Bound> {
-    identities.iter().flatten().map(|(holder, _)| Bound::from(holder)).collect()
-}
-
-fn script(text: String, arguments: Vec<Bound>) -> Script {
-    Script { text, arguments, fetch: false, is_pinned: false, settings: Settings::new() }
 }

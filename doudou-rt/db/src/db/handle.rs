@@ -13,11 +13,12 @@ use doudou_context::recording;
 
 use super::accounts::Accounts;
 use super::checkout::{Checkout, Slot};
-use super::merged::Unmergeable;
+use super::given_key::KeyTriggers;
 use super::session::Session;
 #[cfg(feature = "pipeline")]
 use super::sharing::Lanes;
 use super::sync::running::Started;
+use super::table_set::TableSet;
 use super::tenancy::{NoTenant, Tenancy};
 use crate::backend::{self, Backend};
 use crate::driver::Pool;
@@ -68,7 +69,11 @@ pub(super) struct Shared {
     pub(super) assumes_edition: AtomicBool,
     #[cfg(feature = "pipeline")]
     pub(super) lanes: Lanes,
-    pub(super) unmergeable: Unmergeable,
+    /// The tables whose upsert in one statement was refused, as for a rule or a missing right.
+    pub(super) unmergeable: TableSet,
+    /// The tables whose rows the account may insert, but not lock for an update.
+    pub(super) append_only: TableSet,
+    pub(super) key_triggers: KeyTriggers,
     pub(super) tenant_tables: Arc<TenantTables>,
     pub(super) accounts: Accounts,
     /// The versions that stay recorded until the pool is closed.
@@ -132,7 +137,9 @@ impl Db {
             assumes_edition: false.into(),
             #[cfg(feature = "pipeline")]
             lanes: Lanes::default(),
-            unmergeable: Unmergeable::default(),
+            unmergeable: TableSet::default(),
+            append_only: TableSet::default(),
+            key_triggers: KeyTriggers::default(),
             tenant_tables: Arc::default(),
             accounts: Accounts::default(),
             started: Mutex::default(),

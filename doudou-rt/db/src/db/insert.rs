@@ -345,7 +345,8 @@ impl Session<'_> {
                 (Ok(done), RowSource::Returning) => Ok(done.rows),
             }
         } else {
-            Box::pin(self.insert_under_key(row, by_key(0), mode, may_need_undo)).await
+            Box::pin(self.insert_under_key(row, (by_key(0), key_columns), mode, may_need_undo))
+                .await
         };
         if is_account && let Ok(found) = &result {
             result = Box::pin(self.end_inherited_logins(shape, found)).await.and(result);

@@ -1,7 +1,6 @@
 //! Upserts in one statement, where that does the same as a query followed by a write.
 
 use std::slice;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::insert::add_lost_defaults;
 use super::session::Session;
@@ -9,18 +8,7 @@ use super::upsert::Upsert;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Change, Projection, Select, Term};
 use crate::sql::{InsertMode, Statement};
-use crate::table::Shape;
 use crate::value::Fetched;
-
-/// The tables for which the database has refused such a statement, as for a rule or a missing right.
-#[derive(Default)]
-pub(super) struct Unmergeable(Mutex<Vec<&'static Shape>>);
-
-impl Unmergeable {
-    fn tables(&self) -> MutexGuard<'_, Vec<&'static Shape>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
 
 impl Session<'_> {
     pub(super) async fn upsert_with_row_locks(&mut self, upsert: &Upsert) -> Result<Fetched> {
@@ -34,7 +22,7 @@ impl Session<'_> {
         let stored = self.upsert_separately(upsert, is_missing).await?;
         // Only now is it clear that the statement was at fault, and not the row.
         if is_refused {
-            self.shared.unmergeable.tables().push(upsert.shape);
+            self.shared.unmergeable.insert(upsert.shape);
         }
         Ok(stored)
     }
@@ -92,7 +80,7 @@ impl Session<'_> {
             || builder.is_spread(shape)
             || needs_more
             || self.shared.accounts.has(shape)
-            || self.shared.unmergeable.tables().iter().any(|known| std::ptr::eq(*known, *shape))
+            || self.shared.unmergeable.contains(shape)
         {
             return None;
         }

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use super::session::Session;
 use crate::error::{Error, Result};
-use crate::sql::tree::Rows;
+use crate::sql::tree::{Rows, Select};
 use crate::table::Shape;
 use crate::value::Fetched;
 
@@ -40,27 +40,57 @@ impl Session<'_> {
             self.operation,
             "insert" | "insert_or_ignore" | "insert_returning_key" | "patch"
         );
-        if may_need_undo || source == RowSource::Read && !(has_edition && is_single) {
+        let reads_in_transaction = || {
+            !(has_edition && is_single)
+                || self.depth == 0 && self.shared.append_only.contains(shape)
+        };
+        if may_need_undo || source == RowSource::Read && reads_in_transaction() {
             self.begin().await?;
         }
         Ok(())
     }
 
     /// Reads the row that was just written.
-    ///
-    /// The read locks also without a transaction, because a proxy may send other reads to a replica.
     pub(super) async fn read_written(&mut self, rows: Rows) -> Result<Fetched> {
-        use Error::{Aborted, Connection, Deadlock, NotFound, Timeout};
+        use Error::{Aborted, Connection, Deadlock, Timeout};
         let shape = rows.shape;
-        let found = self.read_back(rows).await;
+        let found = self.read_from_primary(Select::new(rows)).await;
         self.has_written = true;
+        if found.as_ref().is_ok_and(Fetched::is_empty) {
+            return Err(self.lost_row(shape));
+        }
         found.map_err(|error| match error {
-            NotFound { .. } => self.lost_row(shape),
             // These end the caller's transaction, and so undo the write.
             Aborted | Connection(_) | Deadlock | Timeout if self.depth > 0 => error,
             _ if self.can_undo() => error,
             _ => error.after_write(),
         })
+    }
+
+    /// Runs a query so that no proxy sends it to a replica: with `FOR UPDATE`, or in a transaction if
+    /// the account lacks the privilege for that. Proxies don't all recognize a shared lock.
+    async fn read_from_primary(&mut self, select: Select) -> Result<Fetched> {
+        let (shape, select) = (select.rows.shape, self.latest(select));
+        let depth = self.checkout.connection()?.depth;
+        if !self.shared.append_only.contains(shape) {
+            match self.select(&select).await {
+                Err(error) if self.builder.is_denial(&error) => {
+                    self.checkout.connection()?.recover(depth).await?;
+                }
+                found => return found,
+            }
+        }
+        // Without a lock, the read would take the snapshot of the caller's transaction.
+        let select = Select { for_share: self.depth > 0, ..Select::new(select.rows) };
+        let found = if depth > 0 {
+            self.select(&select).await?
+        } else {
+            self.begin().await?;
+            let found = self.select(&select).await;
+            Box::pin(self.end(found)).await?
+        };
+        self.shared.append_only.insert(shape);
+        Ok(found)
     }
 
     /// Returns the error for a written row that doesn't have the expected key.

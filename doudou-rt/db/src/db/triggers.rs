@@ -3,54 +3,15 @@
 use sea_query::BinOper;
 
 use super::insert::add_lost_defaults;
-use super::row_source::RowSource;
 use super::session::Session;
 use super::upsert::Upsert;
 use crate::driver::StoredCode;
 use crate::error::{Error, Result};
-use crate::sql::InsertMode;
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
 use crate::table::Shape;
 use crate::value::{Bound, Fetched};
 
 impl Session<'_> {
-    /// Inserts a row with a key of the caller's choice, and reads it back as `by_key`.
-    ///
-    /// A trigger may give the row another key, and an older row would then be taken for it. So the
-    /// key is looked up first. In a transaction, that would take its snapshot or lock a gap, so there
-    /// only a row that lacks one of the written values is in doubt.
-    pub(super) async fn insert_under_key(
-        &mut self,
-        row: Changes,
-        by_key: Rows,
-        mode: InsertMode,
-        may_need_undo: bool,
-    ) -> Result<Fetched> {
-        let shape = by_key.shape;
-        let rows = [row];
-        let statement = self.builder.insert(shape, &mut rows.clone(), mode)?;
-        let lookup = Select::new(by_key.clone());
-        let is_inside = self.checkout.connection()?.depth > 0;
-        let was_taken = !is_inside && !self.select(&lookup).await?.is_empty();
-        let may_doubt = is_inside || was_taken;
-        self.begin_write(shape, RowSource::Read, may_need_undo || may_doubt).await?;
-        let copy = may_doubt.then(|| statement.clone());
-        self.write(statement, false, &rows, None).await?;
-        let found = self.read_written(by_key.clone()).await?;
-        let Some(statement) = copy.filter(|_| was_taken || !has_values(shape, &found, &rows[0]))
-        else {
-            return Ok(found);
-        };
-        // Only an older row outlasts the rollback.
-        self.checkout.connection()?.roll_back(self.depth).await?;
-        self.begin().await?;
-        if !self.select(&lookup.locked()).await?.is_empty() {
-            return Err(self.lost_row(shape));
-        }
-        self.write(statement, false, &rows, None).await?;
-        self.read_written(by_key).await
-    }
-
     /// Updates the row that an upsert conflicts with although it has other values, as after a
     /// trigger that normalizes them. Returns `None` if the database cannot name that row.
     pub(super) async fn patch_conflict(&mut self, upsert: &Upsert) -> Result<Option<Fetched>> {
@@ -179,23 +140,4 @@ impl Session<'_> {
             None => Ok(None),
         }
     }
-}
-
-/// Whether a stored row has the given values, apart from what column types and triggers commonly
-/// change: the spelling of a text, a document or a time, and a placeholder such as `NULL` or 0.
-fn has_values(shape: &Shape, found: &Fetched, row: &Changes) -> bool {
-    let letters = |text: &str| text.to_lowercase().replace(|it: char| !it.is_alphanumeric(), "");
-    row.0.iter().all(|(at, change)| {
-        let Change::To(given) = change else { return true };
-        let stored = || found.rebind(0, *at, shape.field(*at));
-        match given {
-            Bound::Text(text) if !text.is_empty() && shape.columns()[*at].is_text() => {
-                matches!(stored(), Ok(Bound::Text(stored)) if letters(&stored) == letters(text))
-            }
-            Bound::Integer(_) | Bound::Bytes(_) | Bound::Uuid(_) if *given != Bound::Integer(0) => {
-                stored().is_ok_and(|stored| stored == *given)
-            }
-            _ => true,
-        }
-    })
 }

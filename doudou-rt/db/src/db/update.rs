@@ -8,6 +8,7 @@ use sea_query::BinOper;
 
 use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
+use super::key_marks::changes_marks;
 use super::row_source::RowSource;
 use super::session::Session;
 use super::shards::ambiguous;
@@ -304,13 +305,13 @@ impl Session<'_> {
                 column.check_all(&self.run(preview, true).await?.rows)?;
             }
         }
-        let owners = match self.shared.accounts.changes_marks(rows.shape, changes) {
-            true => Box::pin(self.key_owners(rows)).await?,
-            false => Vec::new(),
-        };
+        let mut follow_up = None;
+        if self.shared.accounts.has(rows.shape) && changes_marks(rows.shape, changes) {
+            follow_up = Some(Box::pin(self.removal_of_marks(rows)).await?);
+        }
         let done = self.write(statement, returning, slice::from_ref(changes), Some(rows)).await?;
-        if !owners.is_empty() {
-            Box::pin(self.replace_marks(rows.shape, owners)).await?;
+        if let Some(work) = follow_up {
+            self.checkout.connection()?.follow_up(work).await;
         }
         Ok(done)
     }
@@ -377,7 +378,7 @@ impl Session<'_> {
         if let Some(old) = &old_values {
             let other = Node::Not(Box::new(Rows::by(shape, columns, old.clone()).node));
             let other = Rows { node: stored.node.clone().combine(BinOper::And, other), ..stored };
-            is_taken = !self.select(&Select::new(other).locked()).await?.is_empty();
+            is_taken = Box::pin(self.may_mistake(other, columns)).await?;
         }
         let layout = self.builder.layout(shape);
         let may_need_undo = may_repeat

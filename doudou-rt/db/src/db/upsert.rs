@@ -318,11 +318,30 @@ impl Session<'_> {
                 let stored = Box::pin(self.upsert_batch(batch)).await;
                 self.undo_failed(stored).await
             }
-            Write::Insert(shape, row) => {
-                let any = Index { table: shape.name(), name: PRIMARY };
-                self.insert(shape, row.clone(), Some(any)).await
+            Write::Insert(shape, row) => self.insert_locking_conflict(shape, row).await,
+        }
+    }
+
+    /// Inserts a row. If the account may update rows, a conflict locks the existing one for that.
+    async fn insert_locking_conflict(
+        &mut self,
+        shape: &'static Shape,
+        row: &Changes,
+    ) -> Result<Fetched> {
+        if !self.shared.append_only.contains(shape) {
+            let any = Index { table: shape.name(), name: PRIMARY };
+            match self.insert(shape, row.clone(), Some(any)).await {
+                Err(error) if self.builder.is_denial(&error) => {
+                    self.checkout.connection()?.recover(self.depth).await?;
+                }
+                result => return result,
             }
         }
+        let result = Box::pin(self.insert(shape, row.clone(), None)).await;
+        if matches!(result, Ok(_) | Err(Error::Duplicate(_))) {
+            self.shared.append_only.insert(shape);
+        }
+        result
     }
 
     async fn upsert(&mut self, upsert: &Upsert) -> Result<Fetched> {

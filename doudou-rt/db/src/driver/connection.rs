@@ -8,6 +8,7 @@ use std::time::Duration;
 use doudou_context::overload::{Ticket, harmless};
 use doudou_context::recording::{self, Kind};
 use doudou_context::{Current, boxed};
+use futures_util::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -45,7 +46,12 @@ pub(crate) struct Connection {
     pub(crate) is_read_only: bool,
     /// The functions to call if the open transaction commits.
     after_commit: Vec<Box<dyn FnOnce() + Send>>,
+    /// The statements to run if the open transaction commits.
+    follow_ups: Vec<FollowUp>,
 }
+
+/// Statements that must not be a part of the transaction which they follow.
+pub(crate) type FollowUp = Box<dyn for<'a> FnOnce(&'a mut Connection) -> BoxFuture<'a, ()> + Send>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
@@ -114,6 +120,7 @@ impl Connection {
             has_tracked_write: false,
             is_read_only: false,
             after_commit: Vec::new(),
+            follow_ups: Vec::new(),
         }
     }
 
@@ -345,6 +352,11 @@ impl Connection {
         self.depth = depth;
         if depth == 0 {
             self.after_commit.drain(..).filter(|_| step == Step::Commit).for_each(|call| call());
+            for work in
+                std::mem::take(&mut self.follow_ups).into_iter().filter(|_| step == Step::Commit)
+            {
+                work(self).await;
+            }
         }
         Ok(())
     }
@@ -352,6 +364,11 @@ impl Connection {
     /// Calls a function when the open transaction has committed, or at once if none is open.
     pub(crate) fn after_commit(&mut self, call: Box<dyn FnOnce() + Send>) {
         if self.depth == 0 { call() } else { self.after_commit.push(call) }
+    }
+
+    /// Like [`Self::after_commit`], for statements. The commit returns when they have run.
+    pub(crate) async fn follow_up(&mut self, work: FollowUp) {
+        if self.depth == 0 { work(self).await } else { self.follow_ups.push(work) }
     }
 
     /// Begins a transaction or a savepoint.

@@ -17,10 +17,10 @@ pub(crate) mod replicas;
 pub(crate) mod role;
 mod running;
 
-pub(crate) use connection::Connection;
+pub(crate) use connection::{Connection, FollowUp};
 pub(crate) use physical::{
-    Access, Attempt, Cancel, Damage, Failure, Outcome, PhysicalConnection, Script, Search, Source,
-    Step, StoredCode,
+    Access, Attempt, Cancel, Damage, Event, Failure, Outcome, PhysicalConnection, Script, Search,
+    Source, Step, StoredCode,
 };
 #[cfg(feature = "pipeline")]
 pub(crate) use pool::Place;

@@ -81,6 +81,16 @@ pub(crate) enum StoredCode<'a> {
     Functions(&'a str),
     /// The triggers and rules of a table that can take the place of a delete, or else of an update.
     Triggers { table: &'a TableName, on_delete: bool },
+    /// The triggers of a table that may set one of some columns, where writes have no `RETURNING`.
+    #[cfg_attr(not(feature = "mysql"), expect(dead_code, reason = "the others have `RETURNING`"))]
+    Assignments { table: &'a TableName, columns: &'a [&'a str], event: Event },
+}
+
+/// The kind of write that fires a trigger.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Event {
+    Insert,
+    Update,
 }
 
 /// A query for names, with its arguments.
@@ -306,6 +316,13 @@ pub(crate) struct Script {
     pub(crate) fetch: bool,
     /// Whether the caller keeps the connection afterwards.
     pub(crate) is_pinned: bool,
+}
+
+impl Script {
+    /// Creates a statement of doudou's own, which needs no settings.
+    pub(crate) fn new(text: String, arguments: Vec<Bound>, fetch: bool) -> Self {
+        Self { text, arguments, fetch, is_pinned: false, settings: Vec::new() }
+    }
 }
 
 pub(crate) struct Outcome {

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use super::connection::Connection;
 use super::errors::closed;
 use super::idle::{Idle, IdleConnections};
-use super::physical::{Cancel, PhysicalConnection, Source};
+use super::physical::{Cancel, PhysicalConnection, Script, Search, Source};
 use crate::error::{Error, Result};
 use crate::options::Options;
 
@@ -274,6 +274,19 @@ impl Pool {
         let is_confirmed = statement.cancel(&mut *physical).await;
         *slot = is_confirmed.then(|| Idle::new(physical, Handle::current()));
         Some(is_confirmed)
+    }
+
+    /// Whether a query on the spare connection has a row. A failure counts as no row.
+    pub(crate) async fn finds_aside(self: &Arc<Self>, (text, arguments): Search) -> bool {
+        self.start_sweeping(&Handle::current());
+        let mut slot = self.spare.lock().await;
+        let Some(mut physical) = self.take_spare(&mut slot).await else { return false };
+        let script = Script::new(text, arguments, true);
+        let Ok(Ok(found)) = timeout(MIN_CONNECT, physical.run_script(script)).await else {
+            return false;
+        };
+        *slot = (!self.is_closed()).then(|| Idle::new(physical, Handle::current()));
+        !found.rows.is_empty()
     }
 
     /// Checks the database without a place. Returns `None` if that needs a login, which fails.

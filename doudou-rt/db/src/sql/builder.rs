@@ -144,6 +144,11 @@ impl Builder {
         TableName { namespace: shape.table().namespace.clone(), name: self.table(shape) }
     }
 
+    /// See [`Dialect::is_denial`].
+    pub(crate) fn is_denial(&self, error: &crate::Error) -> bool {
+        self.dialect.is_denial(error)
+    }
+
     pub(super) fn table_ref(&self, shape: &Shape) -> TableRef {
         match self.full_name(shape) {
             TableName { namespace: Some(namespace), name } => (namespace, name).into_table_ref(),

@@ -192,13 +192,21 @@ impl Outline {
             for_update,
             skips_locked,
             keeps_keys,
+            for_share,
         } = select
         else {
             return None;
         };
         formulas.is_empty().then_some(())?;
-        let flags =
-            [with_total, limit.is_some(), *offset > 0, *for_update, *skips_locked, *keeps_keys];
+        let flags = [
+            with_total,
+            limit.is_some(),
+            *offset > 0,
+            *for_update,
+            *skips_locked,
+            *keeps_keys,
+            *for_share,
+        ];
         let flags = flags.into_iter().fold(0, |bits, flag| bits << 1 | usize::from(flag));
         self.key.extend([flags, sorts.len()]);
         for sort in sorts {

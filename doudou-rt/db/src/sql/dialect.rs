@@ -288,6 +288,11 @@ pub(crate) trait Dialect: Send + Sync {
     /// the conflicting row, or else repeat. `column` is one that the insert sets.
     fn lock_conflict(&self, insert: &mut InsertStatement, table: &declared::Table, column: &str);
 
+    /// Whether a statement has failed for a missing privilege, which has left its transaction open.
+    fn is_denial(&self, _error: &Error) -> bool {
+        false
+    }
+
     /// Whether the database can spread its tables over several servers.
     fn is_distributed(&self) -> bool {
         false

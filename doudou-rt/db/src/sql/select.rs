@@ -169,6 +169,9 @@ impl Builder {
         query: SelectStatement,
     ) -> Writer<'a> {
         let writer = writer.query(&QueryStatement::Select(query)).window(window(select));
+        if select.for_share {
+            return writer.text(" LOCK IN SHARE MODE");
+        }
         if !select.for_update || !self.can.locks_rows || self.locks_apart(select) {
             return writer;
         }

@@ -432,6 +432,8 @@ pub struct Select {
     pub(crate) skips_locked: bool,
     /// Whether `for_update` lets other transactions add references to the rows, as an update does.
     pub(crate) keeps_keys: bool,
+    /// Whether it takes MySQL's shared lock, which needs only the privilege `SELECT`.
+    pub(crate) for_share: bool,
 }
 
 impl Select {
@@ -448,6 +450,7 @@ impl Select {
             for_update: false,
             skips_locked: false,
             keeps_keys: false,
+            for_share: false,
         }
     }
 

@@ -10,7 +10,8 @@
 //! Tokens are opaque, and bound to the salt of the password. So a logout or a new password takes
 //! effect at once on all instances.
 
-pub(super) mod owners;
+mod orphans;
+mod owners;
 mod tenants;
 
 use std::fmt;
@@ -161,8 +162,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         }
         let own_name = name.to_owned();
         let namesake = db.register_accounts(name, move |account: &T| {
-            let holder = digest(&[&own_name, &serde_json::to_string(&identify(account).0).ok()?]);
-            Some((holder, owners::marks(account, identify)))
+            Some(digest(&[&own_name, &serde_json::to_string(&identify(account).0).ok()?]))
         });
         if let Some(other) = namesake {
             let own = &Db::table_names::<T>()[0];
@@ -174,14 +174,16 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         }
         USES_SESSIONS.store(true, Ordering::Relaxed);
         let table = Table(db.clone());
-        Ok(Self {
+        let sessions = Self {
             table,
             settings: settings.into(),
             name: name.into(),
             identify,
             has_role: |_, _| false,
             check: Arc::new(|_| Ok(())),
-        })
+        };
+        sessions.warn_of_orphans();
+        Ok(sessions)
     }
 
     /// Sets the function that checks whether an account has a role, for `#[roles]`. By default, no
@@ -361,8 +363,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     /// Inserts the row of a new token, and returns the token.
     pub(super) async fn issue(&self, new: New<'_>, tenant: Option<&str>) -> Result<String> {
-        let mut token = new_secret()?;
-        token.extend((new.kind != api_keys::KIND).then(Self::own_tag));
+        let token = if new.kind == api_keys::KIND { new_secret()? } else { Self::new_token()? };
         let id = &self.id(new.kind, &token);
         self.table.insert(New { id, holder: &self.holder(new.account), ..new }).await?;
         if let Some(tenant) = tenant.filter(|_| self.is_sharded()) {

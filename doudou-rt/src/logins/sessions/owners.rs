@@ -1,40 +1,36 @@
-//! Binds a credential to one row of one table. The primary key alone can't: another table has the
-//! same numbers, and a table that was emptied or restored uses them again.
+//! Binds a credential to one table. The primary key alone can't: another table has the same numbers.
 //!
-//! A token ends with a *tag*, a digest of its table's name. An API key stores the tag, and the
-//! *marks* of its row: digests of the password's salt and of each unique value. The key belongs to a
-//! row that still has one of them. The ORM replaces the marks when it changes these values, and
-//! deletes the credentials of a key that it gives to a new row. Credentials without a tag or marks
-//! are from an earlier version, which also accepts the newer ones.
-
-use std::collections::BTreeMap;
+//! A token ends with a *tag*, a digest of its table's name, and an API key stores the tag. Credentials
+//! without a tag are from an earlier version, which also accepts the newer ones.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{Identify, Sessions};
+use super::Sessions;
+use crate::Result;
 use crate::db::{Db, Keyed};
-use crate::login_table::digest;
+use crate::login_table::{digest, new_secret};
 use crate::logins::hashing::stamp;
 
-/// The marks of a row, by the names of their columns.
-pub(in crate::logins) type Marks = BTreeMap<String, String>;
-
-/// The name of the password's mark, which no column has.
-const PASSWORD: &str = "";
-
-/// The number of hexadecimal digits before the tag of a token.
+/// The length of a token's secret, in hexadecimal digits.
 const SECRET: usize = 64;
 
+/// The digits before a tag that replaces the end of the secret. Programs without the edition may rely
+/// on the length of a token.
+const BEFORE_INNER_TAG: &str = "d0d07ab1";
+
+const TAG: usize = 8;
+
 fn tag(table: &str) -> String {
-    digest(&["table", table])[..8].to_owned()
+    digest(&["table", table])[..TAG].to_owned()
 }
 
-pub(super) fn marks<T: Keyed>(account: &T, identify: Identify<T>) -> Marks {
-    let hash = Some(identify(account).1).filter(|hash| !hash.is_empty());
-    let password = hash.map(|hash| (PASSWORD.to_owned(), stamp(hash)));
-    let values = Db::unique_values(account).into_iter().chain(password);
-    values.map(|(name, value)| (name.clone(), digest(&["mark", &name, &value]))).collect()
+/// Returns the tag of a token, if it has one.
+fn tag_of(token: &str) -> Option<&str> {
+    match token.get(SECRET..)? {
+        "" => token.get(SECRET - TAG - BEFORE_INNER_TAG.len()..)?.strip_prefix(BEFORE_INNER_TAG),
+        tag => Some(tag),
+    }
 }
 
 impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
@@ -42,13 +38,23 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         tag(&Db::table_names::<T>()[0])
     }
 
-    pub(in crate::logins) fn marks(&self, account: &T) -> Marks {
-        marks(account, self.identify)
+    pub(super) fn new_token() -> Result<String> {
+        let mut token = new_secret()?;
+        if !Db::has_edition::<T>() {
+            token.replace_range(SECRET - TAG - BEFORE_INNER_TAG.len().., BEFORE_INNER_TAG);
+        }
+        Ok(token + &Self::own_tag())
+    }
+
+    /// Returns the digest of an account's password that its keys store, if it has a password.
+    pub(in crate::logins) fn password_digest(&self, account: &T) -> Option<String> {
+        let hash = Some((self.identify)(account).1).filter(|hash| !hash.is_empty())?;
+        Some(digest(&["mark", "", &stamp(hash)]))
     }
 
     /// Whether a tag is that of `T`. An unknown one may be from before a rename, and counts if the
     /// credential is known to be for the account's password.
-    fn has_tag(&self, found: &str, has_password: bool) -> bool {
+    pub(in crate::logins) fn has_tag(&self, found: &str, has_password: bool) -> bool {
         let is_among = |tables: Vec<String>| tables.iter().any(|table| tag(table) == found);
         is_among(Db::table_names::<T>())
             || has_password && !is_among(self.table.0.known_tables::<T>())
@@ -56,18 +62,6 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     /// Whether a token is for the table of this account. The caller must compare its stamp too.
     pub(in crate::logins) fn owns_token(&self, account: &T, token: &str) -> bool {
-        let found = token.get(SECRET..).unwrap_or_default();
-        found.is_empty() || self.has_tag(found, !(self.identify)(account).1.is_empty())
-    }
-
-    /// Whether an API key with this tag and these marks is for the row whose marks are `now`.
-    pub(in crate::logins) fn owns_key(&self, now: &Marks, tag: Option<&str>, then: &Marks) -> bool {
-        let compare = |name: &str| Some(then.get(name)? == now.get(name)?);
-        let results = Vec::from_iter(now.keys().filter_map(|name| compare(name)));
-        // The password's mark may be outdated if the table has had a unique index, then or now.
-        let is_unknown = now.keys().all(|name| name == PASSWORD || !then.contains_key(name))
-            && then.keys().chain(now.keys()).any(|name| name != PASSWORD);
-        (results.is_empty() || is_unknown || results.contains(&true))
-            && tag.is_none_or(|tag| self.has_tag(tag, compare(PASSWORD) == Some(true)))
+        tag_of(token).is_none_or(|tag| self.has_tag(tag, !(self.identify)(account).1.is_empty()))
     }
 }

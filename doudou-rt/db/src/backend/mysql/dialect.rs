@@ -341,6 +341,10 @@ impl Dialect for MySqlDialect {
         insert.on_conflict(OnConflict::new().value(column.to_owned(), rows).to_owned());
     }
 
+    fn is_denial(&self, error: &crate::Error) -> bool {
+        super::errors::is_denial(error)
+    }
+
     fn report_conflict(
         &self,
         _: &declared::Table,

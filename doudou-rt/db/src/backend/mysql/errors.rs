@@ -29,6 +29,12 @@ pub(super) fn is_full(error: &sqlx::Error) -> bool {
     matches!(number(error), Some(1040 | 1203 | 1226))
 }
 
+/// Returns whether the account lacks a privilege on a table or a column.
+pub(super) fn is_denial(error: &Error) -> bool {
+    let Error::Other(cause) = error else { return false };
+    matches!(cause.downcast_ref().and_then(number), Some(1142 | 1143))
+}
+
 /// Returns whether a later login may succeed. The relay for a CA file reports a server that it
 /// cannot reach as one that shuts down.
 pub(super) fn may_pass(error: &sqlx::Error) -> bool {

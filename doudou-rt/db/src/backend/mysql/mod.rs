@@ -15,6 +15,7 @@ mod search;
 mod server;
 mod session;
 mod state;
+mod stored;
 
 use std::sync::Arc;
 

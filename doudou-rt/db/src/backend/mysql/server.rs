@@ -12,11 +12,10 @@ use super::fence::Fence;
 use super::hosts::{self, Address, Host};
 use super::identity::Identity;
 use super::physical::MySqlPhysical;
-use super::{raw_sql, session};
+use super::session;
 use crate::driver::remote::{self, Kill, Refusal, Remote, Sighting, Tenure};
 use crate::driver::role::Role;
 use crate::driver::{Search, StoredCode};
-use crate::sql::tokens;
 
 pub(super) struct Server {
     pub(super) remote: Remote,
@@ -86,10 +85,7 @@ impl remote::Server for Server {
 
     /// The server doesn't enforce `READS SQL DATA`, and its triggers can't skip a row.
     fn search(code: StoredCode<'_>) -> Option<Search> {
-        let StoredCode::Functions(sql) = code else { return None };
-        let query = "SELECT routine_name FROM information_schema.routines \
-                     WHERE routine_type = 'FUNCTION' AND routine_name IN";
-        remote::search_calls(query, &tokens::split(sql, raw_sql::SYNTAX))
+        super::stored::search(code)
     }
 
     async fn kill(

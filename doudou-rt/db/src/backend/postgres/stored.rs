@@ -20,6 +20,7 @@ pub(super) fn search(code: StoredCode<'_>) -> Option<Search> {
             return remote::search_calls(FUNCTIONS, &tokens::split(sql, PLAIN));
         }
         StoredCode::Triggers { table, on_delete } => (string(&qualified(table)), on_delete),
+        StoredCode::Assignments { .. } => return None,
     };
     // The `tgtype` bits select `BEFORE` row triggers for a delete or an update. A trigger that
     // always returns its row can't skip one, and is left out, so that a row hidden by a row-level

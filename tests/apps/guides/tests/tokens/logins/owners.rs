@@ -54,7 +54,7 @@ async fn two_tables_with_one_name_share_no_credential() {
     }
 }
 
-/// The model: a key works for as long as its row lives, whatever else happens to that row.
+/// The model: a key works until the ORM deletes its row, or gives its id to a new one.
 #[tokio::test]
 async fn a_key_survives_random_changes_of_its_row_but_not_the_reuse_of_its_id() {
     for db in databases().await {
@@ -64,29 +64,27 @@ async fn a_key_survives_random_changes_of_its_row_but_not_the_reuse_of_its_id() 
         let mut keys = Vec::<(String, bool)>::new();
         for step in 0..120 {
             let text = format!("text {step}");
-            let (name, password_hash) = (text.clone(), text.clone());
-            let old: Account = db.get(id).await.unwrap();
+            let changed =
+                Account { id, name: text.clone(), password_hash: text.clone(), is_admin: false };
             match numbers.next(8) {
                 0 | 1 => keys.push((sessions.create_key(id, "a", &[], HOUR).await.unwrap(), true)),
                 2 => _ = db.patch(id, account::PASSWORD_HASH.set(text)).await.unwrap(),
-                3 => {
-                    db.update(&Account { id, name, password_hash, is_admin: false }).await.unwrap()
-                }
+                3 => db.update(&changed).await.unwrap(),
                 4 => {
                     _ = db.update_where(account::ID.eq(id), account::NAME.set(text)).await.unwrap()
                 }
-                5 => _ = db.execute("UPDATE account SET password_hash = ?", (text,)).await.unwrap(),
-                way => {
+                5 => {
+                    let sql = "UPDATE account SET name = ?, password_hash = ?";
+                    db.execute(sql, (&*text, &*text)).await.unwrap();
+                }
+                6 => {
                     db.execute("DELETE FROM account", ()).await.unwrap();
-                    match way {
-                        6 => _ = db.insert(&old).await.unwrap(),
-                        _ => {
-                            _ = db
-                                .insert_many([&Account { name, password_hash, ..old }])
-                                .await
-                                .unwrap()
-                        }
-                    }
+                    db.insert(&changed).await.unwrap();
+                    keys.iter_mut().for_each(|key| key.1 = false);
+                }
+                _ => {
+                    db.delete::<Account>(id).await.unwrap();
+                    db.insert_many([&changed]).await.unwrap();
                     keys.iter_mut().for_each(|key| key.1 = false);
                 }
             }
@@ -101,19 +99,85 @@ async fn a_key_survives_random_changes_of_its_row_but_not_the_reuse_of_its_id() 
     }
 }
 
+async fn details(db: &Db) -> Vec<serde_json::Value> {
+    let sql = "SELECT detail FROM doudou_logins WHERE kind = 'api-key'";
+    let all: Vec<String> = db.query(sql, ()).await.unwrap();
+    all.iter().map(|text| serde_json::from_str(text).unwrap()).collect()
+}
+
+/// Gives all keys the form in which 0.1.11 stores them, with digests that match no row.
+async fn mark_keys(db: &Db) {
+    let tag = details(db).await[0]["table"].clone();
+    let detail = format!(
+        r#"{{"name":"a","scopes":[],"table":{tag},"marks":{{"":"other","name":"other"}}}}"#
+    );
+    let sql = "UPDATE doudou_logins SET detail = ? WHERE kind = 'api-key'";
+    db.execute(sql, (detail,)).await.unwrap();
+}
+
 #[tokio::test]
-async fn without_a_unique_column_a_key_follows_the_password() {
+async fn a_change_of_an_account_leaves_no_marks_for_which_an_older_instance_refuses_a_key() {
     for db in databases().await {
-        let books = Sessions::from_values(&db, "books", |row: &Book| (row.id, &row.title), []);
-        let books = books.unwrap();
-        let row = db.insert(book::New { title: "a".into(), price: 1 }).await.unwrap();
-        let key = books.create_key(row.id, "a", &[], HOUR).await.unwrap();
-        db.patch(row.id, book::TITLE.set("b")).await.unwrap();
-        assert_eq!(opens(&books, &ANY, &key).await, 200);
-        db.execute("DELETE FROM book", ()).await.unwrap();
-        db.insert_many([&Book { title: "c".into(), ..row }]).await.unwrap();
-        assert_eq!(opens(&books, &ANY, &key).await, 401);
+        let (sessions, id) = (of_accounts(&db), new_account(&db, "ada", "").await);
+        let key = sessions.create_key(id, "a", &[], HOUR).await.unwrap();
+        let has_marks = async || details(&db).await[0].get("marks").is_some();
+        assert!(!has_marks().await);
+        let rename = async |db: Db, old: &str, new: &str| {
+            db.update_where(account::NAME.eq(old), account::NAME.set(new)).await
+        };
+
+        mark_keys(&db).await;
+        rename(db.clone(), "ada", "eve").await.unwrap();
+        assert!(!has_marks().await);
+        mark_keys(&db).await;
+        db.transaction(|db| rename(db, "eve", "ida")).await.unwrap();
+        assert!(!has_marks().await);
+        mark_keys(&db).await;
+        db.patch(id, account::NAME.set("uma")).await.unwrap();
+        assert!(!has_marks().await);
+        assert_eq!(opens(&sessions, &ANY, &key).await, 200);
+        mark_keys(&db).await;
+        assert_eq!(opens(&sessions, &ANY, &key).await, 200);
+        assert!(!has_marks().await);
     }
+}
+
+#[tokio::test]
+async fn a_key_outlasts_the_rename_of_its_table_if_its_account_has_a_password() {
+    let db = Db::test(bookshop::dao::TABLES).await;
+    let sessions = of_accounts(&db);
+    for (hash, expected) in [("salted", 200), ("", 401)] {
+        db.execute("DELETE FROM doudou_logins", ()).await.unwrap();
+        let id = new_account(&db, hash, hash).await;
+        let key = sessions.create_key(id, "a", &[], HOUR).await.unwrap();
+        let sql = "UPDATE doudou_logins SET detail = json_set(detail, '$.table', 'earlier')";
+        db.execute(sql, ()).await.unwrap();
+        assert_eq!(opens(&sessions, &ANY, &key).await, expected);
+    }
+}
+
+#[tokio::test]
+async fn a_change_of_an_account_does_not_keep_others_from_logging_in() {
+    // SQLite has one writer at a time.
+    for db in databases().await.into_iter().skip(1) {
+        let sessions = of_accounts(&db);
+        let (ada, eve) = (new_account(&db, "ada", "a").await, new_account(&db, "eve", "e").await);
+        let change = db.transaction(async |inside| {
+            let row: Account = inside.patch(ada, account::NAME.set("ida")).await?;
+            inside.update(&Account { is_admin: true, ..row }).await?;
+            let sessions = sessions.clone();
+            let issue = tokio::spawn(async move { sessions.single_use(eve, "a", HOUR).await });
+            Ok::<_, Error>(tokio::time::timeout(Duration::from_secs(20), issue).await)
+        });
+        assert_eq!(status(change.await.unwrap().expect("a gap is locked").unwrap()), 200);
+    }
+}
+
+#[tokio::test]
+async fn with_the_edition_a_token_has_72_characters() {
+    let db = Db::test(bookshop::dao::TABLES).await;
+    let account: Account = db.get(new_account(&db, "ada", "").await).await.unwrap();
+    assert_eq!(of_accounts(&db).start(&account).await.unwrap().access_token.len(), 72);
 }
 
 #[tokio::test]
@@ -153,20 +217,6 @@ async fn a_write_of_an_account_takes_no_snapshot_for_its_transaction() {
             inside.count(book::all()).await
         });
         assert_eq!(books.await.unwrap(), 1);
-    }
-}
-
-#[tokio::test]
-async fn a_key_survives_a_new_password_and_a_new_index() {
-    // The key was made while the unique column had another name, or no index.
-    for old in ["json_set(detail, '$.marks.nick', 'ada')", "detail"] {
-        let db = Db::test(bookshop::dao::TABLES).await;
-        let (sessions, id) = (of_accounts(&db), new_account(&db, "ada", "old").await);
-        let key = sessions.create_key(id, "a", &[], HOUR).await.unwrap();
-        let sql = format!("UPDATE doudou_logins SET detail = json_remove({old}, '$.marks.name')");
-        db.execute(&sql, ()).await.unwrap();
-        db.patch(id, account::PASSWORD_HASH.set("new")).await.unwrap();
-        assert_eq!(opens(&sessions, &ANY, &key).await, 200, "{old}");
     }
 }
 

@@ -1,0 +1,60 @@
+//! Finds the API keys whose account has been deleted outside the ORM. A row that gets the same id
+//! would inherit them, and nothing could tell that row from the old one.
+
+use std::collections::HashSet;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::Sessions;
+use crate::db::{self, Db, Keyed};
+use crate::login_table::Table;
+use crate::logins::api_keys;
+
+/// Maximum number of accounts in one query.
+const BATCH: usize = 256;
+
+/// Maximum number of accounts in the warning.
+const SHOWN: usize = 10;
+
+impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
+    /// Starts the search in the background.
+    pub(super) fn warn_of_orphans(&self) {
+        let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
+        // The key of a sharded account doesn't identify its row.
+        if self.is_sharded() {
+            return;
+        }
+        let db = (*self.table.0.pool().all_tenants()).clone();
+        let sessions = Self { table: Table(db), ..self.clone() };
+        runtime.spawn(async move {
+            // The tables may not exist yet, and then no key does.
+            let orphans = sessions.orphans().await.unwrap_or_default();
+            if orphans.is_empty() {
+                return;
+            }
+            let more = if orphans.len() > SHOWN { " and more" } else { "" };
+            tracing::warn!(
+                "`{}` has no row for the API keys of these accounts: {}{more}. A new row with such \
+                 an id would inherit them; revoke them with `Sessions::keys` and `revoke_key`",
+                Db::table_names::<T>()[0],
+                orphans[..orphans.len().min(SHOWN)].join(", "),
+            );
+        });
+    }
+
+    /// Returns the missing accounts, each as the JSON of its key.
+    async fn orphans(&self) -> db::Result<Vec<String>> {
+        let mut accounts = self.table.accounts(api_keys::KIND).await?;
+        accounts.retain(|(holder, account)| *holder == self.holder(account));
+        let mut orphans = Vec::new();
+        for some in accounts.chunks(BATCH) {
+            let keys = some.iter().filter_map(|(_, account)| serde_json::from_str(account).ok());
+            let found = self.table.0.holders_of::<T>(keys.collect()).await?;
+            let found = HashSet::<_>::from_iter(found);
+            let missing = some.iter().filter(|(holder, _)| !found.contains(holder));
+            orphans.extend(missing.map(|(_, account)| account.clone()));
+        }
+        Ok(orphans)
+    }
+}

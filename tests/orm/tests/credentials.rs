@@ -1,0 +1,72 @@
+//! The sessions and API keys of a program without the edition.
+
+use std::time::Duration;
+
+use doudou_db::Db;
+use doudou_rt::logins::Sessions;
+use doudou_test_support::orm::all_urls;
+use doudou_test_tables::dao::{self, team, user};
+use doudou_test_tables::domain::{Team, User};
+
+use crate::named;
+
+const HOUR: Duration = Duration::from_hours(1);
+
+fn of_teams(db: &Db, name: &str) -> Sessions<Team> {
+    Sessions::from_values(db, name, |team: &Team| (team.id, ""), []).unwrap()
+}
+
+fn of_users(db: &Db) -> Sessions<User> {
+    Sessions::from_values(db, "shop", |user: &User| (user.id, ""), []).unwrap()
+}
+
+#[tokio::test]
+async fn a_token_has_64_characters_and_opens_no_other_table() {
+    let db = Db::test(dao::TABLES.with_logins()).await;
+    let user = db.insert(named("ada")).await.unwrap();
+    db.insert(team::New { name: "ada".into() }).await.unwrap();
+    let (users, teams) = (of_users(&db), of_teams(&db, "shop"));
+    let tokens = users.start(&user).await.unwrap();
+    let link = users.single_use(user.id, "reset", HOUR).await.unwrap();
+    assert_eq!(
+        [&tokens.access_token, &tokens.refresh_token, &link].map(String::len),
+        [64, 129, 64]
+    );
+    assert_eq!(teams.renew(&tokens.refresh_token).await.unwrap_err().status(), 401);
+    assert_eq!(teams.redeem(&link, "reset").await.unwrap_err().status(), 401);
+    users.renew(&tokens.refresh_token).await.unwrap();
+    users.redeem(&link, "reset").await.unwrap();
+}
+
+#[tokio::test]
+async fn startup_warns_of_keys_whose_account_is_gone() {
+    let (urls, _guard) = all_urls().await;
+    for url in urls {
+        let db = doudou_test_support::orm::connect(&url, &[("DB_SYNC", "apply")]).await;
+        db.sync(dao::TABLES.with_logins()).await.unwrap();
+        let users = of_users(&db);
+        for name in ["ada", "eve", "ida"] {
+            let id = db.insert(named(name)).await.unwrap().id;
+            users.create_key(id, "a", &[], HOUR).await.unwrap();
+        }
+        of_teams(&db, "teams").create_key(77, "a", &[], HOUR).await.unwrap();
+        let other = Db::connect(&url).await.unwrap();
+        other.purge_where(user::ID.eq(2)).await.unwrap();
+        // A soft-deleted row keeps its id.
+        other.delete::<User>(3).await.unwrap();
+
+        // With a single subscriber, tracing asks the thread that first reaches an event for all threads.
+        let _second = tracing::Dispatch::new(tracing::subscriber::NoSubscriber::new());
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let logger = tracing_subscriber::fmt().with_writer(file.reopen().unwrap()).finish();
+        let _logger = tracing::subscriber::set_default(logger);
+        let _restarted = of_users(&other);
+        let expected = "`user` has no row for the API keys of these accounts: 2.";
+        let logged = async {
+            while !std::fs::read_to_string(&file).unwrap().contains(expected) {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(30), logged).await.expect("no warning");
+    }
+}

@@ -1,9 +1,9 @@
 //! The queue in which all quotas of a database wait to change their buckets.
 //!
-//! Each connection takes the waiting entries in one batch, which costs one read and at most two
+//! Each connection takes the waiting entries in one batch, which costs at most two reads and two
 //! writes. So the work per request shrinks as the queue grows, and the queue stays short.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
@@ -22,6 +22,8 @@ const CONNECTIONS: u32 = 3;
 
 /// Maximum number of buckets in a batch.
 const BATCH: usize = 200;
+
+const CLOCK_PRECISION: Duration = Duration::from_millis(1);
 
 /// Longest time for a batch, which continues in the background when its requests have given up.
 pub(super) const GRACE: Duration = Duration::from_secs(10);
@@ -167,7 +169,7 @@ impl Ledger {
     async fn run(&self, batch: &mut Vec<Item>) -> db::Result<()> {
         let table = self.table().await?;
         while !batch.is_empty() {
-            let levels = table.remaining(batch.iter().map(|item| &*item.id)).await?;
+            let levels = levels(table, batch).await?;
             let grant =
                 |item: &Item| item.order.grant(levels.get(&item.id).copied().unwrap_or_default());
             let finish = |batch: &mut Vec<Item>, is_done: &(dyn Fn(&Item) -> bool + Sync)| {
@@ -198,4 +200,22 @@ impl Ledger {
         }
         Ok(())
     }
+}
+
+/// Reads the levels of the buckets that exist.
+///
+/// The server subtracts the time at which the query began, from a row that may be newer. Such a level
+/// is too high by at most the query's duration. Where that matters, a second query has a later clock.
+async fn levels(table: &Table, batch: &[Item]) -> db::Result<HashMap<String, Duration>> {
+    let start = Instant::now();
+    let mut levels = table.remaining(batch.iter().map(|item| &*item.id)).await?;
+    let error = start.elapsed() + CLOCK_PRECISION;
+    let is_doubtful = |item: &&Item| {
+        levels.get(&item.id).is_some_and(|level| item.order.misses_narrowly(*level, error))
+    };
+    let doubtful = Vec::from_iter(batch.iter().filter(is_doubtful).map(|item| &*item.id));
+    if !doubtful.is_empty() {
+        levels.extend(table.remaining(doubtful.into_iter()).await?);
+    }
+    Ok(levels)
 }

@@ -54,8 +54,9 @@ const REFUND_DELAY: Duration = Duration::from_millis(200);
 /// The row expires when the bucket is full again.
 ///
 /// A key's first ten requests on an instance need a write each, unless they arrive together. So does
-/// every admitted request under a low rate with a burst below 64. Keys that wait at the same time
-/// share their statements.
+/// every admitted request under a low rate with a burst below 64. An unspent token expires when the
+/// bucket has regained it, so a key that stays far below its rate also needs a write per request.
+/// Keys that wait at the same time share their statements.
 ///
 /// On SQLite, a quota uses the service's pool. There, [`check`](Self::check) inside a transaction
 /// doesn't wait for a batch, which that transaction would block.
@@ -162,7 +163,11 @@ impl Quota {
     }
 
     fn now(&self) -> u64 {
-        self.start.elapsed().as_nanos().try_into().unwrap_or(u64::MAX)
+        self.clock(Instant::now())
+    }
+
+    fn clock(&self, time: Instant) -> u64 {
+        (time - self.start).as_nanos().try_into().unwrap_or(u64::MAX)
     }
 
     fn id(&self, key: &str) -> String {
@@ -204,6 +209,10 @@ impl Quota {
         let Buckets { ledger, fallbacks, .. } = &*self.buckets;
         let (share, refill) = &mut *lock(&entry.state);
         let now = self.now();
+        // A running refill counts on the credit that its order has named.
+        if refill.is_none() {
+            share.leak(self.clock(arrival));
+        }
         let is_covered = share.covers(self.rate, now);
         if is_covered.map_or_else(|wait| share.is_stale(wait, now), |is_covered| !is_covered) {
             if refill.is_none() && self.buckets.accepts_orders() {

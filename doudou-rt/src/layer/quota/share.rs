@@ -4,6 +4,9 @@
 //! costs one interval of the rate. A process raises the level for several requests at once, and
 //! keeps that time as *credit*. Requests that can't wait for the database make the credit negative,
 //! and the next refill pays this debt. Times are nanoseconds.
+//!
+//! Credit leaks away with the level that has paid for it. Otherwise a process could spend it on top
+//! of a whole new burst.
 
 use std::time::Duration;
 
@@ -27,6 +30,8 @@ pub(super) struct Share {
     /// The theoretical arrival time of the local limit, which always applies too.
     busy: u64,
     credit: i128,
+    /// The time at which the level of the latest grant has leaked away.
+    paid_until: u64,
     /// The time before which the shared bucket has no room.
     full_until: u64,
     /// The number of admitted requests.
@@ -73,6 +78,12 @@ fn capacity(rate: Rate) -> i128 {
 }
 
 impl Share {
+    /// Drops the credit that has leaked away before a request arrived. A request that has waited for
+    /// a refill loses none of that.
+    pub(super) fn leak(&mut self, arrival: u64) {
+        self.credit = self.credit.min(self.paid_until.saturating_sub(arrival).into());
+    }
+
     /// Returns whether the credit covers a request, or the time to wait if a limit rejects it.
     pub(super) fn covers(&self, rate: Rate, now: u64) -> Result<bool, Duration> {
         let is_covered = self.credit >= i128::from(rate.interval);
@@ -132,6 +143,7 @@ impl Share {
         self.refilled_at = now;
         if let Some(grant) = grant {
             self.credit += grant.credit;
+            self.paid_until = now.saturating_add(clamped(grant.level));
             self.full_until = now.saturating_add(grant.pause);
             // The level includes all that this process has spent, unless the key was reset.
             self.busy = self.busy.min(now.saturating_add(clamped(grant.level - self.credit)));
@@ -140,6 +152,12 @@ impl Share {
 }
 
 impl Order {
+    /// Whether a level that is lower by `error` would admit more requests.
+    pub(super) fn misses_narrowly(self, level: Duration, error: Duration) -> bool {
+        self.requests > 0
+            && self.grant(level.saturating_sub(error)).credit > self.grant(level).credit
+    }
+
     /// Grants as many whole requests as fit above `level`. A debt is added even if it doesn't fit.
     /// An order without requests returns its credit.
     pub(super) fn grant(self, level: Duration) -> Grant {
@@ -186,6 +204,7 @@ mod tests {
     impl Fleet {
         fn admits(&mut self, replica: usize, rate: Rate, now: u64) -> bool {
             let share = &mut self.shares[replica];
+            share.leak(now);
             if share.covers(rate, now) == Ok(false) && !self.is_down {
                 let clock = Duration::from_millis(now / 1_000_000);
                 let level = self.expires_at.saturating_sub(clock);
@@ -217,6 +236,27 @@ mod tests {
                 admitted += u64::from(fleet.admits(numbers.next(skew).min(2), rate, now));
             }
             assert!(admitted.abs_diff(exact) * 10 <= exact, "{rate:?}: {admitted} of {exact}");
+        }
+    }
+
+    #[test]
+    fn no_window_has_more_requests_than_the_burst_and_the_rate_allow() {
+        let mut numbers = Numbers(2);
+        for _ in 0..40 {
+            let burst = [2, 100, 640][numbers.next(3)];
+            let rate = Rate::per_minute([1, 60, 600][numbers.next(3)]).burst(burst);
+            let mut fleet = Fleet::default();
+            // One exact limiter must admit all that the instances do.
+            let [mut now, mut busy] = [0_u64; 2];
+            for _ in 0..30 {
+                now += rate.interval * numbers.next(2 * burst as usize) as u64;
+                let replicas = numbers.next(3) + 1;
+                for _ in 0..numbers.next(2 * burst as usize) {
+                    if fleet.admits(numbers.next(replicas), rate, now) {
+                        busy = rate.admit(busy, now).expect("one request too many");
+                    }
+                }
+            }
         }
     }
 

@@ -190,3 +190,41 @@ async fn a_request_that_one_quota_rejects_uses_up_no_other() {
         assert_eq!(left, 8);
     }
 }
+
+/// A view delays the read of one instance on the server, after the server has read its clock.
+#[tokio::test]
+async fn a_read_that_the_server_delays_rejects_nothing_within_the_burst() {
+    for server in doudou_test_support::mysql_server::servers() {
+        let (home, away) = (server.database("home").await, server.database("away").await);
+        let near = Db::connect(&home.url).await.unwrap();
+        near.sync(bookshop::dao::TABLES).await.unwrap();
+        let view = format!(
+            "CREATE OR REPLACE VIEW doudou_logins AS SELECT * FROM {}.doudou_logins",
+            home.name
+        );
+        away.run(&view).await.unwrap();
+        let far = Db::connect(&away.url).await.unwrap();
+        let [one, other] =
+            [&near, &far].map(|db| daily(db, 2).with_timeout(Duration::from_secs(10)));
+        // The read must be prepared already.
+        assert_eq!(admitted(&one, "eve", 2).await + admitted(&other, "eve", 1).await, 2);
+        let until_waiting = async |count: i64| {
+            let sql = "SELECT count(*) FROM information_schema.processlist \
+                       WHERE db = ? AND state LIKE '%metadata lock'";
+            until(async || near.query::<i64>(sql, (&*away.name,)).await.unwrap() == [count]).await;
+        };
+        let pool = far.clone();
+        let delayed = far.transaction(async |held| {
+            held.query::<i64>("SELECT count(*) FROM doudou_logins", ()).await?;
+            let blocker = tokio::spawn(async move { pool.execute(&view, ()).await });
+            until_waiting(1).await;
+            let second = tokio::spawn(async move { other.check("ada").await });
+            until_waiting(2).await;
+            let first = tokio::spawn(async move { one.check("ada").await }).await.unwrap();
+            Ok::<_, doudou_rt::db::Error>((blocker, first, second))
+        });
+        let (blocker, first, second) = delayed.await.unwrap();
+        blocker.await.unwrap().unwrap();
+        assert_eq!([status(first), status(second.await.unwrap())], [200, 200]);
+    }
+}

@@ -39,7 +39,7 @@ impl Decoder {
         Self { method, has_edition: false, kept: &[], files: &[], unread: &[], body: None }
     }
 
-    /// Refuses ambiguous input.
+    /// Applies the edition's rules, which refuse more ambiguous input.
     #[must_use]
     pub const fn with_edition(self) -> Self {
         Self { has_edition: true, ..self }
@@ -83,6 +83,11 @@ impl Decoder {
             let _entered = self.enter();
             work.as_mut().poll(context)
         })
+    }
+
+    /// Whether this thread decodes for a method that has the edition.
+    pub(super) fn is_in_edition() -> bool {
+        Self::current().is_some_and(|decoder| decoder.has_edition)
     }
 
     pub(super) fn current() -> Option<&'static Self> {

@@ -2,6 +2,8 @@
 //!
 //! The result is decoded as in any other service, so a value that can't be rewritten is left for the
 //! decoder to report. A deserializer can't do this work, because it doesn't reach into serde's buffers.
+//!
+//! Some bodies have two reasonable readings, and the edition selects one.
 
 use std::mem;
 
@@ -12,6 +14,7 @@ use super::tokens::{REMOVED, Tokens};
 use super::walk::{LONGEST_NUMBER, accepts};
 use crate::body::shape::Shape;
 use crate::body::shape::cost::{MAX_DEPTH, TEXT_PER_STEP, steps_for};
+use crate::codec::Decoder;
 
 /// Returns the tokens to replace in a text of `size` bytes. Fails if it is ambiguous or too costly.
 pub(super) fn edits(
@@ -20,7 +23,8 @@ pub(super) fn edits(
     size: usize,
 ) -> Result<Vec<(usize, String)>, Mismatch> {
     let steps = steps_for(size as u64);
-    let mut walk = Walk { tokens, steps, depth: 0, reading: Reading::default() };
+    let has_edition = Decoder::is_in_edition();
+    let mut walk = Walk { tokens, has_edition, steps, depth: 0, reading: Reading::default() };
     walk.visit(shape, 0, None).ok_or(Mismatch { at: 0, fault: Fault::TooCostly })?;
     walk.reading.ambiguity.map_or(Ok(walk.reading.edits), Err)
 }
@@ -30,7 +34,7 @@ pub(super) fn edits(
 struct Reading {
     edits: Vec<(usize, String)>,
     ambiguity: Option<Mismatch>,
-    /// Number of members other than `null` that no field takes.
+    /// Number of members that no field takes. With the edition, `null` doesn't count.
     ignored: usize,
     /// The number that a trial has failed on, because it is out of range or has a fraction.
     misfit: Option<usize>,
@@ -41,6 +45,7 @@ struct Reading {
 
 struct Walk<'t> {
     tokens: &'t Tokens<'t>,
+    has_edition: bool,
     /// The remaining work. The methods return `None` when it is spent.
     steps: u64,
     depth: u32,
@@ -127,8 +132,9 @@ impl Walk<'_> {
         for (key, value) in entries {
             self.spend(value - 1)?;
             let mut index = object.position(&key);
-            // Beside a map, a key in another letter case is a key of that map.
-            if index.is_none() && !matches!(others, Some(Shape::Map(_) | Shape::Any)) {
+            // With the edition, a key in another letter case belongs to a flattened map.
+            let is_for_map = self.has_edition && matches!(others, Some(Shape::Map(_) | Shape::Any));
+            if index.is_none() && !is_for_map {
                 let mut alike = (0..fields.len()).filter(|&field| has_name(fields[field].0, &key));
                 index = alike.next();
                 if alike.next().is_some() {
@@ -155,7 +161,9 @@ impl Walk<'_> {
                 .any(|(field, value)| value.is_none() && is_required(field.1));
         for ((_, shape), value) in fields.iter().zip(values) {
             let Some(value) = value else { continue };
-            let is_null = self.tokens.raw(value) == b"null" && empty(shape).is_none();
+            // With the edition, `null` empties a list or a map even if that has another default.
+            let is_emptied = self.has_edition && empty(shape).is_some();
+            let is_null = self.tokens.raw(value) == b"null" && !is_emptied;
             let is_omitted = is_null && !accepts(self.tokens, shape, value)
                 || is_blank(shape, self.tokens.raw(value)) && !matches!(shape, Shape::Optional(_));
             if is_omitted && !is_required(shape) {
@@ -170,15 +178,16 @@ impl Walk<'_> {
             }
             Some(shape) => self.visit(shape, at, Some(&left))?,
             None => {
-                let has_value = |entry: &&Entry<'_>| self.tokens.raw(entry.1) != b"null";
-                self.reading.ignored += left.iter().filter(has_value).count();
+                let counts =
+                    |entry: &&Entry<'_>| !self.has_edition || self.tokens.raw(entry.1) != b"null";
+                self.reading.ignored += left.iter().filter(counts).count();
             }
         }
         Some(())
     }
 
     /// Takes the reading that ignores the fewest members, and of those one that changes nothing.
-    /// A number that is invalid for one variant doesn't become a text for another.
+    /// With the edition, a number that is invalid for one variant doesn't become a text for another.
     fn untagged(
         &mut self,
         variants: &[&'static Shape],
@@ -193,7 +202,7 @@ impl Walk<'_> {
             self.reading.is_trial = true;
             self.visit(shape, at, left)?;
             self.reading.edits.sort_unstable();
-            misfits.extend(self.reading.misfit);
+            misfits.extend(self.reading.misfit.filter(|_| self.has_edition));
             fitting.extend(Some(mem::take(&mut self.reading)).filter(|reading| !reading.is_unfit));
             if fitting.last().map(rank) == Some((0, false)) {
                 break;

@@ -4,8 +4,8 @@
 use super::fault::{Fault, Mismatch};
 use super::tokens::Tokens;
 use crate::body::shape::{Member, Shape, find_member};
-use crate::codec::decimal;
 use crate::codec::strict::exact_integer;
+use crate::codec::{Decoder, decimal};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::str::FromStr;
@@ -312,7 +312,8 @@ impl<'t> Walk<'t> {
     }
 
     /// Takes the first variant that matches, so that `1.0` selects the same one as `1`. The exception
-    /// is a later variant that declares a float there and loses no member, because it is written so.
+    /// is the first variant that takes the number as it is written, if that declares a float there
+    /// and loses no member. Without the edition, it is enough that it ignores no member.
     fn untagged(&mut self, variants: &[&Shape], value: Value<'_>) -> Outcome {
         let (recorded, taken) = (self.numbers.len(), self.taken);
         let floats = self.floats.as_ref().map(Vec::len);
@@ -331,18 +332,22 @@ impl<'t> Walk<'t> {
             self.numbers.push((*at, ROUNDED.to_owned()));
         } else if !respelled.is_empty() {
             let of_first = self.floats.get_or_insert_default().split_off(floats.unwrap_or(0));
-            let is_float = later.any(|shape| {
-                try_variant(self, shape)
-                    && self.numbers.len() == recorded
-                    && self.taken >= most
-                    && {
-                        // A set keeps the work linear.
-                        let own = BTreeSet::from_iter(
-                            self.floats.iter().flat_map(|all| &all[floats.unwrap_or(0)..]),
-                        );
-                        respelled.iter().all(|(at, _)| own.contains(at))
-                    }
+            let may_ignore = std::mem::take(&mut self.may_ignore);
+            // serde would select this variant, and not a later one.
+            let is_taken_as_written = later.any(|shape| {
+                self.may_ignore = false;
+                try_variant(self, shape) && self.numbers.len() == recorded
             });
+            let declares_floats = || {
+                // A set keeps the work linear.
+                let own = self.floats.iter().flat_map(|all| &all[floats.unwrap_or(0)..]);
+                let own = BTreeSet::from_iter(own);
+                respelled.iter().all(|(at, _)| own.contains(at))
+            };
+            let is_float = is_taken_as_written
+                && (!self.may_ignore && !Decoder::is_in_edition()
+                    || self.taken >= most && declares_floats());
+            self.may_ignore |= may_ignore;
             if !is_float {
                 self.numbers.splice(recorded.., respelled);
                 self.floats.get_or_insert_default().splice(floats.unwrap_or(0).., of_first);

@@ -8,6 +8,9 @@ mod unions;
 use std::path::Path;
 use std::{fs, io};
 
+/// The service that decodes as if this package had the edition.
+const WITH_EDITION: &str = "edition_unions";
+
 /// Generates every service and `mod.rs`, which declares a module for each.
 pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
     let read = |file: &str| {
@@ -33,8 +36,9 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
     ] {
         services.push((name.to_owned(), fixture(name)?));
     }
-    services.push(("strict_unions".to_owned(), unions::source("")));
-    services.push(("lenient_unions".to_owned(), unions::source("#[lenient]")));
+    services.push(("strict_unions".to_owned(), unions::source("", unions::COUNT)));
+    services.push(("lenient_unions".to_owned(), unions::source("#[lenient]", 0)));
+    services.push((WITH_EDITION.to_owned(), unions::source("#[lenient]", unions::COUNT)));
     let mut modules = String::new();
     for (name, source) in services {
         let (svc, api) = (out.join(&name).join("svc.rs"), out.join(format!("{name}_svc.rs")));
@@ -46,6 +50,10 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
         let builder = builder.module(format!("crate::language::generated::{name}::svc"));
         // An error fails the one test program, not the whole package.
         let api = match builder.try_compile(format!("{name}/svc.rs")) {
+            Ok(_) if name == WITH_EDITION => fs::read_to_string(&api)?.replace(
+                "::doudou_rt::codec::Decoder::new(",
+                "crate::language::tolerances::with_edition(",
+            ),
             Ok(_) => format!("include!({api:?});"),
             Err(error) => format!("compile_error!({:?});", error.to_string()),
         };

@@ -12,12 +12,17 @@ pub(crate) const FIRST_WITH_FLOATS: usize = 7;
 const SCALARS: [&str; 5] = ["u8", "i64", "bool", "String", "f64"];
 
 /// The enums of reported mistakes, with their routes.
-const NAMED: [(&str, &str); 5] = [
+const NAMED: [(&str, &str); 7] = [
     (
         "refund",
         "Part { order: u64, cents: u32 }, Rate { cents: f64 }, Open { order: u64, #[serde(flatten)] more: Map<serde_json::Value> }",
     ),
     ("number", "Int(i64), Float(f64)"),
+    ("value", "Count(u32), Other(serde_json::Value)"),
+    (
+        "part",
+        "Part { order: u64, cents: u32 }, Full { order: u64 }, Float { order: u64, cents: f64 }",
+    ),
     ("key", "Id(u32), Name(String), ById { id: u32 }, ByName { id: String, bank: Option<String> }"),
     ("paint", "Paint { color: Option<String>, #[serde(flatten)] more: Map<String> }"),
     ("tags", "Tags { #[serde(default = \"some\")] tags: Vec<u8> }"),
@@ -43,10 +48,10 @@ fn variant(numbers: &mut Numbers, index: usize) -> String {
     format!("{{ {fields} {rest} }}")
 }
 
-/// Returns the source of the service `Unions`, whose trait has these attributes.
-pub(crate) fn source(attributes: &str) -> String {
+/// Returns the source of the service `Unions`, with these attributes and `count` random enums.
+pub(crate) fn source(attributes: &str, count: usize) -> String {
     let mut numbers = Numbers(112);
-    let random = (0..COUNT).map(|index| {
+    let random = (0..count).map(|index| {
         let variants =
             ["A", "B", "C"].map(|name| format!("{name} {}", variant(&mut numbers, index)));
         (index.to_string(), variants.join(","))

@@ -281,6 +281,9 @@ fn a_switch_of_manifests_loses_no_edit() {
     folder.run(0, "doudou manifests");
     folder.write(".env.prod", "GDD_MODE=micro");
     folder.expect(2, "doudou manifests", &["lacks its edits"]);
+
+    folder.replace("Cargo.toml", "edition = \"2027\"", "");
+    folder.expect(0, "doudou svc deploy", &["warning", "lacks its edits"]);
 }
 
 #[test]

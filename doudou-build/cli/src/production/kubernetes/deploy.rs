@@ -74,7 +74,8 @@ fn apply_services<'a>(
         if arguments.keep_image {
             release.keep_image();
         }
-        release.check_image(&format!("{} --keep-image", command(&arguments.manifest)))?;
+        let keeping = format!("{} --keep-image", command(&arguments.manifest));
+        release.check_image(&keeping).or_else(|failure| service.refuse_or_warn(failure))?;
         let workload = release.manifest.workload();
         workload::images(workload).iter().for_each(|image| output::line(format_args!("  {image}")));
         if let Some(other) = &release.manifest.live.other {

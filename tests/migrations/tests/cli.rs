@@ -432,12 +432,17 @@ async fn the_readme_of_the_project_shows_the_output_on_mysql() {
     let (top, section) = include_str!("../../../README.md").split_once("## Sync MySQL").unwrap();
     let table = top.split_once("// src/domain/mod.rs\n").unwrap().1;
     project.write(table.split_once("```").unwrap().0);
-    // The progress, with its times, goes to the standard error.
-    let is_output = |line: &&str| !line.ends_with(" s\n");
+    assert!(section.contains("echo 'DB_PREFIX=biz_' >> .env"));
+    project.folder.write(".env", "DB_PREFIX=biz_\n");
+    // The notes, and the progress with its times, go to the standard error.
+    let is_output = |line: &&str| !line.ends_with(" s\n") && !line.starts_with("note: ");
     let section = String::from_iter(section.split_inclusive('\n').filter(is_output));
     run_code_blocks(&section, &project).await;
-    project.run("check").ended(0);
-    assert_eq!(project.database.column("SELECT count(pages) FROM book").await, ["0"]);
+    project
+        .run("--pre check")
+        .ended(0)
+        .prints("note: the prefix is `biz_`, from DB_PREFIX in .env");
+    assert_eq!(project.database.column("SELECT count(pages) FROM biz_book").await, ["0"]);
 }
 
 /// Runs the code blocks of a README and compares the output.

@@ -3,6 +3,8 @@
 //! The precedence of the sources always gives an answer. It is in doubt if it overrules a source that
 //! was written for this run: the selected profile, or variables that rank no lower than the URL.
 
+use std::path::Path;
+
 use doudou_text::dotenv::{Entry, Profile, Selection};
 
 use crate::{Chosen, Error, Lookup, Target, Variable, settings};
@@ -209,7 +211,10 @@ fn silent_profile(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Opt
         Selection::File(selecting) => selecting != file && !selecting.ends_with(".env"),
         _ => true,
     };
-    let falls_back = !profile.is_development() && source.as_ref().is_some_and(is_borrowed);
+    // A server whose only settings are in `.env` needs no file for its profile.
+    let is_only_file = |file: &Path| profile.paths.is_empty() && file.ends_with(".env");
+    let falls_back = !profile.is_development()
+        && source.as_ref().is_some_and(|file| is_borrowed(file) && !is_only_file(file));
     // A profile that passes on the environment's database may list variables that aren't needed.
     let is_passed_on = |name| {
         profile.entries.get(name).is_some_and(|entry| !entry.is_truncated)

@@ -18,7 +18,7 @@ use doudou_schema::release::{
 
 use super::arguments::{self, Compare, Online, PlanFormat};
 use super::outcome::{Failure, Outcome, refused};
-use super::plan_file::{self, Content, PlanFile};
+use super::plan_file::{self, Binding, Content, PlanFile};
 use super::session::{IN_DOUBT, Session};
 use super::{document, domain, markdown, output, overview, pending, script, selection, text};
 
@@ -108,8 +108,13 @@ impl Compared<'_> {
         allowed: &[Allow],
     ) -> Result<Vec<String>, Failure> {
         let mut refusals = pending::refusals(&self.pass, allowed);
-        let is_destructive = self.pass.is_destructive() || self.release.ignores_versions;
-        refusals.extend((is_destructive && session.is_in_doubt()?).then(|| IN_DOUBT.to_owned()));
+        if !refusals.is_empty() {
+            refusals.extend(
+                self.release.widening_advice(&self.pass.survey, session.database()?.kind()),
+            );
+        }
+        let drops_or_renames = self.pass.drops_or_renames() || self.forecast.drops_or_renames();
+        refusals.extend((drops_or_renames && session.is_in_doubt()?).then(|| IN_DOUBT.to_owned()));
         Ok(refusals)
     }
 
@@ -225,7 +230,14 @@ pub(crate) async fn compare(
         let planned = match file.zip(sync) {
             Some((file, sync)) => {
                 let identity = Identity::read(connection).await?;
-                match file.plan_for(&target.place(), &identity, sync.any_database) {
+                let binding = if sync.any_database {
+                    Binding::None
+                } else if release.has_edition || protection::is_on(connection).await? {
+                    Binding::Server
+                } else {
+                    Binding::ServerOrAddress
+                };
+                match file.plan_for(&target.place(), &identity, binding) {
                     Ok(plan) => Box::pin(release.follow(connection, &plan, allowed)).await,
                     Err(reason) => return Ok(refused(&[output::tame(&reason)])),
                 }

@@ -57,6 +57,15 @@ fn tidy(text: &str) -> String {
     Vec::from_iter(lines.map(str::trim_end)).join("\n")
 }
 
+/// The part of a database that must be the one that a plan was saved for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Binding {
+    Server,
+    /// Another server at the same address, as after a failover, only gets a warning.
+    ServerOrAddress,
+    None,
+}
+
 /// A saved plan that has been read.
 #[derive(Debug)]
 pub(crate) struct PlanFile {
@@ -102,24 +111,29 @@ impl PlanFile {
     /// Returns the plan with its progress on the database at `place`.
     ///
     /// # Errors
-    /// The reason why it was saved for another database, unless `is_for_any`.
+    /// The reason why it was saved for another database.
     pub(crate) fn plan_for(
         &self,
         place: &str,
         identity: &Identity,
-        is_for_any: bool,
+        binding: Binding,
     ) -> Result<SavedPlan, String> {
         let Content { database, plan, .. } = &self.content;
         if !self.content.identity.is(identity, database == place) {
-            if !is_for_any {
-                let now = match database == place {
-                    true => "that address leads to another server now".to_owned(),
-                    false => format!("the database is {place}"),
-                };
-                return Err(format!(
-                    "the plan was saved for {database}, but {now}; if you mean to apply it here, as \
-                     after a rehearsal or a failover, pass --any-database"
-                ));
+            let now = match database == place {
+                true => "that address leads to another server now".to_owned(),
+                false => format!("the database is {place}"),
+            };
+            let problem = format!("the plan was saved for {database}, but {now}");
+            match binding {
+                Binding::None => {}
+                Binding::ServerOrAddress if database == place => output::warn([problem]),
+                _ => {
+                    return Err(format!(
+                        "{problem}; if you mean to apply it here, as after a rehearsal or a \
+                         failover, pass --any-database"
+                    ));
+                }
             }
             let hash = identity.key(place);
             self.other_progress

@@ -1,9 +1,44 @@
 //! Decides whether a plan may run, by the same rules on every database.
 
+use std::collections::HashSet;
+
 use super::{
     Allow, ApplyOptions, AtStake, Cause, Change, Edit, Error, Object, Options, Plan, RefusedChange,
     Risk, rendered,
 };
+
+impl Plan {
+    /// Whether the plan drops or renames an object, or loses values. Replacing a definition doesn't
+    /// count, also if an index or a constraint is dropped and added again for that.
+    #[must_use]
+    pub fn drops_or_renames(&self) -> bool {
+        let adds = |(_, change): &(&str, &Change)| {
+            matches!(change.edit, Edit::Add(_) | Edit::Index { to: Some(_), .. })
+                && !matches!(change.object, Object::Table | Object::Column(_))
+        };
+        let added = self.changes_by_table().filter(adds);
+        let added =
+            HashSet::<_>::from_iter(added.map(|(table, it)| (table, it.object().kind_and_name())));
+        self.changes_by_table().any(|(table, change)| {
+            let is_added = |object: Object<&str>| {
+                let (kind, name) = object.kind_and_name();
+                // SQLite stores the name of an index behind that of its table.
+                let short = name.and_then(|name| name.strip_prefix(table)?.strip_prefix('.'));
+                added.contains(&(table, (kind, short.or(name))))
+            };
+            change.allow.is_some()
+                || match (&change.edit, &change.object) {
+                    // PostgreSQL's old index makes way for its successor.
+                    (Edit::Rename { from }, Object::Index(_)) => !is_added(Object::Index(from)),
+                    (Edit::Rename { .. } | Edit::Relabel { .. }, _) => true,
+                    (Edit::Drop(_) | Edit::Index { to: None, .. }, _) => !is_added(change.object()),
+                    (Edit::Check { to, .. }, _) => to.is_none(),
+                    (Edit::Constraints { dropped }, _) => !dropped.is_empty(),
+                    _ => false,
+                }
+        })
+    }
+}
 
 impl Change {
     /// Whether the change is refused under the given permissions.

@@ -28,6 +28,14 @@ pub struct Forecast {
     pub heavy: Vec<(Statement, String)>,
 }
 
+impl Forecast {
+    /// Whether a later change drops or renames anything.
+    #[must_use]
+    pub fn drops_or_renames(&self) -> bool {
+        self.whole.drops_or_renames()
+    }
+}
+
 impl Release {
     /// Returns the SQL that would follow the first plan.
     ///

@@ -101,6 +101,7 @@ mod usage;
 mod values;
 mod version;
 mod visibility;
+mod widening;
 
 use std::collections::BTreeSet;
 use std::time::Duration;

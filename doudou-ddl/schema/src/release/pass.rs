@@ -9,7 +9,7 @@ use super::facts::Facts;
 use super::rule::Rule;
 use super::sources::refuse_lossy_sources;
 use super::survey::Survey;
-use super::transition::Action;
+use super::transition::{Action, Task};
 use super::unmanaged::TableStatements;
 use super::{Mode, Release, logins, lookalikes, unmanaged_drops, values};
 use crate::Connection;
@@ -46,10 +46,14 @@ impl Pass {
         !self.survey.refusals().is_empty() || !refused(&self.plan, &self.allow).is_empty()
     }
 
-    /// Whether the pass, or the work that follows it, can take away a value, a name or a rule.
+    /// Whether the pass, or the work on triggers and views that follows it, drops or renames anything.
     #[must_use]
-    pub fn is_destructive(&self) -> bool {
-        self.plan.changes().any(Change::is_destructive) || !self.survey.has_only_statements()
+    pub fn drops_or_renames(&self) -> bool {
+        let only_adds = |task: &Task| {
+            use Action::{Fill, Forget, RepairFill, RepairTwins};
+            matches!(task.action, Fill(_) | RepairFill { .. } | RepairTwins { .. } | Forget)
+        };
+        self.plan.drops_or_renames() || !self.survey.bridge.tasks.iter().all(only_adds)
     }
 }
 

@@ -19,3 +19,23 @@ fn the_tests_of_the_tutorial_pass_on_the_servers() {
         assert!(output.status.success() && text.contains("4 passed"), "{text}");
     }
 }
+
+#[tokio::test]
+async fn a_start_on_narrow_columns_names_the_setting_that_keeps_them() {
+    use doudou_rt::db::{Db, Options, SyncMode};
+
+    for server in mysql_server::servers() {
+        let database = server.database("narrow").await;
+        let start = async |mode| {
+            let mut options = Options::new(&database.url).unwrap();
+            options.sync = mode;
+            Db::connect_with(options).await?.sync(conduit::dao::TABLES).await
+        };
+        start(SyncMode::Apply).await.unwrap();
+        let narrow = "ALTER TABLE comment MODIFY created_at timestamp NOT NULL DEFAULT now()";
+        database.run(narrow).await.unwrap();
+        let error = start(SyncMode::Check).await.unwrap_err().to_string();
+        assert!(error.contains("`comment.created_at`"), "{error}");
+        assert!(error.contains("`wide-columns = false`"), "{error}");
+    }
+}

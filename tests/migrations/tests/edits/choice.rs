@@ -380,3 +380,59 @@ async fn raw_sql_on_a_stand_in_for_the_server_warns_once() {
         assert_eq!(run.err.matches("DB_TEST_URL").count(), warnings, "{kind}: {run:?}");
     }
 }
+
+#[tokio::test]
+async fn a_production_server_with_one_settings_file_is_in_no_doubt() {
+    for mut project in Project::on("maps").await {
+        project.begin("a: i32", "INSERT INTO north_item VALUES (1, 7)").await;
+        std::fs::write(project.root().join(".env"), format!("DATABASE_URL={}", project.url))
+            .unwrap();
+        let sync = |project: &Project| {
+            let mut command = project.command("sync --allow-drop");
+            Run::from(command.env_remove("DATABASE_URL").env("GDD_ENV", "prod").output().unwrap())
+        };
+        super::consent::declare(&project, "b: Option<i32>");
+        // A developer's own file may name another database.
+        let local = project.root().join(".env.local");
+        std::fs::copy(project.root().join(".env"), &local).unwrap();
+        sync(&project).ended(1).prints("disagree");
+        std::fs::remove_file(local).unwrap();
+        let run = sync(&project).ended(0);
+        assert!(!run.err.contains("names no database"), "{run:?}");
+        project.set_edition();
+        sync(&project).ended(0);
+    }
+}
+
+#[tokio::test]
+async fn a_conflict_stops_only_drops_and_renames() {
+    for mut project in Project::on("maps").await {
+        let index = |order: u8| format!(r#"#[dd(index(name = "both", order = {order}))]"#);
+        let a = format!("{} a: i32", index(1));
+        project
+            .begin(&format!("{a}, c: Option<i32>"), "INSERT INTO north_item VALUES (1, 7, NULL)")
+            .await;
+        std::fs::write(project.root().join(".env.staging"), "DB_SCHEMA=other").unwrap();
+        let b = r#"#[dd(fill = "a + 1")] b: i32"#;
+        let d = format!("{} d: Option<i32>", index(2));
+        for (fields, code) in [
+            (format!("{a}, c: Option<i32>, {b}"), 0),
+            (format!("{a}, c: Option<i32>, {b}, {d}"), 0),
+            // The source of the backfill would be dropped afterwards.
+            (format!(r#"{a}, #[dd(fill = "c")] e: Option<i32>, {b}, {d}"#), 1),
+            (format!("a: i32, c: Option<i32>, {b}, d: Option<i32>"), 1),
+            (format!(r#"{a}, #[dd(rename_from = "c")] e: Option<i32>, {b}, {d}"#), 1),
+        ] {
+            super::consent::declare(&project, &fields);
+            let before = project.dump().await;
+            let run =
+                project.command("sync --allow-drop").env("GDD_ENV", "staging").output().unwrap();
+            let run = Run::from(run).ended(code).prints("two databases");
+            if code == 1 {
+                run.prints("disagree");
+                assert_eq!(project.dump().await, before, "{fields}");
+            }
+        }
+        assert_eq!(project.value("SELECT b FROM north_item").await, "8");
+    }
+}

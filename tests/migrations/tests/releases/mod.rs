@@ -3,6 +3,7 @@
 mod cases;
 mod catalogue;
 mod command;
+mod edition;
 mod effects;
 mod outside;
 mod overlaps;

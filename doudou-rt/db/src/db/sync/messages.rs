@@ -90,7 +90,7 @@ pub(super) enum Restraint {
     Production(String),
     /// The database accepts only saved plans.
     Protected { prefix: String },
-    /// A change is destructive, and there is this sign that another database is meant.
+    /// A change drops or renames something, and there is this sign that another database is meant.
     Doubt(String),
 }
 

@@ -227,7 +227,10 @@ impl Db {
         let has_failed = changed.is_err();
         let (mut connection, survey) = match changed {
             Ok(changed) => changed,
-            Err(error) => self.restart_despite(error, sync).await?,
+            Err(error) => match self.restart_despite(error, sync).await {
+                Ok(restarted) => restarted,
+                Err(error) => return Err(self.with_widening_advice(error, sync).await),
+            },
         };
         self.check_placement(&mut connection, sync.release.tables()).await?;
         self.limit_role(&mut connection, sync).await?;
@@ -285,7 +288,7 @@ impl Db {
             let mut pass = pass.map_err(failed)?;
             if let Some(doubt) =
                 settings.doubt.as_ref().filter(|_| sync.release.mode == Mode::Apply)
-                && pass.plan.changes().any(plan::Change::is_destructive)
+                && pass.plan.drops_or_renames()
             {
                 sync.release.mode = Mode::Check;
                 sync.restraint = Some(Restraint::Doubt(doubt.clone()));
@@ -369,6 +372,19 @@ impl Db {
             "a change that this version can do without is tried again later: {error}"
         );
         Ok((connection, survey))
+    }
+
+    /// Adds to the error of a sync how to do without wider columns, if some are still to be widened.
+    async fn with_widening_advice(&self, error: Error, sync: &Sync) -> Error {
+        let Error::Schema(text) = error else { return error };
+        let advice = async {
+            let survey = sync.release.survey(&mut self.admin().await.ok()?).await.ok()?;
+            sync.release.widening_advice(&survey, self.0.shared.options.target.kind())
+        };
+        Error::Schema(match advice.await {
+            Some(advice) => format!("{text}\n{advice}"),
+            None => text,
+        })
     }
 
     /// Fails if rows have a value that its field cannot read, or would get one in a new column.

@@ -21,6 +21,10 @@ const MIN_CAPACITY: i128 = 250 * MILLISECOND;
 /// Minimum time until a full bucket is read again.
 const MIN_PAUSE: i128 = 100 * MILLISECOND;
 
+/// Time by which credit outlasts its level. It exceeds the precision of the database's clock, and
+/// the usual time until a request that has waited for the credit wakes.
+const LEAK_DELAY: i128 = 10 * MILLISECOND;
+
 /// Time after which a rejection is checked against the shared bucket again. A reset, a refund or a
 /// corrected clock may have made room.
 const MAX_AGE: Duration = Duration::from_secs(2);
@@ -81,7 +85,12 @@ impl Share {
     /// Drops the credit that has leaked away before a request arrived. A request that has waited for
     /// a refill loses none of that.
     pub(super) fn leak(&mut self, arrival: u64) {
-        self.credit = self.credit.min(self.paid_until.saturating_sub(arrival).into());
+        let paid = self.paid_until.saturating_sub(arrival).into();
+        if self.credit > paid {
+            self.credit = paid;
+            // The bucket has regained as much, which the next refill can take.
+            self.full_until = 0;
+        }
     }
 
     /// Returns whether the credit covers a request, or the time to wait if a limit rejects it.
@@ -143,7 +152,7 @@ impl Share {
         self.refilled_at = now;
         if let Some(grant) = grant {
             self.credit += grant.credit;
-            self.paid_until = now.saturating_add(clamped(grant.level));
+            self.paid_until = now.saturating_add(clamped(grant.level + LEAK_DELAY));
             self.full_until = now.saturating_add(grant.pause);
             // The level includes all that this process has spent, unless the key was reset.
             self.busy = self.busy.min(now.saturating_add(clamped(grant.level - self.credit)));
@@ -257,6 +266,18 @@ mod tests {
                     }
                 }
             }
+        }
+    }
+
+    #[test]
+    fn a_token_that_is_not_spent_at_once_still_admits_a_request() {
+        let rate = Rate::per_minute(1);
+        for delay in [1, SECOND / 100, SECOND, 59 * SECOND] {
+            let mut fleet = Fleet::default();
+            assert!(fleet.admits(0, rate, 0));
+            fleet.shares[0].refund(rate);
+            assert!(fleet.admits(0, rate, delay), "{delay}");
+            assert!(!fleet.admits(1, rate, delay), "{delay}");
         }
     }
 

@@ -137,7 +137,6 @@ async fn the_values_of_an_older_row_reveal_a_hidden_trigger() {
     for is_inside in [false, true] {
         with_rights(ROWS, async |db, _, database| {
             prepare(db, database, RANDOM_KEY).await;
-            assert_eq!(db.insert(&row("kept", 9)).await.unwrap(), row("kept", 0));
             let insert = async |db: Db| db.insert(&row("old", 2)).await;
             assert_lost(if is_inside {
                 db.transaction(insert).await
@@ -160,10 +159,55 @@ async fn a_trigger_that_replaces_a_value_may_refuse_the_repeated_insert() {
             IF EXISTS (SELECT * FROM `match` m WHERE m.`order` = NEW.`order`) THEN \
             SIGNAL SQLSTATE '45000'; END IF; SET NEW.type = 7; END";
         database.run(trigger).await.unwrap();
-        assert_eq!(db.insert(&row("a", 1)).await.unwrap(), row("a", 7));
         let inside = db.transaction(async |db| db.insert(&row("b", 1)).await);
         assert_eq!(inside.await.unwrap(), row("b", 7));
+        assert_eq!(db.insert(&row("a", 1)).await.unwrap(), row("a", 7));
         assert_eq!(db.count(TYPE.eq(7)).await.unwrap(), 2);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_trigger_that_keeps_the_key_runs_once_for_each_insert_or_twice_for_the_first() {
+    for (rights, expected) in [(WITH_TRIGGERS, 3), (ROWS, 4)] {
+        with_rights(rights, async |db, _, database| {
+            prepare(db, database, "NEW.type = 7, @runs = coalesce(@runs, 0) + 1").await;
+            let runs = db.transaction(async |db| {
+                for name in ["a", "b", "c"] {
+                    db.insert(&row(name, 1)).await?;
+                }
+                db.query::<i64>("SELECT @runs", ()).await
+            });
+            assert_eq!(runs.await.unwrap(), [expected]);
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn a_trigger_that_sets_the_key_through_a_procedure_is_noticed() {
+    with_rights(WITH_TRIGGERS, async |db, _, database| {
+        prepare(db, database, "").await;
+        let code = "CREATE PROCEDURE next_key(INOUT given text) SET given = concat(given, '!'); \
+            CREATE TRIGGER t BEFORE INSERT ON `match` FOR EACH ROW CALL next_key(NEW.`order`)";
+        database.run(code).await.unwrap();
+        assert_lost(db.insert(&row("old", 1)).await);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_missing_row_reveals_a_hidden_trigger() {
+    with_rights(ROWS, async |db, _, database| {
+        prepare(db, database, "NEW.`order` = concat(NEW.`order`, '!')").await;
+        for name in ["free", "old"] {
+            assert_lost(db.insert(&row(name, 2)).await);
+        }
+        db.insert_many([&row("other", 1)]).await.unwrap();
+        for name in ["unused", "old"] {
+            db.purge_where(ORDER.eq("old!")).await.unwrap();
+            assert_lost(rename(db, "other!", name).await);
+        }
     })
     .await;
 }

@@ -3,41 +3,54 @@
 //! A trigger may give the row another key, and an older row would then be taken for it. Ruling that
 //! out takes more statements, and in a transaction it can lock a gap. So only a table that is known
 //! to have such a trigger pays for it. The catalogue shows triggers only to an account with the
-//! privilege `TRIGGER`; for the others, an older row with other values reveals one.
+//! privilege `TRIGGER`. For the others, a row that goes missing reveals one, and the first row that
+//! comes back with other values is examined.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::row_source::RowSource;
 use super::session::Session;
-use crate::driver::{Event, StoredCode};
+use crate::driver::{Event, Script, StoredCode};
 use crate::error::{Error, Result};
 use crate::sql::tree::{Change, Changes, Rows, Select};
 use crate::sql::{InsertMode, Statement};
 use crate::table::{PRIMARY, Shape};
 use crate::value::{Bound, Fetched};
 
-/// Whether a trigger sets a key, by the address of its table's shape and by its event.
+/// The effect of a table's triggers on a key.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Triggers {
+    /// There are none, or the account can't see them.
+    Unseen,
+    KeepKey,
+    SetKey,
+}
+
+/// The triggers of each table, by the address of its shape and by their event.
 #[derive(Default)]
-pub(super) struct KeyTriggers(Mutex<HashMap<(usize, Event), bool>>);
+pub(super) struct KeyTriggers(Mutex<HashMap<(usize, Event), Triggers>>);
 
 impl KeyTriggers {
-    fn known(&self) -> MutexGuard<'_, HashMap<(usize, Event), bool>> {
+    fn known(&self) -> MutexGuard<'_, HashMap<(usize, Event), Triggers>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn get(&self, shape: &Shape, event: Event) -> Option<bool> {
+    fn get(&self, shape: &Shape, event: Event) -> Option<Triggers> {
         self.known().get(&(std::ptr::from_ref(shape).addr(), event)).copied()
     }
 
-    fn set(&self, shape: &Shape, event: Event, sets_key: bool) {
-        *self.known().entry((std::ptr::from_ref(shape).addr(), event)).or_default() |= sets_key;
+    fn learn(&self, shape: &Shape, event: Event, triggers: Triggers) {
+        let mut all = self.known();
+        let known = all.entry((std::ptr::from_ref(shape).addr(), event)).or_insert(triggers);
+        *known = triggers.max(*known);
     }
 }
 
 impl Session<'_> {
-    /// Whether a trigger is known to set one of these columns. The catalogue is read once per table.
-    async fn has_key_trigger(&mut self, shape: &Shape, columns: &[usize], event: Event) -> bool {
+    /// Returns the effect of triggers on a key with these columns. The catalogue is read once per
+    /// table, and a failure counts as an empty result.
+    async fn triggers(&mut self, shape: &Shape, columns: &[usize], event: Event) -> Triggers {
         if let Some(known) = self.shared.key_triggers.get(shape, event) {
             return known;
         }
@@ -45,14 +58,36 @@ impl Session<'_> {
         let columns = &Vec::from_iter(columns.iter().map(|at| &*shape.columns()[*at].name));
         let pool = &self.shared.pool;
         let is_inside = self.checkout.connection().is_ok_and(|connection| connection.depth > 0);
-        let is_found = match pool.source.search(StoredCode::Assignments { table, columns, event }) {
-            None => false,
+        let rows = match pool.source.search(StoredCode::Assignments { table, columns, event }) {
+            None => None,
             // A read of the catalogue would take the snapshot of the transaction.
-            Some(search) if is_inside => Box::pin(pool.finds_aside(search)).await,
-            Some(search) => matches!(Box::pin(self.find_name(search)).await, Ok(Some(_))),
+            Some(search) if is_inside => Box::pin(pool.search_aside(search)).await,
+            Some((text, arguments)) => {
+                let query = Script::new(text, arguments, true);
+                let run = async { self.checkout.connection()?.run_script(query).await };
+                Box::pin(run).await.ok().map(|found| found.rows)
+            }
         };
-        self.shared.key_triggers.set(shape, event, is_found);
-        is_found
+        let triggers = match rows.and_then(|rows| rows.first::<i64>().ok()?) {
+            None => Triggers::Unseen,
+            Some(0) => Triggers::KeepKey,
+            Some(_) => Triggers::SetKey,
+        };
+        self.shared.key_triggers.learn(shape, event, triggers);
+        triggers
+    }
+
+    /// Passes on a read-back. A lost row is the sign of a trigger that the catalogue hasn't shown.
+    pub(super) fn note_loss(
+        &self,
+        found: Result<Fetched>,
+        shape: &Shape,
+        event: Event,
+    ) -> Result<Fetched> {
+        if matches!(found, Err(Error::Unreturned(_) | Error::Unsupported(_))) {
+            self.shared.key_triggers.learn(shape, event, Triggers::SetKey);
+        }
+        found
     }
 
     /// Whether a row exists. A plain read would take the snapshot of the caller's transaction.
@@ -64,8 +99,8 @@ impl Session<'_> {
     /// Whether a trigger may change the `columns` of an updated row, and one of the `others` would
     /// then be taken for it.
     pub(super) async fn may_mistake(&mut self, others: Rows, columns: &[usize]) -> Result<bool> {
-        let has_trigger = self.has_key_trigger(others.shape, columns, Event::Update).await;
-        Ok(has_trigger && self.has_row(others).await?)
+        let triggers = self.triggers(others.shape, columns, Event::Update).await;
+        Ok(triggers == Triggers::SetKey && self.has_row(others).await?)
     }
 
     /// Inserts a row, and reads it back as `by_key`, which compares these `columns`.
@@ -79,20 +114,24 @@ impl Session<'_> {
         let shape = by_key.shape;
         let rows = [row];
         let statement = self.builder.insert(shape, &mut rows.clone(), mode)?;
-        if self.has_key_trigger(shape, columns, Event::Insert).await {
+        let triggers = self.triggers(shape, columns, Event::Insert).await;
+        if triggers == Triggers::SetKey {
             return Box::pin(self.insert_warily(statement, &rows, by_key, may_need_undo)).await;
         }
         self.begin_write(shape, RowSource::Read, may_need_undo).await?;
         self.write(statement, false, &rows, None).await?;
-        let found = self.read_written(by_key).await?;
-        if has_values(shape, &found, &rows[0]) {
+        let found = self.read_written(by_key).await;
+        let found = self.note_loss(found, shape, Event::Insert)?;
+        if triggers == Triggers::KeepKey || has_values(shape, &found, &rows[0]) {
             return Ok(found);
         }
         let is_primary = columns == shape.key();
         if Box::pin(self.takes_another_key(shape, rows, is_primary)).await? {
-            self.shared.key_triggers.set(shape, Event::Insert, true);
-            return Err(self.lost_row(shape));
+            let lost = self.lost_row(shape);
+            return self.note_loss(Err(lost), shape, Event::Insert);
         }
+        // Undoing the rows that a trigger has written elsewhere locks gaps, so once must be enough.
+        self.shared.key_triggers.learn(shape, Event::Insert, Triggers::KeepKey);
         Ok(found)
     }
 

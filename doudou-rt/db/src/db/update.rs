@@ -15,7 +15,7 @@ use super::shards::ambiguous;
 use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
 use super::unintended::warn_if_widened;
-use crate::driver::{Access, Outcome};
+use crate::driver::{Access, Event, Outcome};
 use crate::error::{Error, Result};
 use crate::query::{Condition, Set, changes, whole_row};
 use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
@@ -394,6 +394,10 @@ impl Session<'_> {
             (Ok(done), RowSource::Returning) => only_one(done.rows),
             (Ok(done), _) if done.affected == 0 => Err(Error::NotFound { table: shape.name() }),
             _ if is_taken => Err(self.lost_row(shape)),
+            _ if old_values.is_some() && self.operation == "patch" => {
+                let found = self.read_written(stored).await;
+                self.note_loss(found, shape, Event::Update)
+            }
             _ if self.operation == "patch" => self.read_written(stored).await,
             // An upsert goes on to search for the row.
             _ => self.read_back(stored).await,

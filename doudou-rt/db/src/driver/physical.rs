@@ -81,7 +81,8 @@ pub(crate) enum StoredCode<'a> {
     Functions(&'a str),
     /// The triggers and rules of a table that can take the place of a delete, or else of an update.
     Triggers { table: &'a TableName, on_delete: bool },
-    /// The triggers of a table that may set one of some columns, where writes have no `RETURNING`.
+    /// The triggers that can change a written row, where writes have no `RETURNING`. The query has
+    /// no names, but a number for each: 1 if it may set one of the columns, or else 0, descending.
     #[cfg_attr(not(feature = "mysql"), expect(dead_code, reason = "the others have `RETURNING`"))]
     Assignments { table: &'a TableName, columns: &'a [&'a str], event: Event },
 }

@@ -23,6 +23,7 @@ use super::idle::{Idle, IdleConnections};
 use super::physical::{Cancel, PhysicalConnection, Script, Search, Source};
 use crate::error::{Error, Result};
 use crate::options::Options;
+use crate::value::Fetched;
 
 /// The interval at which connections are closed that have been idle for too long.
 const SWEEP: Duration = Duration::from_secs(30);
@@ -276,17 +277,18 @@ impl Pool {
         Some(is_confirmed)
     }
 
-    /// Whether a query on the spare connection has a row. A failure counts as no row.
-    pub(crate) async fn finds_aside(self: &Arc<Self>, (text, arguments): Search) -> bool {
+    /// Runs a query on the spare connection. Returns `None` if that fails.
+    pub(crate) async fn search_aside(
+        self: &Arc<Self>,
+        (text, arguments): Search,
+    ) -> Option<Fetched> {
         self.start_sweeping(&Handle::current());
         let mut slot = self.spare.lock().await;
-        let Some(mut physical) = self.take_spare(&mut slot).await else { return false };
-        let script = Script::new(text, arguments, true);
-        let Ok(Ok(found)) = timeout(MIN_CONNECT, physical.run_script(script)).await else {
-            return false;
-        };
+        let mut physical = self.take_spare(&mut slot).await?;
+        let query = physical.run_script(Script::new(text, arguments, true));
+        let found = timeout(MIN_CONNECT, query).await.ok()?.ok()?;
         *slot = (!self.is_closed()).then(|| Idle::new(physical, Handle::current()));
-        !found.rows.is_empty()
+        Some(found.rows)
     }
 
     /// Checks the database without a place. Returns `None` if that needs a login, which fails.

@@ -23,19 +23,26 @@ pub(super) fn search(code: StoredCode<'_>) -> Option<Search> {
     }
 }
 
-/// Also finds a trigger that only compares a column, as in `IF NEW.id = 0`.
+/// A trigger that only compares a column, as in `IF NEW.id = 0`, counts as setting it. So does one
+/// that may pass it to a procedure. MariaDB lists a hidden trigger without its body.
 fn assignments(table: &str, columns: &[&str], event: Event) -> Search {
     let event = if event == Event::Insert { "INSERT" } else { "UPDATE" };
     let body = IGNORED.iter().fold("lower(action_statement)".to_owned(), |text, ignored| {
         format!("replace({text}, char({} USING ascii), '')", u32::from(*ignored))
     });
-    let tests = vec![format!("locate(?, {body}) > 0"); columns.len()].join(" OR ");
+    let test = "locate(?, body) > 0 OR locate('call', body) > 0 AND locate(?, body) > 0";
+    let tests = vec![test; columns.len()].join(" OR ");
     let query = format!(
-        "SELECT trigger_name FROM information_schema.triggers \
-         WHERE event_object_schema = DATABASE() AND event_object_table = ? \
-         AND action_timing = 'BEFORE' AND event_manipulation = '{event}' AND ({tests})"
+        "SELECT CASE WHEN {tests} THEN 1 ELSE 0 END AS sets_key FROM (SELECT {body} AS body \
+         FROM information_schema.triggers WHERE event_object_schema = DATABASE() \
+         AND event_object_table = ? AND action_timing = 'BEFORE' \
+         AND event_manipulation = '{event}') AS own WHERE body IS NOT NULL ORDER BY sets_key DESC"
     );
-    let starts =
-        columns.iter().map(|name| format!("new.{name}=").to_lowercase().replace(IGNORED, ""));
-    (query, [table.into()].into_iter().chain(starts.map(Bound::Text)).collect())
+    let mut arguments = Vec::new();
+    for name in columns {
+        let mention = format!("new.{name}").to_lowercase().replace(IGNORED, "");
+        arguments.extend([format!("{mention}="), mention].map(Bound::Text));
+    }
+    arguments.push(table.into());
+    (query, arguments)
 }

@@ -121,11 +121,11 @@ impl Table {
         self.select("own.holder = ? AND own.kind = ?", &[holder, kind]).await
     }
 
-    /// Returns the holder and the key of each account that has a valid row of this kind.
-    pub(crate) async fn accounts(&self, kind: &str) -> db::Result<Vec<(String, String)>> {
+    /// Returns the holder, the account and the detail of each valid row of this kind.
+    pub(crate) async fn all(&self, kind: &str) -> db::Result<Vec<(String, String, String)>> {
         let (table, now) = self.sql();
         let sql = format!(
-            "SELECT DISTINCT holder, account FROM {table} WHERE kind = ? AND expires_at > {now}"
+            "SELECT holder, account, detail FROM {table} WHERE kind = ? AND expires_at > {now}"
         );
         self.0.internal().query(&sql, (kind,)).await
     }

@@ -39,8 +39,14 @@ struct Detail {
     tenant: Option<String>,
     /// The tag of the account's table; see `owners`.
     table: Option<String>,
-    /// Under the name `marks`, doudou 0.1.11 refuses a key whose digests are outdated.
-    #[serde(default, alias = "marks")]
+    /// doudou 0.1.11 adds digests of unique values, and refuses a key if all are outdated. So the
+    /// ORM renames the member when it changes those values.
+    #[serde(
+        default,
+        rename = "marks",
+        alias = "digests",
+        skip_serializing_if = "Digests::is_empty"
+    )]
     digests: Digests,
 }
 
@@ -48,8 +54,14 @@ struct Detail {
 #[derive(Default, Serialize, Deserialize)]
 struct Digests {
     /// The digest of the password at the key's last use.
-    #[serde(rename = "", skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "")]
     password: Option<String>,
+}
+
+impl Digests {
+    fn is_empty(&self) -> bool {
+        self.password.is_none()
+    }
 }
 
 impl ApiKey {
@@ -77,6 +89,11 @@ fn read(row: &Row) -> Result<ApiKey> {
     let now = SystemTime::now();
     let id = row.id.clone();
     Ok(ApiKey { id, name, scopes, created_at: now - row.age, expires_at: now + row.remaining })
+}
+
+/// Returns the tag of a key's table, from its detail. Keys of doudou 0.1.10 have none.
+pub(super) fn tag(detail: &str) -> Option<String> {
+    serde_json::from_str::<Detail>(detail).ok()?.table
 }
 
 /// Returns the account's tenant at the creation of a key. Other tokens have none.

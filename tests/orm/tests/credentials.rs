@@ -49,7 +49,9 @@ async fn startup_warns_of_keys_whose_account_is_gone() {
             let id = db.insert(named(name)).await.unwrap().id;
             users.create_key(id, "a", &[], HOUR).await.unwrap();
         }
-        of_teams(&db, "teams").create_key(77, "a", &[], HOUR).await.unwrap();
+        for name in ["teams", "shop"] {
+            of_teams(&db, name).create_key(77, "a", &[], HOUR).await.unwrap();
+        }
         let other = Db::connect(&url).await.unwrap();
         other.purge_where(user::ID.eq(2)).await.unwrap();
         // A soft-deleted row keeps its id.

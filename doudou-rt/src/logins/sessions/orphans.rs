@@ -1,7 +1,7 @@
 //! Finds the API keys whose account has been deleted outside the ORM. A row that gets the same id
 //! would inherit them, and nothing could tell that row from the old one.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -45,8 +45,14 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     /// Returns the missing accounts, each as the JSON of its key.
     async fn orphans(&self) -> db::Result<Vec<String>> {
-        let mut accounts = self.table.accounts(api_keys::KIND).await?;
-        accounts.retain(|(holder, account)| *holder == self.holder(account));
+        let mut accounts = BTreeSet::new();
+        for (holder, account, detail) in self.table.all(api_keys::KIND).await? {
+            let has_own_tag = || api_keys::tag(&detail).is_none_or(|tag| self.has_tag(&tag, false));
+            if holder == self.holder(&account) && has_own_tag() {
+                accounts.insert((holder, account));
+            }
+        }
+        let accounts = Vec::from_iter(accounts);
         let mut orphans = Vec::new();
         for some in accounts.chunks(BATCH) {
             let keys = some.iter().filter_map(|(_, account)| serde_json::from_str(account).ok());
@@ -55,6 +61,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             let missing = some.iter().filter(|(holder, _)| !found.contains(holder));
             orphans.extend(missing.map(|(_, account)| account.clone()));
         }
+        orphans.sort_by_key(|account| (account.len(), account.clone()));
         Ok(orphans)
     }
 }

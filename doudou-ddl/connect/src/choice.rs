@@ -230,7 +230,10 @@ fn silent_profile(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Opt
     } else if *selection == Selection::Path && statements(profile).next().is_none() {
         ("names no database".to_owned(), format!("set {URL} there, or leave out `--env`"))
     } else if !others.is_empty() {
-        let cure = format!("correct the name, or create .env.{name}, which may be empty");
+        let cure = match !profile.is_development() && source.as_ref().is_some_and(is_borrowed) {
+            true => format!("correct the name, or set {URL} in .env.{name}.local"),
+            false => format!("correct the name, or create .env.{name}, which may be empty"),
+        };
         (format!("has no file (there is {})", others.join(", ")), cure)
     } else if falls_back {
         let cure = format!("set {URL} in .env.{name}.local or in the environment");

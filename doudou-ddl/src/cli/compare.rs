@@ -255,6 +255,10 @@ pub(crate) async fn compare(
             return Err(Failure::new(mistake.clone()));
         }
         output::warn(forgotten_prefix.clone());
+        // A sync and a script give this advice with their refusal.
+        if release.is_review && pass.is_refused() {
+            output::warn(release.widening_advice(&pass.survey, target.kind()));
+        }
         let forecast = release.forecast(connection, &pass).await?;
         // An empty table isn't refused, but the next database may have rows.
         let mut fills = fills(&pass.plan, &declared.declared);

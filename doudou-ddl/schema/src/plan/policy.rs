@@ -8,7 +8,7 @@ use super::{
 };
 
 impl Plan {
-    /// Whether the plan drops or renames an object, or loses values. Replacing a definition doesn't
+    /// Whether the plan drops or renames an object, or loses values or a constraint. Replacing a definition doesn't
     /// count, also if an index or a constraint is dropped and added again for that.
     #[must_use]
     pub fn drops_or_renames(&self) -> bool {
@@ -27,6 +27,7 @@ impl Plan {
                 added.contains(&(table, (kind, short.or(name))))
             };
             change.allow.is_some()
+                || !change.lost_constraints.is_empty()
                 || match (&change.edit, &change.object) {
                     // PostgreSQL's old index makes way for its successor.
                     (Edit::Rename { from }, Object::Index(_)) => !is_added(Object::Index(from)),

@@ -408,7 +408,7 @@ async fn a_production_server_with_one_settings_file_is_in_no_doubt() {
 async fn a_conflict_stops_only_drops_and_renames() {
     for mut project in Project::on("maps").await {
         let index = |order: u8| format!(r#"#[dd(index(name = "both", order = {order}))]"#);
-        let a = format!("{} a: i32", index(1));
+        let a = format!("#[dd(unique)] {} a: i32", index(1));
         project
             .begin(&format!("{a}, c: Option<i32>"), "INSERT INTO north_item VALUES (1, 7, NULL)")
             .await;
@@ -420,7 +420,8 @@ async fn a_conflict_stops_only_drops_and_renames() {
             (format!("{a}, c: Option<i32>, {b}, {d}"), 0),
             // The source of the backfill would be dropped afterwards.
             (format!(r#"{a}, #[dd(fill = "c")] e: Option<i32>, {b}, {d}"#), 1),
-            (format!("a: i32, c: Option<i32>, {b}, d: Option<i32>"), 1),
+            (format!("{}, c: Option<i32>, {b}, {d}", a.replace("unique", "index")), 1),
+            (format!("#[dd(unique)] a: i32, c: Option<i32>, {b}, d: Option<i32>"), 1),
             (format!(r#"{a}, #[dd(rename_from = "c")] e: Option<i32>, {b}, {d}"#), 1),
         ] {
             super::consent::declare(&project, &fields);

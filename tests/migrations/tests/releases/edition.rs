@@ -18,6 +18,7 @@ async fn a_refusal_of_the_wider_columns_names_the_setting_that_keeps_them() {
         // PostgreSQL's columns are always wide.
         if shop.kind != Kind::Postgres {
             sync("edition = '2027'").ended(1).prints("`item.at`").prints("`wide-columns = false`");
+            folder.run("plan", &[("DATABASE_URL", &shop.url)]).prints("`wide-columns = false`");
         }
         sync("edition = '2027'\nwide-columns = false").ended(0).prints("nothing to do");
     })

@@ -36,8 +36,9 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # A pull request is checked out as a merge, whose first parent is the base.
-          fetch-depth: 2
+          # The part `upgrade` needs the previous release. A pull request is checked out as a merge,
+          # whose first parent is the base.
+          fetch-depth: 0
       - uses: ./.github/actions/rust
         with:
           cache: ${{ inputs.gate && 'gate' || 'suite' }}

@@ -18,6 +18,7 @@ doudou-build/src/emit/typescript/*: typescript
 doudou-build/src/*: contract processes distributed packages command growth typescript documents clients schemathesis import grpc apps doc
 doudou-build/cli/src/production/* tests/tools/deploy/*: command deploy
 doudou-build/cli/src/* doudou-build/cli/tests/*: command runtime typescript deploy import
+tests/apps/upgrade/* tests/tools/upgrade/*: upgrade
 tests/migrations/*: migrations releases
 tests/orm/* tests/distributed/*: orm orm-sqlx distributed timed
 tests/http/* example-svc/*: contract processes command typescript documents clients schemathesis import doc timed
@@ -56,5 +57,7 @@ changed_parts() {
     echo "${ALWAYS[*]}"
     while IFS= read -r path; do
         parts_of "$path"
+        # The previous release judges every change of the product.
+        [[ $path != doudou-* ]] || echo upgrade
     done <<<"$paths"
 }

@@ -4,7 +4,7 @@
 # A run without named parts begins with these, which compile the workspace.
 FIRST=(fmt core clippy)
 # These compile projects in one target folder, so they run one after another, beside the rest.
-PROJECTS=(command packages typescript deploy defaults)
+PROJECTS=(command packages typescript deploy upgrade defaults)
 COMPILING=(readme "${PROJECTS[@]}")
 # The rest is a queue. The longest parts come first, so that no core is idle at the end.
 # `doc` needs the target folder before the projects lock it, and `migrations` once they are built.
@@ -37,6 +37,7 @@ programs_of() {
     migrations) echo "$servers pt-online-schema-change" ;;
     mysql-* | orm | orm-sqlx | random-sample | releases) echo "$servers" ;;
     postgres-sample) echo "$servers pg_createcluster" ;;
+    upgrade) echo "$build $basic faketime mariadb-install-db pg_createcluster pgbouncer" ;;
     timed) echo "$servers wrk" ;;
     command) echo "$servers nginx" ;;
     apps | distributed | tokens | typescript) echo "$servers chromium nginx" ;;
@@ -56,6 +57,7 @@ download() {
         install_servers
         ;;&
     command) install_command_tools ;;
+    upgrade) DOUDOU_DATABASES='' install_servers ;;
     # Some tests build packages of their own, without the network.
     packages | readme | repository | typescript) cargo fetch --locked ;;&
     documents | typescript) install_tools validate ;;
@@ -222,6 +224,11 @@ part_deploy() {
         return
     fi
     skip deploy "$reason"
+}
+
+part_upgrade() {
+    build_binaries
+    python3 -B tests/tools/upgrade/check.py "$target"
 }
 
 part_doc() {

@@ -1,0 +1,112 @@
+"""Composes cargo workspaces from the previous release and from this checkout.
+
+Both use the checkout's build folder, and select all their members, so that cargo reuses the crates
+that the suite has compiled. The files of the release are in a subfolder, because cargo would take a
+package at the same relative path for today's.
+"""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+PRODUCT = ["doudou-build", "doudou-rt", "doudou-ddl"]
+SHOP = "tests/apps/upgrade"
+
+
+def members(manifest):
+    return re.findall(r'"([^"]+)"', re.search(r"^members = \[(.*?)\]", manifest, re.M | re.S)[1])
+
+
+def is_product(path):
+    return path.split("/")[0] in PRODUCT
+
+
+def with_members(manifest, paths, moved):
+    """Returns a manifest with these members, and with `moved` applied to all its paths."""
+    manifest = re.sub(r"^(default-members|exclude) = \[.*?\]\n", "", manifest, flags=re.M | re.S)
+    manifest = re.sub(r'path = "([^"]+)"', lambda found: f'path = "{moved(found[1])}"', manifest)
+    listed = ", ".join(f'"{moved(path)}"' for path in paths)
+    return re.sub(r"^members = \[.*?\]", f"members = [{listed}]", manifest, count=1, flags=re.M | re.S)
+
+
+def edit(manifest, pattern, replacement):
+    manifest.write_text(re.sub(pattern, replacement, manifest.read_text(), flags=re.M))
+
+
+def link(path, destination):
+    if path.is_symlink():
+        path.unlink()
+    elif path.exists():
+        shutil.rmtree(path)
+    path.symlink_to(destination)
+
+
+class Workspaces:
+    def __init__(self, target, release):
+        self.target, self.release = target, release
+        self.home = target / "upgrade" / release.commit
+        self.subfolder = f"v{release.version}"
+
+    def git(self, *arguments):
+        done = subprocess.run(["git", *arguments], cwd=ROOT, stdout=subprocess.PIPE)
+        if done.returncode:
+            sys.exit(f"error: git can't read the commit {self.release.commit}; a shallow clone needs `git fetch --unshallow`")
+        return done.stdout
+
+    def released(self, path):
+        return self.git("show", f"{self.release.commit}:{path}").decode()
+
+    def extract(self, name):
+        """Returns a folder with the release in its subfolder. The files keep the commit's time, so a
+        second run compiles nothing."""
+        root = self.home / name
+        files = root / self.subfolder
+        shutil.rmtree(root, ignore_errors=True)
+        files.mkdir(parents=True)
+        subprocess.run(["tar", "-x", "-C", files], input=self.git("archive", self.release.commit), check=True)
+        for member in members((files / "Cargo.toml").read_text()):
+            # A package inside another workspace's folder names the root, which has moved up.
+            edit(files / member / "Cargo.toml", r'^workspace = "', 'workspace = "../')
+        (files / "Cargo.toml").unlink()
+        return root
+
+    def cargo(self, root, command, *arguments, **options):
+        wrapper = 'build.rustc-workspace-wrapper="clippy-driver"'
+        folders = {"CARGO_BUILD_BUILD_DIR": str(self.target), "CARGO_TARGET_DIR": str(root / "target")}
+        words = ["cargo", command, "--workspace", "--config", wrapper, *arguments]
+        return subprocess.run(words, cwd=root, env=os.environ | folders, text=True, **options)
+
+    def build_old_shop(self):
+        """Builds today's application against the crates of the release, and returns the program."""
+        root, manifest = self.extract("old-crates"), self.released("Cargo.toml")
+        files = root / self.subfolder
+        link(files / SHOP, ROOT / SHOP)
+        paths = sorted({*members(manifest), SHOP})
+        (root / "Cargo.toml").write_text(with_members(manifest, paths, lambda path: f"{self.subfolder}/{path}"))
+        for name in ["Cargo.lock", "clippy.toml"]:
+            shutil.copy2(files / name, root)
+        self.cargo(root, "build", "--quiet", "--bin", "upgrade-shop", check=True)
+        return root / "target/debug/upgrade-shop"
+
+    def with_new_crates(self):
+        """Returns a workspace that has the tests of the release, and today's crates."""
+        root, old = self.extract("old-tests"), self.released("Cargo.toml")
+        for name in PRODUCT:
+            link(root / name, ROOT / name)
+            link(root / self.subfolder / name, ROOT / name)
+        for name in ["docs", "README.md", "clippy.toml"]:
+            link(root / name, ROOT / name)
+        shutil.copy2(ROOT / "Cargo.lock", root)
+        new = (ROOT / "Cargo.toml").read_text()
+        tests = [path for path in members(old) if not is_product(path)]
+        for member in tests:
+            # Through the links in the subfolder, cargo would find each crate twice.
+            edit(root / self.subfolder / member / "Cargo.toml", r'path = "(?=[./]+doudou-)', 'path = "../')
+        paths = [path for path in members(new) if is_product(path)] + tests
+        moved = lambda path: path if is_product(path) else f"{self.subfolder}/{path}"
+        (root / "Cargo.toml").write_text(with_members(new, paths, moved))
+        return root

@@ -8,8 +8,8 @@ use super::{
 };
 
 impl Plan {
-    /// Whether the plan drops or renames an object, or loses values or a constraint. Replacing a definition doesn't
-    /// count, also if an index or a constraint is dropped and added again for that.
+    /// Whether the plan drops or renames an object, or loses values or a constraint. Replacing a
+    /// definition doesn't count, also if an index or a constraint is dropped and added again for that.
     #[must_use]
     pub fn drops_or_renames(&self) -> bool {
         let adds = |(_, change): &(&str, &Change)| {

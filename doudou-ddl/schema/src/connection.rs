@@ -252,6 +252,12 @@ impl Connection {
         Err(Error::Server { doing: doing.to_owned(), code: None, message })
     }
 
+    /// Returns the first value of a query as a number, or `None` if it has no row.
+    pub(crate) async fn count(&mut self, query: &str) -> Result<Option<u64>, Error> {
+        let rows = self.query("counting rows", query).await?;
+        Ok(rows.into_iter().flatten().flatten().next().and_then(|count| count.parse().ok()))
+    }
+
     /// Whether a table or a view has this name.
     pub(crate) async fn exists(&mut self, name: &TableName) -> Result<bool, Error> {
         Ok(!self.query("reading the tables", &self.dialect().exists(name)).await?.is_empty())

@@ -8,7 +8,6 @@ use doudou_connect::settings::{ALLOW_UNSAFE_TOPOLOGY, BACKFILL_REPLICAS};
 use doudou_ddl::Parsed;
 use doudou_ddl::parse::{has_edition, has_jobs, has_logins, has_topics};
 use doudou_schema::connection::Connection;
-use doudou_schema::fills;
 use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
 use doudou_schema::plan::{Allow, ApplyOptions, Cost, Error, Statement};
@@ -45,8 +44,6 @@ pub(crate) struct Compared<'a> {
     pub(crate) for_records: Vec<&'static str>,
     /// Whether the database accepts only saved plans.
     pub(crate) is_protected: bool,
-    /// The warning that the plan creates tables which exist under the service's prefix.
-    pub(crate) forgotten_prefix: Option<String>,
     /// The warnings that have been printed.
     pub(crate) warnings: Vec<String>,
 }
@@ -250,20 +247,11 @@ pub(crate) async fn compare(
             return Ok(refused(&[output::tame(&error.to_string())]));
         }
         let pass = planned.map_err(|error| failure(&error, &declared.places))?;
-        let forgotten_prefix = selection::forgotten_prefix(session, &pass);
-        if let Some(mistake) = forgotten_prefix.as_ref().filter(|_| release.has_edition) {
-            return Err(Failure::new(mistake.clone()));
-        }
-        output::warn(forgotten_prefix.clone());
         // A sync and a script give this advice with their refusal.
         if release.is_review && pass.is_refused() {
             output::warn(release.widening_advice(&pass.survey, target.kind()));
         }
         let forecast = release.forecast(connection, &pass).await?;
-        // An empty table isn't refused, but the next database may have rows.
-        let mut fills = fills(&pass.plan, &declared.declared);
-        fills.retain(|fill| !fill.is_readable(target.kind(), &declared.reads_zero));
-        output::warn(fills.iter().map(ToString::to_string));
         // An earlier run of a saved plan may have dropped them.
         if saved.is_none() {
             selection::require_drops(&dropped, &pass, &declared.declared)?;
@@ -304,7 +292,6 @@ pub(crate) async fn compare(
             forecast,
             for_jobs,
             is_protected,
-            forgotten_prefix,
             warnings,
         })
         .await

@@ -43,7 +43,7 @@ struct Document<'a, T> {
 
 /// Serialises the plan for `database`.
 pub(crate) fn plan(
-    Pass { plan, survey, .. }: &Pass,
+    pass @ Pass { plan, survey, .. }: &Pass,
     later_statements: &[String],
     costs: Vec<Cost>,
     database: &str,
@@ -57,7 +57,7 @@ pub(crate) fn plan(
         costs,
         work: survey.work(),
         later_statements,
-        pending: pending::list(survey),
+        pending: pending::list(pass),
         tenants: survey.second_tenant(),
         risks: super::text::constraint_risks(plan),
         inexpressible: &[],

@@ -27,6 +27,7 @@ fn the_tables_of_the_manual_are_those_of_the_code() {
         ("doudou-ddl", "commands", commands()),
         ("doudou-ddl", "exit codes", format!("| Exit code | |\n|---|---|\n{}", rows(EXIT_CODES))),
         ("doudou-ddl", "variables", format!("| Variable | |\n|---|---|\n{}", rows(ENVIRONMENT))),
+        ("migration-checks", "checks", doudou_schema::release::checks_table()),
         ("tables", "attributes", doudou_ddl::parse::attributes_table()),
     ] {
         let path = format!("{}/../docs/reference/{page}.md", env!("CARGO_MANIFEST_DIR"));

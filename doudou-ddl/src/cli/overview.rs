@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use doudou_schema::plan::{Allow, Change, Cost, Effect, Risk, Sign, Statement};
-use doudou_schema::release::{Pass, Verdict};
+use doudou_schema::release::{Finding, INVENTED_VALUE};
 
 use super::arguments::{Compare, Sync};
 use super::compare::Compared;
@@ -14,16 +14,18 @@ pub(crate) type Section = (&'static str, Vec<String>);
 
 /// Returns the sections that have items. The short ones come first, so that they are on the screen.
 pub(crate) fn sections(compared: &Compared<'_>) -> Vec<Section> {
-    let Pass { survey, plan, .. } = &compared.pass;
-    let refused = pending::lines(survey, |it| matches!(it.verdict, Verdict::Refused(_)));
+    let pass = &compared.pass;
+    let (invented, cautions): (Vec<_>, Vec<_>) =
+        pass.remarks().partition(|finding| finding.check == INVENTED_VALUE);
+    let lines = |findings: Vec<&Finding>| findings.into_iter().map(Finding::to_string).collect();
     let all = [
-        ("refused", refused.chain(text::refusals(plan, Allow::ALL)).collect()),
+        ("refused", pending::refusals(pass, Allow::ALL)),
         ("guards that are off", guards(compared)),
         ("options", options(compared.options, &compared.zone)),
         ("losses", losses(compared)),
-        ("invented values", survey.invented_values().to_vec()),
+        ("invented values", lines(invented)),
         ("blocking or copying", heavy(compared)),
-        ("caution", compared.forgotten_prefix.iter().cloned().chain(survey.cautions()).collect()),
+        ("caution", lines(cautions)),
     ];
     all.into_iter().filter(|(_, lines)| !lines.is_empty()).collect()
 }

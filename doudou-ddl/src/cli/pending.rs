@@ -1,7 +1,7 @@
 //! Formats the part of a sync that isn't in its statements: further work, and postponed changes.
 
 use doudou_schema::plan::Allow;
-use doudou_schema::release::{Difference, Pass, Survey, Verdict};
+use doudou_schema::release::{Difference, Finding, Pass, Survey, Verdict};
 use serde::Serialize;
 
 use super::output::tame;
@@ -16,33 +16,37 @@ pub(crate) struct Pending<'a> {
     waits_for: &'a [String],
 }
 
-/// Returns the word for a verdict, unless the change is among the statements.
+/// Returns the word for a verdict, unless the change is among the statements or the findings.
 fn state(verdict: &Verdict) -> Option<&'static str> {
     Some(match verdict {
         Verdict::Next => "next",
         Verdict::Waits { .. } => "postponed",
         Verdict::Left(_) => "left",
-        Verdict::Refused(_) => "refused",
         _ => return None,
     })
 }
 
-pub(crate) fn list(survey: &Survey) -> Vec<Pending<'_>> {
-    let pending =
-        survey.differences().iter().filter_map(|Difference { table, change, verdict, .. }| {
-            let waits_for = match verdict {
-                Verdict::Waits { versions, .. } => &versions[..],
-                _ => &[],
-            };
-            Some(Pending {
-                table,
-                change,
-                state: state(verdict)?,
-                reason: verdict.to_string(),
-                waits_for,
-            })
+pub(crate) fn list(pass: &Pass) -> Vec<Pending<'_>> {
+    let mut list = Vec::new();
+    for Difference { table, change, verdict, .. } in pass.survey.differences() {
+        let Some(state) = state(verdict) else { continue };
+        let waits_for = match verdict {
+            Verdict::Waits { versions, .. } => &versions[..],
+            _ => &[],
+        };
+        list.push(Pending { table, change, state, reason: verdict.to_string(), waits_for });
+    }
+    for Finding { table, change, text, .. } in pass.refusals() {
+        let (Some(table), Some(change)) = (table, change) else { continue };
+        list.push(Pending {
+            table,
+            change,
+            state: "refused",
+            reason: text.clone(),
+            waits_for: &[],
         });
-    pending.collect()
+    }
+    list
 }
 
 /// Formats lines under a heading. Empty if there are none.
@@ -83,14 +87,8 @@ pub(crate) fn text(survey: &Survey, forecast: &[String]) -> String {
     .concat()
 }
 
-/// Returns one line per change that would break a version, or that is refused under `allowed`.
-pub(crate) fn refusals(Pass { survey, plan, .. }: &Pass, allowed: &[Allow]) -> Vec<String> {
-    let line = |refusal: &&Difference| {
-        let text = tame(&refusal.to_string());
-        match refusal.verdict.ids() {
-            [] => text,
-            _ => text + "; or stop that version, and pass --ignore-versions",
-        }
-    };
-    survey.refusals().iter().map(line).chain(super::text::refusals(plan, allowed)).collect()
+/// Returns one line per refusal of a check, and per change that is refused under `allowed`.
+pub(crate) fn refusals(pass: &Pass, allowed: &[Allow]) -> Vec<String> {
+    let findings = pass.refusals().map(|finding| tame(&finding.to_string()));
+    findings.chain(super::text::refusals(&pass.plan, allowed)).collect()
 }

@@ -1,6 +1,6 @@
 //! Selects the tables that a command may change, drop or write structs for.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use doudou_ddl::parse::{external_tables, ignored_tables};
 use doudou_schema::declared::{Described, Table};
@@ -52,20 +52,6 @@ pub(crate) fn external(session: &Session<'_>, compare: &Compare) -> Result<Vec<S
         ));
     }
     Ok(patterns)
-}
-
-/// Returns a warning if the plan creates tables that exist under the prefix that the service uses.
-pub(crate) fn forgotten_prefix(session: &Session<'_>, pass: &Pass) -> Option<String> {
-    let prefix = session.unused_prefix()?;
-    let kept = HashSet::<_>::from_iter(
-        pass.plan.kept.iter().filter_map(|kept| kept.table.strip_prefix(&prefix)),
-    );
-    let mut created = pass.plan.statements.iter().filter(|one| one.effect() == Effect::Create);
-    let table = &created.find(|statement| kept.contains(&*statement.table))?.table;
-    Some(format!(
-        "this creates a second set of tables: `{table}` beside `{prefix}{table}`; add `--pre` to \
-         use DB_PREFIX, or `--pre=` if you want both"
-    ))
 }
 
 /// Gives the argument of `--drop-table` the prefix, unless it has it.

@@ -165,8 +165,8 @@ fn review(
     }
 
     if quiet {
-        output::warn(text::constraint_risks(&pass.plan).into_iter().chain(pass.survey.cautions()));
-        output::warn(pass.survey.invented_values().to_vec());
+        output::warn(text::constraint_risks(&pass.plan));
+        output::warn(pass.remarks().map(ToString::to_string));
         // Those of the command line are known.
         output::warn(arguments.plan.iter().flat_map(|_| overview::saved_guards(compared)));
     }

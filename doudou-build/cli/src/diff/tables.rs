@@ -7,7 +7,7 @@ use std::path::Path;
 use doudou_ddl::parse::{ParseError, StoredTypes, database, declare, has_edition};
 use doudou_schema::Kind;
 use doudou_schema::declared::Table;
-use doudou_schema::release::{Verdict, compare_with};
+use doudou_schema::release::{Comparison, compare_with};
 
 use crate::outcome::{Result, failure};
 use crate::output;
@@ -20,53 +20,67 @@ pub(super) fn report(old: &Path, new: &Path) -> usize {
     let kind = database(&new.join("src"));
     let has_edition = has_edition(&new.join("src"));
     let mut unreadable = Vec::new();
-    let differences = match read(old, kind).and_then(|old| Ok((old, read(new, kind)?))) {
-        Ok((
-            Domains { tables: mut old, types: old_types, .. },
-            Domains { tables: mut new, types: new_types, numbered_enums },
-        )) => {
-            for (is, was) in
-                new_types.iter().flat_map(|is| old_types.iter().map(move |was| (is, was)))
-            {
-                for table in &new {
-                    unreadable.extend(
-                        is.unreadable(table, was)
-                            .into_iter()
-                            .map(|problem| (table.full_name(), problem)),
-                    );
+    let Comparison { differences, findings, .. } =
+        match read(old, kind).and_then(|old| Ok((old, read(new, kind)?))) {
+            Ok((
+                Domains { tables: mut old, types: old_types, .. },
+                Domains { tables: mut new, types: new_types, numbered_enums },
+            )) => {
+                for (is, was) in
+                    new_types.iter().flat_map(|is| old_types.iter().map(move |was| (is, was)))
+                {
+                    for table in &new {
+                        unreadable.extend(
+                            is.unreadable(table, was)
+                                .into_iter()
+                                .map(|problem| (table.full_name(), problem)),
+                        );
+                    }
                 }
+                // A table that becomes a view, or the reverse, is neither dropped nor created.
+                let views = Vec::from_iter(
+                    old.iter().chain(&new).filter(|table| table.is_view).map(Table::full_name),
+                );
+                for tables in [&mut old, &mut new] {
+                    tables.retain(|table| !views.contains(&table.full_name()));
+                }
+                compare_with(
+                    kind,
+                    &old,
+                    "the old version",
+                    &new,
+                    has_edition.then_some(&numbered_enums),
+                )
             }
-            // A table that becomes a view, or the reverse, is neither dropped nor created.
-            let views = Vec::from_iter(
-                old.iter().chain(&new).filter(|table| table.is_view).map(Table::full_name),
-            );
-            for tables in [&mut old, &mut new] {
-                tables.retain(|table| !views.contains(&table.full_name()));
+            Err(failure) => {
+                output::warning(format_args!("the tables aren't compared: {}", failure.message));
+                return 0;
             }
-            compare_with(
-                kind,
-                &old,
-                "the old version",
-                &new,
-                has_edition.then_some(&numbered_enums),
-            )
-        }
-        Err(failure) => {
-            output::warning(format_args!("the tables aren't compared: {}", failure.message));
-            return 0;
-        }
-    };
+        };
     let [mut safe, mut postponed, mut breaking] = [0; 3];
-    for it in &differences {
-        let notes = it.caution.as_deref().into_iter().chain(it.cost);
-        let caution = String::from_iter(notes.map(|note| format!("; {note}")));
-        let (word, number, details) = match &it.verdict {
-            Verdict::Refused(steps) => ("breaking", &mut breaking, format!(": {steps}")),
-            Verdict::Waits { .. } | Verdict::Left(_) => ("postponed", &mut postponed, caution),
-            _ => ("safe", &mut safe, caution),
+    for difference in &differences {
+        let own = Vec::from_iter(findings.iter().filter(|finding| finding.is_about(difference)));
+        // A postponed change has no findings yet.
+        let later = difference.caution.as_deref().filter(|_| own.is_empty());
+        let notes = own.iter().map(|finding| &*finding.text).chain(later).chain(difference.cost);
+        let notes = String::from_iter(notes.map(|note| format!("; {note}")));
+        let (word, number, details) = match own.iter().find(|finding| finding.is_refusal()) {
+            Some(refusal) => ("breaking", &mut breaking, format!(": {}", refusal.text)),
+            None if difference.is_pending() => ("postponed", &mut postponed, notes),
+            None => ("safe", &mut safe, notes),
         };
         *number += 1;
-        output::line(format_args!("{word:9}  {}: {}{details}", it.table, it.change));
+        output::line(format_args!(
+            "{word:9}  {}: {}{details}",
+            difference.table, difference.change
+        ));
+    }
+    for finding in &findings {
+        if !differences.iter().any(|difference| finding.is_about(difference)) {
+            breaking += usize::from(finding.is_refusal());
+            let word = if finding.is_refusal() { "breaking" } else { finding.level.name() };
+            output::line(format_args!("{word:9}  {finding}"));
+        }
     }
     for (table, problem) in &unreadable {
         breaking += 1;

@@ -29,12 +29,13 @@
 //!
 //! # Design
 //!
-//! Start reading at `driver`, which repeats passes until one has nothing to do. In each pass:
+//! Start reading at `apply`, which repeats passes until one has nothing to do. In each pass:
 //!
 //! 1. `facts` reads the records, the tables and the catalogue.
 //! 2. `bridge` computes the schema that all running versions can use, and a `Verdict` per change.
-//! 3. `pass` asks the database's ordinary planner for the statements that create this schema.
-//! 4. `operations` lists the work on triggers, views and rows, and `tasks` runs it.
+//! 3. `planning` asks the database's ordinary planner for the statements that create this schema.
+//! 4. `checks` reviews the pass, and returns its `Finding`s.
+//! 5. `apply` runs the statements, and then the `tasks` on triggers, views and rows.
 //!
 //! Each pass starts from the state in the database. A sync can therefore be killed at any time, and
 //! the next one continues its work.
@@ -61,63 +62,32 @@
 //! 5     drop `price`                  delete the transition's record
 //! ```
 
-mod adoption;
-mod backfill;
+mod apply;
 mod bridge;
-mod clocks;
-mod compare;
-mod definition;
-mod difference;
-mod driver;
-mod expression;
-mod external;
+mod checks;
 mod facts;
-mod forecast;
-pub mod history;
-mod identity;
-mod kept;
-mod logins;
-mod lookalikes;
-mod meaning;
-mod operations;
-mod pass;
-pub mod protection;
+mod model;
+mod planning;
 pub mod records;
-mod rehearsal;
-mod removal;
-mod replicas;
-mod rule;
-mod rule_text;
-mod saved;
-mod sources;
-mod store;
 mod survey;
 mod tasks;
-mod transition;
-mod unmanaged;
-mod unmanaged_drops;
-mod unmanaged_objects;
-mod usage;
-mod values;
-mod version;
-mod visibility;
-mod widening;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-pub use bridge::Role;
-pub(crate) use bridge::choose_former_names;
-pub use compare::{compare, compare_with};
-pub use difference::{Difference, Refusal, Verdict};
-pub use driver::{Locking, MigrationLock};
-pub use forecast::Forecast;
-pub use identity::Identity;
-pub use pass::Pass;
-pub use saved::{SavedPlan, Snapshot};
-pub use store::heartbeat_interval;
-pub use survey::Survey;
-pub use version::{DEVELOPMENT, Version, fingerprint};
+pub use apply::{Entry, Locking, MigrationLock};
+pub use checks::{INVENTED_VALUE, checks_table};
+pub(crate) use facts::former::choose_former_names;
+pub use model::difference::{Difference, Refusal, Verdict};
+pub use model::finding::{Finding, Level};
+pub use model::version::{DEVELOPMENT, Version, fingerprint};
+pub use planning::compare::{Comparison, compare, compare_with};
+pub use planning::forecast::Forecast;
+pub use planning::saved::{SavedPlan, Snapshot};
+pub use records::identity::Identity;
+pub use records::store::heartbeat_interval;
+pub use records::{history, protection};
+pub use survey::{Pass, Survey};
 
 use self::bridge::Obstacles;
 use doudou_connect::Replicas;
@@ -174,6 +144,21 @@ pub struct Release {
     version: Version,
     recording: Recording,
     learned: Learned,
+}
+
+/// The kind of program that runs a sync, which determines the changes that it may make.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Role {
+    /// A service that records its version in the database.
+    Recorded,
+    /// A service that doesn't record its version, and so can't tell whether the tables are older or
+    /// newer than its structs.
+    Unrecorded,
+    /// A program in development, whose tables follow the checked-out branch.
+    Development,
+    /// `doudou ddl sync`. An operator runs it deliberately, so every difference counts as intended.
+    Command,
 }
 
 /// The extent of a sync: migrate, only compare, or neither.

@@ -6,11 +6,11 @@ use super::table_of_tenants;
 use crate::capacity::Capacity;
 use crate::declared::{Column, Table};
 use crate::is_required;
-use crate::release::difference::{Verdict, cost, sentence};
-use crate::release::expression::is_constant;
-use crate::release::lookalikes::Likeness;
-use crate::release::rule::Rule;
-use crate::release::usage::{default_text, zero};
+use crate::release::model::difference::{Verdict, cost, sentence};
+use crate::release::model::expression::is_constant;
+use crate::release::model::likeness::Likeness;
+use crate::release::model::rule::Rule;
+use crate::release::model::usage::{default_text, zero};
 
 impl<'a> TableDiff<'a> {
     pub(super) fn add(&mut self, own: &'a Column) {
@@ -64,9 +64,6 @@ impl<'a> TableDiff<'a> {
                 }
                 None => cautions.push(advice),
             }
-        }
-        if is_required(own) && verdict == Verdict::Now {
-            verdict = (self.situation.addition_refusal)(self.own, own).unwrap_or(verdict);
         }
         if is_required(own) && !self.situation.has_steps && verdict == Verdict::Now {
             let value = zero(own, &self.capacity(own)).as_ref().map(default_text);

@@ -4,11 +4,11 @@
 use super::others::held_by;
 use super::state::TableDiff;
 use crate::declared::{Table, TableName};
-use crate::release::difference::Verdict;
 use crate::release::facts::Facts;
-use crate::release::transition::{Action, Purpose, Stage, Transition};
-use crate::release::usage::former_name;
-use crate::release::version::Version;
+use crate::release::model::difference::Verdict;
+use crate::release::model::transition::{Action, Purpose, Stage, Transition};
+use crate::release::model::usage::former_name;
+use crate::release::model::version::Version;
 
 impl<'a> TableDiff<'a> {
     /// Decides on a table's rename, and keeps the old name while a version or an unmanaged object

@@ -5,12 +5,12 @@ use super::Role;
 use super::state::{TableDiff, blank};
 use crate::declared::Column;
 use crate::matching::{Columns, Name};
-use crate::release::difference::{Unreadable, Verdict, cost, sentence};
-use crate::release::expression::mentions;
-use crate::release::meaning::{self, Aspect};
-use crate::release::transition::Stage;
-use crate::release::usage::Inserts;
-use crate::release::version::Version;
+use crate::release::model::difference::{Unreadable, Verdict, cost, sentence};
+use crate::release::model::expression::mentions;
+use crate::release::model::meaning::{self, Aspect};
+use crate::release::model::transition::Stage;
+use crate::release::model::usage::Inserts;
+use crate::release::model::version::Version;
 use crate::storage::Storage as _;
 
 impl<'a> TableDiff<'a> {

@@ -6,10 +6,10 @@ use super::others::held_by;
 use super::state::TableDiff;
 use crate::declared::{Column, IndexKind};
 use crate::is_required;
-use crate::release::difference::{Verdict, sentence};
-use crate::release::rule::Rule;
-use crate::release::transition::{Action, Stage, Transition};
-use crate::release::usage::{ColumnUse, Inserts, TableUse, zero};
+use crate::release::model::difference::{Verdict, sentence};
+use crate::release::model::rule::Rule;
+use crate::release::model::transition::{Action, Stage, Transition};
+use crate::release::model::usage::{ColumnUse, Inserts, TableUse, zero};
 
 impl TableDiff<'_> {
     /// Decides whether to drop the undeclared column at index `at` of the existing table. A column

@@ -7,11 +7,13 @@ use crate::declared::names::hash;
 use crate::declared::{self, Column, Table};
 use crate::dialect::Health;
 use crate::dialect::trigger::{Filling, Formula};
-use crate::release::difference::{Verdict, cost, sentence};
-use crate::release::expression::{begins_with_call, has_operator, mentions, without_other_tables};
-use crate::release::transition::{Action, Purpose, Stage, Task, Transition};
-use crate::release::unmanaged_objects::Tie;
-use crate::release::version::Version;
+use crate::release::facts::unmanaged_objects::Tie;
+use crate::release::model::difference::{Verdict, cost, sentence};
+use crate::release::model::expression::{
+    begins_with_call, has_operator, mentions, without_other_tables,
+};
+use crate::release::model::transition::{Action, Purpose, Stage, Task, Transition};
+use crate::release::model::version::Version;
 use crate::storage::Storage as _;
 
 impl<'a> TableDiff<'a> {

@@ -54,7 +54,6 @@ mod aliases;
 mod changes;
 mod drops;
 mod fills;
-mod former;
 mod others;
 mod renames;
 mod repairs;
@@ -69,72 +68,54 @@ mod types;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::difference::{Difference, Verdict, sentence};
-use super::facts::Facts;
-use super::meaning::effect;
-use super::transition::{Action, Task};
-use super::version::Version;
-use crate::declared::{Column, ForeignKey, Table, TableName};
+use super::Role;
+use crate::declared::{ForeignKey, Table, TableName};
 use crate::plan::options::ReplacedKey;
+use crate::release::facts::Facts;
+use crate::release::model::difference::{Difference, Verdict, sentence};
+use crate::release::model::meaning::effect;
+use crate::release::model::transition::{Action, Task};
+use crate::release::model::version::Version;
 
-pub(crate) use former::choose_former_names;
-pub(super) use former::{has_history, recall_renames, undo_renames, without_history};
-pub(super) use settled::unsettled;
-pub(super) use tables::bridge;
-pub(super) use tenants::{adds_tenant, table_of_tenants};
-
-/// The kind of program that runs a sync, which determines the changes that it may make.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Role {
-    /// A service that records its version in the database.
-    Recorded,
-    /// A service that doesn't record its version, and so can't tell whether the tables are older or
-    /// newer than its structs.
-    Unrecorded,
-    /// A program in development, whose tables follow the checked-out branch.
-    Development,
-    /// `doudou ddl sync`. An operator runs it deliberately, so every difference counts as intended.
-    Command,
-}
+pub(crate) use settled::unsettled;
+pub(crate) use tables::bridge;
+pub(crate) use tenants::{adds_tenant, table_of_tenants};
 
 /// The inputs of [`bridge`].
-pub(super) struct Situation<'a> {
-    pub(super) facts: &'a Facts,
-    pub(super) role: Role,
+pub(crate) struct Situation<'a> {
+    pub(crate) facts: &'a Facts,
+    pub(crate) role: Role,
     /// This version's own record, if it has completed a startup on this database before.
-    pub(super) restarted: Option<&'a Version>,
+    pub(crate) restarted: Option<&'a Version>,
     /// Whether the existing tables without a struct are to be dropped.
-    pub(super) prunes: bool,
+    pub(crate) prunes: bool,
     /// Whether this sync may remove the old name of a renamed table or column once nothing needs
     /// it.
-    pub(super) finishes_renames: bool,
+    pub(crate) finishes_renames: bool,
     /// The other versions that are running, or that a rollback may start again.
-    pub(super) running: Vec<&'a Version>,
+    pub(crate) running: Vec<&'a Version>,
     /// The running versions, the most recently seen version of each other service, and the external
     /// readers. Tables and columns that any of them uses keep their names.
-    pub(super) readers: Vec<&'a Version>,
+    pub(crate) readers: Vec<&'a Version>,
     /// The previous versions of this service, however old: the one with the latest heartbeat, and
     /// the one that was recorded last.
-    pub(super) previous: Vec<&'a Version>,
+    pub(crate) previous: Vec<&'a Version>,
     /// For each of this version's tables, a later version that declares it differently, if there is
     /// one.
-    pub(super) successors: Vec<Option<&'a Version>>,
+    pub(crate) successors: Vec<Option<&'a Version>>,
     /// Whether a version of this service that is older than this one has started here. If so, and a
     /// later version exists too, this version may be a hotfix.
-    pub(super) has_ancestor: bool,
+    pub(crate) has_ancestor: bool,
     /// Whether the program has unfinished data migration steps, which must run before any table
     /// gets a stricter definition.
-    pub(super) has_steps: bool,
-    pub(super) obstacles: &'a Obstacles,
+    pub(crate) has_steps: bool,
+    pub(crate) obstacles: &'a Obstacles,
     /// The columns that this sync has already backfilled, as pairs of table and column name.
-    pub(super) filled: &'a BTreeSet<(String, String)>,
+    pub(crate) filled: &'a BTreeSet<(String, String)>,
     /// The columns that have no field, and stay as they are, in the same form.
-    pub(super) kept: &'a BTreeSet<(String, String)>,
+    pub(crate) kept: &'a BTreeSet<(String, String)>,
     /// Whether the package of the structs has the edition.
-    pub(super) has_edition: bool,
-    /// Returns the refusal of a new required field that has neither a default nor a fill, if any.
-    pub(super) addition_refusal: &'a (dyn Fn(&Table, &Column) -> Option<Verdict> + Sync),
+    pub(crate) has_edition: bool,
 }
 
 impl Situation<'_> {
@@ -150,30 +131,30 @@ impl Situation<'_> {
 
 /// The reasons why changes were refused in earlier plans of this sync, by table and column. An
 /// entry without a column is for the table's indexes and constraints.
-pub(super) type Obstacles = BTreeMap<(String, Option<String>), String>;
+pub(crate) type Obstacles = BTreeMap<(String, Option<String>), String>;
 
 /// The result of [`bridge`].
 #[derive(Debug, Default)]
-pub(super) struct Bridge {
+pub(crate) struct Bridge {
     /// The table definitions to migrate to in this pass, which all running versions can use.
-    pub(super) tables: Vec<Table>,
-    pub(super) differences: Vec<Difference>,
+    pub(crate) tables: Vec<Table>,
+    pub(crate) differences: Vec<Difference>,
     /// The work on triggers, views and backfills that runs after the pass's schema changes.
-    pub(super) tasks: Vec<Task>,
+    pub(crate) tasks: Vec<Task>,
     /// The old columns of finished renames, as pairs of table and column name. Dropping them loses
     /// no data.
-    pub(super) stale: BTreeSet<(String, String)>,
+    pub(crate) stale: BTreeSet<(String, String)>,
     /// The tables that get a unique index although a running version doesn't declare it. If
     /// existing rows violate the index, the sync continues without it.
-    pub(super) early_constraints: BTreeSet<String>,
+    pub(crate) early_constraints: BTreeSet<String>,
     /// Whether the plan must keep the existing indexes and constraints that `tables` doesn't
     /// declare.
-    pub(super) keeps_undeclared: bool,
+    pub(crate) keeps_undeclared: bool,
     /// Whether the plan must keep the existing tables that have no struct.
-    pub(super) keeps_tables: bool,
+    pub(crate) keeps_tables: bool,
     /// The indexes and foreign keys to drop even if undeclared ones are kept, because an equivalent
     /// with the tenant column has replaced them.
-    pub(super) replaced_keys: Vec<ReplacedKey>,
+    pub(crate) replaced_keys: Vec<ReplacedKey>,
 }
 
 impl Bridge {
@@ -187,13 +168,13 @@ impl Bridge {
         self.keeps_tables |= part.keeps_tables;
     }
 
-    pub(super) fn table(&self, name: &TableName) -> Option<&Table> {
+    pub(crate) fn table(&self, name: &TableName) -> Option<&Table> {
         self.tables.iter().find(|table| table.full_name() == *name)
     }
 
     /// Returns the tasks to run in this pass, each with its table. The list ends after the first
     /// task that renames a table, because later tasks still refer to the old name.
-    pub(super) fn due_tasks(&self) -> Vec<(&Task, &Table)> {
+    pub(crate) fn due_tasks(&self) -> Vec<(&Task, &Table)> {
         let mut parts =
             self.tasks.split_inclusive(|task| matches!(task.action, Action::ReplaceAlias));
         parts
@@ -206,7 +187,7 @@ impl Bridge {
 
     /// Adds a change to `differences`, marked as one that this version can work without. Returns
     /// it, so that the caller can add details.
-    pub(super) fn note(
+    pub(crate) fn note(
         &mut self,
         table: &Table,
         change: String,

@@ -8,12 +8,12 @@ use std::collections::BTreeSet;
 
 use super::state::TableDiff;
 use crate::declared::{Action, Column, IndexKind, Table};
-use crate::release::difference::Verdict;
-use crate::release::meaning::effect;
-use crate::release::rule::Rule;
-use crate::release::rule_text::{RuleKind, RuleText};
-use crate::release::unmanaged_objects::{Tie, UnmanagedObject};
-use crate::release::version::Version;
+use crate::release::facts::unmanaged_objects::{Tie, UnmanagedObject};
+use crate::release::model::difference::Verdict;
+use crate::release::model::meaning::effect;
+use crate::release::model::rule::Rule;
+use crate::release::model::rule_text::{RuleKind, RuleText};
+use crate::release::model::version::Version;
 
 impl<'a> TableDiff<'a> {
     pub(super) fn unmanaged_objects(&self) -> &'a [UnmanagedObject] {

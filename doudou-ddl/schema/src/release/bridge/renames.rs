@@ -4,10 +4,10 @@
 use super::Role;
 use super::state::{TableDiff, blank, retype};
 use crate::declared::Column;
-use crate::release::difference::{Unreadable, Verdict, cost};
-use crate::release::expression::mentions;
-use crate::release::transition::{Action, Purpose, Stage, Transition};
-use crate::release::usage::TableUse;
+use crate::release::model::difference::{Unreadable, Verdict, cost};
+use crate::release::model::expression::mentions;
+use crate::release::model::transition::{Action, Purpose, Stage, Transition};
+use crate::release::model::usage::TableUse;
 
 impl<'a> TableDiff<'a> {
     /// Whether the column `old` can be renamed to `new` in place, because no version, external

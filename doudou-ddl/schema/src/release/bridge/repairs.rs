@@ -2,8 +2,8 @@
 
 use super::state::TableDiff;
 use crate::dialect::Health;
-use crate::release::difference::{Difference, Verdict};
-use crate::release::transition::{Action, Stage, Transition};
+use crate::release::model::difference::{Difference, Verdict};
+use crate::release::model::transition::{Action, Stage, Transition};
 
 impl TableDiff<'_> {
     /// Returns the health of a transition's trigger or view if it needs a repair, and otherwise `None`.

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use super::state::TableDiff;
 use super::{Role, settled};
 use crate::declared::{Column, Deferral, ForeignKey, Index, IndexKind};
-use crate::release::difference::{Verdict, cost, sentence};
-use crate::release::meaning::{effect, of_rule};
-use crate::release::rule::Rule;
-use crate::release::rule_text::{RuleKind, RuleText};
-use crate::release::transition::Transition;
-use crate::release::usage::{TableUse, former_name};
+use crate::release::model::difference::{Verdict, cost, sentence};
+use crate::release::model::meaning::{effect, of_rule};
+use crate::release::model::rule::Rule;
+use crate::release::model::rule_text::{RuleKind, RuleText};
+use crate::release::model::transition::Transition;
+use crate::release::model::usage::{TableUse, former_name};
 
 impl<'a> TableDiff<'a> {
     pub(super) fn rules(&mut self) {

@@ -8,16 +8,16 @@
 use std::collections::BTreeSet;
 
 use super::state::TableDiff;
-use super::without_history;
 use crate::declared::{Column, Table};
-use crate::release::difference::Verdict;
 use crate::release::facts::Facts;
-use crate::release::meaning;
-use crate::release::rule::Rule;
+use crate::release::facts::former::without_history;
+use crate::release::model::difference::Verdict;
+use crate::release::model::meaning;
+use crate::release::model::rule::Rule;
 
 /// Returns the columns, indexes, constraints and options of a struct that don't match the existing
 /// table yet. Returns `None` if the table doesn't exist.
-pub(in crate::release) fn unsettled(facts: &Facts, own: &Table) -> Option<BTreeSet<String>> {
+pub(crate) fn unsettled(facts: &Facts, own: &Table) -> Option<BTreeSet<String>> {
     let actual = facts.table_of(own)?;
     let transitions = facts.transitions_of(own, actual);
     let columns = without_history(own).columns.into_iter().filter(|column| {

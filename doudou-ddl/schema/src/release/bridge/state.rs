@@ -5,10 +5,10 @@ use crate::Kind;
 use crate::capacity::Capacity;
 use crate::declared::{Column, Table};
 use crate::dialect::Health;
-use crate::release::difference::{Difference, Verdict, cost};
-use crate::release::transition::{Action, Stage, Task, Transition};
-use crate::release::usage::{ColumnUse, TableUse};
-use crate::release::version::Version;
+use crate::release::model::difference::{Difference, Verdict, cost};
+use crate::release::model::transition::{Action, Stage, Task, Transition};
+use crate::release::model::usage::{ColumnUse, TableUse};
+use crate::release::model::version::Version;
 use crate::storage::Storage as _;
 
 /// The comparison of one struct (`own`) with its existing table (`actual`). The sibling modules add

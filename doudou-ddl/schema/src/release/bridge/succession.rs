@@ -6,9 +6,9 @@
 
 use super::state::TableDiff;
 use crate::declared::{Column, Table};
-use crate::release::difference::Verdict;
-use crate::release::rule::remove_column;
-use crate::release::transition::{Action, Purpose, Stage, Transition};
+use crate::release::model::difference::Verdict;
+use crate::release::model::rule::remove_column;
+use crate::release::model::transition::{Action, Purpose, Stage, Transition};
 
 impl<'a> TableDiff<'a> {
     /// Returns the field whose `rename_from` names `column`, if the field's own column doesn't

@@ -7,11 +7,11 @@ use super::state::TableDiff;
 use super::{Bridge, Situation};
 use crate::declared::{Column, Table};
 use crate::is_required;
-use crate::release::difference::Verdict;
-use crate::release::rule::{Rule, remove_column};
-use crate::release::transition::{Action, Purpose, Task, Transition};
-use crate::release::usage::zero;
-use crate::release::version::Version;
+use crate::release::model::difference::Verdict;
+use crate::release::model::rule::{Rule, remove_column};
+use crate::release::model::transition::{Action, Purpose, Task, Transition};
+use crate::release::model::usage::zero;
+use crate::release::model::version::Version;
 
 /// Decides on the struct `own` when the later version `successor` has declared its table
 /// differently. The table stays as it is, except for a hotfix's additions and for repairs.

@@ -8,17 +8,17 @@ use super::superseded::superseded;
 use super::{Bridge, Role, Situation};
 use crate::declared::{Column, ForeignKey, IndexKind, Table, TableName, Type};
 use crate::matching::{self, Case, Name};
-use crate::release::difference::{Verdict, cost};
 use crate::release::facts::Facts;
-use crate::release::meaning;
-use crate::release::rule::Rule;
-use crate::release::transition::{Action, Purpose, Stage, Transition};
-use crate::release::usage::former_name;
+use crate::release::model::difference::{Verdict, cost};
+use crate::release::model::meaning;
+use crate::release::model::rule::Rule;
+use crate::release::model::transition::{Action, Purpose, Stage, Transition};
+use crate::release::model::usage::former_name;
 use crate::storage::Storage as _;
 
 /// Returns the table definitions that all running versions can use now, and the verdict on each
 /// difference between the structs and the existing tables.
-pub(in crate::release) fn bridge(situation: &Situation<'_>) -> Bridge {
+pub(crate) fn bridge(situation: &Situation<'_>) -> Bridge {
     let Facts { kind, wanted, actual, .. } = situation.facts;
     let text = |name: TableName| name.to_string();
     let names = Vec::from_iter(

@@ -7,15 +7,15 @@ use super::state::TableDiff;
 use super::{Bridge, Situation};
 use crate::declared::{Column, IndexKind, Table, TableName};
 use crate::plan::options::{KeyKind, ReplacedKey};
-use crate::release::difference::{Verdict, cost};
-use crate::release::rule::Rule;
-use crate::release::version::Version;
+use crate::release::model::difference::{Verdict, cost};
+use crate::release::model::rule::Rule;
+use crate::release::model::version::Version;
 
 /// Returns the table that lists the tenants of `own`, and its id column.
 ///
 /// That is the table which the tenant column references or, without such a foreign key, the table
 /// whose own tenant column is auto-incremented.
-pub(in crate::release) fn table_of_tenants<'a>(
+pub(crate) fn table_of_tenants<'a>(
     tables: &'a [Table],
     own: &Table,
 ) -> Option<(&'a Table, &'a Column)> {
@@ -32,7 +32,7 @@ pub(in crate::release) fn table_of_tenants<'a>(
 
 /// Whether the index or constraint `new` uses exactly the columns of `old` plus the tenant column
 /// of `table`.
-pub(in crate::release) fn adds_tenant(table: &Table, old: Rule<'_>, new: Rule<'_>) -> bool {
+pub(crate) fn adds_tenant(table: &Table, old: Rule<'_>, new: Rule<'_>) -> bool {
     table.tenant().is_some_and(|tenant| !old.uses(&tenant.name))
         && table
             .columns

@@ -4,8 +4,8 @@ use super::Role;
 use super::state::{TableDiff, retype};
 use crate::capacity::Capacity;
 use crate::declared::{Column, Type};
-use crate::release::difference::{Unreadable, Verdict, cost, sentence};
-use crate::release::usage::Inserts;
+use crate::release::model::difference::{Unreadable, Verdict, cost, sentence};
+use crate::release::model::usage::Inserts;
 
 impl TableDiff<'_> {
     /// Decides on changing the existing column `actual` to the type of `column`. If narrowing must

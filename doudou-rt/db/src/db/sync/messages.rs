@@ -161,7 +161,7 @@ fn lines(pass: &Pass, is_listed: impl Fn(&Change) -> bool) -> String {
 
 /// Fails if a pass would break a version, or put data at risk.
 pub(super) fn refuse(pass: &Pass, options: &Options) -> Result<()> {
-    let refusals: Vec<_> = pass.survey.refusals().iter().map(|it| format!("\n  {it}")).collect();
+    let refusals: Vec<_> = pass.refusals().map(|finding| format!("\n  {finding}")).collect();
     if !refusals.is_empty() {
         return Err(Error::Schema(format!(
             "this version cannot start on these tables:{}",
@@ -192,9 +192,9 @@ pub(super) fn review(
     options: &Options,
 ) -> Result<()> {
     let differences = pass.survey.differences();
-    if release.mode == Mode::Apply || !pass.survey.refusals().is_empty() {
+    if release.mode == Mode::Apply || pass.has_refusals() {
         refuse(pass, options)?;
-        pass.survey.cautions().for_each(|caution| Log.warned(&caution));
+        pass.remarks().for_each(|finding| finding.report(&mut Log));
     } else if !pass.is_empty() {
         let work = pass.survey.work().into_iter().map(|line| format!("  {line}\n"));
         let cure = match restraint {

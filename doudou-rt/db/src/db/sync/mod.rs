@@ -17,10 +17,9 @@ use std::time::Duration;
 
 use doudou_model::declared::Table;
 use doudou_schema::plan::{self, ApplyOptions};
-use doudou_schema::release::history::Entry;
 use doudou_schema::release::{
-    DEVELOPMENT, Difference, Locking, MigrationLock, Mode, Release, Role, Survey, Verdict, Version,
-    protection,
+    DEVELOPMENT, Difference, Entry, Locking, MigrationLock, Mode, Release, Role, Survey, Verdict,
+    Version, protection,
 };
 use doudou_schema::{Connection, Fill};
 

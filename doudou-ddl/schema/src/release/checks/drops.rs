@@ -1,0 +1,66 @@
+//! Finds the permitted drops that may take away more than the user means.
+
+use super::{Findings, Review};
+use crate::plan::{Allow, Edit, Object};
+use crate::release::model::finding::Finding;
+use crate::release::model::likeness::{drop_advice, lookalike};
+use crate::release::model::removal::Removal;
+
+/// Finds the drops that are allowed only by a name that allows a column's drop too.
+pub(super) async fn ambiguous(Review { release, pass, .. }: Review<'_>) -> Findings {
+    let mut findings = Vec::new();
+    for (table, change) in pass.plan.changes_by_table() {
+        let [short, full] = change.paths(table);
+        if change.has_namesake && change.is_permitted && !release.names_drop(&full) {
+            findings.push(Finding::of_sync(format!(
+                "`--allow-drop={short}` names both a column and the {}; write `{full}` for that",
+                change.object()
+            )));
+        }
+    }
+    findings.dedup();
+    Ok(findings)
+}
+
+/// Finds the undeclared collations that end without a permission.
+pub(super) async fn collations(Review { pass, subjects, .. }: Review<'_>) -> Findings {
+    let mut findings = Vec::new();
+    for subject in subjects {
+        let (Some(actual), Some(planned)) = (&subject.actual, &subject.planned) else { continue };
+        for change in subject.changes(&pass.plan) {
+            if let Some(Removal::Collation(name)) = Removal::of(change)
+                && change.allow != Some(Allow::Drop)
+                && pass.survey.facts.has_undeclared_collation(planned, actual, name)
+            {
+                let text = format!(
+                    "`{name}` loses its collation, which changes how its texts compare; to keep \
+                     it, declare it as `inspect --format rust` shows"
+                );
+                findings.push(Finding::of_table(&planned.name, text));
+            }
+        }
+    }
+    findings.dedup();
+    Ok(findings)
+}
+
+/// Finds the dropped columns that look like an added one. A refused drop has that hint itself, and
+/// so has the added column if `bridge` has compared the tables.
+pub(super) async fn renamed(Review { pass, subjects, .. }: Review<'_>) -> Findings {
+    let mut findings = Vec::new();
+    let facts = &pass.survey.facts;
+    for subject in subjects.iter().filter(|_| facts.is_shallow) {
+        let (Some(actual), Some(planned)) = (&subject.actual, &subject.planned) else { continue };
+        for change in subject.changes(&pass.plan) {
+            if let (Object::Column(old), Edit::Drop(_)) = (change.object(), &change.edit)
+                && !change.is_refused(&pass.allow)
+                && let Some(new) =
+                    lookalike(facts.kind, [actual, planned], old, subject.changes(&pass.plan))
+            {
+                let change = format!("drop the column `{old}`");
+                findings.push(Finding::of_change(&planned.name, change, drop_advice(old, new)));
+            }
+        }
+    }
+    Ok(findings)
+}

@@ -1,0 +1,46 @@
+//! Finds the backfills that would fire an unmanaged trigger which doesn't test doudou's marker.
+
+use super::{Findings, Review};
+use crate::release::model::finding::Finding;
+use crate::release::model::transition::Action;
+
+pub(super) async fn by_backfills(Review { release, connection, pass, .. }: Review<'_>) -> Findings {
+    let mut findings = Vec::new();
+    if pass.has_refusals() {
+        return Ok(findings);
+    }
+    let survey = &pass.survey;
+    let dialect = connection.dialect();
+    for task in &survey.bridge.tasks {
+        let planned = survey
+            .bridge
+            .table(&task.table)
+            .filter(|_| matches!(task.action, Action::Copy | Action::Fill(_)));
+        let Some(actual) = planned.and_then(|table| survey.facts.table_of(table)) else {
+            continue;
+        };
+        let (table, column) = (actual.full_name(), &task.transition.target);
+        let triggers = release.fired(connection, &table, column).await?;
+        let problem = if !triggers.is_empty() {
+            format!(
+                "{} would run for every row; {}",
+                Vec::from_iter(triggers).join(" and "),
+                dialect.skip_backfill()
+            )
+        } else if task.transition.is_fill()
+            && release.may_miss_triggers(connection, &table.name).await
+        {
+            "it may fire triggers that the account can't see; grant it TRIGGER".to_owned()
+        } else {
+            continue;
+        };
+        let has_values = task.transition.is_fill() && actual.column(column).is_some();
+        let condition = if has_values { task.unfilled(dialect) } else { "1 = 1".to_owned() };
+        let any_row = format!("SELECT 1 FROM {} WHERE {condition} LIMIT 1", dialect.table(&table));
+        if !connection.query("counting rows", &any_row).await?.is_empty() {
+            let text = format!("{problem}, or let it run with `doudou ddl sync --ignore-mentions`");
+            findings.push(Finding::of_change(&table, format!("backfill `{column}`"), text));
+        }
+    }
+    Ok(findings)
+}

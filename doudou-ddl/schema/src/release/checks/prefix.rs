@@ -1,0 +1,23 @@
+//! Finds a plan that creates tables which exist under the prefix that the service uses.
+
+use std::collections::HashSet;
+
+use super::{Findings, Review};
+use crate::plan::Effect;
+use crate::release::model::finding::Finding;
+
+pub(super) async fn forgotten(Review { release, pass, .. }: Review<'_>) -> Findings {
+    let Some(prefix) = &release.unused_prefix else { return Ok(Vec::new()) };
+    let kept = pass.plan.kept.iter().filter_map(|kept| kept.table.strip_prefix(prefix));
+    let kept: HashSet<_> = kept.collect();
+    let created = pass.plan.statements.iter().filter(|one| one.effect() == Effect::Create);
+    let twins = created.map(|statement| &*statement.table).filter(|table| kept.contains(table));
+    let describe = |table| {
+        let text = format!(
+            "this creates a second set of tables: `{table}` beside `{prefix}{table}`; add `--pre` \
+             to use DB_PREFIX, or `--pre=` if you want both"
+        );
+        Finding::of_table(table, text)
+    };
+    Ok(twins.take(1).map(describe).collect())
+}

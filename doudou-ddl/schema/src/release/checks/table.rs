@@ -1,0 +1,162 @@
+//! Lists the checks in the order in which they run, each with its level by role and edition.
+//!
+//! The edition is released, so a new check is at most a warning, unless the sync would otherwise
+//! give a wrong result.
+
+use super::{
+    Check, Levels, Phase, Test, clocks, drops, external, firing, hidden_code, logins, lookalikes,
+    prefix, sources, unreadable, values, variants, verdicts,
+};
+use crate::release::model::finding::Level;
+
+/// The name of the check whose findings have a heading of their own in a plan.
+pub const INVENTED_VALUE: &str = "invented-value";
+
+const OFF: Levels = [None; 2];
+const NOTE: Levels = [Some(Level::Note); 2];
+const WARNING: Levels = [Some(Level::Warning); 2];
+const REFUSAL: Levels = [Some(Level::Refusal); 2];
+const ERROR: Levels = [Some(Level::Error); 2];
+
+pub(super) const CHECKS: &[Check] = &[
+    Check {
+        name: "unsafe-change",
+        finds: "A change that would break an active version or lose its data, or a struct that can't work with an external table.",
+        command: REFUSAL,
+        service: REFUSAL,
+        test: Test::Verdicts(verdicts::refused),
+    },
+    Check {
+        name: "risky-change",
+        finds: "A change that runs, but can make an active version fail, or that looks like a forgotten rename.",
+        command: WARNING,
+        service: WARNING,
+        test: Test::Verdicts(verdicts::risky),
+    },
+    Check {
+        name: "unreadable-rows",
+        finds: "A postponed change, while rows have values that the field can't read.",
+        command: OFF,
+        service: REFUSAL,
+        test: Test::Database(Phase::Survey, |review| Box::pin(unreadable::in_rows(review))),
+    },
+    Check {
+        name: "fired-trigger",
+        finds: "A backfill that would fire an unmanaged trigger, or one that the account can't see.",
+        command: REFUSAL,
+        service: REFUSAL,
+        test: Test::Database(Phase::Survey, |review| Box::pin(firing::by_backfills(review))),
+    },
+    Check {
+        name: "reached-external-table",
+        finds: "A change that would reach an external table, through a foreign key or a shared type.",
+        command: ERROR,
+        service: ERROR,
+        test: Test::Database(Phase::Plan, |review| Box::pin(external::reached(review))),
+    },
+    Check {
+        name: "forgotten-prefix",
+        finds: "A new table that exists already with `DB_PREFIX`.",
+        command: [Some(Level::Warning), Some(Level::Error)],
+        service: OFF,
+        test: Test::Database(Phase::Plan, |review| Box::pin(prefix::forgotten(review))),
+    },
+    Check {
+        name: "ambiguous-drop",
+        finds: "A name in `--allow-drop` that stands for both a column and an index.",
+        command: WARNING,
+        service: OFF,
+        test: Test::Database(Phase::Plan, |review| Box::pin(drops::ambiguous(review))),
+    },
+    Check {
+        name: "lost-collation",
+        finds: "A column that loses a collation which its field doesn't state.",
+        command: WARNING,
+        service: OFF,
+        test: Test::Database(Phase::Plan, |review| Box::pin(drops::collations(review))),
+    },
+    Check {
+        name: "renamed-column",
+        finds: "A dropped column that looks like an added one.",
+        command: WARNING,
+        service: OFF,
+        test: Test::Database(Phase::Plan, |review| Box::pin(drops::renamed(review))),
+    },
+    Check {
+        name: "changed-account-key",
+        finds: "A changed primary key, while sessions or API keys are stored.",
+        command: WARNING,
+        service: WARNING,
+        test: Test::Database(Phase::Plan, |review| Box::pin(logins::changed_keys(review))),
+    },
+    Check {
+        name: "hidden-code",
+        finds: "A change that may break triggers, views or routines which the account can't read.",
+        command: WARNING,
+        service: WARNING,
+        test: Test::Database(Phase::Plan, |review| Box::pin(hidden_code::at_risk(review))),
+    },
+    Check {
+        name: "truncated-source",
+        finds: "A `fill` that would read truncated or rounded values.",
+        command: ERROR,
+        service: OFF,
+        test: Test::Database(Phase::Plan, |review| Box::pin(sources::truncated(review))),
+    },
+    Check {
+        name: "outdated-fill",
+        finds: "A dropped column that has changed since a `fill` read it.",
+        command: WARNING,
+        service: WARNING,
+        test: Test::Database(Phase::Plan, |review| Box::pin(sources::changed(review))),
+    },
+    Check {
+        name: INVENTED_VALUE,
+        finds: "A value that existing rows get although no field states it.",
+        command: NOTE,
+        service: NOTE,
+        test: Test::Database(Phase::Plan, |review| Box::pin(values::invented(review))),
+    },
+    Check {
+        name: "unreadable-zero",
+        finds: "A new required column whose zero value the field may not read. The change itself is refused if the table has rows.",
+        command: WARNING,
+        service: OFF,
+        test: Test::Database(Phase::Plan, |review| Box::pin(values::unreadable(review))),
+    },
+    Check {
+        name: "missing-variant",
+        finds: "A new enum column without a `default` or a `fill`, in a table with rows.",
+        command: [None, Some(Level::Refusal)],
+        service: [None, Some(Level::Refusal)],
+        test: Test::PlanOr(|review| Box::pin(variants::for_rows(review)), variants::predict),
+    },
+    Check {
+        name: "missing-variant-elsewhere",
+        finds: "The same in an empty table, because another database may have rows.",
+        command: [None, Some(Level::Warning)],
+        service: [None, Some(Level::Warning)],
+        test: Test::Database(Phase::Plan, |review| Box::pin(variants::in_empty_tables(review))),
+    },
+    Check {
+        name: "wrong-zone",
+        finds: "A `fill` that converts Unix times in another zone than the declared one.",
+        command: [Some(Level::Warning), Some(Level::Refusal)],
+        service: [Some(Level::Warning), Some(Level::Refusal)],
+        test: Test::Database(Phase::Plan, |review| Box::pin(clocks::wrong_zone(review))),
+    },
+    Check {
+        name: "writers-zone",
+        finds: "A `fill` whose trigger computes local times in the zone of each writer.",
+        command: WARNING,
+        service: WARNING,
+        test: Test::Database(Phase::Plan, |review| Box::pin(clocks::writers_zone(review))),
+    },
+    Check {
+        name: "renamed-table",
+        finds: "A new table that looks like one without a struct.",
+        command: WARNING,
+        service: WARNING,
+        test: Test::Database(Phase::Plan, |review| Box::pin(lookalikes::tables(review))),
+    },
+];

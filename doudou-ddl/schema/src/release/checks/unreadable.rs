@@ -1,0 +1,44 @@
+//! Finds the postponed changes whose column already holds values that this version can't read.
+
+use super::{Findings, Review};
+use crate::capacity::Capacity;
+use crate::release::model::difference::Unreadable;
+use crate::release::model::finding::Finding;
+
+pub(super) async fn in_rows(Review { release, connection, pass, .. }: Review<'_>) -> Findings {
+    let mut findings = Vec::new();
+    // A restart must succeed.
+    if pass.survey.has_started {
+        return Ok(findings);
+    }
+    let dialect = connection.dialect();
+    for difference in pass.survey.differences() {
+        let unreadable = difference.unreadable.as_ref().filter(|_| difference.is_pending());
+        let Some(Unreadable { table, column, outside }) = unreadable else { continue };
+        let column = dialect.identifier(column);
+        let (condition, cure) = match outside {
+            Some(Capacity::Integer(min, max)) => {
+                (format!("{column} < {min} OR {column} > {max}"), "keep the wider type")
+            }
+            Some(Capacity::Labels(labels)) => {
+                let labels = Vec::from_iter(labels.iter().map(|label| dialect.string(label)));
+                (
+                    format!("{} NOT IN ({})", dialect.text(&column), labels.join(", ")),
+                    "keep their variant",
+                )
+            }
+            _ => (format!("{column} IS NULL"), "say what NULL becomes with `#[dd(fill = \"…\")]`"),
+        };
+        let query = format!("SELECT count(*) FROM {} WHERE {condition}", dialect.table(table));
+        if let Some(rows @ 1..) = connection.count(&query).await? {
+            let cure = if release.is_external(&difference.table) {
+                release.external_advice()
+            } else {
+                format!("run the version that wrote them, change those rows, or {cure}")
+            };
+            let text = format!("rows with a value that the field can't read: {rows}; {cure}");
+            findings.push(Finding::of_change(&difference.table, &difference.change, text));
+        }
+    }
+    Ok(findings)
+}

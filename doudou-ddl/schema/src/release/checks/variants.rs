@@ -1,0 +1,80 @@
+//! Finds the new enum columns that state no value for existing rows. The first variant means
+//! something, unlike a zero.
+
+use super::values::without_value;
+use super::{Findings, Review};
+use crate::capacity::Capacity;
+use crate::declared::{Column, Table};
+use crate::is_required;
+use crate::plan::Error;
+use crate::release::model::finding::Finding;
+use crate::release::{Release, Survey};
+use crate::storage::Storage as _;
+
+const CURE: &str = "say what they get with `#[dd(default = …)]` or `#[dd(fill = …)]`, or make the \
+                    field an `Option`";
+
+pub(super) async fn for_rows(review: Review<'_>) -> Findings {
+    Ok(added(review, true).await?.into_iter().map(|(own, field)| missing(own, field)).collect())
+}
+
+pub(super) async fn in_empty_tables(review: Review<'_>) -> Findings {
+    let describe = |(own, field): (&Table, &Column)| {
+        let text = format!("{}: this is refused where the table has rows; {CURE}", change(field));
+        Finding::of_table(own.full_name(), text)
+    };
+    Ok(added(review, false).await?.into_iter().map(describe).collect())
+}
+
+/// Assumes that every table has rows.
+pub(super) fn predict(release: &Release, survey: &Survey) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for own in &survey.facts.wanted {
+        let Some(actual) = survey.facts.table_of(own) else { continue };
+        for field in own.columns.iter().filter(|field| is_required(field) && field.fill.is_none()) {
+            let mut names = field.renamed_from.iter().chain([&field.name]);
+            if names.all(|name| actual.column(name).is_none())
+                && is_enum(release, survey, own, field)
+            {
+                findings.push(missing(own, field));
+            }
+        }
+    }
+    findings
+}
+
+/// Returns such fields of the plan, from the tables with rows or from those without.
+async fn added(review: Review<'_>, has_rows: bool) -> Result<Vec<(&Table, &Column)>, Error> {
+    let Review { release, connection, pass, subjects } = review;
+    let mut fields = Vec::new();
+    for subject in subjects {
+        let Some(planned) = &subject.planned else { continue };
+        for change in subject.changes(&pass.plan) {
+            if let Some((own, field)) = without_value(&pass.survey, planned, change)
+                && is_enum(release, &pass.survey, own, field)
+            {
+                let table = connection.dialect().table(&subject.stored);
+                let row = connection.count(&format!("SELECT 1 FROM {table} LIMIT 1")).await?;
+                if row.is_some() == has_rows {
+                    fields.push((own, field));
+                }
+            }
+        }
+    }
+    Ok(fields)
+}
+
+/// Whether a field is an enum, which is stored as a label or as a number.
+fn is_enum(release: &Release, survey: &Survey, own: &Table, field: &Column) -> bool {
+    release.numbered_enums.contains(&(own.full_name().to_string(), field.name.clone()))
+        || matches!(survey.facts.kind.capacity(own, field), Capacity::Labels(_))
+}
+
+fn change(field: &Column) -> String {
+    format!("add the column `{}`", field.name)
+}
+
+fn missing(own: &Table, field: &Column) -> Finding {
+    let text = format!("the existing rows need a variant; {CURE}");
+    Finding::of_change(own.full_name(), change(field), text)
+}

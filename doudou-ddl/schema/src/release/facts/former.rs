@@ -1,0 +1,99 @@
+//! Resolves `rename_from`: chooses which former names of tables and columns apply to this database.
+
+use crate::declared::Table;
+use crate::release::model::version::Version;
+use crate::release::records::store::Records;
+
+/// Returns a copy of a table without its migration attributes: `rename_from`, `fill` and `down`.
+pub(crate) fn without_history(table: &Table) -> Table {
+    let mut table = Table { renamed_from: None, earlier_names: Vec::new(), ..table.clone() };
+    for column in &mut table.columns {
+        column.renamed_from = None;
+        column.earlier_names.clear();
+        column.fill = None;
+        column.down.clear();
+    }
+    table
+}
+
+/// Whether a table has a `fill`, or several names in a `rename_from`. The ordinary planners ignore
+/// both, so this module must handle the table.
+pub(crate) fn has_history(table: &Table) -> bool {
+    !table.earlier_names.is_empty()
+        || table
+            .columns
+            .iter()
+            .any(|column| column.fill.is_some() || !column.earlier_names.is_empty())
+}
+
+/// Where a `rename_from` lists several former names, selects the most recent one that exists in the
+/// database.
+pub(crate) fn choose_former_names(tables: &mut [Table], actual: &[Table]) {
+    fn choose(former: &mut Option<String>, earlier: &[String], exists: impl Fn(&str) -> bool) {
+        let found = former.iter().chain(earlier).find(|name| exists(name)).cloned();
+        *former = found.or(former.take());
+    }
+    for table in tables.iter_mut().filter(|table| has_history(table)) {
+        let find = |name: &str| {
+            actual.iter().find(|other| other.name == name && other.namespace == table.namespace)
+        };
+        choose(&mut table.renamed_from, &table.earlier_names, |name| find(name).is_some());
+        let Some(existing) = find(&table.name).or_else(|| find(table.renamed_from.as_ref()?))
+        else {
+            continue;
+        };
+        for column in &mut table.columns {
+            choose(&mut column.renamed_from, &column.earlier_names, |name| {
+                existing.column(name).is_some()
+            });
+        }
+    }
+}
+
+/// Restores the former name of each table whose rename is unfinished, both in `tables` and in the
+/// recorded versions. Their structs may no longer have the `rename_from`.
+pub(crate) fn recall_renames(tables: &mut [Table], records: &mut Records) {
+    for table in tables {
+        let namespace =
+            table.namespace.as_ref().map_or(String::new(), |namespace| format!("{namespace}."));
+        let aliases = records.transitions.iter().filter(|transition| transition.is_alias());
+        let mut former = aliases
+            .filter(|transition| transition.target == table.name)
+            .filter_map(|transition| transition.table.strip_prefix(&namespace));
+        if let Some(former) = former.next() {
+            table.renamed_from = Some(former.to_owned());
+        }
+    }
+    for transition in records.transitions.iter().filter(|transition| transition.is_alias()) {
+        let namespace = transition.table.trim_end_matches(|letter| letter != '.');
+        let view = format!("{namespace}{}", transition.target);
+        for used in records.versions.iter_mut().filter_map(|version| version.tables.get_mut(&view))
+        {
+            used.earlier_names.push(transition.table.clone());
+        }
+    }
+}
+
+/// Adds a `rename_from` that reverses each rename made by a version from another branch, so that a
+/// development database follows the checked-out branch.
+pub(crate) fn undo_renames(tables: &mut [Table], versions: &[Version]) {
+    let names: Vec<_> = tables.iter().map(|table| table.name.clone()).collect();
+    for table in tables {
+        let columns: Vec<_> = table.columns.iter().map(|column| column.name.clone()).collect();
+        for used in Vec::from_iter(versions.iter().rev().filter_map(|version| version.table(table)))
+        {
+            if table.namespace.is_none() && !names.contains(&used.name) {
+                table.renamed_from.get_or_insert_with(|| used.name.clone());
+            }
+            for other in used.columns.iter().filter(|other| !columns.contains(&other.name)) {
+                let former = table
+                    .columns
+                    .iter_mut()
+                    .find(|column| other.renamed_from.as_ref() == Some(&column.name));
+                if let Some(column) = former {
+                    column.renamed_from.get_or_insert_with(|| other.name.clone());
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,273 @@
+//! Reads the unmanaged objects that depend on a table: the triggers, views, routines, policies and
+//! grants that doudou didn't create.
+
+use crate::declared::TableName;
+use crate::declared::names::same_name;
+use crate::plan::Error;
+use crate::release::model::expression::copies_rows;
+use crate::{Connection, Kind};
+
+/// An unmanaged trigger, view, routine, policy or grant that depends on a table.
+#[derive(Debug, Clone)]
+pub(crate) struct UnmanagedObject {
+    /// The object's kind and name, for messages: ``the view `sales` ``.
+    pub(crate) title: String,
+    pub(crate) tie: Tie,
+    /// Whether the object is a privilege, on a column or on the whole table.
+    pub(crate) is_grant: bool,
+    /// The object's SQL source or, if it depends on one particular column, that column's name.
+    text: String,
+}
+
+/// The way in which an unmanaged object depends on a table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tie {
+    /// The database itself tracks the object's dependency on a column.
+    Bound,
+    /// The object is a privilege granted on a column.
+    Grant,
+    /// The object is a trigger that fires only if a statement sets a particular column.
+    Event,
+    /// The object is a view that uses whole rows, and may remove columns from them by name.
+    Row,
+    /// The object's SQL source contains the table's name.
+    Code,
+    /// The object is a trigger that runs before doudou's triggers, and can change the row that they
+    /// see.
+    Earlier,
+    /// The object is a trigger that runs after doudou's triggers, and can still change the row.
+    Later,
+    /// The object is a trigger that runs after the row is stored, and sees its final values.
+    After,
+    /// The object is a trigger whose order relative to doudou's triggers is undefined. On such a
+    /// database, doudou's triggers work by updating the row after it is stored.
+    Unordered,
+}
+
+/// Reads the unmanaged objects that depend on `table`. `next_name` is the table's name after a
+/// pending rename; a view with that name is doudou's own, and is left out.
+pub(crate) async fn read(
+    connection: &mut Connection,
+    table: &TableName,
+    next_name: &str,
+) -> Result<Vec<UnmanagedObject>, Error> {
+    let query = connection.dialect().unmanaged_objects(table, next_name);
+    let mut unmanaged_objects = Vec::new();
+    for row in connection.query(&format!("reading the objects that use `{table}`"), &query).await? {
+        let [kind, name, tie, text] = std::array::from_fn(|at| row[at].clone().unwrap_or_default());
+        let tie = match &*tie {
+            // SQL in another database can refer to this table only as `database.table`, so skip
+            // objects whose source lacks that form.
+            "elsewhere" if !qualifies(&text, connection.database(), &table.name) => continue,
+            "bound" => Tie::Bound,
+            "row" => Tie::Row,
+            "grant" => Tie::Grant,
+            "event" => Tie::Event,
+            "earlier" => Tie::Earlier,
+            "later" => Tie::Later,
+            "after" => Tie::After,
+            "unordered" => Tie::Unordered,
+            _ => Tie::Code,
+        };
+        let is_own_view = kind == "view" && name == next_name;
+        if !is_own_view && (tie != Tie::Code || names(&text, &table.name)) {
+            let text = if tie == Tie::Code {
+                without_other_columns(&kind, &text, &table.name)
+            } else {
+                text
+            };
+            unmanaged_objects.push(UnmanagedObject {
+                title: format!("the {kind} `{name}`"),
+                tie,
+                is_grant: kind == "grant",
+                text,
+            });
+        }
+    }
+    Ok(unmanaged_objects)
+}
+
+/// Removes from an object's SQL the column references that are known not to belong to `table`.
+///
+/// These are `NEW.x` and `OLD.x` in another table's trigger, and columns qualified with another
+/// table in a view as MySQL stores it.
+fn without_other_columns(kind: &str, code: &str, table: &str) -> String {
+    let lower = code.to_lowercase();
+    let is_other = |qualifier: &str| match kind {
+        "trigger" => same_name(qualifier, "new") || same_name(qualifier, "old"),
+        "view" => {
+            qualifier.len() > 2
+                && qualifier.starts_with('`')
+                && qualifier.ends_with('`')
+                && !same_name(qualifier.trim_matches('`'), table)
+                && code.starts_with("select ")
+                && !lower.contains(&format!("`{table}` {qualifier}").to_lowercase())
+                && !lower.contains(" partition (")
+        }
+        _ => false,
+    };
+    let is_part = |letter: char| is_letter(letter) || ".`".contains(letter);
+    let pieces = code.split_inclusive(|letter| !is_part(letter));
+    pieces
+        .map(|piece| match piece.rsplit('.').nth(1).is_some_and(is_other) && !names(piece, table) {
+            true => piece.trim_start_matches(is_part),
+            false => piece,
+        })
+        .collect()
+}
+
+/// Whether an `UPDATE` that sets `column` fires the trigger with this definition.
+pub(crate) fn fires(name: &str, definition: &str, column: &str) -> bool {
+    // Start parsing after the trigger's name, because a quoted name may contain `UPDATE` or `ON`.
+    let rest = definition.split_once(name).filter(|(start, _)| {
+        words(start).last().is_some_and(|word| same_name(word, "trigger")) && !names(start, "on")
+    });
+    let head =
+        words(rest.map_or(definition, |(_, rest)| rest)).take_while(|word| !same_name(word, "on"));
+    match &Vec::from_iter(head.skip_while(|word| !same_name(word, "update")))[..] {
+        [] => false,
+        [_, of, columns @ ..] if same_name(of, "of") => {
+            words(column).all(|part| columns.iter().any(|word| same_name(word, part)))
+        }
+        _ => true,
+    }
+}
+
+impl UnmanagedObject {
+    /// Whether the object's SQL contains `text` as a quoted string, ignoring case.
+    pub(crate) fn quotes(&self, text: &str) -> bool {
+        let (code, text) = (self.text.to_lowercase(), text.to_lowercase());
+        self.is_code()
+            && (code.contains(&format!("'{text}'")) || code.contains(&format!("\"{text}\"")))
+    }
+
+    /// Whether the object's SQL names `index` in an index hint, such as `FORCE INDEX (…)`.
+    pub(crate) fn hints(&self, index: &str) -> bool {
+        let code = self.compact();
+        let mut lists = code.split("index(").skip(1).filter_map(|rest| rest.split(')').next());
+        lists.any(|list| names(list, index))
+    }
+
+    /// Returns the column list of each `INSERT` into `table` in the object's SQL. An entry is
+    /// `None` for an insert without a column list, which relies on the order of the columns.
+    pub(crate) fn inserts(&self, table: &str) -> Vec<Option<Vec<&str>>> {
+        let all = Vec::from_iter(words(&self.text));
+        let is_any = |word: &str, list: &[&str]| list.iter().any(|other| same_name(word, other));
+        // The table's name may be qualified, as in `INTO schema.table`, so skip the schema's name.
+        let is_target = |at: &usize| {
+            let start = all[*at].as_ptr().addr() - self.text.as_ptr().addr();
+            let is_qualified = self.text[..start].trim_end_matches(['`', '"']).ends_with('.');
+            let mut before = all[..*at - usize::from(is_qualified)].iter().rev();
+            let verb =
+                before.find(|word| !is_any(word, &["into", "low_priority", "high_priority"]));
+            // A name directly after `(` is an argument of the function `replace(item.name, …)`, and
+            // not the target of a `REPLACE` statement.
+            same_name(all[*at], table)
+                && !self.text[..start].trim_end_matches(['`', '"', ' ']).ends_with('(')
+                && verb.is_some_and(|verb| is_any(verb, &["insert", "ignore", "replace"]))
+        };
+        let columns = |at: usize| {
+            let end = all[at].as_ptr().addr() - self.text.as_ptr().addr() + all[at].len();
+            let has_list =
+                self.text[end..].trim_start_matches(['`', '"']).trim_start().starts_with('(');
+            let list = all[at + 1..].iter().copied().take_while(|word| {
+                !is_any(word, &["values", "select"]) && (has_list || !same_name(word, "value"))
+            });
+            Some(Vec::from_iter(list)).filter(|list| !list.is_empty())
+        };
+        (1..all.len()).filter(is_target).map(columns).collect()
+    }
+
+    /// Whether the object copies whole rows of `table` into another table, as `INSERT … SELECT *`
+    /// does.
+    pub(crate) fn copies_rows(&self, table: &str) -> bool {
+        self.counts_columns() || copies_rows(&self.text, table)
+    }
+
+    /// Whether the columns that the object uses can be found only by searching its SQL text.
+    pub(crate) fn is_code(&self) -> bool {
+        !matches!(self.tie, Tie::Bound | Tie::Grant | Tie::Event)
+    }
+
+    pub(crate) fn uses(&self, column: &str) -> bool {
+        if self.tie == Tie::Row {
+            self.hides(column)
+        } else if self.is_code() {
+            names(&self.text, column)
+        } else {
+            same_name(&self.text, column)
+        }
+    }
+
+    /// Whether the object removes `column` from whole rows by name, as in
+    /// `to_jsonb(item) - 'password'`. After a rename, it would expose the values under the new
+    /// name.
+    fn hides(&self, column: &str) -> bool {
+        let code = self.compact();
+        let takes_list = code.contains("-array[") || code.contains("-'{");
+        code.contains(&format!("-'{}'", column.to_lowercase()))
+            || takes_list && names(&self.text, column)
+    }
+
+    /// Whether the object is a trigger that passes on all columns by position (`NEW.*` or `OLD.*`),
+    /// and so fails once the table has another column.
+    pub(crate) fn counts_columns(&self) -> bool {
+        let code = self.compact().replace("old.*", "new.*");
+        matches!(self.tie, Tie::Earlier | Tie::Later | Tie::After)
+            && ["selectnew.*", "values(new.*", ",new.*"].iter().any(|form| code.contains(form))
+    }
+
+    /// Returns the object's SQL in lower case, without whitespace.
+    fn compact(&self) -> String {
+        self.text.to_lowercase().split_whitespace().collect()
+    }
+
+    /// Whether the database updates the object automatically when a name that it uses is renamed.
+    pub(crate) fn follows_renames(&self, kind: Kind) -> bool {
+        match self.tie {
+            Tie::Grant => kind.renames_in_grants(),
+            _ => !self.is_code() || kind.renames_in_code(),
+        }
+    }
+
+    /// Whether the object conflicts with a doudou trigger that writes `column`: it would miss the
+    /// written value, overwrite it, or expose a value that it is meant to hide.
+    pub(crate) fn competes_for(&self, column: &str) -> bool {
+        matches!(self.tie, Tie::Event | Tie::Earlier | Tie::Later | Tie::Unordered)
+            && self.uses(column)
+            || self.hides(column)
+    }
+
+    /// Whether the object is an update trigger that the `UPDATE` inside a doudou trigger would
+    /// fire, as if the application had updated the row.
+    pub(crate) fn sees_our_updates(&self) -> bool {
+        let head = words(&self.text).take_while(|word| !same_name(word, "on"));
+        self.tie == Tie::Unordered && head.last().is_some_and(|event| same_name(event, "update"))
+    }
+}
+
+fn is_letter(letter: char) -> bool {
+    letter.is_alphanumeric() || letter == '_'
+}
+
+fn words(code: &str) -> impl Iterator<Item = &str> {
+    code.split(|letter| !is_letter(letter)).filter(|word| !word.is_empty())
+}
+
+/// Whether SQL contains `name` as a word, other than as an alias after `AS`. String literals are
+/// searched too, because they may be run as dynamic SQL.
+fn names(code: &str, name: &str) -> bool {
+    if !name.chars().all(is_letter) {
+        return code.contains(name);
+    }
+    let previous = std::iter::once("").chain(words(code));
+    previous
+        .zip(words(code))
+        .any(|(previous, word)| same_name(word, name) && !same_name(previous, "as"))
+}
+
+/// Whether SQL contains the qualified name `database.table`.
+fn qualifies(code: &str, database: &str, table: &str) -> bool {
+    let spaced = |text: &str| format!(" {} ", Vec::from_iter(words(text)).join(" ").to_lowercase());
+    spaced(code).contains(&spaced(&format!("{database}.{table}")))
+}

@@ -1,0 +1,179 @@
+//! Judges the SQL of fills, constraints and unmanaged objects by its tokens, on any database.
+
+use crate::declared::Table;
+use crate::declared::names::same_name;
+use crate::lexer::{self, Kind, Syntax, Token, is_at};
+
+/// The keywords and functions whose results change, apart from calls without arguments.
+const VOLATILE: &str = "select nextval now sysdate current_timestamp current_date current_time \
+                        localtime localtimestamp utc_timestamp utc_date utc_time rand random \
+                        randomblob random_bytes gen_random_bytes gen_salt pgp_sym_encrypt \
+                        'now' \"now\"";
+
+/// Returns the tokens with the strings, but without the comments.
+fn tokens(sql: &str, syntax: Syntax) -> Vec<Token<'_>> {
+    lexer::with_comments(sql, syntax).filter(|token| token.kind != Kind::Comment).collect()
+}
+
+/// Whether `test` holds for the tokens of SQL. The databases disagree on where a string with a
+/// backslash or a dollar quote ends, so each reading counts.
+fn in_any_reading(sql: &str, test: impl Fn(&[Token<'_>]) -> bool) -> bool {
+    let dollars = Syntax { has_dollar_quotes: true, ..Syntax::COMMON };
+    [Syntax::COMMON, Syntax::BACKTICKS, dollars]
+        .into_iter()
+        .any(|syntax| test(&tokens(sql, syntax)))
+}
+
+/// Whether SQL contains `name` as an identifier, quoted or not. String literals are skipped.
+pub(crate) fn mentions(sql: &str, name: &str) -> bool {
+    // The text of a rule has such a name without quotes.
+    if name.contains(|letter: char| !letter.is_alphanumeric() && letter != '_') {
+        return sql.contains(name);
+    }
+    lexer::code(sql, Syntax::COMMON)
+        .filter_map(|token| token.name())
+        .any(|word| same_name(&word, name))
+}
+
+/// Whether SQL has an operator of several characters, such as `::`.
+pub(crate) fn has_operator(sql: &str, operator: &str) -> bool {
+    let is_it =
+        |token: &Token<'_>| token.kind == Kind::Symbol && sql[token.start..].starts_with(operator);
+    in_any_reading(sql, |tokens| tokens.iter().any(is_it))
+}
+
+/// Whether SQL begins with a call of `function`.
+pub(crate) fn begins_with_call(sql: &str, function: &str) -> bool {
+    matches!(&tokens(sql, Syntax::COMMON)[..], [name, next, ..] if name.is(function) && next.is("("))
+}
+
+fn has_call_without_arguments(sql: &str) -> bool {
+    in_any_reading(sql, |tokens| tokens.windows(2).any(|pair| pair[0].is("(") && pair[1].is(")")))
+}
+
+/// Whether an expression may give another result for the same row.
+pub(crate) fn is_volatile(sql: &str) -> bool {
+    has_call_without_arguments(sql)
+        || in_any_reading(sql, |tokens| tokens.iter().any(|token| token.is(VOLATILE)))
+}
+
+/// Whether a `fill` expression is a constant, such as a literal or a cast of one: it has no
+/// subquery, no call without arguments and no column of `table`.
+pub(crate) fn is_constant(sql: &str, table: &Table) -> bool {
+    !mentions(sql, "select")
+        && !has_call_without_arguments(sql)
+        && !table.columns.iter().any(|column| mentions(sql, &column.name))
+}
+
+/// Returns the length of the name at the start, which may be qualified as in `a.b.c`.
+fn path_length(tokens: &[Token<'_>]) -> usize {
+    1 + 2 * tokens[1..].chunks_exact(2).take_while(|pair| pair[0].is(".")).count()
+}
+
+/// Removes other tables' columns, such as `t.id`, from SQL that has a subquery. A column belongs to
+/// another table if its qualifier isn't one of the names in `own`.
+pub(crate) fn without_other_tables(sql: &str, own: [&str; 2]) -> String {
+    if !mentions(sql, "select") {
+        return sql.to_owned();
+    }
+    let (tokens, mut kept, mut end) = (tokens(sql, Syntax::COMMON), String::new(), 0);
+    let mut rest = &tokens[..];
+    while !rest.is_empty() {
+        let path;
+        (path, rest) = rest.split_at(path_length(rest));
+        if let [.., qualifier, _, column] = path
+            && qualifier.name().is_some_and(|name| !own.iter().any(|own| same_name(own, &name)))
+        {
+            kept += &sql[end..path[0].start];
+            end = column.range().end;
+        }
+    }
+    kept + &sql[end..]
+}
+
+/// Whether a statement inserts whole rows of `table` into another table, as `INSERT … SELECT *`
+/// does. Strings count too, because they may run as dynamic SQL.
+pub(crate) fn copies_rows(code: &str, table: &str) -> bool {
+    let copies = |statement: &[Token<'_>]| {
+        let into = statement.iter().position(|token| token.is("INTO")).unwrap_or(statement.len());
+        // The rows that `EXISTS` tests are not inserted.
+        let gives_rows = |at: &usize| {
+            statement[*at].is("SELECT") && !is_at(statement, at.saturating_sub(2), "EXISTS")
+        };
+        let mut queries = (into..statement.len()).filter(gives_rows);
+        queries.any(|at| takes_all_of(&statement[at..], table) == Some(true))
+    };
+    [code, &code.replace(['\'', '$'], " ")]
+        .iter()
+        .any(|code| in_any_reading(code, |tokens| tokens.split(|token| token.is(";")).any(copies)))
+}
+
+/// Whether the query at the start selects `*` from `table`.
+fn takes_all_of(query: &[Token<'_>], table: &str) -> Option<bool> {
+    let mut depth = 0;
+    let outer = query.iter().map_while(|token| {
+        depth += i32::from(token.is("(")) - i32::from(token.is(")"));
+        (depth >= 0).then_some((depth == 0).then_some(*token))
+    });
+    let outer = Vec::from_iter(outer.flatten());
+    let from = outer.iter().position(|token| token.is("FROM"))?;
+    let source = outer.get(from + 1..).filter(|source| !source.is_empty())?;
+    let has_star = (0..from).any(|at| outer[at].is("*") && is_at(&outer, at + 1, ", FROM"));
+    Some(has_star && same_name(&source[path_length(source) - 1].name()?, table))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_is_found_outside_literals() {
+        for sql in ["length(Body)", "t.\"body\" || 'it''s'", "`body`+1"] {
+            assert!(mentions(sql, "body"), "{sql}");
+        }
+        for sql in ["'body'", "somebody", "body_text", "'a''body'"] {
+            assert!(!mentions(sql, "body"), "{sql}");
+        }
+        assert!(mentions("\"full name\" || ''", "full name"));
+    }
+
+    #[test]
+    fn strings_and_comments_are_no_code() {
+        for sql in
+            ["uuid( )", "now(6)", "datetime('NOW')", r"concat('it\'s', uuid())", "$$it's$$ || f()"]
+        {
+            assert!(is_volatile(sql), "{sql}");
+        }
+        for sql in ["':-()'", "lower('a') /* now() */"] {
+            assert!(!is_volatile(sql) && is_constant(sql, &Table::default()), "{sql}");
+        }
+        assert!(has_operator("a::int", "::") && !has_operator("a || '::1'", "::"));
+        assert!(!begins_with_call("coalesced + 1", "coalesce"));
+        let sql = "(SELECT `a b`.x FROM `a b` WHERE s.t.y = own.z AND w = 't.v')";
+        let expected = "(SELECT  FROM `a b` WHERE  = own.z AND w = 't.v')";
+        assert_eq!(without_other_tables(sql, ["own", "own"]), expected);
+    }
+
+    #[test]
+    fn a_copy_of_whole_rows_is_found_whatever_the_names() {
+        for sql in [
+            "BEGIN INSERT INTO copy SELECT * FROM `db`.`item`; END",
+            "insert into selection select i.*, valid_from from item i",
+            "INSERT INTO copy SELECT extract(year FROM at), item.* FROM item",
+            "INSERT INTO copy WITH one AS (SELECT 1) SELECT * FROM item",
+            "INSERT INTO copy WITH old AS (SELECT * FROM item) SELECT * FROM old",
+            "EXECUTE $q$INSERT INTO copy SELECT * FROM item$q$",
+            "EXECUTE 'INSERT INTO copy (SELECT * FROM item)'",
+        ] {
+            assert!(copies_rows(sql, "item"), "{sql}");
+        }
+        for sql in [
+            "INSERT INTO copy SELECT count(*) FROM item",
+            "INSERT INTO copy SELECT * FROM items",
+            "INSERT INTO copy VALUES (EXISTS (SELECT * FROM item))",
+            "SELECT pinto, selected, item.* FROM item",
+        ] {
+            assert!(!copies_rows(sql, "item"), "{sql}");
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! A version of a program, as recorded in the database.
+
+use std::collections::BTreeMap;
+use std::hash::Hasher as _;
+use std::time::Duration;
+
+use super::usage::{TableUse, former_names};
+use crate::Kind;
+use crate::declared::Table;
+
+/// The suffix of the name of a version that runs in development.
+pub const DEVELOPMENT: &str = " in development";
+
+/// The version name of the placeholder for a program that used a table before versions were
+/// recorded.
+pub(crate) const UNRECORDED: &str = "unrecorded";
+
+/// The version name that marks a record as an external reader, and not a program version.
+pub(crate) const READER: &str = "(reader)";
+
+/// A version of a program, with the tables that it uses.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Version {
+    /// The name of the program. It is empty if the record stands for a run of `doudou ddl sync`.
+    pub service: String,
+    /// The name of the version.
+    pub name: String,
+    /// A hash of the service name, the version name and the tables. Two builds with the same
+    /// version name but different tables have different ids.
+    pub id: String,
+    /// The time since the version's last heartbeat.
+    pub absent_for: Duration,
+    /// How much longer the schema is kept compatible with this version if it sends no further
+    /// heartbeat. `None` if it doesn't count as running.
+    pub needed_for: Option<Duration>,
+    /// Whether the version has ever completed a startup on this database.
+    pub(crate) has_started: bool,
+    /// A sequence number that orders versions by when they were first recorded.
+    pub(crate) position: u64,
+    pub(crate) tables: BTreeMap<String, TableUse>,
+}
+
+impl Version {
+    /// Creates a version that counts as running for the rollback window `window`.
+    #[must_use]
+    pub fn new(service: &str, name: &str, kind: Kind, tables: &[Table], window: Duration) -> Self {
+        let tables = tables.iter().map(|table| TableUse::of(kind, table));
+        let mut version = Self {
+            service: service.to_owned(),
+            name: name.to_owned(),
+            id: String::new(),
+            absent_for: Duration::ZERO,
+            needed_for: Some(window),
+            has_started: true,
+            position: u64::MAX,
+            tables: tables.map(|table| (table.name.clone(), table)).collect(),
+        };
+        let identities = Vec::from_iter(version.tables.values().map(TableUse::identity));
+        version.id =
+            fingerprint(&[service, name, &serde_json::to_string(&identities).unwrap_or_default()]);
+        version
+    }
+
+    /// Returns the version's name for messages: `shop 1.2.0 (3f2a9c)`.
+    #[must_use]
+    pub fn label(&self) -> String {
+        match &*self.service {
+            "" => self.name.clone(),
+            reader if self.is_reader() => format!("the reader {reader}"),
+            service => format!("{service} {} ({})", self.name, self.short_id()),
+        }
+    }
+
+    pub(crate) fn short_id(&self) -> String {
+        format!("{:.6}", self.id)
+    }
+
+    /// Whether this is an external reader, whose columns are kept until its record is deleted.
+    #[must_use]
+    pub fn is_reader(&self) -> bool {
+        self.name == READER
+    }
+
+    /// Returns the columns that this version uses, as `table.column`.
+    pub fn columns(&self) -> impl Iterator<Item = String> {
+        self.tables.values().flat_map(|table| {
+            table.columns.iter().map(|column| format!("{}.{}", table.name, column.name))
+        })
+    }
+
+    /// Whether this version's structs were applied to the database: it has completed a startup, or
+    /// it stands for a run of `doudou ddl sync`.
+    pub(crate) fn was_applied(&self) -> bool {
+        (self.has_started || self.service.is_empty()) && !self.is_reader()
+    }
+
+    /// Whether this version ran in development mode, in which migrations don't wait for other
+    /// versions.
+    pub(crate) fn is_development(&self) -> bool {
+        self.name.ends_with(DEVELOPMENT)
+    }
+
+    pub(crate) fn has_structs_of(&self, other: &Self) -> bool {
+        !self.is_reader()
+            && self
+                .tables
+                .values()
+                .map(TableUse::form)
+                .eq(other.tables.values().map(TableUse::form))
+    }
+
+    pub(crate) fn json(&self) -> String {
+        serde_json::to_string(&Vec::from_iter(self.tables.values())).unwrap_or_default()
+    }
+
+    /// Returns this version's declaration of `table`, which it may know under the same, a former or
+    /// a later name.
+    pub(crate) fn table(&self, table: &Table) -> Option<&TableUse> {
+        let name = table.full_name().to_string();
+        (self.tables.get(&name))
+            .or_else(|| former_names(table).find_map(|former| self.tables.get(&former)))
+            .or_else(|| self.tables.values().find(|used| used.was_called(&name)))
+    }
+
+    /// Whether this version is later than `other`. Dotted version numbers decide if both have one
+    /// and they differ. Otherwise the version that was recorded later is the later one.
+    pub(crate) fn follows(&self, other: &Self) -> bool {
+        let numbers = |name: &str| -> Option<Vec<u64>> {
+            let name = name.trim_start_matches('v');
+            name.contains('.')
+                .then(|| name.split('.').map(|number| number.parse().ok()).collect())?
+        };
+        match numbers(&self.name).zip(numbers(&other.name)) {
+            Some((own, others)) if own != others => own > others,
+            _ => self.position > other.position,
+        }
+    }
+}
+
+/// Returns the 64-bit FNV-1a hash of the parts, in hexadecimal digits.
+#[must_use]
+pub fn fingerprint(parts: &[&str]) -> String {
+    let mut hasher = fnv::FnvHasher::default();
+    for part in parts {
+        hasher.write(part.as_bytes());
+        hasher.write_u8(0);
+    }
+    let hash = hasher.finish();
+    format!("{hash:016x}")
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn stored_fingerprints_stay_the_same() {
+        assert_eq!(super::fingerprint(&["a", "bc"]), "401801fc84f3ca79");
+    }
+}

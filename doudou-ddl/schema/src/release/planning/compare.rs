@@ -1,0 +1,93 @@
+//! Predicts a zero-downtime migration from two versions' structs, without a database.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::Kind;
+use crate::declared::Table;
+use crate::plan::Options;
+use crate::release::bridge::{self, Obstacles, Situation};
+use crate::release::facts::Facts;
+use crate::release::facts::former::{choose_former_names, without_history};
+use crate::release::model::difference::{Difference, Verdict, cost};
+use crate::release::model::finding::Finding;
+use crate::release::model::version::Version;
+use crate::release::records::store::Records;
+use crate::release::{Release, Role, Survey, checks};
+
+/// The prediction of a migration.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Comparison {
+    /// The schema changes, each with its verdict.
+    pub differences: Vec<Difference>,
+    /// The findings of the checks that need no database, as a service would report them.
+    pub findings: Vec<Finding>,
+}
+
+/// Returns the schema changes from the tables `old` to the tables `new`, each with its verdict,
+/// assuming that the old version is still running. The verdicts call that version `old_name`.
+#[must_use]
+pub fn compare(kind: Kind, old: &[Table], old_name: &str, new: &[Table]) -> Vec<Difference> {
+    compare_with(kind, old, old_name, new, None).differences
+}
+
+/// Like [`compare`], with the findings. With `edition`, which has the [numbered enums](super::Release::numbered_enums)
+/// of `new`, it applies the edition's rules as for tables that have rows.
+#[must_use]
+pub fn compare_with(
+    kind: Kind,
+    old: &[Table],
+    old_name: &str,
+    new: &[Table],
+    edition: Option<&BTreeSet<(String, String)>>,
+) -> Comparison {
+    let actual: Vec<_> = old.iter().map(without_history).collect();
+    let version =
+        Version { needed_for: None, ..Version::new("", old_name, kind, old, Duration::ZERO) };
+    let mut new = new.to_vec();
+    choose_former_names(&mut new, &actual);
+    let records = Records { versions: vec![version.clone()], ..Records::default() };
+    let facts = Facts { actual, ..Facts::new(kind, records, new) };
+    let mut bridge = bridge::bridge(&Situation {
+        facts: &facts,
+        role: Role::Recorded,
+        prunes: true,
+        restarted: None,
+        finishes_renames: false,
+        running: vec![&version],
+        readers: vec![&version],
+        previous: vec![&version],
+        successors: vec![None; facts.wanted.len()],
+        has_ancestor: true,
+        has_steps: false,
+        obstacles: &Obstacles::new(),
+        filled: &BTreeSet::new(),
+        kept: &BTreeSet::new(),
+        has_edition: edition.is_some(),
+    });
+    for table in &facts.wanted {
+        let Some(old) = facts.table_of(table) else { continue };
+        for column in &table.columns {
+            if old.column(&column.name).is_some_and(|old| old.comment != column.comment) {
+                bridge.note(
+                    table,
+                    format!("change the comment of `{}`", column.name),
+                    Verdict::Now,
+                );
+            }
+        }
+        if old.comment != table.comment {
+            bridge.note(table, "change the comment".to_owned(), Verdict::Now);
+        }
+        if old.row_format != table.row_format || old.options != table.options {
+            bridge.note(table, "change the storage".to_owned(), Verdict::Now).costs(cost::MAY_COPY);
+        }
+    }
+    let mut release = Release::new(Vec::new(), Options::default(), Role::Recorded, version);
+    release.has_edition = edition.is_some();
+    release.numbered_enums = edition.cloned().unwrap_or_default();
+    let survey = Survey { facts, bridge, has_started: false };
+    let findings = checks::predict(&release, &survey);
+    Comparison { differences: survey.bridge.differences, findings }
+}

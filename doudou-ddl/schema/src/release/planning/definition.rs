@@ -1,0 +1,139 @@
+//! Describes a table in lines of text, which a saved plan stores and shows when they differ.
+
+use std::collections::BTreeSet;
+
+use crate::declared::{
+    Action, Auto, Check, Column, DefaultValue, Deferral, Exclusion, ForeignKey, Generated, Index,
+    IndexPart, Nulls, Table, TableName, Type,
+};
+use crate::release::model::rule::Rule;
+use crate::release::model::usage::default_text;
+
+/// Lists the fields of a struct that are set, as `, name` or `, name = value`. Each other field must
+/// be named after `except`, so that a new attribute doesn't compile until saved plans compare it.
+macro_rules! attributes {
+    ($value:ident: $ty:ident, $($field:ident)*; except $($other:ident)*) => {{
+        let $ty { $($field,)* $($other: _,)* } = $value;
+        [$($field.attribute(stringify!($field))),*].concat()
+    }};
+}
+
+/// Returns a line for each column, index and constraint, and one for the options of the table.
+pub(crate) fn definition(table: &Table) -> Vec<String> {
+    let options = attributes!(table: Table,
+        renamed_from earlier_names comment partition_by partition_of inherits is_unlogged engine
+        charset collation row_format options has_wide_columns distributes_tenants is_view;
+        except name namespace columns primary_key indexes foreign_keys checks exclusions);
+    let options = format!("name `{}`{options}", table.full_name());
+    let rules = BTreeSet::from_iter(Rule::all(table).map(rule));
+    table.columns.iter().map(column).chain(rules).chain([options]).collect()
+}
+
+fn column(column: &Column) -> String {
+    let attributes = attributes!(column: Column,
+        sql_type unsigned zerofill nullable default on_update auto sequence generated charset
+        collation invisible srid extra comment is_tenant renamed_from earlier_names renamed_labels
+        fill down;
+        except name ty is_comment_stated);
+    format!("column `{}`: {}{attributes}", column.name, column.ty.text())
+}
+
+fn rule(rule: Rule<'_>) -> String {
+    let part = |(part, number): (&IndexPart, u32)| {
+        let all = attributes!(part: IndexPart, prefix collation ops descending nulls; except key);
+        all.strip_prefix(", ").map(|all| format!("; part {number}: {all}"))
+    };
+    let attributes = match rule {
+        Rule::Index(index) => {
+            let whole = attributes!(index: Index,
+                name method include options nulls_not_distinct is_constraint deferral parser
+                language key_block_size comment invisible;
+                except is_named kind parts condition);
+            whole + &String::from_iter(index.parts.iter().zip(1..).filter_map(part))
+        }
+        Rule::Foreign(key) => attributes!(key: ForeignKey,
+            references name on_delete on_delete_sets on_update match_full deferral not_valid
+            not_enforced is_virtual;
+            except is_named columns parent),
+        Rule::Check(check) => {
+            attributes!(check: Check, name column not_valid no_inherit not_enforced; except expression)
+        }
+        Rule::Exclusion(exclusion) => attributes!(exclusion: Exclusion, name; except definition),
+    };
+    format!("{}{attributes}", rule.text())
+}
+
+/// The value of an attribute.
+trait Value {
+    /// Returns the value as text, which is empty if the attribute isn't set.
+    fn text(&self) -> String;
+
+    fn attribute(&self, name: &str) -> String {
+        match &*self.text() {
+            "" => String::new(),
+            "true" => format!(", {name}"),
+            text => format!(", {name} = {text}"),
+        }
+    }
+}
+
+macro_rules! values {
+    ($value:ident; $($ty:ty => $text:expr,)*) => {$(
+        impl Value for $ty {
+            fn text(&self) -> String {
+                let $value = self;
+                $text.into()
+            }
+        }
+    )*};
+}
+
+values! { value;
+    bool => if *value { "true" } else { "" },
+    u32 => value.to_string(),
+    String => value,
+    TableName => value.to_string(),
+    Action => value.as_sql(),
+    Generated => format!("({}){}", value.expression, value.stored.attribute("stored")),
+    DefaultValue => default_text(value),
+    Auto => match value {
+        Auto::ByDefault => "true",
+        Auto::Always => "always",
+        Auto::Serial => "serial",
+    },
+    Nulls => match value {
+        Nulls::First => "first",
+        Nulls::Last => "last",
+    },
+    Deferral => match value {
+        Deferral::Never => "",
+        Deferral::Deferrable => "deferrable",
+        Deferral::Deferred => "deferred",
+    },
+    Type => match value {
+        Type::Int { bits, unsigned } => format!("{}{bits}", if *unsigned { 'u' } else { 'i' }),
+        Type::Enum { name, labels } => format!("enum {name} {}", labels.text()),
+        Type::List(item) => format!("list of {}", item.text()),
+        // The other variants have no fields, so this gives a single word.
+        simple => format!("{simple:?}").to_lowercase(),
+    },
+}
+
+impl<T: Value> Value for Option<T> {
+    fn text(&self) -> String {
+        self.iter().map(T::text).collect()
+    }
+}
+
+impl<T: Value> Value for Vec<T> {
+    fn text(&self) -> String {
+        let items = Vec::from_iter(self.iter().map(T::text)).join(", ");
+        if self.is_empty() { items } else { format!("({items})") }
+    }
+}
+
+impl<T: Value> Value for (T, String) {
+    fn text(&self) -> String {
+        format!("{}: {}", self.0.text(), self.1)
+    }
+}

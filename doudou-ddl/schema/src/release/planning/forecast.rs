@@ -1,0 +1,233 @@
+//! Predicts the SQL that a sync will run after its first plan, without changing the database.
+
+use crate::Connection;
+use crate::declared::Table;
+use crate::declared::names::same_name;
+use crate::plan::{
+    Allow, Change, Edit, Effect, Error, Object, Plan, Statement, Work, refused, split_alter,
+};
+use crate::release::bridge::Bridge;
+use crate::release::facts::former::without_history;
+use crate::release::model::expression::mentions;
+use crate::release::model::transition::Action;
+use crate::release::tasks::operations::Operation;
+use crate::release::{Pass, Release, Survey};
+
+/// The maximum number of passes that a forecast simulates.
+const HORIZON: usize = 24;
+
+/// The part of a sync that follows its first plan.
+#[derive(Debug, Default)]
+pub struct Forecast {
+    /// The SQL, in order. A statement may begin with its cost in a comment.
+    pub statements: Vec<String>,
+    /// The changes from the present tables to the final ones.
+    pub(crate) whole: Plan,
+    /// The drops after the first plan that need a permission or end a constraint, with their tables.
+    pub drops: Vec<(String, Change)>,
+    /// The statements that copy their table or block its writes for a scan, each with that cost.
+    pub heavy: Vec<(Statement, String)>,
+}
+
+impl Forecast {
+    /// Whether a later change drops or renames anything.
+    #[must_use]
+    pub fn drops_or_renames(&self) -> bool {
+        self.whole.drops_or_renames()
+    }
+}
+
+impl Release {
+    /// Returns the SQL that would follow the first plan.
+    ///
+    /// First come the statements for triggers, views and backfills of all passes. Then come the
+    /// remaining schema changes, planned as a single step from the current state of the database.
+    ///
+    /// # Errors
+    /// As [`Connection::plan`].
+    pub async fn forecast(
+        &self,
+        connection: &mut Connection,
+        pass: &Pass,
+    ) -> Result<Forecast, Error> {
+        let mut statements = Vec::new();
+        let mut whole = Plan::default();
+        let (mut drops, mut heavy) = (Vec::new(), Vec::new());
+        // A plan that only lacks a flag is reviewed, and then applied with it.
+        let is_hopeless = pass.has_refusals() || !refused(&pass.plan, Allow::ALL).is_empty();
+        if pass.survey.has_only_statements() || is_hopeless {
+            return Ok(Forecast::default());
+        }
+        let dialect = connection.dialect();
+        let mut release = self.clone();
+        let mut facts = pass.survey.facts.clone();
+        let mut bridge = release.decide(&facts);
+        let mut stale = bridge.stale.clone();
+        for _ in 0..HORIZON {
+            facts.actual = bridge.tables.iter().map(without_history).collect();
+            facts.faults.clear();
+            for (task, table) in bridge.due_tasks() {
+                statements.extend(task.statements(dialect, table));
+                facts
+                    .records
+                    .transitions
+                    .retain(|transition| transition.number != task.transition.number);
+                if let Some(Operation::Store(transition)) = task.operations(dialect, table).pop() {
+                    facts.records.transitions.push(transition);
+                }
+                let target = task.transition.target.clone();
+                match task.action {
+                    Action::Fill(_) => {
+                        _ = release.learned.filled.insert((table.name.clone(), target));
+                    }
+                    Action::ReplaceAlias => {
+                        let renamed =
+                            facts.actual.iter_mut().filter(|table| table.full_name() == task.table);
+                        renamed.for_each(|table| table.name.clone_from(&target));
+                    }
+                    _ => {}
+                }
+            }
+            bridge = release.decide(&facts);
+            stale.extend(bridge.stale.clone());
+            if bridge.tasks.is_empty() {
+                break;
+            }
+        }
+        let present = &pass.survey.bridge.tables;
+        let under_present_name = |(last, first): (&Table, &Table)| Table {
+            name: first.name.clone(),
+            renamed_from: first.renamed_from.clone(),
+            ..last.clone()
+        };
+        let tables = Vec::from_iter(bridge.tables.iter().zip(present).map(under_present_name));
+        match connection.plan(&tables, &release.options(&bridge, &facts)).await {
+            Ok(plan) => {
+                for later in &plan.statements {
+                    let table = tables
+                        .iter()
+                        .find(|table| same_name(&table.full_name().to_string(), &later.table));
+                    let Some(rest) = remainder(connection, later, &pass.plan, table) else {
+                        continue;
+                    };
+                    let comment = rest.cost.as_ref().map(|cost| format!("/* {cost} */ "));
+                    statements.push(comment.unwrap_or_default() + &rest.sql);
+                    if let Some(cost) = rest.cost.filter(|_| rest.is_heavy) {
+                        let mut statement = later.clone();
+                        statement.changes.retain(|change| {
+                            let name = change.object().kind_and_name().1;
+                            name.is_none_or(|name| mentions(&rest.sql, name))
+                        });
+                        let is_named = !statement.changes.is_empty();
+                        heavy.push((if is_named { statement } else { later.clone() }, cost));
+                    }
+                }
+                let bridge = Bridge { tables, stale, ..Bridge::default() };
+                let survey =
+                    Survey { facts: pass.survey.facts.clone(), bridge, has_started: false };
+                let mut last = Pass { plan, ..Pass::new(survey, &pass.allow) };
+                Box::pin(self.review_drops(connection, &mut last)).await?;
+                drops = later_drops(&pass.plan, &last);
+                whole = last.plan;
+            }
+            Err(error) => {
+                statements.push(format!("-- the later changes can't be planned yet: {error}"));
+            }
+        }
+        // Plan the first pass again: the connection remembers statement costs only for its latest
+        // plan, and the caller needs those of the first pass.
+        connection.plan(present, &self.options(&pass.survey.bridge, &pass.survey.facts)).await?;
+        connection.take_warnings();
+        Ok(Forecast { statements, whole, drops, heavy })
+    }
+}
+
+/// Returns the drops that `last` has and `first` lacks, without the old columns of renames.
+fn later_drops(first: &Plan, last: &Pass) -> Vec<(String, Change)> {
+    let is_later_drop = |(table, change): &(&str, &Change)| {
+        let is_stale = matches!(change.object(), Object::Column(name)
+            if last.survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase())));
+        let is_same = |(name, other): (&str, &Change)| {
+            name == *table && other.object == change.object && other.edit == change.edit
+        };
+        (change.allow == Some(Allow::Drop) || !change.lost_constraints.is_empty())
+            && !is_stale
+            && !first.changes_by_table().any(is_same)
+    };
+    let drops = last.plan.changes_by_table().filter(is_later_drop);
+    drops.map(|(table, change)| (table.to_owned(), change.clone())).collect()
+}
+
+/// The part of a later statement that the first plan doesn't already do.
+struct Remainder {
+    sql: String,
+    /// The cost as text, if rows are read or written.
+    cost: Option<String>,
+    /// See [`Cost::is_heavy`](crate::plan::Cost::is_heavy).
+    is_heavy: bool,
+}
+
+/// Returns `None` if the plan `first` leaves nothing of the statement `later`.
+fn remainder(
+    connection: &Connection,
+    later: &Statement,
+    first: &Plan,
+    table: Option<&Table>,
+) -> Option<Remainder> {
+    let dialect = connection.dialect();
+    let earlier = first.statements.iter().filter(|first| first.table == later.table);
+    if earlier.clone().any(|first| first.sql == later.sql) {
+        return None;
+    }
+    // The cost of `later` includes the first plan's changes, and the `NULL`s before the backfill.
+    let is_new = |change: &&Change| {
+        let mut done = earlier.clone().flat_map(|first| &first.changes);
+        !done.any(|done| done.object == change.object && done.edit == change.edit)
+    };
+    let new = Vec::from_iter(later.changes.iter().filter(is_new).map(|change| &change.edit));
+    let is_light = |edit: &&Edit| {
+        dialect.requires_in_place() && matches!(edit, Edit::NotNull { .. } | Edit::Drop(_))
+    };
+    let is_spared = later.effect() != Effect::Rebuild && new.iter().all(is_light);
+    let mut cost = connection.cost(later).filter(|cost| cost.work != Work::None && !is_spared);
+    cost.iter_mut().for_each(|cost| cost.is_estimate |= new.len() < later.changes.len());
+    let mut is_heavy = cost.is_some_and(|cost| cost.is_heavy());
+    let mut cost = cost.map(|cost| cost.to_string());
+    let mut requires =
+        new.iter().any(|edit| matches!(edit, Edit::NotNull { is_required: true, .. }));
+    let Some((head, clauses)) = split_alter(&later.sql) else {
+        return Some(Remainder { sql: later.sql.clone(), cost, is_heavy });
+    };
+    let changes = earlier.clone().flat_map(|first| &first.changes);
+    let added = Vec::from_iter(changes.filter_map(|change| {
+        let (Object::Column(name), Edit::Add(_)) = (change.object(), &change.edit) else {
+            return None;
+        };
+        table?.column(name)
+    }));
+    let done = Vec::from_iter(
+        earlier.filter_map(|first| split_alter(&first.sql)).flat_map(|(_, clauses)| clauses),
+    );
+    let mut rest = Vec::new();
+    for clause in clauses.into_iter().filter(|clause| !done.contains(clause)) {
+        // The first plan has added the column in a provisional form, so this clause is rewritten.
+        let is_its_clause =
+            |name| clause.starts_with(&format!("ADD COLUMN {} ", dialect.identifier(name)));
+        let Some(column) = added.iter().find(|column| is_its_clause(&column.name)) else {
+            rest.push(clause.to_owned());
+            continue;
+        };
+        rest.extend(dialect.redefine(column, &clause["ADD COLUMN ".len()..]));
+        requires |= !column.nullable;
+    }
+    if requires && !is_heavy {
+        is_heavy = !dialect.requires_in_place();
+        let work = if is_heavy { "copies" } else { "scans" };
+        cost = Some(format!("{work} the table (an estimate)"));
+    }
+    (!rest.is_empty()).then(|| Remainder {
+        sql: format!("{head} {}", rest.join(", ")),
+        cost,
+        is_heavy,
+    })
+}

@@ -1,0 +1,127 @@
+//! The migration history: which statements ran, when, and from which account and program. It is
+//! kept only in databases that record versions. An entry is written before its statements run, so a
+//! killed sync leaves one too. At its end, it keeps only those that have run.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use super::store;
+use crate::Connection;
+use crate::declared::names::HISTORY;
+use crate::lexer::{self, Syntax};
+use crate::plan::Error;
+
+/// An entry of the migration history.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Event {
+    /// The time at which the work began, in UTC by the database's clock.
+    pub started_at: String,
+    /// The database account that ran the work. It is empty if the database has no accounts.
+    pub account: String,
+    /// The program version or command that ran the work, with its operating system user and host.
+    pub caller: String,
+    /// The SQL that was run, or an SQL comment that describes other work.
+    pub statements: String,
+    /// The result: `done`, `stopped`, `failed: …`, or `begun` if the work still runs or was killed.
+    pub outcome: String,
+}
+
+/// Returns the latest `limit` entries of the migration history, oldest first.
+///
+/// # Errors
+/// A query fails.
+pub async fn read(connection: &mut Connection, limit: u32) -> Result<Vec<Event>, Error> {
+    if !store::exists(connection, HISTORY).await? {
+        return Ok(Vec::new());
+    }
+    let query = format!(
+        "SELECT {}, account, caller, statements, outcome FROM {HISTORY} \
+         ORDER BY started_at DESC, id DESC LIMIT {limit}",
+        connection.dialect().utc("started_at")
+    );
+    let rows = connection.query("reading the history", &query).await?;
+    let events = rows.into_iter().rev().map(|row| {
+        let [started_at, account, caller, statements, outcome] =
+            std::array::from_fn(|at| row[at].clone().unwrap_or_default());
+        Event { started_at, account, caller, statements, outcome }
+    });
+    Ok(events.collect())
+}
+
+/// Whether the migration history shows that a sync created the index or constraint `name` on
+/// `table`. A plain index is no evidence for a unique one of the same name.
+pub(crate) async fn has_created(
+    connection: &mut Connection,
+    table: &str,
+    name: &str,
+    is_unique: bool,
+) -> Result<bool, Error> {
+    if !store::exists(connection, HISTORY).await? {
+        return Ok(false);
+    }
+    let dialect = connection.dialect();
+    let [table, name] = [table, name].map(|name| dialect.identifier(name));
+    let query = format!(
+        "SELECT statements FROM {HISTORY} WHERE outcome = 'done' AND position({} IN statements) > 0 ORDER BY id",
+        dialect.string(&name)
+    );
+    let rows = connection.query("reading the history", &query).await?;
+    let syntax = if name.starts_with('`') { Syntax::BACKTICKS } else { Syntax::COMMON };
+    let entries = Vec::from_iter(
+        rows.iter().flatten().flatten().map(|sql| Vec::from_iter(lexer::code(sql, syntax))),
+    );
+    let clauses = entries
+        .iter()
+        .flat_map(|tokens| tokens.split(|token| token.is(";")))
+        .filter(|statement| statement.iter().any(|token| token.text == table))
+        .flat_map(|statement| statement.split(|token| token.is(",")));
+    // Only the first clause with this name counts. If that is a drop, the object was unmanaged,
+    // and a sync has merely dropped and recreated it.
+    let mut own = clauses.filter(|clause| {
+        clause.windows(2).any(|pair| {
+            pair[0].is("KEY INDEX CONSTRAINT CHECK CONCURRENTLY") && pair[1].text == name
+        })
+    });
+    Ok(own.next().is_some_and(|clause| {
+        let has = |words| clause.iter().any(|token| token.is(words));
+        !has("DROP") && (!is_unique || has("UNIQUE EXCLUDE"))
+    }))
+}
+
+pub(crate) async fn prepare(connection: &mut Connection) -> Result<(), Error> {
+    let (text, _) = connection.dialect().storage();
+    let columns = format!(
+        "id bigint NOT NULL PRIMARY KEY, started_at bigint NOT NULL, account {text} NOT NULL, \
+         caller {text} NOT NULL, statements {text} NOT NULL, outcome {text} NOT NULL"
+    );
+    store::create(connection, HISTORY, &columns).await
+}
+
+/// Adds an entry to the migration history, and returns its id.
+pub(crate) async fn add(
+    connection: &mut Connection,
+    program: &str,
+    statements: &str,
+    outcome: &str,
+) -> Result<u128, Error> {
+    prepare(connection).await?;
+    let variable = |names: [&str; 2]| names.into_iter().find_map(|name| std::env::var(name).ok());
+    let mut caller = program.to_owned();
+    caller.extend(variable(["USER", "USERNAME"]).map(|user| format!(", user {user}")));
+    caller.extend(variable(["HOSTNAME", "COMPUTERNAME"]).map(|host| format!(", host {host}")));
+    let id = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos();
+    let dialect = connection.dialect();
+    let insert = format!(
+        "INSERT INTO {HISTORY} (id, started_at, account, caller, statements, outcome) VALUES ({id}, {}, {}, {})",
+        dialect.now(),
+        dialect.account(),
+        [&caller, statements, outcome].map(|text| dialect.string(text)).join(", ")
+    );
+    connection.query("writing the history", &insert).await.map(|_| id)
+}
+
+/// Adds a history entry for a command that changes only doudou's own records, and runs no
+/// migration.
+pub(crate) async fn note(connection: &mut Connection, work: &str) -> Result<(), Error> {
+    add(connection, "doudou-ddl", &format!("-- {work}"), "done").await.map(drop)
+}

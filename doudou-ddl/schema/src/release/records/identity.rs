@@ -1,0 +1,68 @@
+//! Tells a database from all others, whatever address leads to it.
+//!
+//! The identity comes from the server, and isn't stored in a table: a plan is saved with an account
+//! that can't write, and a restored dump must count as another database.
+
+use serde::{Deserialize, Serialize};
+
+use crate::Connection;
+use crate::plan::Error;
+use crate::release::model::version::fingerprint;
+
+/// Hashes of a database's name together with its server, its process and its cluster.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Identity {
+    /// `None` for a file, or if the server doesn't tell.
+    server: Option<String>,
+    process: Option<String>,
+    cluster: Option<String>,
+}
+
+impl Identity {
+    /// Asks the server.
+    ///
+    /// # Errors
+    /// The connection is lost.
+    pub async fn read(connection: &mut Connection) -> Result<Self, Error> {
+        let dialect = connection.dialect();
+        Ok(Self {
+            server: hash(connection, dialect.server_identity()).await?,
+            process: hash(connection, dialect.process_identity()).await?,
+            cluster: hash(connection, dialect.cluster_identity()).await?,
+        })
+    }
+
+    /// Returns a name for the database at `place` that is unique, and survives a restart.
+    #[must_use]
+    pub fn key(&self, place: &str) -> String {
+        fingerprint(&[self.server.as_deref().unwrap_or_default(), place])
+    }
+
+    /// Whether both are the same database. The address decides if a server doesn't tell. It must
+    /// also agree for two nodes of a cluster, because clusters are often set up with the same name.
+    #[must_use]
+    pub fn is(&self, other: &Self, has_same_address: bool) -> bool {
+        let is_peer = self.cluster.is_some() && self.cluster == other.cluster;
+        match (&self.server, &other.server) {
+            (Some(own), Some(theirs)) => match has_same_address {
+                true => own == theirs || is_peer,
+                false => own == theirs && self.process == other.process,
+            },
+            _ => has_same_address,
+        }
+    }
+}
+
+async fn hash(connection: &mut Connection, queries: &[&str]) -> Result<Option<String>, Error> {
+    let mut values = Vec::new();
+    for query in queries {
+        match connection.query("identifying the server", query).await {
+            Ok(rows) => values.extend(rows.into_iter().flatten().flatten()),
+            // A proxy may not know the statement, or the account may not run it.
+            Err(Error::Server { .. }) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    let parts = values.iter().map(String::as_str).chain([connection.database()]);
+    Ok((!values.is_empty()).then(|| fingerprint(&Vec::from_iter(parts))))
+}

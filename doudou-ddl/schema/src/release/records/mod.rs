@@ -1,0 +1,157 @@
+//! Records in the database which program versions and external readers use the tables.
+
+pub mod history;
+pub(crate) mod identity;
+pub mod protection;
+pub(crate) mod store;
+
+use std::collections::{BTreeSet, HashMap};
+use std::time::Duration;
+
+use crate::Connection;
+use crate::declared::Table;
+use crate::declared::names::{HISTORY, STEPS, VERSIONS, same_name};
+use crate::plan::{ApplyOptions, Error};
+use crate::release::model::version::{READER, Version};
+
+/// The rollback window stored for an external reader. It is so long that programs which treat the
+/// reader as an ordinary version never see it expire.
+const CENTURY: Duration = Duration::from_hours(100 * 365 * 24);
+
+/// Creates the tables for version records and the migration history, on behalf of a service whose
+/// own database account may not create tables.
+///
+/// # Errors
+/// The account can't create them either.
+pub async fn create(connection: &mut Connection) -> Result<(), Error> {
+    store::prepare(connection, true).await?;
+    history::prepare(connection).await
+}
+
+/// Returns the names of the tables that [`create`] would create.
+///
+/// # Errors
+/// A query fails.
+pub async fn missing(connection: &mut Connection) -> Result<Vec<&'static str>, Error> {
+    let mut missing = Vec::new();
+    for name in [VERSIONS, STEPS, HISTORY] {
+        missing.extend((!store::exists(connection, name).await?).then_some(name));
+    }
+    Ok(missing)
+}
+
+/// Like [`create`], and records what the structs of `version` declare, so that a later sync knows
+/// those objects from unmanaged ones.
+///
+/// # Errors
+/// As [`create`].
+pub async fn begin(connection: &mut Connection, version: &Version) -> Result<(), Error> {
+    create(connection).await?;
+    store::add_baseline(connection, version).await
+}
+
+/// Returns the fields of the structs that lack a column in the `existing` tables, and that no record
+/// shows to have had one, as `table.column`. They may be new, and await their first sync.
+///
+/// # Errors
+/// A query fails.
+pub async fn unsynced_fields(
+    connection: &mut Connection,
+    declared: &[Table],
+    existing: &[Table],
+) -> Result<Vec<String>, Error> {
+    let existing = HashMap::<_, _>::from_iter(existing.iter().map(|it| (it.full_name(), it)));
+    let mut missing = Vec::new();
+    for own in declared {
+        let Some(actual) = existing.get(&own.full_name()) else { continue };
+        let exists = |name: &String| actual.columns.iter().any(|it| same_name(&it.name, name));
+        let fields = own.columns.iter().filter(|field| {
+            !field.is_tenant && !field.renamed_from.iter().chain([&field.name]).any(exists)
+        });
+        missing.extend(fields.map(|field| (own, field)));
+    }
+    if !missing.is_empty() {
+        let mut records = store::read(connection).await?;
+        records.versions.retain(Version::was_applied);
+        missing.retain(|(own, field)| {
+            records.declarations(own).all(|used| used.column(&field.name).is_none())
+        });
+    }
+    Ok(missing.iter().map(|(own, field)| format!("{}.{}", own.full_name(), field.name)).collect())
+}
+
+/// Returns the recorded program versions that have completed a startup, and the external readers.
+///
+/// An external reader is a program without doudou, such as a reporting tool, whose columns were
+/// registered with [`add_reader`]. It is returned as a [`Version`] too.
+///
+/// # Errors
+/// A query fails.
+pub async fn list(connection: &mut Connection) -> Result<Vec<Version>, Error> {
+    let mut versions = store::read(connection).await?.versions;
+    versions.retain(|version| version.has_started);
+    Ok(versions)
+}
+
+/// Registers an external reader, so that migrations keep the columns that it uses.
+///
+/// An earlier reader with the same name is replaced. Each entry of `uses` is `table.column`, or
+/// `table` for all its columns.
+///
+/// # Errors
+/// A table or a column doesn't exist, or a query fails.
+pub async fn add_reader(
+    connection: &mut Connection,
+    name: &str,
+    uses: &[String],
+) -> Result<(), Error> {
+    let _guard = connection.lock(ApplyOptions::default().wait).await?;
+    let mut tables = connection.describe_like(&[], "").await?.tables;
+    connection.take_warnings();
+    let mut unknown = BTreeSet::from_iter(uses);
+    for table in &mut tables {
+        let whole = table.full_name().to_string();
+        table.columns.retain(|column| {
+            let names = [whole.clone(), format!("{whole}.{}", column.name)];
+            unknown.retain(|name| !names.contains(name));
+            uses.iter().any(|name| names.contains(name))
+        });
+    }
+    if let Some(name) = unknown.first() {
+        return Err(Error::Options(format!(
+            "the database has no `{name}`; write `table` or `table.column`, with the table's prefix"
+        )));
+    }
+    tables.retain(|table| !table.columns.is_empty());
+    create(connection).await?;
+    let reader = Version::new(name, READER, connection.kind(), &tables, CENTURY);
+    store::add_version(connection, &reader, Some(CENTURY)).await?;
+    for earlier in list(connection).await? {
+        if earlier.is_reader() && earlier.service == name && earlier.id != reader.id {
+            store::remove_version(connection, &earlier.id).await?;
+        }
+    }
+    history::note(connection, &format!("register the reader {name}: {}", uses.join(", "))).await
+}
+
+/// Deletes the records of the external reader or service called `name`, or of the version with that
+/// short id. Returns their labels. A version that is still running will record itself again.
+///
+/// # Errors
+/// No record has that name or id, or a query fails.
+pub async fn forget(connection: &mut Connection, name: &str) -> Result<Vec<String>, Error> {
+    let _guard = connection.lock(ApplyOptions::default().wait).await?;
+    let mut labels = Vec::new();
+    for version in store::read(connection).await?.versions {
+        if !name.is_empty() && version.service == name || version.short_id() == name {
+            store::remove_version(connection, &version.id).await?;
+            labels.push(version.label());
+        }
+    }
+    if labels.is_empty() {
+        return Err(Error::Options(format!(
+            "no reader, service or version is recorded as `{name}`; `doudou ddl versions` lists them"
+        )));
+    }
+    history::note(connection, &format!("forget {}", labels.join(", "))).await.map(|()| labels)
+}

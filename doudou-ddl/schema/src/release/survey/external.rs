@@ -1,0 +1,65 @@
+//! Keeps a sync away from the tables that another program owns.
+//!
+//! They are compared as usual, so that a version which can't work with them doesn't start. But they
+//! are left out of the plan, and each difference is resolved by changing the struct.
+
+use crate::matching::is_listed;
+use crate::release::Release;
+use crate::release::bridge::Bridge;
+use crate::release::facts::Facts;
+use crate::release::model::difference::Verdict;
+use crate::release::model::usage::former_names;
+
+const MISSING: &str = "another program owns the table, so run that program's migration, or take the \
+    table over: remove it from `external-tables` in Cargo.toml";
+
+/// `sync --reverse` can't remove the keys that `#[dd(tenant)]` implies.
+const TENANT_KEYS: &str = "; a key with the tenant column needs a migration of that program, whose \
+    SQL `doudou ddl check` shows, or `across_tenants`, which lets a row refer to another tenant's";
+
+impl Release {
+    /// Whether another program owns a table, also one that its struct would rename.
+    #[must_use]
+    pub fn is_external(&self, table: &str) -> bool {
+        let is_listed = |name: &str| is_listed(&self.external_tables, &self.options.prefix, name);
+        let renamed = self.tables.iter().filter(|own| own.renamed_from.is_some());
+        let mut own = renamed.filter(|own| own.full_name().to_string() == table);
+        !self.external_tables.is_empty()
+            && (is_listed(table) || own.any(|own| former_names(own).any(|name| is_listed(&name))))
+    }
+
+    /// Returns the cure for a difference in such a table.
+    #[must_use]
+    pub fn external_advice(&self) -> String {
+        let pre = match &*self.options.prefix {
+            "" => String::new(),
+            prefix => format!("--pre={prefix} "),
+        };
+        format!(
+            "another program owns the table, so update the struct with `doudou ddl {pre}sync \
+             --reverse`, or take the table over: remove it from `external-tables` in Cargo.toml"
+        )
+    }
+
+    pub(crate) fn leave_external(&self, facts: &Facts, bridge: &mut Bridge) {
+        if self.external_tables.is_empty() {
+            return;
+        }
+        bridge.tables.retain(|table| !self.is_external(&table.full_name().to_string()));
+        bridge.tasks.retain(|task| !self.is_external(&task.table.to_string()));
+        for difference in bridge.differences.iter_mut().filter(|it| self.is_external(&it.table)) {
+            let verdict = if difference.is_needed { Verdict::refused } else { Verdict::Left };
+            let own = facts.wanted.iter().find(|it| it.full_name().to_string() == difference.table);
+            let mut advice = self.external_advice();
+            if own.is_some_and(|own| facts.table_of(own).is_none()) {
+                advice = MISSING.to_owned();
+            } else if difference.is_needed
+                && own.is_some_and(|own| own.columns.iter().any(|column| column.is_tenant))
+            {
+                advice += TENANT_KEYS;
+            }
+            difference.verdict = verdict(advice);
+            difference.caution = None;
+        }
+    }
+}

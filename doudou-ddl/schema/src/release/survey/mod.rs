@@ -1,0 +1,156 @@
+//! Describes what a sync does next: the verdict on each difference, and the pass that follows.
+
+mod breakage;
+mod decide;
+mod external;
+mod pass;
+mod statements;
+
+use std::time::Duration;
+
+pub use self::pass::Pass;
+pub(crate) use self::statements::{TableStatements, describe};
+use crate::declared::Column;
+use crate::release::bridge::Bridge;
+use crate::release::facts::Facts;
+use crate::release::model::difference::{Difference, Verdict};
+use crate::release::model::meaning::Aspect;
+use crate::release::model::transition::Task;
+use crate::release::model::version::{UNRECORDED, Version};
+use crate::release::records::store::Records;
+use crate::storage::Storage as _;
+
+/// The state of a database, with the verdict on each difference from the structs.
+#[derive(Debug)]
+pub struct Survey {
+    pub(crate) facts: Facts,
+    pub(crate) bridge: Bridge,
+    /// Whether this version has completed a startup on this database before.
+    pub(crate) has_started: bool,
+}
+
+impl Survey {
+    /// Returns the differences between the structs and the tables.
+    #[must_use]
+    pub fn differences(&self) -> &[Difference] {
+        &self.bridge.differences
+    }
+
+    /// Describes the work on triggers, views and backfills that follows the plan's statements.
+    #[must_use]
+    pub fn work(&self) -> Vec<String> {
+        self.bridge.tasks.iter().filter_map(Task::describe).collect()
+    }
+
+    /// Whether the plan's statements are all there is to do, with no work on triggers, views or
+    /// backfills.
+    #[must_use]
+    pub fn has_only_statements(&self) -> bool {
+        self.bridge.tasks.is_empty()
+    }
+
+    /// Whether the database records versions, or has a record of a migration's trigger, view or
+    /// backfill.
+    #[must_use]
+    pub fn has_records(&self) -> bool {
+        !self.facts.records.is_empty()
+    }
+
+    /// Whether a trigger or view that doudou has created is missing or can't run.
+    #[must_use]
+    pub fn has_faults(&self) -> bool {
+        !self.facts.faults.is_empty()
+    }
+
+    /// Returns the recorded versions that have completed a startup, in the order in which they
+    /// first appeared.
+    pub fn versions(&self) -> impl Iterator<Item = &Version> {
+        self.facts.records.versions.iter().filter(|version| version.has_started)
+    }
+
+    /// Whether this version has started on this database before, and can work without the remaining
+    /// changes.
+    #[must_use]
+    pub fn suits_restart(&self) -> bool {
+        self.has_started && self.differences().iter().all(|change| !change.is_needed)
+    }
+
+    /// Whether this version has completed a startup on this database before.
+    #[must_use]
+    pub fn has_started(&self) -> bool {
+        self.has_started
+    }
+
+    /// Returns, for each field of the struct at index `position`, whether its column already exists
+    /// with the right name and type, and has no backfill or rename.
+    ///
+    /// Returns `None` if the table doesn't exist yet.
+    #[must_use]
+    pub fn ready_fields(&self, position: usize) -> Option<Vec<bool>> {
+        let Facts { kind, wanted, .. } = &self.facts;
+        let own = &wanted[position];
+        let actual = self.facts.table_of(own)?;
+        let is_ready = |field: &Column| {
+            let column = actual.column(&field.name).filter(|_| {
+                actual.name == own.name && field.fill.is_none() && field.renamed_from.is_none()
+            });
+            column.is_some_and(|column| kind.capacity(own, column) == kind.capacity(own, field))
+        };
+        Some(own.columns.iter().map(is_ready).collect())
+    }
+
+    /// Whether the program's data migration step with this name is recorded as finished.
+    #[must_use]
+    pub fn has_finished(&self, step: &str) -> bool {
+        self.facts.records.steps.contains_key(step)
+    }
+
+    /// Describes the service that has finished a step, unless that is `service` or is forgotten.
+    #[must_use]
+    pub fn other_runner(&self, step: &str, service: &str) -> Option<String> {
+        let Records { steps, versions, .. } = &self.facts.records;
+        let runner = steps.get(step)?;
+        if runner.is_empty() {
+            // A service that starts here for the first time can't have run it.
+            let mut programs = self.versions().filter(|version| version.name != UNRECORDED);
+            let is_new = programs.all(|version| version.service != service);
+            let has_others = versions.iter().any(|version| version.service != service);
+            return (is_new && has_others).then(|| "another service".to_owned());
+        }
+        let is_other =
+            runner != service && versions.iter().any(|version| version.service == *runner);
+        is_other.then(|| format!("the service `{runner}`"))
+    }
+
+    /// Returns the time until the first postponed change may become possible, if any has a
+    /// deadline.
+    #[must_use]
+    pub fn next_due(&self) -> Option<Duration> {
+        let times = self.differences().iter().filter_map(|change| match change.verdict {
+            Verdict::Waits { time, .. } => time,
+            _ => None,
+        });
+        times.min()
+    }
+
+    /// Returns the indexes of the fields, in the struct at index `position`, whose columns still
+    /// have another version's default. The program must write these fields' defaults itself when it
+    /// inserts.
+    #[must_use]
+    pub fn foreign_defaults(&self, position: usize) -> Vec<usize> {
+        let own = &self.facts.wanted[position];
+        let name = own.full_name().to_string();
+        let is_shared =
+            self.has_records() && self.differences().iter().any(|change| change.table == name);
+        let Some(actual) = self.facts.table_of(own).filter(|_| is_shared) else {
+            return Vec::new();
+        };
+        let differs = |at: &usize| {
+            let field = &own.columns[*at];
+            actual
+                .column(&field.name)
+                .is_some_and(|column| Aspect::Default.of(column) != Aspect::Default.of(field))
+        };
+        (0..own.columns.len()).filter(differs).collect()
+    }
+}

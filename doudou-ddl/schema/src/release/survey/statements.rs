@@ -1,0 +1,84 @@
+//! Groups the statements of a plan by the existing table that they change.
+
+use std::collections::BTreeMap;
+
+use super::Pass;
+use crate::Connection;
+use crate::declared::{Table, TableName};
+use crate::plan::{Change, Effect, Error, Plan};
+use crate::release::facts::NO_TABLES;
+use crate::release::facts::former::without_history;
+use crate::release::model::usage::former_name;
+
+/// The statements of a plan for one existing table.
+pub(crate) struct TableStatements {
+    /// The table's name before the plan runs.
+    pub(crate) stored: TableName,
+    /// The table's definition after the plan has run, or `None` if the plan drops it.
+    pub(crate) planned: Option<Table>,
+    /// The table's present definition, if the review of drops has needed it.
+    pub(crate) actual: Option<Table>,
+    /// The indexes of this table's statements in the plan.
+    pub(crate) statements: Vec<usize>,
+}
+
+impl TableStatements {
+    pub(crate) fn all(Pass { plan, survey, .. }: &Pass) -> Vec<Self> {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for (at, statement) in plan.statements.iter().enumerate() {
+            groups.entry(&*statement.table).or_default().push(at);
+        }
+        // Register each table under several spellings, because a plan may write its name in lower
+        // case, and omits the connection's default namespace.
+        let mut planned = BTreeMap::new();
+        let spellings: [fn(&Table) -> String; 3] =
+            [|it| it.name.to_lowercase(), |it| it.name.clone(), |it| it.full_name().to_string()];
+        for spell in spellings {
+            planned.extend(survey.bridge.tables.iter().map(|table| (spell(table), table)));
+        }
+        let subject = |(label, statements): (&str, Vec<usize>)| {
+            let has = |effect| statements.iter().any(|at| plan.statements[*at].effect() == effect);
+            if has(Effect::Drop) {
+                let (namespace, name) = label
+                    .split_once('.')
+                    .map_or((None, label), |(namespace, name)| (Some(namespace.to_owned()), name));
+                return Some(Self {
+                    stored: TableName { namespace, name: name.to_owned() },
+                    planned: None,
+                    actual: None,
+                    statements,
+                });
+            }
+            let table = *planned.get(label).filter(|_| !has(Effect::Create))?;
+            let former = former_name(table).filter(|_| has(Effect::Rename));
+            Some(Self {
+                stored: former.unwrap_or_else(|| table.full_name()),
+                planned: Some(table.clone()),
+                actual: None,
+                statements,
+            })
+        };
+        groups.into_iter().filter_map(subject).collect()
+    }
+
+    /// Returns the changes of this table in `plan`.
+    pub(crate) fn changes<'a>(&self, plan: &'a Plan) -> impl Iterator<Item = &'a Change> {
+        self.statements.iter().flat_map(|at| &plan.statements[*at].changes)
+    }
+}
+
+/// Reads the current definitions of existing tables. Where a definition is equivalent to the
+/// planned one, it is expressed in the same way, so that the two can be compared.
+pub(crate) async fn describe(
+    connection: &mut Connection,
+    tables: &[(&TableStatements, &Table)],
+) -> Result<Vec<Table>, Error> {
+    let named = Vec::from_iter(tables.iter().map(|(subject, planned)| Table {
+        name: subject.stored.name.clone(),
+        ..without_history(planned)
+    }));
+    let warnings = connection.take_warnings();
+    let described = connection.describe_like(&named, NO_TABLES).await?.tables;
+    connection.set_warnings(warnings);
+    Ok(described)
+}

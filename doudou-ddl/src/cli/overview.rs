@@ -97,7 +97,10 @@ fn losses(Compared { pass, forecast, .. }: &Compared<'_>) -> Vec<String> {
             || !change.lost_constraints.is_empty()
     };
     let first = pass.plan.changes_by_table().map(|(table, change)| (table, change, ""));
-    let later = forecast.drops.iter().map(|(table, it)| (&**table, it, "; dropped at the end"));
+    let later = forecast.losses.iter().map(|(table, change)| {
+        let is_drop = change.sign() == Sign::Remove;
+        (&**table, change, if is_drop { "; dropped at the end" } else { "; after the backfill" })
+    });
     let line = |(table, change, time): (&str, &Change, &str)| {
         let verb = if change.sign() == Sign::Remove { "drop" } else { "change" };
         let lost = text::lost_constraints(change).map(|lost| format!("; {lost}"));

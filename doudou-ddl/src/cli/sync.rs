@@ -143,7 +143,7 @@ fn review(
         return Ok(Break(refused(&[output::tame(&refusal)])));
     }
     let mut refusals = compared.refusals(session, &pass.allow)?;
-    let later = &compared.forecast.drops;
+    let later = &compared.forecast.losses;
     let idle = compared.release.idle_drops(pass, later);
     output::warn(
         idle.iter().map(|name| format!("`--allow-drop={name}` names nothing that is dropped")),

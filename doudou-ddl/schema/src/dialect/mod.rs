@@ -158,6 +158,10 @@ pub(crate) trait Dialect: Sync {
     /// Returns a query for all columns: the table's name as a plan has it, and the column's.
     fn columns(&self) -> &'static str;
 
+    /// Returns a query for the names of the views and stored routines, in all namespaces but the
+    /// server's own.
+    fn code_names(&self) -> &'static str;
+
     /// Returns a query for the other sessions that are changing a table: the id and the statement.
     fn running_changes(&self) -> Option<&'static str> {
         None

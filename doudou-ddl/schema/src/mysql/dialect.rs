@@ -87,6 +87,13 @@ impl Dialect for MySql {
         ]
     }
 
+    fn code_names(&self) -> &'static str {
+        "SELECT CAST(table_name AS BINARY) FROM information_schema.views \
+         WHERE table_schema NOT IN ('sys', 'mysql') \
+         UNION SELECT CAST(routine_name AS BINARY) FROM information_schema.routines \
+         WHERE routine_schema NOT IN ('sys', 'mysql')"
+    }
+
     fn columns(&self) -> &'static str {
         "SELECT table_name, column_name FROM information_schema.columns WHERE table_schema = DATABASE()"
     }

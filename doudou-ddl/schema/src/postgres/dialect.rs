@@ -94,6 +94,13 @@ impl Dialect for Postgres {
         ("text COLLATE \"C\"", "text COLLATE \"C\"")
     }
 
+    fn code_names(&self) -> &'static str {
+        // The functions of extensions are compiled, and read no table of the user's.
+        "SELECT relname FROM pg_class WHERE oid >= 16384 AND relkind = 'v' \
+         UNION SELECT proname FROM pg_proc p JOIN pg_language l ON l.oid = prolang \
+         WHERE p.oid >= 16384 AND lanname NOT IN ('c', 'internal')"
+    }
+
     fn columns(&self) -> &'static str {
         "SELECT concat(nullif(nspname, current_schema()) || '.', relname), attname \
          FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace JOIN pg_attribute ON attrelid = c.oid \

@@ -34,6 +34,7 @@
 //! 1. `facts` reads the records, the tables and the catalogue.
 //! 2. `bridge` computes the schema that all running versions can use, and a `Verdict` per change.
 //! 3. `planning` asks the database's ordinary planner for the statements that create this schema.
+//!    If one would destroy what a `fill` has yet to read, it plans again without that change.
 //! 4. `checks` reviews the pass, and returns its `Finding`s.
 //! 5. `apply` runs the statements, and then the `tasks` on triggers, views and rows.
 //!
@@ -89,7 +90,7 @@ pub use records::store::heartbeat_interval;
 pub use records::{history, protection};
 pub use survey::{Pass, Survey};
 
-use self::bridge::Obstacles;
+use self::bridge::{Late, Obstacles};
 use doudou_connect::Replicas;
 
 use crate::declared::Table;
@@ -189,6 +190,8 @@ struct Learned {
     /// Whether this sync has already run a pass.
     has_changed: bool,
     obstacles: Obstacles,
+    /// The changes that the latest planned pass leaves to a later one.
+    late: Late,
     /// The columns that this sync has backfilled, as pairs of table and column name.
     filled: BTreeSet<(String, String)>,
 }

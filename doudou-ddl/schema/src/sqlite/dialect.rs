@@ -39,6 +39,10 @@ impl Dialect for Sqlite {
         format!("SELECT 1 FROM sqlite_schema WHERE name = {} COLLATE NOCASE", string(&name.name))
     }
 
+    fn code_names(&self) -> &'static str {
+        "SELECT name FROM sqlite_schema WHERE type = 'view'"
+    }
+
     fn columns(&self) -> &'static str {
         "SELECT t.name, c.name FROM sqlite_schema t, pragma_table_info(t.name) c \
          WHERE t.type = 'table' AND t.rootpage > 0"

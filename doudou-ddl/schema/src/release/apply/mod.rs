@@ -272,13 +272,14 @@ impl Release {
                 return Ok((report, pass));
             }
 
-            if pass.survey.has_only_statements() {
+            if pass.survey.has_only_statements() && self.learned.late.is_empty() {
                 pass = Pass::new(self.survey(connection).await?, &pass.allow);
-                pass.findings = checks::of_verdicts(self, &pass.survey);
+                if pass.survey.has_only_statements() {
+                    pass.findings = checks::of_verdicts(self, &pass.survey);
+                    continue;
+                }
             }
-            if !pass.survey.has_only_statements() {
-                pass = self.plan(connection, &apply.allow).await?;
-            }
+            pass = self.plan(connection, &apply.allow).await?;
         }
         Err(Error::Unsupported(
             "the tables still differ after all changes; another program may be changing them"

@@ -24,6 +24,12 @@ impl<'a> TableDiff<'a> {
         let old = &self.actual.name;
         let needing = self.table_readers(&self.actual.full_name());
         let change = format!("rename the table from `{old}`");
+        if self.situation.late.tables.contains(&self.own.full_name()) {
+            self.table.name.clone_from(old);
+            self.table.renamed_from = None;
+            self.need(change, Verdict::Next);
+            return None;
+        }
         let cure = format!("move that to `{}`", self.own.name);
         let hold =
             Verdict::waits(&needing).or_else(|| held_by(self.broken_by_rename(old), old, &cure));

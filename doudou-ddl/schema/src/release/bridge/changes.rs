@@ -60,12 +60,15 @@ impl<'a> TableDiff<'a> {
                 (Some(new), Some(transition)) => self.continue_rename(column, new, transition),
                 (Some(old), None) => {
                     self.refuse_late_rename(column);
+                    let known = self.bridge.differences.len();
                     let column = self.change_unless_settled(column, old);
+                    let column = self.unless_late(column, old, known);
                     self.table.columns.push(column);
                 }
             }
         }
         self.order_fills();
+        self.hold_dependents();
         pairs.undeclared.into_iter().for_each(|at| self.drop_column(at));
     }
 

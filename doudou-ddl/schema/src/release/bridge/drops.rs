@@ -23,11 +23,34 @@ impl TableDiff<'_> {
         if self.transitions.iter().any(is_twin) {
             return;
         }
-        let verdict = self.drop_verdict(&name);
+        let mut verdict = self.drop_verdict(&name);
+        let is_in_key = self.actual.key_columns().any(|key| key == name);
+        let key_delay = self.key_delay.clone().filter(|_| is_in_key);
+        // A column of the present key can't become optional, and one that only awaits a later pass
+        // needn't.
+        let stays_unchanged =
+            key_delay.is_some() || verdict == Verdict::Now && self.situation.late.drops;
+        if stays_unchanged && verdict == Verdict::Now {
+            verdict = key_delay.unwrap_or(Verdict::Next);
+        }
         self.note(format!("drop the column `{name}`"), verdict.clone());
         if verdict == Verdict::Now {
             return;
         }
+        if !stays_unchanged {
+            self.allow_omission(&mut column);
+        }
+        self.bridge.keeps_undeclared = true;
+        let before = self.actual.columns[..at].iter().rev();
+        let position =
+            |old: &Column| self.table.columns.iter().position(|own| own.name == old.name);
+        let at = before.filter_map(position).next().map_or(0, |at| at + 1);
+        self.table.columns.insert(at, column);
+    }
+
+    /// Adjusts a column that stays, so that this version's inserts can omit it.
+    fn allow_omission(&mut self, column: &mut Column) {
+        let name = column.name.clone();
         if self.is_written_back(&name) {
             column.nullable |= !self.kind().triggers_precede_checks();
         } else if is_constrained(self.actual, &name)
@@ -40,18 +63,12 @@ impl TableDiff<'_> {
             // its constraint.
             column.nullable = true;
             column.default = None;
-        } else if is_required(&column) {
-            self.accept_inserts(&mut column);
+        } else if is_required(column) {
+            self.accept_inserts(column);
         } else {
-            self.check_omission(&column);
+            self.check_omission(column);
         }
-        self.check_conversion(&column);
-        self.bridge.keeps_undeclared = true;
-        let before = self.actual.columns[..at].iter().rev();
-        let position =
-            |old: &Column| self.table.columns.iter().position(|own| own.name == old.name);
-        let at = before.filter_map(position).next().map_or(0, |at| at + 1);
-        self.table.columns.insert(at, column);
+        self.check_conversion(column);
     }
 
     /// Whether, after this pass, a trigger still computes the old column `name` from one of this

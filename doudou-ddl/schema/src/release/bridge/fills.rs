@@ -12,7 +12,7 @@ use crate::release::model::difference::{Verdict, cost, sentence};
 use crate::release::model::expression::{
     begins_with_call, has_operator, mentions, without_other_tables,
 };
-use crate::release::model::transition::{Action, Purpose, Stage, Task, Transition};
+use crate::release::model::transition::{Action, Purpose, Stage, Transition};
 use crate::release::model::version::Version;
 use crate::storage::Storage as _;
 
@@ -489,47 +489,6 @@ impl<'a> TableDiff<'a> {
             self.need(format!("use the column `{name}`"), Verdict::refused(steps));
         }
     }
-
-    /// Orders this table's tasks so that a column is backfilled before any task that reads it.
-    pub(super) fn order_fills(&mut self) {
-        let reads = |task: &Task, column: &String| match &task.action {
-            Action::Fill(filling) | Action::RepairFill { filling, .. } => {
-                filling.value.inputs.contains(column)
-            }
-            _ => task.transition.reads(column),
-        };
-        let mut rest = std::mem::take(&mut self.bridge.tasks);
-        while !rest.is_empty() {
-            let is_ready = |task: &Task| {
-                let mut others =
-                    rest.iter().filter(|other| other.transition.target != task.transition.target);
-                !others.any(|other| reads(task, &other.transition.target))
-            };
-            let next = rest.iter().position(is_ready).unwrap_or(0);
-            self.bridge.tasks.push(rest.remove(next));
-        }
-    }
-}
-
-/// Orders the tasks by table, so that a table's backfills run after those of the tables that their
-/// subqueries read.
-pub(super) fn order_tables(tasks: &mut Vec<Task>) {
-    if tasks.iter().all(|task| task.subquery().is_none()) {
-        return;
-    }
-    let mut rest = Vec::from_iter(tasks.chunk_by(|one, next| one.table == next.table));
-    let mut ordered = Vec::new();
-    while !rest.is_empty() {
-        let waits = |task: &Task| {
-            rest.iter()
-                .copied()
-                .flatten()
-                .any(|other| task.reads(&other.table, &other.transition.target))
-        };
-        let next = rest.iter().position(|own| !own.iter().any(waits)).unwrap_or(0);
-        ordered.extend_from_slice(rest.remove(next));
-    }
-    *tasks = ordered;
 }
 
 /// Whether a foreign key of the table sets the column to `NULL`.

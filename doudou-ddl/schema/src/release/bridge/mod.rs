@@ -54,6 +54,7 @@ mod aliases;
 mod changes;
 mod drops;
 mod fills;
+mod order;
 mod others;
 mod renames;
 mod repairs;
@@ -77,6 +78,8 @@ use crate::release::model::meaning::effect;
 use crate::release::model::transition::{Action, Task};
 use crate::release::model::version::Version;
 
+pub(crate) use order::Late;
+use order::Unready;
 pub(crate) use settled::unsettled;
 pub(crate) use tables::bridge;
 pub(crate) use tenants::{adds_tenant, table_of_tenants};
@@ -110,6 +113,7 @@ pub(crate) struct Situation<'a> {
     /// gets a stricter definition.
     pub(crate) has_steps: bool,
     pub(crate) obstacles: &'a Obstacles,
+    pub(crate) late: &'a Late,
     /// The columns that this sync has already backfilled, as pairs of table and column name.
     pub(crate) filled: &'a BTreeSet<(String, String)>,
     /// The columns that have no field, and stay as they are, in the same form.
@@ -155,6 +159,9 @@ pub(crate) struct Bridge {
     /// The indexes and foreign keys to drop even if undeclared ones are kept, because an equivalent
     /// with the tenant column has replaced them.
     pub(crate) replaced_keys: Vec<ReplacedKey>,
+    /// The tables without a struct that a later pass of this sync drops.
+    pub(crate) late_drops: BTreeSet<String>,
+    pub(crate) unready: Vec<Unready>,
 }
 
 impl Bridge {
@@ -162,6 +169,7 @@ impl Bridge {
         self.tables.append(&mut part.tables);
         self.differences.append(&mut part.differences);
         self.tasks.append(&mut part.tasks);
+        self.unready.append(&mut part.unready);
         self.stale.append(&mut part.stale);
         self.early_constraints.append(&mut part.early_constraints);
         self.keeps_undeclared |= part.keeps_undeclared;

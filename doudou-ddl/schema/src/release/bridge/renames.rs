@@ -34,9 +34,15 @@ impl<'a> TableDiff<'a> {
 
     pub(super) fn rename(&mut self, own: &'a Column, old: &'a Column) {
         let change = format!("rename `{}` to `{}`", old.name, own.name);
+        if self.keeps_old_name(&own.name) {
+            self.need(change, Verdict::Next);
+            return self.table.columns.push(old.clone());
+        }
         if self.is_free(&old.name, &own.name) {
             self.need(change, Verdict::Now);
+            let known = self.bridge.differences.len();
             let column = self.change(own, old);
+            let column = self.unless_late(column, old, known);
             return self.table.columns.push(column);
         }
         let rival = self.titles(|object| object.competes_for(&old.name)).pop();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::order::Unready;
 use super::state::TableDiff;
 use super::{Role, settled};
 use crate::declared::{Column, Deferral, ForeignKey, Index, IndexKind};
@@ -18,6 +19,12 @@ impl<'a> TableDiff<'a> {
         let mut declared = BTreeSet::new();
         for rule in Rule::all(self.own) {
             let texts = self.texts(rule);
+            let mut fields = self.own.columns.iter().map(|field| &field.name);
+            if fields.any(|name| self.keeps_old_name(name) && rule.uses(name)) {
+                // The existing one stays until its column is renamed.
+                rule.remove_from(&mut self.table);
+                continue;
+            }
             // During a rename, an index or constraint on the old column doesn't cover the new
             // column, so the new column needs its own.
             let has_twin = self
@@ -27,6 +34,7 @@ impl<'a> TableDiff<'a> {
                 .any(|column| rule.uses(&column.name) && self.has_twin(&column.name));
             if !existing.contains(&texts[0]) && (has_twin || !existing.contains(&texts[1])) {
                 self.add_rule(rule, &texts);
+                self.note_postponed_key(rule);
             }
             self.change_rule(rule, &texts, has_twin);
             declared.extend(texts);
@@ -48,6 +56,18 @@ impl<'a> TableDiff<'a> {
                 self.bridge.keeps_undeclared = true;
                 self.note(format!("drop the {text}"), waits);
             }
+        }
+    }
+
+    /// Notes the key that was just decided on if it is postponed, so that foreign keys wait for it.
+    fn note_postponed_key(&mut self, rule: Rule<'_>) {
+        if let (Rule::Index(key), Some(difference)) = (rule, self.bridge.differences.last())
+            && rule.restricts()
+            && (difference.verdict == Verdict::Next || difference.is_pending())
+        {
+            let columns = key.columns().map(str::to_owned).collect();
+            let key = Unready::Key(self.own.full_name(), columns, difference.verdict.clone());
+            self.bridge.unready.push(key);
         }
     }
 
@@ -193,7 +213,11 @@ impl<'a> TableDiff<'a> {
                 return;
             }
             let steps = "finds rows by the present key; add a unique index instead";
-            self.need(change, Verdict::unless_used(&violating, steps)).costs(cost::MAY_COPY);
+            let verdict = match Verdict::unless_used(&violating, steps) {
+                Verdict::Now => self.key_delay.clone().unwrap_or(Verdict::Now),
+                refusal => refusal,
+            };
+            self.need(change, verdict).costs(cost::MAY_COPY);
             return;
         }
         if let Rule::Index(index) = rule
@@ -218,12 +242,12 @@ impl<'a> TableDiff<'a> {
             return;
         }
         let is_early = !violating.is_empty() && self.holds_at_once(rule);
-        // Add a foreign key on the tenant column only after the primary key includes that column.
-        // Otherwise the database would create a needless index for it.
-        let awaits_key = self.table.primary_key != self.own.primary_key
-            && matches!(rule, Rule::Foreign(_))
-            && self.own.tenant().is_some_and(|tenant| rule.uses(&tenant.name));
-        let is_unfilled = awaits_key || self.unfilled.iter().any(|column| rule.uses(column));
+        // Add a foreign key on a new column of the primary key only after that key. Otherwise the
+        // database would create a needless index for it.
+        let is_missing = |name: &str| self.table.key_columns().all(|present| present != name);
+        let awaits_key = matches!(rule, Rule::Foreign(_))
+            && self.own.key_columns().any(|name| rule.uses(name) && is_missing(name));
+        let is_unfilled = awaits_key || self.awaits_column(rule);
         let awaited = if is_early { &[][..] } else { &violating };
         let delay = self.delay(awaited, None).filter(|_| rule.restricts());
         let verdict = delay.or(is_unfilled.then_some(Verdict::Next)).unwrap_or(Verdict::Now);

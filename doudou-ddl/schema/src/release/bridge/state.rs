@@ -6,6 +6,7 @@ use crate::capacity::Capacity;
 use crate::declared::{Column, Table};
 use crate::dialect::Health;
 use crate::release::model::difference::{Difference, Verdict, cost};
+use crate::release::model::reads::Reads;
 use crate::release::model::transition::{Action, Stage, Task, Transition};
 use crate::release::model::usage::{ColumnUse, TableUse};
 use crate::release::model::version::Version;
@@ -24,6 +25,8 @@ pub(super) struct TableDiff<'a> {
     pub(super) table: Table,
     /// The columns that are backfilled only after this pass's statements have run.
     pub(super) unfilled: Vec<&'a str>,
+    /// The reason why the table keeps its present primary key in this pass, if it does.
+    pub(super) key_delay: Option<Verdict>,
     /// Whether a later version has declared the table differently.
     pub(super) is_superseded: bool,
     pub(super) bridge: Bridge,
@@ -41,6 +44,7 @@ impl<'a> TableDiff<'a> {
             transitions: situation.facts.transitions_of(own, actual),
             table: Table { columns: Vec::new(), ..own.clone() },
             unfilled: Vec::new(),
+            key_delay: None,
             is_superseded: false,
             bridge: Bridge::default(),
         }
@@ -198,11 +202,15 @@ impl<'a> TableDiff<'a> {
                 && other.reads(&transition.target)
         });
         let precedes = later.find(has_trigger).map(|other| other.name());
+        let owner = [&*self.own.name, &self.actual.name];
+        let reads_unnamed = matches!(&action, Action::Fill(filling)
+            if Reads::new(&filling.value.sql, owner, &self.situation.facts.code).has_unnamed());
         self.bridge.tasks.push(Task {
             table: self.table.full_name(),
             transition,
             action,
             precedes,
+            reads_unnamed,
         });
     }
 }

@@ -6,12 +6,11 @@ use std::collections::{BTreeSet, HashMap};
 use super::state::TableDiff;
 use super::superseded::superseded;
 use super::{Bridge, Role, Situation};
-use crate::declared::{Column, ForeignKey, IndexKind, Table, TableName, Type};
+use crate::declared::{Column, ForeignKey, Table, TableName, Type};
 use crate::matching::{self, Case, Name};
 use crate::release::facts::Facts;
 use crate::release::model::difference::{Verdict, cost};
 use crate::release::model::meaning;
-use crate::release::model::rule::Rule;
 use crate::release::model::transition::{Action, Purpose, Stage, Transition};
 use crate::release::model::usage::former_name;
 use crate::storage::Storage as _;
@@ -49,18 +48,22 @@ pub(crate) fn bridge(situation: &Situation<'_>) -> Bridge {
     {
         let mut readers = situation.readers.clone();
         readers.retain(|version| version.tables.contains_key(&text(table.full_name())));
-        bridge.keeps_tables |= !readers.is_empty();
-        let verdict = Verdict::waits(&readers).unwrap_or(Verdict::Now);
+        let mut verdict = Verdict::waits(&readers).unwrap_or(Verdict::Now);
+        if verdict == Verdict::Now && situation.late.drops {
+            verdict = Verdict::Next;
+            bridge.late_drops.insert(text(table.full_name()));
+        }
+        bridge.keeps_tables |= verdict != Verdict::Now;
         bridge.note(table, "drop the table".to_owned(), verdict);
     }
+    super::order::await_parents(situation.facts, &mut bridge);
     for key in bridge.tables.iter_mut().flat_map(|table| &mut table.foreign_keys) {
         if let Some(name) = former_names.get(&key.parent) {
             key.parent.name.clone_from(name);
         }
     }
-    await_unique_parents(wanted, &mut bridge);
     super::tenants::replace_keys(situation, &mut bridge);
-    super::fills::order_tables(&mut bridge.tasks);
+    super::order::order_tables(&mut bridge.tasks);
     if kind.retypes_under_foreign_keys()
         && (situation.role != Role::Command || bridge.keeps_undeclared)
     {
@@ -187,40 +190,6 @@ impl TableDiff<'_> {
                 .costs(cost::MAY_COPY);
         }
     }
-}
-
-/// Postpones each foreign key whose referenced columns don't have their unique index or primary key
-/// yet.
-fn await_unique_parents(wanted: &[Table], bridge: &mut Bridge) {
-    let mut waiting = super::tenants::postponed_keys(wanted, bridge);
-    for table in &bridge.tables {
-        for index in table.indexes.iter().filter(|index| index.kind == IndexKind::Plain) {
-            let columns: Vec<_> = index.columns().map(str::to_owned).collect();
-            let change = format!("add the unique index ({})", columns.join(", "));
-            let name = table.full_name();
-            let unique = bridge
-                .differences
-                .iter()
-                .find(|other| other.change == change && other.table == name.to_string());
-            waiting.extend(unique.map(|unique| (name, columns, unique.verdict.clone())));
-        }
-    }
-    let mut tables = std::mem::take(&mut bridge.tables);
-    for (parent, columns, verdict) in &waiting {
-        for table in &mut tables {
-            let keys = table
-                .foreign_keys
-                .extract_if(.., |key| key.parent == *parent && key.references == *columns);
-            for key in Vec::from_iter(keys) {
-                let change = format!("add the {}", Rule::Foreign(&key).text());
-                bridge.differences.retain(|other| {
-                    other.change != change || other.table != table.full_name().to_string()
-                });
-                bridge.note(table, change, verdict.clone());
-            }
-        }
-    }
-    bridge.tables = tables;
 }
 
 /// Adds an existing foreign key that no struct declares to the planned table, if the column that it

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::state::TableDiff;
 use super::{Bridge, Situation};
-use crate::declared::{Column, IndexKind, Table, TableName};
+use crate::declared::{Column, IndexKind, Table};
 use crate::plan::options::{KeyKind, ReplacedKey};
 use crate::release::model::difference::{Verdict, cost};
 use crate::release::model::rule::Rule;
@@ -57,44 +57,15 @@ impl TableDiff<'_> {
         if !adds_tenant(self.own, Rule::Index(old), new) {
             return false;
         }
-        let hold = self
-            .delay(needing, None)
-            .or_else(|| self.delay(&[], Some(&tenant.name)))
-            .or(tenant.nullable.then_some(Verdict::Next));
-        if hold.is_some() {
+        let hold = self.delay(needing, None).or_else(|| self.delay(&[], Some(&tenant.name)));
+        let hold = hold.or(self.key_delay.clone());
+        if hold.is_some() && self.key_delay.is_none() {
             self.table.primary_key = Some(old.clone());
             self.bridge.keeps_undeclared = true;
         }
         self.note(change.to_owned(), hold.unwrap_or(Verdict::Now)).costs(cost::MAY_COPY);
         true
     }
-}
-
-/// Returns the postponed primary keys and unique indexes of multi-tenant tables, each as its table,
-/// its columns and its verdict.
-pub(super) fn postponed_keys(
-    wanted: &[Table],
-    bridge: &Bridge,
-) -> Vec<(TableName, Vec<String>, Verdict)> {
-    let mut keys = Vec::new();
-    for own in wanted.iter().filter(|own| own.tenant().is_some()) {
-        let name = own.full_name().to_string();
-        for key in own.keys().filter(|key| key.kind <= IndexKind::Unique) {
-            let change = format!("add the {}", Rule::Index(key).text());
-            let mut postponed =
-                bridge.differences.iter().filter(|found| found.verdict != Verdict::Now);
-            if let Some(found) =
-                postponed.find(|found| found.table == name && found.change == change)
-            {
-                keys.push((
-                    own.full_name(),
-                    key.columns().map(str::to_owned).collect(),
-                    found.verdict.clone(),
-                ));
-            }
-        }
-    }
-    keys
 }
 
 /// Marks indexes and foreign keys for dropping once an equivalent with the tenant column replaces

@@ -2,35 +2,51 @@
 
 use super::{Findings, Review};
 use crate::declared::names::same_name;
-use crate::dialect::trigger::{Filling, Formula};
-use crate::plan::{Allow, Change, Edit, Object};
-use crate::release::Pass;
-use crate::release::model::expression::mentions;
+use crate::declared::{Column, Table};
+use crate::dialect::trigger::Formula;
+use crate::plan::{Change, Edit, Effect, Object, Plan};
+use crate::release::facts::Facts;
 use crate::release::model::finding::Finding;
-use crate::release::model::transition::Action;
+use crate::release::model::reads::Reads;
+use crate::release::survey::order::{Clash, clashes};
 use crate::release::tasks::count_differing;
 use crate::storage::Storage as _;
 
-/// Finds the sources that the statements would truncate or round before the backfill reads them.
-pub(super) async fn truncated(Review { pass, .. }: Review<'_>) -> Findings {
-    let Pass { survey, plan, .. } = pass;
+/// Finds the changes that would destroy a source, and that no later pass of this sync can make.
+pub(super) async fn destroyed(Review { release, pass, subjects, .. }: Review<'_>) -> Findings {
+    let readers = release.readers(&pass.survey);
+    let describe = |Clash { reader, actual, change, .. }: Clash<'_>| {
+        let text = format!(
+            "the `fill` of `{}`.`{}` still reads it; make this change in a later sync, when that \
+             backfill has finished and its trigger is gone",
+            reader.own.name, reader.column
+        );
+        Finding::of_change(actual.full_name(), change.object().to_string(), text)
+    };
+    let clashes = clashes(pass, subjects, &readers).into_iter();
+    Ok(clashes.filter(Clash::is_certain).map(describe).collect())
+}
+
+/// Finds the `fill`s of new tables whose source is dropped. They look like a copy, but make no rows.
+pub(super) async fn uncopied(Review { pass, .. }: Review<'_>) -> Findings {
+    let facts = &pass.survey.facts;
     let mut findings = Vec::new();
-    let is_lossy =
-        |change: &Change| change.allow == Some(Allow::DataLoss) && change.is_refused(&[]);
-    for (table, change) in plan.changes_by_table().filter(|(_, change)| is_lossy(change)) {
-        for task in &survey.bridge.tasks {
-            if let (Object::Column(source), Action::Fill(Filling { value, .. })) =
-                (change.object(), &task.action)
-                && same_name(&task.table.to_string(), table)
-                && !same_name(&value.column, source)
-                && value.inputs.iter().any(|input| same_name(input, source))
-            {
+    let created = pass.plan.statements.iter().filter(|one| one.effect() == Effect::Create);
+    for statement in created {
+        let mut wanted = facts.wanted.iter();
+        let Some(own) =
+            wanted.find(|own| same_name(&own.full_name().to_string(), &statement.table))
+        else {
+            continue;
+        };
+        for field in &own.columns {
+            if let Some(source) = dropped_source(facts, &pass.plan, own, field) {
                 let text = format!(
-                    "the `fill` of `{}` would read `{source}` after its values were truncated or \
-                     rounded; make the two changes in separate syncs",
-                    value.column
+                    "the table is new, so the `fill` of `{}` has no rows to copy {source} to; first \
+                     create the table and insert its rows, and then add the field",
+                    field.name
                 );
-                findings.push(Finding::of_table(&task.table, text));
+                findings.push(Finding::of_table(own.full_name(), text));
             }
         }
     }
@@ -40,23 +56,18 @@ pub(super) async fn truncated(Review { pass, .. }: Review<'_>) -> Findings {
 /// Finds the dropped sources whose values differ from those of the new column. Either column may
 /// have the newer value by now, so this can't be a refusal.
 pub(super) async fn changed(Review { release, connection, pass, .. }: Review<'_>) -> Findings {
-    let Pass { survey, plan, .. } = pass;
-    let facts = &survey.facts;
+    let facts = &pass.survey.facts;
     let mut findings = Vec::new();
-    for (table, change) in plan.changes_by_table().filter(|_| !release.options.skips_drop_counts) {
-        let (Object::Column(source), Edit::Drop(_)) = (change.object(), &change.edit) else {
-            continue;
-        };
-        let own = facts.wanted.iter().find(|own| same_name(&own.full_name().to_string(), table));
-        let Some((own, actual)) = own.and_then(|own| Some((own, facts.table_of(own)?))) else {
-            continue;
-        };
-        for field in &own.columns {
-            let Some(sql) = field.fill.as_ref().filter(|sql| mentions(sql, source)) else {
+    for own in facts.wanted.iter().filter(|_| !release.options.skips_drop_counts) {
+        let Some(actual) = facts.table_of(own) else { continue };
+        for field in own.columns.iter().filter(|field| actual.column(&field.name).is_some()) {
+            let (Some(sql), Some(source)) =
+                (&field.fill, dropped_source(facts, &pass.plan, own, field))
+            else {
                 continue;
             };
             // After a version has started with the new column, the source is expected to be stale.
-            if survey.versions().any(|version| {
+            if pass.survey.versions().any(|version| {
                 version.table(own).is_some_and(|used| used.column(&field.name).is_some())
             }) {
                 continue;
@@ -75,12 +86,33 @@ pub(super) async fn changed(Review { release, connection, pass, .. }: Review<'_>
                 Err(_) => "unknown".to_owned(),
             };
             let text = format!(
-                "dropping `{source}` loses any write to it since the backfill; rows in which `{}` \
+                "dropping {source} loses any write to it since the backfill; rows in which `{}` \
                  differs from its `fill`: {rows}",
                 field.name
             );
-            findings.push(Finding::of_table(table, text));
+            findings.push(Finding::of_table(own.full_name(), text));
         }
     }
     Ok(findings)
+}
+
+/// Returns the first table or column that a plan drops and that a field's `fill` names, in quotes.
+fn dropped_source(facts: &Facts, plan: &Plan, own: &Table, field: &Column) -> Option<String> {
+    let former = own.renamed_from.as_ref().unwrap_or(&own.name);
+    let reads = Reads::new(field.fill.as_ref()?, [&own.name, former], &facts.code);
+    let name = |(table, change): (&str, &Change)| {
+        let local = table.rsplit('.').next().unwrap_or(table);
+        match (change.object(), &change.edit) {
+            (Object::Table, Edit::Drop(_)) if reads.names_table(local) => {
+                Some(format!("`{table}`"))
+            }
+            (Object::Column(name), Edit::Drop(_)) if reads.names_column([local; 2], name) => {
+                let owner =
+                    if reads.is_owner(local) { String::new() } else { format!("`{table}`.") };
+                Some(format!("{owner}`{name}`"))
+            }
+            _ => None,
+        }
+    };
+    plan.changes_by_table().find_map(name)
 }

@@ -49,6 +49,8 @@ pub(crate) struct Facts {
     /// The unmanaged triggers, views and other objects of each table that may be renamed, lose or
     /// gain a column, or get a doudou trigger.
     pub(crate) unmanaged_objects: HashMap<TableName, Vec<UnmanagedObject>>,
+    /// The names of the views and stored routines in lower case, if a backfill may be due.
+    pub(crate) code: BTreeSet<String>,
     /// Whether reading the tables was skipped because there is nothing to decide. Only the records
     /// were read then.
     pub(crate) is_shallow: bool,
@@ -64,6 +66,7 @@ impl Facts {
             moved: BTreeSet::new(),
             faults: HashMap::new(),
             unmanaged_objects: HashMap::new(),
+            code: BTreeSet::new(),
             is_shallow: false,
         }
     }
@@ -153,6 +156,13 @@ impl Release {
         }
         facts.actual = self.describe(connection, &facts.wanted).await?;
         former::choose_former_names(&mut facts.wanted, &facts.actual);
+        let may_fill =
+            |own: &Table| facts.table_of(own).is_some_and(|actual| may_fill(own, actual));
+        if facts.wanted.iter().any(may_fill) {
+            let query = connection.dialect().code_names();
+            let names = connection.query("reading the routines and views", query).await?;
+            facts.code = names.iter().flatten().flatten().map(|name| name.to_lowercase()).collect();
+        }
         for own in &facts.wanted {
             let Some(actual) = facts.table_of(own) else { continue };
             let name = actual.full_name();
@@ -234,11 +244,16 @@ impl Release {
 /// Whether the migration of this table could affect unmanaged objects: the table may be renamed, or
 /// a column may be renamed, dropped, added or backfilled by a trigger.
 fn may_concern_others(own: &Table, actual: &Table) -> bool {
-    let mut filled = own.columns.iter().filter(|column| column.fill.is_some());
     own.name != actual.name
         || own.columns.len() > actual.columns.len()
         || actual.columns.iter().any(|column| own.column(&column.name).is_none())
-        || filled.any(|column| actual.column(&column.name).is_none_or(|column| column.nullable))
+        || may_fill(own, actual)
+}
+
+/// Whether a field has a `fill` whose column is missing or may lack values.
+fn may_fill(own: &Table, actual: &Table) -> bool {
+    let mut filled = own.columns.iter().filter(|column| column.fill.is_some());
+    filled.any(|column| actual.column(&column.name).is_none_or(|column| column.nullable))
 }
 
 /// Checks in the database whether a transition's trigger or view exists and works.

@@ -66,7 +66,7 @@ pub(crate) fn is_constant(sql: &str, table: &Table) -> bool {
 }
 
 /// Returns the length of the name at the start, which may be qualified as in `a.b.c`.
-fn path_length(tokens: &[Token<'_>]) -> usize {
+pub(super) fn path_length(tokens: &[Token<'_>]) -> usize {
     1 + 2 * tokens[1..].chunks_exact(2).take_while(|pair| pair[0].is(".")).count()
 }
 

@@ -5,6 +5,7 @@ pub(crate) mod expression;
 pub(crate) mod finding;
 pub(crate) mod likeness;
 pub(crate) mod meaning;
+pub(crate) mod reads;
 pub(crate) mod removal;
 pub(crate) mod rule;
 pub(crate) mod rule_text;

@@ -134,6 +134,8 @@ pub(crate) struct Task {
     /// The name of a later transition whose trigger reads this transition's column. When this transition's trigger is
     /// recreated, it must still fire before that one.
     pub(crate) precedes: Option<String>,
+    /// Whether its `fill` may read columns that it doesn't name, as through a view.
+    pub(crate) reads_unnamed: bool,
 }
 
 #[derive(Debug, Clone)]

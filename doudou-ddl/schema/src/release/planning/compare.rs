@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::Kind;
 use crate::declared::Table;
 use crate::plan::Options;
-use crate::release::bridge::{self, Obstacles, Situation};
+use crate::release::bridge::{self, Late, Obstacles, Situation};
 use crate::release::facts::Facts;
 use crate::release::facts::former::{choose_former_names, without_history};
 use crate::release::model::difference::{Difference, Verdict, cost};
@@ -62,6 +62,7 @@ pub fn compare_with(
         has_ancestor: true,
         has_steps: false,
         obstacles: &Obstacles::new(),
+        late: &Late::default(),
         filled: &BTreeSet::new(),
         kept: &BTreeSet::new(),
         has_edition: edition.is_some(),

@@ -1,12 +1,12 @@
 //! Predicts the SQL that a sync will run after its first plan, without changing the database.
 
 use crate::Connection;
-use crate::declared::Table;
 use crate::declared::names::same_name;
+use crate::declared::{Table, TableName};
 use crate::plan::{
     Allow, Change, Edit, Effect, Error, Object, Plan, Statement, Work, refused, split_alter,
 };
-use crate::release::bridge::Bridge;
+use crate::release::bridge::{Bridge, Late};
 use crate::release::facts::former::without_history;
 use crate::release::model::expression::mentions;
 use crate::release::model::transition::Action;
@@ -23,8 +23,10 @@ pub struct Forecast {
     pub statements: Vec<String>,
     /// The changes from the present tables to the final ones.
     pub(crate) whole: Plan,
-    /// The drops after the first plan that need a permission or end a constraint, with their tables.
-    pub drops: Vec<(String, Change)>,
+    /// The changes that the first plan lacks, with their tables.
+    pub changes: Vec<(String, Change)>,
+    /// Those among them that lose values, need a permission or end a constraint.
+    pub losses: Vec<(String, Change)>,
     /// The statements that copy their table or block its writes for a scan, each with that cost.
     pub heavy: Vec<(Statement, String)>,
 }
@@ -52,7 +54,7 @@ impl Release {
     ) -> Result<Forecast, Error> {
         let mut statements = Vec::new();
         let mut whole = Plan::default();
-        let (mut drops, mut heavy) = (Vec::new(), Vec::new());
+        let (mut changes, mut losses, mut heavy) = (Vec::new(), Vec::new(), Vec::new());
         // A plan that only lacks a flag is reviewed, and then applied with it.
         let is_hopeless = pass.has_refusals() || !refused(&pass.plan, Allow::ALL).is_empty();
         if pass.survey.has_only_statements() || is_hopeless {
@@ -63,6 +65,7 @@ impl Release {
         let mut facts = pass.survey.facts.clone();
         let mut bridge = release.decide(&facts);
         let mut stale = bridge.stale.clone();
+        let late = std::mem::take(&mut release.learned.late);
         for _ in 0..HORIZON {
             facts.actual = bridge.tables.iter().map(without_history).collect();
             facts.faults.clear();
@@ -95,10 +98,13 @@ impl Release {
             }
         }
         let present = &pass.survey.bridge.tables;
-        let under_present_name = |(last, first): (&Table, &Table)| Table {
-            name: first.name.clone(),
-            renamed_from: first.renamed_from.clone(),
-            ..last.clone()
+        let under_present_name = |(last, first): (&Table, &Table)| {
+            let named = if late.tables.contains(&last.full_name()) { last } else { first };
+            Table {
+                name: named.name.clone(),
+                renamed_from: named.renamed_from.clone(),
+                ..last.clone()
+            }
         };
         let tables = Vec::from_iter(bridge.tables.iter().zip(present).map(under_present_name));
         match connection.plan(&tables, &release.options(&bridge, &facts)).await {
@@ -127,7 +133,9 @@ impl Release {
                     Survey { facts: pass.survey.facts.clone(), bridge, has_started: false };
                 let mut last = Pass { plan, ..Pass::new(survey, &pass.allow) };
                 Box::pin(self.review_drops(connection, &mut last)).await?;
-                drops = later_drops(&pass.plan, &last);
+                changes = later_changes(&pass.plan, &last);
+                losses.clone_from(&changes);
+                losses.retain(|(table, change)| is_loss(&last, &late, table, change));
                 whole = last.plan;
             }
             Err(error) => {
@@ -138,24 +146,47 @@ impl Release {
         // plan, and the caller needs those of the first pass.
         connection.plan(present, &self.options(&pass.survey.bridge, &pass.survey.facts)).await?;
         connection.take_warnings();
-        Ok(Forecast { statements, whole, drops, heavy })
+        Ok(Forecast { statements, whole, changes, losses, heavy })
     }
 }
 
-/// Returns the drops that `last` has and `first` lacks, without the old columns of renames.
-fn later_drops(first: &Plan, last: &Pass) -> Vec<(String, Change)> {
-    let is_later_drop = |(table, change): &(&str, &Change)| {
-        let is_stale = matches!(change.object(), Object::Column(name)
-            if last.survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase())));
+/// Returns the changes that `last` has and `first` lacks.
+fn later_changes(first: &Plan, last: &Pass) -> Vec<(String, Change)> {
+    let is_later = |(table, change): &(&str, &Change)| {
+        let own = last.survey.bridge.tables.iter().find(|own| same_name(&own.name, table));
+        // The first plan adds a column in a provisional form.
         let is_same = |(name, other): (&str, &Change)| {
-            name == *table && other.object == change.object && other.edit == change.edit
+            is_one_table(name, table, own)
+                && other.object == change.object
+                && (other.edit == change.edit
+                    || matches!((&other.edit, &change.edit), (Edit::Add(_), Edit::Add(_))))
         };
-        (change.allow == Some(Allow::Drop) || !change.lost_constraints.is_empty())
-            && !is_stale
-            && !first.changes_by_table().any(is_same)
+        !first.changes_by_table().any(is_same)
     };
-    let drops = last.plan.changes_by_table().filter(is_later_drop);
-    drops.map(|(table, change)| (table.to_owned(), change.clone())).collect()
+    let changes = last.plan.changes_by_table().filter(is_later);
+    changes.map(|(table, change)| (table.to_owned(), change.clone())).collect()
+}
+
+/// Whether the table `earlier` of the first plan is the table `later`, whose definition is `own`.
+fn is_one_table(earlier: &str, later: &str, own: Option<&Table>) -> bool {
+    earlier == later || own.is_some_and(|own| own.renamed_from.as_deref() == Some(earlier))
+}
+
+/// Whether a later change is a loss. The old column of a rename has a copy, and the `NULL`s of a
+/// backfilled column will be gone.
+fn is_loss(last: &Pass, late: &Late, table: &str, change: &Change) -> bool {
+    if let Object::Column(name) = change.object() {
+        let is_late = |(own, field): &(TableName, String)| {
+            same_name(&own.to_string(), table) && field == name
+        };
+        if last.survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase())) {
+            return false;
+        }
+        if late.values.iter().chain(&late.names).any(is_late) && change.is_refused(&[]) {
+            return true;
+        }
+    }
+    change.allow == Some(Allow::Drop) || !change.lost_constraints.is_empty()
 }
 
 /// The part of a later statement that the first plan doesn't already do.
@@ -175,7 +206,8 @@ fn remainder(
     table: Option<&Table>,
 ) -> Option<Remainder> {
     let dialect = connection.dialect();
-    let earlier = first.statements.iter().filter(|first| first.table == later.table);
+    let earlier =
+        first.statements.iter().filter(|first| is_one_table(&first.table, &later.table, table));
     if earlier.clone().any(|first| first.sql == later.sql) {
         return None;
     }

@@ -18,7 +18,7 @@ use crate::fills::{Fill, fills};
 use crate::plan::{
     Allow, AtStake, Cause, Change, Edit, Error, Object, Options, Risk, Sign, Statement,
 };
-use crate::release::bridge::Bridge;
+use crate::release::bridge::{Bridge, Late};
 use crate::release::checks::{self, Phase};
 use crate::release::facts::Facts;
 use crate::release::model::difference::Verdict;
@@ -60,6 +60,7 @@ impl Release {
         connection: &mut Connection,
         allow: &[Allow],
     ) -> Result<Pass, Error> {
+        self.learned.late = Late::default();
         loop {
             let mut pass = Pass::new(self.survey(connection).await?, allow);
             checks::run(Phase::Survey, self, connection, &mut pass, &[]).await?;
@@ -68,6 +69,9 @@ impl Release {
             }
             let Survey { bridge, facts, .. } = &pass.survey;
             pass.plan = connection.plan(&bridge.tables, &self.options(bridge, facts)).await?;
+            if self.learn_order(&pass) {
+                continue;
+            }
             // Don't report a table as having no struct if it has one, and was only left out of the
             // plan because a later version defines it.
             let planned = BTreeSet::from_iter(bridge.tables.iter().map(|table| &table.name));
@@ -75,6 +79,7 @@ impl Release {
             pass.plan
                 .kept
                 .retain(|kept| planned.contains(&kept.table) || !declared.contains(&kept.table));
+            pass.plan.kept.retain(|kept| !bridge.late_drops.contains(&kept.table));
             let subjects = Box::pin(self.review_drops(connection, &mut pass)).await?;
             // A service tests with its compiled field types whether they can read a zero value.
             if self.role == Role::Command {

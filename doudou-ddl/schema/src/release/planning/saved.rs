@@ -213,7 +213,7 @@ impl Release {
         let keys = Keys::new(&self.tables);
         let reviewed = |table: &str| saved.changes.get(&keys.of(table)).into_iter().flatten();
         let drops = forecast
-            .drops
+            .losses
             .iter()
             .filter(|(table, change)| !reviewed(table).any(|one| one.covers(change)));
         differences.extend(drops.map(|(table, change)| difference(table, change)));

@@ -81,6 +81,7 @@ impl Release {
             has_ancestor: self.relatives(records).any(|version| own.follows(version)),
             has_steps: self.steps.iter().any(|step| !records.steps.contains_key(step)),
             obstacles: &self.learned.obstacles,
+            late: &self.learned.late,
             filled: &self.learned.filled,
             kept: &self.kept_columns,
             has_edition: self.has_edition,

@@ -3,6 +3,7 @@
 mod breakage;
 mod decide;
 mod external;
+pub(crate) mod order;
 mod pass;
 mod statements;
 

@@ -65,22 +65,21 @@ impl Rehearsal<'_> {
         mentions(&formula.sql, "select").then_some(Operation::Try { query, doing })
     }
 
-    /// Whether the `fill` reads a column of another table that this pass has yet to add or
-    /// backfill. Such a `fill` can't be tested in advance, only just before its trigger is created.
+    /// Whether the `fill` reads a column of another table that this pass has yet to add,
+    /// rename or backfill. Such a `fill` can't be tested in advance, only just before its trigger is created.
     fn reads_unfinished_table(&self) -> bool {
         let Survey { bridge, facts, .. } = self.survey;
-        let reads_new_column = |table: &Table| {
+        let reads_new_name = |table: &Table| {
+            let old = facts.table_of(table).filter(|old| old.name == table.name);
             table.columns.iter().any(|column| {
                 self.task.reads(&table.full_name(), &column.name)
-                    && facts.table_of(table).is_none_or(|old| old.column(&column.name).is_none())
+                    && old.is_none_or(|old| old.column(&column.name).is_none())
             })
         };
-        self.task.subquery().is_some()
-            && (bridge.tables.iter().any(reads_new_column)
-                || bridge
-                    .tasks
-                    .iter()
-                    .any(|other| self.task.reads(&other.table, &other.transition.target)))
+        let is_read = |other: &Task| self.task.reads(&other.table, &other.transition.target);
+        self.task.reads_unnamed && bridge.tasks.len() > 1
+            || self.task.subquery().is_some()
+                && (bridge.tables.iter().any(reads_new_name) || bridge.tasks.iter().any(is_read))
     }
 
     /// Whether the column `input`, which the `fill` reads, already exists and isn't waiting for

@@ -28,7 +28,7 @@ part_readme() { DOUDOU_EXACT_FEATURES=1 run_tests projects packages::pages::the_
 
 part_mysql-orm() { on_servers orm --skip={sqlite::,search_scripts::,tenants::service::}; }
 
-part_mysql-sync() { sample migrations apply:: cases:: cli:: names:: spelling:: edits::{choice,consent,ownership,protection,saved}:: releases::third::; }
+part_mysql-sync() { sample migrations apply:: cases:: cli:: names:: spelling:: edits::{choice,consent,order,ownership,protection,saved}:: releases::third::; }
 
 part_http() {
     local slow=(etcd:: decompression_bomb schema::deserialisation compat::{no_document,pathological} endless:: fuzzing::)
@@ -38,7 +38,7 @@ part_http() {
 part_mysql-services() { on_servers 'conduit guide'; }
 
 # `mysql-orm` has the random queries.
-part_random-sample() { sample migrations properties:: edits::routes::random releases::years::on_mysql; }
+part_random-sample() { sample migrations properties:: edits::{moves::,routes::random} releases::years::on_mysql; }
 
 part_postgres-sample() {
     export DOUDOU_DATABASES=postgres

@@ -10,6 +10,8 @@ pub mod mysql;
 pub mod own_tables;
 pub mod parallel;
 pub mod postgres;
+mod program;
 pub mod sqlite;
 
 pub use kind::{Kind, is_required};
+pub use program::Program;

@@ -1,5 +1,6 @@
 //! One connection over all databases: the place that selects one.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::time::{Duration, Instant};
 
@@ -16,6 +17,7 @@ use crate::plan::{
     AdvisoryLock, ApplyOptions, Blocking, Cost, Error, Holder, Kept, Options, Plan, Progress,
     Report, Statement, Wrapper,
 };
+use crate::storage::Storage as _;
 
 /// A connection that reads and changes the tables of one database.
 #[derive(Debug)]
@@ -258,6 +260,17 @@ impl Connection {
         Ok(rows.into_iter().flatten().flatten().next().and_then(|count| count.parse().ok()))
     }
 
+    /// Returns the names of the tables that the account can see, as a plan has them, without
+    /// doudou's own.
+    ///
+    /// # Errors
+    /// The query fails.
+    pub async fn table_names(&mut self) -> Result<BTreeSet<String>, Error> {
+        let rows = self.query("reading the tables", self.dialect().columns()).await?;
+        let names = rows.into_iter().filter_map(|row| row.into_iter().next()?);
+        Ok(names.filter(|name| !is_ours(name)).collect())
+    }
+
     /// Whether a table or a view has this name.
     pub(crate) async fn exists(&mut self, name: &TableName) -> Result<bool, Error> {
         Ok(!self.query("reading the tables", &self.dialect().exists(name)).await?.is_empty())
@@ -339,10 +352,7 @@ impl Connection {
     /// Returns the SQL type of a described column.
     #[must_use]
     pub fn column_type(&self, table: &Table, column: &Column) -> String {
-        match self.kind() {
-            Kind::MySql | Kind::Sqlite => crate::mysql::lower::type_of(table, column).to_string(),
-            Kind::Postgres => crate::postgres::types::column_type(table, column).sql,
-        }
+        self.kind().sql_type(table, column)
     }
 
     /// Returns the statements of the latest plan that would block writes while they scan or copy a

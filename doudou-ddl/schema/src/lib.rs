@@ -31,5 +31,5 @@ mod storage;
 
 #[cfg(feature = "connect")]
 pub use connection::Connection;
-pub use doudou_model::{Kind, declared, is_required, lexer, parallel};
+pub use doudou_model::{Kind, Program, declared, is_required, lexer, parallel};
 pub use fills::{Fill, fills};

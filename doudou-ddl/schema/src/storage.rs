@@ -10,6 +10,12 @@ pub(crate) trait Storage {
     /// Returns the values that a column can hold.
     fn capacity(self, table: &Table, column: &declared::Column) -> Capacity;
 
+    /// Returns the SQL type of a column.
+    fn sql_type(self, table: &Table, column: &declared::Column) -> String;
+
+    /// Like [`sql_type`](Self::sql_type), but lists the labels of an enum that has a name.
+    fn type_name(self, table: &Table, column: &declared::Column) -> String;
+
     /// Returns the rule for the names of columns.
     fn case(self) -> Case;
 
@@ -22,6 +28,22 @@ impl Storage for Kind {
         match self {
             Self::MySql | Self::Sqlite => crate::mysql::capacity::capacity(table, column),
             Self::Postgres => crate::postgres::capacity::capacity(table, column),
+        }
+    }
+
+    fn sql_type(self, table: &Table, column: &declared::Column) -> String {
+        match self {
+            Self::MySql | Self::Sqlite => crate::mysql::lower::type_of(table, column).to_string(),
+            Self::Postgres => crate::postgres::types::column_type(table, column).sql,
+        }
+    }
+
+    fn type_name(self, table: &Table, column: &declared::Column) -> String {
+        match self.capacity(table, column) {
+            Capacity::Labels(labels) if self.has_named_enums() => {
+                format!("enum('{}')", labels.join("','"))
+            }
+            _ => self.sql_type(table, column),
         }
     }
 

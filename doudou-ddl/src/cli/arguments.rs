@@ -37,7 +37,7 @@ Environment variables (DATABASE_URL and DB_* are also read from `.env`):
   DB_PASSWD     its password
   DB_SCHEMA     the database
   DB_CHARSET    utf8mb4, utf8mb3 or utf8; connections always use utf8mb4
-  DB_PREFIX     the prefix of the tables, for `--pre` without a value
+  DB_PREFIX     the prefix of the tables; without the edition, it needs `--pre`
   DB_TIME_ZONE  the time zone of the stored times, also with `--url`
   DB_BACKFILL_REPLICAS  the URLs of the replicas for which a backfill pauses
   NO_COLOR      disables colours; `CLICOLOR_FORCE=1` forces them"
@@ -90,6 +90,7 @@ pub(crate) struct Common {
     /// Table name prefix; without a value, DB_PREFIX is used.
     ///
     /// The prefix is prepended to every struct's table name. Tables without it are never changed.
+    /// With the edition, DB_PREFIX applies without this flag too, and `--pre=` means no prefix.
     /// Write `--pre=sync` for a prefix that is also a command name.
     #[arg(long, global = true, value_name = "PREFIX", num_args = 0..=1)]
     pub(crate) pre: Option<Option<String>>,
@@ -215,7 +216,11 @@ pub(crate) enum Command {
     Protect,
     /// Lift that protection, as on a restored dump.
     #[command(after_long_help = long_help!("  doudou-ddl unprotect"))]
-    Unprotect,
+    Unprotect {
+        /// Don't ask for confirmation.
+        #[arg(short, long)]
+        yes: bool,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -294,6 +299,9 @@ pub(crate) struct Sync {
     /// With --reverse: add structs for views to an existing domain too.
     #[arg(long, requires = "reverse")]
     pub(crate) views: bool,
+    /// With --reverse: write or edit only the structs of these tables. `*` stands for any text.
+    #[arg(long, requires = "reverse", value_name = "NAMES", value_delimiter = ',')]
+    pub(crate) tables: Vec<String>,
 }
 
 impl Sync {

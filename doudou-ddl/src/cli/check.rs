@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use doudou_schema::plan::{Change, Object, Sign, Statement};
+use doudou_schema::plan::{Attribute, Change, Edit, Object, Sign, Statement};
 use doudou_schema::release::Pass;
 
 use super::arguments::Compare;
 use super::compare::{Compared, Purpose, compare, failure};
 use super::outcome::{Failure, Outcome};
+use super::overview::Reader;
 use super::session::Session;
 use super::{output, pending};
 
@@ -20,10 +21,17 @@ async fn report(session: &Session<'_>, mut compared: Compared<'_>) -> Result<Out
     session.note_database()?;
     let external = ExternalDrift::find(&mut compared).await?;
     let is_sound = external.tables.is_empty() && !compared.pass.survey.has_faults();
-    let (outcome, text) = match compared.nothing_to_do().filter(|_| is_sound) {
+    compared.external = external.lines(&compared);
+    let nothing = compared.nothing_to_do().filter(|_| is_sound);
+    if nothing.is_some() || session.common.quiet {
+        compared.warn();
+    }
+    let (outcome, text) = match nothing {
         Some(text) => (Outcome::Done, text),
         None => {
-            let details = compared.text() + &external.text(&compared);
+            let keys =
+                pending::section("SQL for the owner to review", external.tenant_keys(&compared));
+            let details = compared.text(Reader::Terminal) + &keys;
             let summary = compared.summary() + &external.summary();
             (Outcome::Drift, format!("{details}drift: {summary}\n"))
         }
@@ -57,15 +65,22 @@ impl ExternalDrift {
             return Ok(Self::default());
         }
         let Pass { survey, mut plan, .. } = pass;
-        plan.statements.retain(|statement| release.is_external(&statement.table));
+        for statement in &mut plan.statements {
+            // The doc comments of these structs never reach the tables, and a copy is no difference.
+            statement.changes.retain(|change| {
+                !matches!(change.object, Object::Comment(_) | Object::Rows)
+                    && !matches!(change.edit, Edit::Attribute(Attribute::Comment(_)))
+            });
+        }
+        plan.statements.retain(|one| release.is_external(&one.table) && !one.changes.is_empty());
         let altered = plan.statements.iter().map(|statement| &statement.table);
         let all = altered.chain(survey.differences().iter().map(|difference| &difference.table));
         let tables = all.filter(|table| release.is_external(table)).cloned().collect();
         Ok(Self { tables, statements: plan.statements })
     }
 
-    /// Lists all differences, and the cure for each table that the ordinary plan doesn't mention.
-    fn text(&self, compared @ Compared { release, pass, .. }: &Compared<'_>) -> String {
+    /// Lists all differences, and then their cure.
+    fn lines(&self, Compared { release, pass, .. }: &Compared<'_>) -> Vec<String> {
         let mut lines = Vec::new();
         for Statement { table, changes, .. } in &self.statements {
             lines.extend(changes.iter().map(|change| match change.sign() {
@@ -74,12 +89,16 @@ impl ExternalDrift {
                 Sign::Change => format!("{table}: from the table to the struct: {change}"),
             }));
         }
-        let differences = pass.survey.differences().iter();
-        let mentioned = BTreeSet::from_iter(differences.map(|difference| &difference.table));
-        let others = self.tables.iter().filter(|table| !mentioned.contains(table));
-        lines.extend(others.map(|table| format!("{table}: {}", release.external_advice())));
-        pending::section("external tables, which no sync changes", lines)
-            + &pending::section("SQL for the owner to review", self.tenant_keys(compared))
+        // A refusal has its cure already.
+        let refused =
+            BTreeSet::from_iter(pass.refusals().filter_map(|finding| finding.table.as_ref()));
+        if self.tables.iter().any(|table| !refused.contains(table)) {
+            if lines.is_empty() {
+                return pending::external(&pass.survey);
+            }
+            lines.push(release.external_advice());
+        }
+        lines
     }
 
     /// Returns the SQL for the keys that `#[dd(tenant)]` implies, if a sync is refused. For any

@@ -12,14 +12,19 @@ use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
 use doudou_schema::plan::{Allow, ApplyOptions, Cost, Error, Statement};
 use doudou_schema::release::{
-    Difference, Forecast, Identity, Pass, Release, Role, Verdict, Version, protection, records,
+    Finding, Forecast, Identity, Level, PLANNER, Pass, Release, Role, Verdict, Version, protection,
+    records,
 };
 
 use super::arguments::{self, Compare, Online, PlanFormat};
 use super::outcome::{Failure, Outcome, refused};
+use super::overview::Reader;
 use super::plan_file::{self, Binding, Content, PlanFile};
 use super::session::{IN_DOUBT, Session};
 use super::{document, domain, markdown, output, overview, pending, script, selection, text};
+
+/// The name under which the records know the structs of the command.
+pub(crate) const COMMAND_VERSION: &str = "doudou-ddl sync";
 
 /// The result of a comparison, with the inputs needed to apply it.
 #[derive(Debug)]
@@ -44,6 +49,8 @@ pub(crate) struct Compared<'a> {
     pub(crate) for_records: Vec<&'static str>,
     /// Whether the database accepts only saved plans.
     pub(crate) is_protected: bool,
+    /// The differences in the tables of another program, and their cure.
+    pub(crate) external: Vec<String>,
     /// The warnings that have been printed.
     pub(crate) warnings: Vec<String>,
 }
@@ -62,16 +69,31 @@ impl Compared<'_> {
     }
 
     /// Formats the plan under its heading, without the summary.
-    pub(crate) fn text(&self) -> String {
-        format!("{}\n\n{}{}", self.heading(), overview::text(self), self.details())
+    pub(crate) fn text(&self, reader: Reader) -> String {
+        format!("{}\n\n{}{}", self.heading(), overview::text(self, reader), self.details(reader))
     }
 
     /// Formats the part of the plan that follows the overview.
-    fn details(&self) -> String {
+    fn details(&self, reader: Reader) -> String {
         let Pass { plan, allow, survey, .. } = &self.pass;
-        let plan = text::plan(plan, allow, &|statement| self.cost(statement));
+        let allowed = (reader != Reader::Refused).then_some(&allow[..]);
+        let plan = text::plan(plan, allowed, &|statement| self.cost(statement));
         let later = pending::text(survey, &self.forecast.statements);
-        format!("{}{plan}{later}", self.own_tables())
+        format!("{}{plan}{later}{}", self.own_tables(), self.external_tables())
+    }
+
+    fn external_tables(&self) -> String {
+        pending::section("external tables, which no sync changes", self.external.clone())
+    }
+
+    /// Returns the findings that don't stop the sync, without those that were printed as warnings.
+    pub(crate) fn unprinted(&self) -> impl Iterator<Item = &Finding> {
+        self.pass.remarks().filter(|finding| !self.warnings.contains(&finding.to_string()))
+    }
+
+    /// Prints them as warnings, in place of an overview.
+    pub(crate) fn warn(&self) {
+        output::warn(self.unprinted().map(Finding::to_string));
     }
 
     /// Announces the tables that doudou creates for itself.
@@ -91,11 +113,15 @@ impl Compared<'_> {
         if !plan.is_empty() {
             statements.insert_str(0, &connection.expect_database(release.has_edition));
         }
-        let body =
-            script::body(pass, &overview::text(self), &self.forecast.statements, &statements);
+        let body = script::body(
+            pass,
+            &overview::text(self, Reader::File),
+            &self.forecast.statements,
+            &statements,
+        );
         let jobs =
             String::from_iter(self.for_jobs.iter().map(|table| format!("\n{};\n", table.sql)));
-        format!("-- {}\n{}{body}{jobs}", self.heading(), script::head(plan))
+        format!("-- {}\n{}{body}{jobs}", self.heading(), script::head(&self.summary(), plan))
     }
 
     /// Returns the reasons for which `sync` refuses the plan with these permissions.
@@ -128,17 +154,19 @@ impl Compared<'_> {
         Ok(refusals)
     }
 
-    /// Counts the tables to create, change and drop.
+    /// Counts the tables to create and to change, and all objects to drop.
     pub(crate) fn summary(&self) -> String {
         let next = self.pass.survey.differences().iter().filter(|it| it.verdict == Verdict::Next);
-        let later = Vec::from_iter(next.map(|it| &*it.table));
-        text::summary(&self.pass.plan, self.for_jobs.len(), &later)
+        let filled = Vec::from_iter(next.map(|difference| &*difference.table));
+        text::summary(&self.pass.plan, self.for_jobs.len(), &self.forecast.changes, &filled)
     }
 
     /// Returns the report for a sync that has nothing to run, or `None` if it has.
     pub(crate) fn nothing_to_do(&self) -> Option<String> {
-        let (kept, pending) =
-            (text::kept(&self.pass.plan.kept), pending::remaining(&self.pass.survey));
+        let (kept, pending) = (
+            text::kept(&self.pass.plan.kept),
+            pending::remaining(&self.pass.survey) + &self.external_tables(),
+        );
         let summary = match self.declared.declared.len() {
             _ if !self.for_records.is_empty() => self.own_tables() + "no other table changes",
             _ if !pending.is_empty() => "nothing to do now".to_owned(),
@@ -204,8 +232,12 @@ pub(crate) async fn compare(
     options.reads_zero.clone_from(&declared.reads_zero);
     options.prune = compare.prune;
     options.skips_drop_counts = matches!(purpose, Purpose::Check);
+    let wrapper = online.map(Online::wrapper).transpose()?;
+    // An online tool and `--lock` let writers in, and with the flag no proof is needed.
+    options.proves_lossless = !matches!(wrapper, Some(Some(_)))
+        && sync.is_none_or(|sync| sync.lock.is_none() && !sync.allow_data_loss);
     let version =
-        Version::new("", "doudou-ddl sync", target.kind(), &declared.declared, Duration::ZERO);
+        Version::new("", COMMAND_VERSION, target.kind(), &declared.declared, Duration::ZERO);
     let mut release = Release::new(declared.declared.clone(), options, Role::Command, version);
     let folder = domain::folder(session.common.domain.as_deref())?;
     release.has_edition = has_edition(&folder);
@@ -216,9 +248,8 @@ pub(crate) async fn compare(
     release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
     release.begins_records = sync.is_some_and(|sync| sync.records);
     release.external_tables = external;
-    release.unused_prefix = session.unused_prefix();
+    release.unused_prefix.clone_from(&session.unused_prefix);
     release.replicas = session.variables.setting(&BACKFILL_REPLICAS)?;
-    let wrapper = online.map(Online::wrapper).transpose()?;
     let work = async |connection: &mut Connection| {
         if let Some(wrapper) = wrapper {
             connection.measure_costs(wrapper)?;
@@ -241,17 +272,21 @@ pub(crate) async fn compare(
             }
             None => release.plan(connection, allowed).await,
         };
-        let warnings = connection.take_warnings();
+        let mut warnings = connection.take_warnings();
+        let findings = planned.iter().flat_map(Pass::remarks);
+        warnings
+            .extend(findings.filter(|finding| finding.check == PLANNER).map(Finding::to_string));
         output::warn(warnings.clone());
         if let Err(error @ Error::Outdated(_)) = &planned {
             return Ok(refused(&[output::tame(&error.to_string())]));
         }
-        let pass = planned.map_err(|error| failure(&error, &declared.places))?;
+        let mut pass = planned.map_err(|error| failure(&error, &declared.places))?;
         // A sync and a script give this advice with their refusal.
         if release.is_review && pass.is_refused() {
             output::warn(release.widening_advice(&pass.survey, target.kind()));
         }
         let forecast = release.forecast(connection, &pass).await?;
+        pass.plan.kept.retain(|kept| forecast.keeps(kept));
         // An earlier run of a saved plan may have dropped them.
         if saved.is_none() {
             selection::require_drops(&dropped, &pass, &declared.declared)?;
@@ -287,6 +322,7 @@ pub(crate) async fn compare(
             for_records,
             database,
             connection,
+            external: pending::external(&pass.survey),
             release,
             pass,
             forecast,
@@ -354,10 +390,16 @@ async fn write_plan(
     mut compared: Compared<'_>,
 ) -> Result<Outcome, Failure> {
     let unwritable = |error| Failure::new(format!("the plan can't be serialised as JSON: {error}"));
+    // A file or a pipe hides the overview from the person who runs the command.
+    if arguments.out.is_some() || arguments.format != PlanFormat::Text || session.common.quiet {
+        let warnings = compared.unprinted().filter(|finding| finding.level == Level::Warning);
+        output::warn(warnings.map(Finding::to_string));
+    }
     let mut refusals = Vec::new();
     let shown = match arguments.format {
         PlanFormat::Text => {
-            let mut text = format!("{}{}\n", compared.text(), compared.summary());
+            let reader = if arguments.out.is_some() { Reader::File } else { Reader::Terminal };
+            let mut text = format!("{}{}\n", compared.text(reader), compared.summary());
             if let Some(file) = &arguments.out {
                 output::warn(compared.refusals(session, Allow::ALL)?);
                 let Compared { connection, release, pass, forecast, for_jobs, .. } = &mut compared;
@@ -390,12 +432,13 @@ async fn write_plan(
             if refusals.is_empty() { script } else { script::refused(&refusals, &script) }
         }
         PlanFormat::Markdown => {
-            let mut sections = overview::sections(&compared);
-            // The text has them at its end, which is folded away here.
-            let later =
-                Vec::from_iter(pending::lines(&compared.pass.survey, Difference::is_pending));
-            sections.extend((!later.is_empty()).then_some(("postponed or not done", later)));
-            markdown::plan(&compared.database, &compared.summary(), &sections, &compared.details())
+            let sections = overview::complete(&compared);
+            markdown::plan(
+                &compared.database,
+                &compared.summary(),
+                &sections,
+                &compared.details(Reader::File),
+            )
         }
         PlanFormat::Json => {
             let Compared { connection, database, pass, forecast, .. } = &compared;

@@ -15,10 +15,8 @@ const WIDEST: usize = 8;
 pub(crate) fn diagram(tables: &[Table], type_of: impl Fn(&Table, &Column) -> String) -> String {
     let mut text = "erDiagram\n".to_owned();
     let drawn = HashSet::<_>::from_iter(tables.iter().map(Table::full_name));
-    // Mermaid puts all tables without a parent into one row. Turned, the row can be scrolled.
-    let is_root =
-        |table: &&Table| !table.foreign_keys.iter().any(|key| drawn.contains(&key.parent));
-    text.extend((tables.iter().filter(is_root).count() > WIDEST).then_some("  direction LR\n"));
+    // Mermaid puts the tables of one generation into one row. Turned, the row can be scrolled.
+    text.extend((widest_generation(tables) > WIDEST).then_some("  direction LR\n"));
     for table in tables {
         let _ = writeln!(text, "  {} {{", quoted(&table.full_name().to_string()));
         for column in &table.columns {
@@ -35,6 +33,24 @@ pub(crate) fn diagram(tables: &[Table], type_of: impl Fn(&Table, &Column) -> Str
         }
     }
     text
+}
+
+/// Returns the size of the largest generation. The first has the tables without a parent, and each
+/// further one those whose parents are in earlier ones. The tables of cycles come last.
+fn widest_generation(tables: &[Table]) -> usize {
+    let mut rest = Vec::from_iter(tables);
+    let mut widest = 0;
+    loop {
+        let names = HashSet::<_>::from_iter(rest.iter().map(|table| table.full_name()));
+        rest.retain(|table| {
+            let mut parents = table.foreign_keys.iter().map(|key| &key.parent);
+            parents.any(|parent| names.contains(parent) && *parent != table.full_name())
+        });
+        if rest.len() == names.len() {
+            return widest.max(rest.len());
+        }
+        widest = widest.max(names.len() - rest.len());
+    }
 }
 
 /// Formats a column as `type name PK, FK`. A name that Mermaid can't spell follows as a comment.

@@ -3,7 +3,7 @@
 use doudou_ddl::{Kept, Schema};
 use doudou_schema::connection::Server;
 use doudou_schema::plan::Cost;
-use doudou_schema::release::Pass;
+use doudou_schema::release::{Finding, Pass};
 use serde::Serialize;
 
 use super::pending::{self, Pending};
@@ -32,6 +32,8 @@ struct Document<'a, T> {
     later_statements: &'a [String],
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pending: Vec<Pending<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    findings: Vec<Found<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     tenants: Option<String>,
     /// The dropped constraints, for which the released risks have no level.
@@ -39,6 +41,22 @@ struct Document<'a, T> {
     risks: Vec<String>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     inexpressible: &'a [Kept],
+}
+
+/// The result of a check.
+#[derive(Serialize)]
+struct Found<'a> {
+    check: &'static str,
+    level: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    table: Option<&'a str>,
+    message: String,
+}
+
+impl<'a> Found<'a> {
+    fn of(finding @ Finding { check, level, table, .. }: &'a Finding) -> Self {
+        Self { check, level: level.name(), table: table.as_deref(), message: finding.to_string() }
+    }
 }
 
 /// Serialises the plan for `database`.
@@ -58,6 +76,7 @@ pub(crate) fn plan(
         work: survey.work(),
         later_statements,
         pending: pending::list(pass),
+        findings: pass.findings.iter().map(Found::of).collect(),
         tenants: survey.second_tenant(),
         risks: super::text::constraint_risks(plan),
         inexpressible: &[],
@@ -79,6 +98,7 @@ pub(crate) fn schema(
         work: Vec::new(),
         later_statements: &[],
         pending: Vec::new(),
+        findings: Vec::new(),
         tenants: None,
         risks: Vec::new(),
         inexpressible,

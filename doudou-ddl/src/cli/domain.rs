@@ -7,6 +7,7 @@ use doudou_ddl::Parsed;
 use doudou_ddl::model::Mapping;
 use doudou_ddl::parse::{declare, has_wide_columns};
 use doudou_schema::Kind;
+use doudou_schema::declared::Table;
 
 use super::outcome::Failure;
 use super::output;
@@ -35,6 +36,15 @@ pub(crate) fn read(folder: &Path, session: &Session<'_>) -> Result<Parsed, Failu
         return Err(Failure::new("the structs have errors; nothing was changed"));
     }
     Ok(parsed)
+}
+
+/// Returns the declared tables, which are none without a domain, or `None` if the structs have
+/// errors. Prints nothing.
+pub(crate) fn tables_if_valid(session: &Session<'_>, prefix: &str) -> Option<Vec<Table>> {
+    let Some(path) = find(session.common.domain.as_deref()) else { return Some(Vec::new()) };
+    let kind = session.database().map_or(Kind::TOLERANT, Target::kind);
+    let parsed = declare(&path, prefix, kind).ok()?;
+    (!parsed.diagnostics.has_errors()).then_some(parsed.declared)
 }
 
 /// Returns the given domain, or else the default one if it exists.

@@ -4,7 +4,6 @@ use doudou_ddl::Kept;
 use doudou_ddl::emit::emit_declared;
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::Described;
-use doudou_schema::matching::is_listed;
 
 use super::arguments::{Inspect, SchemaFormat};
 use super::outcome::{Failure, Outcome};
@@ -76,17 +75,8 @@ async fn draw(
     if patterns.is_empty() {
         selection::leave_out(session, &[], &mut described);
     }
-    let Described { mut tables, mut omitted, .. } = described;
-    let is_in = |patterns: &[String], name: &str| {
-        patterns.is_empty() || is_listed(patterns, &session.prefix, name)
-    };
-    tables.retain(|table| is_in(patterns, &table.full_name().to_string()));
-    omitted.retain(|kept| is_in(patterns, &kept.table));
-    let names = tables.iter().map(|table| table.full_name().to_string());
-    let names = Vec::from_iter(names.chain(omitted.iter().map(|kept| kept.table.clone())));
-    if let Some(unknown) = patterns.chunks(1).find(|one| !names.iter().any(|it| is_in(one, it))) {
-        return Err(Failure::new(format!("`--tables`: no table matches `{}`", unknown[0])));
-    }
+    selection::only(patterns, &session.prefix, &mut described)?;
+    let Described { tables, omitted, .. } = described;
     let text = diagram::diagram(&tables, |table, column| connection.column_type(table, column));
     output::warn((text.chars().count() > diagram::LARGEST).then(|| {
         "the diagram is larger than Mermaid draws by default: choose some `--tables`".to_owned()

@@ -16,6 +16,7 @@ mod output;
 mod overview;
 mod pending;
 mod plan_file;
+mod prefix;
 mod progress;
 mod records;
 mod reverse;
@@ -40,6 +41,7 @@ use session::Session;
 
 /// Parses the arguments and runs the command. `program` is its name in help texts.
 pub fn run(program: &str, arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
+    doudou_schema::Program::set(program);
     let words = std::iter::once(program.into()).chain(arguments);
     let Arguments { common, command, .. } = match arguments::parse(words) {
         Ok(arguments) => arguments,
@@ -104,9 +106,8 @@ fn execute(command: &Command, common: &Common) -> Result<Outcome, Failure> {
         .enable_all()
         .build()
         .map_err(|error| Failure::new(format!("can't start the async runtime: {error}")))?;
-    let session =
-        Session::begin(common, !matches!(command, Command::Protect | Command::Unprotect))?;
     runtime.block_on(async {
+        let session = Session::begin(common, command).await?;
         match command {
             Command::Sync(sync) if sync.reverse => reverse::reverse(&session, sync).await,
             Command::Sync(sync) => sync::sync(&session, sync).await,
@@ -118,8 +119,8 @@ fn execute(command: &Command, common: &Common) -> Result<Outcome, Failure> {
             Command::Versions => records::versions(&session).await,
             Command::Reader { name, columns } => records::reader(&session, name, columns).await,
             Command::Forget { name } => records::forget(&session, name).await,
-            Command::Protect => records::protect(&session, true).await,
-            Command::Unprotect => records::protect(&session, false).await,
+            Command::Protect => records::protect(&session).await,
+            Command::Unprotect { yes } => records::unprotect(&session, *yes).await,
         }
     })
 }

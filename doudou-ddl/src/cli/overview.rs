@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use doudou_schema::plan::{Allow, Change, Cost, Effect, Risk, Sign, Statement};
-use doudou_schema::release::{Finding, INVENTED_VALUE};
+use doudou_schema::plan::{Allow, Change, Cost, Effect, Object, Risk, Sign, Statement};
+use doudou_schema::release::{Difference, Finding, INVENTED_VALUE};
 
 use super::arguments::{Compare, Sync};
 use super::compare::Compared;
@@ -12,28 +12,74 @@ use super::{pending, text};
 /// A heading, with a line for each item.
 pub(crate) type Section = (&'static str, Vec<String>);
 
-/// Returns the sections that have items. The short ones come first, so that they are on the screen.
-pub(crate) fn sections(compared: &Compared<'_>) -> Vec<Section> {
+/// The place where a plan is read, which decides what it need not repeat.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reader {
+    /// It stands alone.
+    File,
+    /// It follows the warnings.
+    Terminal,
+    /// It also precedes the list of all refusals.
+    Refused,
+}
+
+/// Returns the sections. The short ones come first, so that they are on the screen.
+fn sections(compared: &Compared<'_>, reader: Reader) -> Vec<Section> {
     let pass = &compared.pass;
-    let (invented, cautions): (Vec<_>, Vec<_>) =
-        pass.remarks().partition(|finding| finding.check == INVENTED_VALUE);
+    let (invented, cautions): (Vec<_>, Vec<_>) = match reader {
+        Reader::File => pass.remarks().partition(|finding| finding.check == INVENTED_VALUE),
+        _ => compared.unprinted().partition(|finding| finding.check == INVENTED_VALUE),
+    };
     let lines = |findings: Vec<&Finding>| findings.into_iter().map(Finding::to_string).collect();
-    let all = [
-        ("refused", pending::refusals(pass, Allow::ALL)),
+    let is_listed = reader == Reader::Refused;
+    vec![
+        ("refused", if is_listed { Vec::new() } else { pending::refusals(pass, Allow::ALL) }),
         ("guards that are off", guards(compared)),
         ("options", options(compared.options, &compared.zone)),
-        ("losses", losses(compared)),
+        ("losses", losses(compared, |change| !is_listed || !change.is_refused(&pass.allow))),
         ("invented values", lines(invented)),
         ("blocking or copying", heavy(compared)),
         ("caution", lines(cautions)),
-    ];
-    all.into_iter().filter(|(_, lines)| !lines.is_empty()).collect()
+    ]
 }
 
-/// Formats the sections for the terminal.
-pub(crate) fn text(compared: &Compared<'_>) -> String {
-    let sections = sections(compared).into_iter();
+/// Formats the sections that have items, for the terminal.
+pub(crate) fn text(compared: &Compared<'_>, reader: Reader) -> String {
+    let sections = sections(compared, reader).into_iter();
     sections.map(|(heading, lines)| pending::section(heading, lines)).collect()
+}
+
+/// Returns the sections of a document that folds its statements away. They name every change.
+pub(crate) fn complete(compared: &Compared<'_>) -> Vec<Section> {
+    let mut sections = sections(compared, Reader::File);
+    let postponed = pending::lines(&compared.pass.survey, Difference::is_pending);
+    sections.push(("other changes", other_changes(compared)));
+    sections.push(("postponed or not done", postponed.collect()));
+    sections.retain(|(_, lines)| !lines.is_empty());
+    sections
+}
+
+/// Lists the changes that aren't losses. The parts of a new table are left out.
+fn other_changes(Compared { pass, forecast, for_jobs, .. }: &Compared<'_>) -> Vec<String> {
+    let created = pass.plan.statements.iter().filter(|one| one.effect() == Effect::Create);
+    let created = BTreeSet::from_iter(created.map(|statement| &*statement.table));
+    let line = |table: &str, change: &Change| {
+        let is_shown = change.object == Object::Table || !created.contains(table);
+        is_shown.then(|| format!("{table}: {} {change}", text::verb(change)))
+    };
+    let mut lines =
+        Vec::from_iter(for_jobs.iter().map(|table| format!("{}: add table", table.name)));
+    for (table, change) in pass.plan.changes_by_table().filter(|(_, change)| !is_loss(change)) {
+        lines.extend(line(table, change));
+    }
+    lines.extend(pass.survey.work());
+    for later @ (table, change) in &forecast.changes {
+        if !forecast.losses.contains(later) {
+            lines.extend(line(table, change).map(|line| line + "; after the backfill"));
+        }
+    }
+    lines.dedup();
+    lines
 }
 
 /// Returns a line for each guard that the options of a plan turn off, which a saved plan keeps.
@@ -89,25 +135,33 @@ fn options(options: &Compare, zone: &str) -> Vec<String> {
     all
 }
 
-fn losses(Compared { pass, forecast, .. }: &Compared<'_>) -> Vec<String> {
-    let is_loss = |change: &Change| {
-        let has_rows = change.at_stake.as_ref().is_none_or(|stake| stake.rows != Some(0));
-        change.risk == Risk::LosesData
-            || change.allow.is_some_and(|allow| allow == Allow::Drop || has_rows)
-            || !change.lost_constraints.is_empty()
-    };
-    let first = pass.plan.changes_by_table().map(|(table, change)| (table, change, ""));
-    let later = forecast.losses.iter().map(|(table, change)| {
-        let is_drop = change.sign() == Sign::Remove;
-        (&**table, change, if is_drop { "; dropped at the end" } else { "; after the backfill" })
-    });
-    let line = |(table, change, time): (&str, &Change, &str)| {
-        let verb = if change.sign() == Sign::Remove { "drop" } else { "change" };
+fn is_loss(change: &Change) -> bool {
+    let has_rows = change.at_stake.as_ref().is_none_or(|stake| stake.rows != Some(0));
+    change.risk == Risk::LosesData && change.is_refused(&[])
+        || change.allow.is_some_and(|allow| allow == Allow::Drop || has_rows)
+        || !change.lost_constraints.is_empty()
+}
+
+fn losses(
+    Compared { pass, forecast, .. }: &Compared<'_>,
+    is_shown: impl Fn(&Change) -> bool,
+) -> Vec<String> {
+    let line = |table: &str, change: &Change| {
         let lost = text::lost_constraints(change).map(|lost| format!("; {lost}"));
-        let (rows, lost) = (text::rows(&change.render()), lost.unwrap_or_default());
-        format!("{table}: {verb} {change}{rows}{lost}{time}")
+        let rows = text::rows(&change.render());
+        format!("{table}: {} {change}{rows}{}", text::verb(change), lost.unwrap_or_default())
     };
-    first.chain(later).filter(|(_, change, _)| is_loss(change)).map(line).collect()
+    let first =
+        pass.plan.changes_by_table().filter(|(_, change)| is_loss(change) && is_shown(change));
+    let mut lines = Vec::from_iter(first.map(|(table, change)| line(table, change)));
+    for (table, change) in forecast.losses.iter().filter(|(_, change)| is_shown(change)) {
+        let is_drop = change.sign() == Sign::Remove;
+        lines.push(
+            line(table, change)
+                + if is_drop { "; dropped at the end" } else { "; after the backfill" },
+        );
+    }
+    lines
 }
 
 fn heavy(compared: &Compared<'_>) -> Vec<String> {

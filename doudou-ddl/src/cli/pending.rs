@@ -1,5 +1,7 @@
 //! Formats the part of a sync that isn't in its statements: further work, and postponed changes.
 
+use std::collections::BTreeSet;
+
 use doudou_schema::plan::Allow;
 use doudou_schema::release::{Difference, Finding, Pass, Survey, Verdict};
 use serde::Serialize;
@@ -67,7 +69,22 @@ pub(crate) fn lines(
 pub(crate) fn remaining(survey: &Survey) -> String {
     let waiting =
         section("postponed", lines(survey, |it| matches!(it.verdict, Verdict::Waits { .. })));
-    waiting + &section("not done", lines(survey, |it| matches!(it.verdict, Verdict::Left(_))))
+    let left =
+        |change: &Difference| matches!(change.verdict, Verdict::Left(_)) && !change.is_external;
+    waiting + &section("not done", lines(survey, left))
+}
+
+/// Returns the differences in the tables of another program that stop no sync, and then their cure.
+pub(crate) fn external(survey: &Survey) -> Vec<String> {
+    let differences = survey.differences().iter();
+    let differences =
+        differences.filter(|difference| difference.is_external && difference.is_pending());
+    let cures =
+        BTreeSet::from_iter(differences.clone().map(|difference| difference.verdict.to_string()));
+    differences
+        .map(|Difference { table, change, .. }| format!("{table}: {change}"))
+        .chain(cures)
+        .collect()
 }
 
 /// Says whether a second tenant may be admitted. Empty unless the tables are getting tenants.

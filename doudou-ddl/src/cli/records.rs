@@ -1,14 +1,17 @@
 //! The commands for the records of a database: `history`, `versions`, `reader`, `forget`,
 //! `protect` and `unprotect`.
 
+use std::time::Duration;
+
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::plan::Error;
 use doudou_schema::release::history::{self, Event};
 use doudou_schema::release::{Version, protection, records};
 
+use super::compare::COMMAND_VERSION;
 use super::outcome::{Failure, Outcome};
-use super::output;
 use super::session::{IN_DOUBT, Session};
+use super::{domain, output};
 
 /// Connects, does the work, and prints its lines.
 async fn run(
@@ -34,7 +37,7 @@ pub(crate) async fn history(session: &Session<'_>, limit: u32) -> Result<Outcome
         if events.is_empty() && limit > 0 {
             session.note(
                 "the history is empty; it begins when a service calls `Db::release` in production, \
-                 or after `sync --records`",
+                 or after `protect` or `sync --records`",
             );
         }
         Ok(events.into_iter().map(entry).collect())
@@ -82,19 +85,49 @@ pub(crate) async fn forget(session: &Session<'_>, name: &str) -> Result<Outcome,
     .await
 }
 
-pub(crate) async fn protect(session: &Session<'_>, is_wanted: bool) -> Result<Outcome, Failure> {
-    if session.is_in_doubt()? {
-        return Err(Failure::new(IN_DOUBT));
-    }
-    let database = session.database()?.place();
+pub(crate) async fn protect(session: &Session<'_>) -> Result<Outcome, Failure> {
+    let database = certain_database(session)?;
+    let kind = session.database()?.kind();
+    // Without structs, each index and constraint counts as unmanaged until a sync declares it.
+    let tables = domain::tables_if_valid(session, &session.prefix).unwrap_or_default();
     run(session, async |connection| {
-        let state = match (is_wanted, protection::set(connection, is_wanted).await?) {
-            (true, true) => "is protected now: it accepts only saved plans",
-            (true, false) => "is protected already",
-            (false, true) => "is no longer protected",
-            (false, false) => "is not protected",
+        let version = Version::new("", COMMAND_VERSION, kind, &tables, Duration::ZERO);
+        let begun = records::begin(connection, &version).await;
+        let is_new = protection::set(connection, true).await?;
+        output::warn(begun.err().map(|error| {
+            format!(
+                "the records aren't begun, so a plan may drop an index that SQL has made: {error}"
+            )
+        }));
+        let state = if is_new {
+            "is protected now: it accepts only saved plans"
+        } else {
+            "is protected already"
         };
         Ok(vec![format!("{database} {state}")])
     })
     .await
+}
+
+pub(crate) async fn unprotect(session: &Session<'_>, yes: bool) -> Result<Outcome, Failure> {
+    let database = certain_database(session)?;
+    let question = output::tame(&format!("lift the protection of {database}?"));
+    if !yes && output::can_ask() && !output::confirm(&question)? {
+        output::tell("nothing was changed");
+        return Ok(Outcome::Refused);
+    }
+    run(session, async |connection| {
+        let was_on = protection::set(connection, false).await?;
+        let state = if was_on { "is no longer protected" } else { "is not protected" };
+        Ok(vec![format!("{database} {state}")])
+    })
+    .await
+}
+
+/// Names the database, unless the settings disagree about it.
+fn certain_database(session: &Session<'_>) -> Result<String, Failure> {
+    if session.is_in_doubt()? {
+        return Err(Failure::new(IN_DOUBT));
+    }
+    Ok(session.database()?.place())
 }

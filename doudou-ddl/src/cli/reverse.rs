@@ -11,6 +11,7 @@ use doudou_ddl::parse::{CRUD_PREFIX, has_wide_columns, manifest_path};
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::{Described, Table};
 use doudou_schema::release::records::unsynced_fields;
+use doudou_schema::release::undone_declarations;
 use doudou_schema::reverse::{self, Reversed};
 
 use super::arguments::Sync;
@@ -36,6 +37,11 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
     let describe = async |connection: &mut Connection| -> Result<_, Failure> {
         let mut stored = connection.describe(&[], scope, mapping).await?;
         selection::leave_out(session, &parsed.declared, &mut stored);
+        // The other tables need no scan. A table may still have the former name of its struct.
+        let is_chosen = |table: &Table| selection::is_chosen(&arguments.tables, prefix, table);
+        let chosen = parsed.declared.iter().filter(|table| is_chosen(table));
+        let former = Vec::from_iter(chosen.filter_map(|table| table.renamed_from.as_ref()));
+        stored.tables.retain(|table| is_chosen(table) || former.contains(&&table.name));
         if !parsed.declared.is_empty() {
             // The next description repeats those that matter.
             connection.take_warnings();
@@ -55,6 +61,10 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
             .approximate
             .retain(|name| parsed.views.iter().all(|view| view.name != *name));
         selection::leave_out(session, &parsed.declared, &mut reversed.described);
+        selection::only(&arguments.tables, prefix, &mut reversed.described)?;
+        // The other structs get themselves as their tables, and so stay as they are.
+        let others = parsed.declared.iter().filter(|table| !is_chosen(table));
+        reversed.described.tables.extend(others.cloned());
         output::warn(connection.take_warnings());
         output::warn(connection.zone_doubt().await);
         let fresh = match arguments.overwrite {
@@ -73,7 +83,12 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
     output::warn(unsynced.iter().map(|field| {
         format!("`{field}` has no column, so it stops being stored; if it is new, run `sync` first")
     }));
-    let asks = !unsynced.is_empty() && !arguments.dry_run && !arguments.yes && output::can_ask();
+    let may_ask = !arguments.dry_run && !arguments.yes && output::can_ask();
+    let kind = session.database()?.kind();
+    let undone = undone_declarations(kind, &parsed.declared, &described.tables);
+    let asks = may_ask && !(unsynced.is_empty() && undone.is_empty());
+    // Otherwise the list of edits shows them.
+    output::warn(undone.into_iter().filter(|_| asks));
     if asks && !output::confirm("edit the structs?")? {
         output::tell("nothing was changed");
         return Ok(Outcome::Refused);

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use doudou_schema::Program;
 use doudou_schema::plan::{Cost, Plan, Statement};
 use doudou_schema::release::Pass;
 
@@ -18,8 +19,8 @@ pub(crate) fn losses(plan: &Plan) -> impl Iterator<Item = String> {
 }
 
 /// Formats the summary and the kept differences as comments.
-pub(crate) fn head(plan: &Plan) -> String {
-    let mut script = format!("-- {}\n", text::summary(plan, 0, &[]));
+pub(crate) fn head(summary: &str, plan: &Plan) -> String {
+    let mut script = format!("-- {summary}\n");
     for kept in &plan.kept {
         comment(&mut script, &format!("kept: {}: {}", kept.table, kept.reason));
     }
@@ -43,7 +44,7 @@ pub(crate) fn body(
     // Without that work, a renamed column would stay empty and count as done.
     comment(
         &mut script,
-        "For review only: the statements need the work above. Run `doudou-ddl sync`.",
+        &format!("For review only: the statements need the work above. Run `{Program} sync`."),
     );
     statements.lines().for_each(|line| comment(&mut script, line));
     script
@@ -52,7 +53,7 @@ pub(crate) fn body(
 /// Turns the whole script of a refused plan into comments, under the reasons.
 pub(crate) fn refused(refusals: &[String], whole: &str) -> String {
     let mut script = String::new();
-    comment(&mut script, "For review only: `doudou-ddl sync` refuses this plan.");
+    comment(&mut script, &format!("For review only: `{Program} sync` refuses this plan."));
     refusals.iter().for_each(|refusal| comment(&mut script, refusal));
     whole.lines().for_each(|line| comment(&mut script, line.trim_start_matches("-- ")));
     script
@@ -84,7 +85,7 @@ mod tests {
     #[test]
     fn a_plan_is_a_script() {
         let expected = "\
--- 1 to create, 1 to change, 0 to drop
+-- summary
 -- kept: biz_old: no struct declares it; `--prune` would drop it
 
 -- biz_dept: table: 1 column, 0 indexes
@@ -104,7 +105,7 @@ ALTER TABLE `biz_user`
 ";
         let plan = text::tests::example();
         assert_eq!(
-            head(&plan)
+            head("summary", &plan)
                 + &String::from_iter(plan.statements.iter().map(|it| statement(it, &it.sql, None))),
             expected
         );
@@ -114,6 +115,6 @@ ALTER TABLE `biz_user`
     fn a_newline_in_a_reason_cannot_escape_its_sql_comment() {
         let mut example = text::tests::example();
         example.kept[0].reason = "a\nDROP TABLE b;".to_owned();
-        assert!(head(&example).contains("-- kept: biz_old: a DROP TABLE b;\n"));
+        assert!(head("", &example).contains("-- kept: biz_old: a DROP TABLE b;\n"));
     }
 }

@@ -24,7 +24,7 @@ pub(crate) fn options(session: &Session<'_>) -> Options {
 /// Fails if tables are to be dropped without the prefix that the service uses. Its own tables would
 /// have no struct then.
 pub(crate) fn require_prefix(session: &Session<'_>, compare: &Compare) -> Result<(), Failure> {
-    match session.unused_prefix() {
+    match &session.unused_prefix {
         Some(prefix) if compare.prune || !compare.drop_table.is_empty() => {
             Err(Failure::new(format!(
                 "DB_PREFIX is `{prefix}`, so no table is dropped without `--pre`: add `--pre` for the \
@@ -124,4 +124,31 @@ pub(crate) fn leave_out(session: &Session<'_>, declared: &[Table], described: &m
         }
         fate == Fate::Kept
     });
+}
+
+/// Keeps only the tables that the patterns of `--tables` name, or all if there are none. Fails if a
+/// pattern names no table.
+pub(crate) fn only(
+    patterns: &[String],
+    prefix: &str,
+    described: &mut Described,
+) -> Result<(), Failure> {
+    let Described { tables, omitted, approximate } = described;
+    let names = tables.iter().map(|table| table.full_name().to_string());
+    let names = Vec::from_iter(names.chain(omitted.iter().map(|kept| kept.table.clone())));
+    for pattern in patterns.chunks(1) {
+        if !names.iter().any(|name| is_listed(pattern, prefix, name)) {
+            return Err(Failure::new(format!("`--tables`: no table matches `{}`", pattern[0])));
+        }
+    }
+    tables.retain(|table| is_chosen(patterns, prefix, table));
+    let is_in = |name: &str| patterns.is_empty() || is_listed(patterns, prefix, name);
+    omitted.retain(|kept| is_in(&kept.table));
+    approximate.retain(|name| is_in(name));
+    Ok(())
+}
+
+/// Whether the patterns of `--tables` name a table, or there are none.
+pub(crate) fn is_chosen(patterns: &[String], prefix: &str, table: &Table) -> bool {
+    patterns.is_empty() || is_listed(patterns, prefix, &table.full_name().to_string())
 }

@@ -7,11 +7,11 @@ use doudou_connect::settings::ALLOW_UNSAFE_TOPOLOGY;
 use doudou_ddl::parse::has_edition;
 use doudou_schema::connection::{Connection, Waits};
 
-use super::arguments::Common;
-use super::domain;
+use super::arguments::{Command, Common};
 use super::outcome::Failure;
 use super::output::{DIM, tame, tell, warn};
 use super::settings::{self, Database, Variables};
+use super::{domain, prefix};
 
 /// The refusal of a destructive command while the session [is in doubt](Session::is_in_doubt).
 pub(crate) const IN_DOUBT: &str =
@@ -22,25 +22,53 @@ pub(crate) const IN_DOUBT: &str =
 pub(crate) struct Session<'a> {
     pub(crate) common: &'a Common,
     pub(crate) prefix: String,
+    /// The prefix that the service uses, if it doesn't apply here.
+    pub(crate) unused_prefix: Option<String>,
     pub(crate) variables: Variables,
     database: OnceCell<Database>,
 }
 
 impl<'a> Session<'a> {
-    /// Reads `.env` and resolves the prefix, which it names if the command `uses_prefix`.
-    pub(crate) fn begin(common: &'a Common, uses_prefix: bool) -> Result<Self, Failure> {
+    /// Reads `.env` and resolves the prefix, and names it.
+    pub(crate) async fn begin(common: &'a Common, command: &Command) -> Result<Self, Failure> {
+        use Command::{Check, Inspect, Plan, Protect, Sync, Unprotect};
         let variables = Variables::read(common.env.as_deref())?;
-        let (prefix, note) = settings::prefix(common.pre.as_ref(), &variables)?;
-        let session = Self { common, prefix, variables, database: OnceCell::new() };
-        if let Some(note) = note.filter(|_| uses_prefix) {
+        let mut session = Self {
+            common,
+            prefix: String::new(),
+            unused_prefix: None,
+            variables,
+            database: OnceCell::new(),
+        };
+        let (prefix, origin) = settings::prefix(common.pre.as_ref(), &session.variables)?;
+        let Some(origin) = origin else { return Ok(Self { prefix, ..session }) };
+        let is_about_tables =
+            matches!(command, Sync(_) | Plan(_) | Check(_) | Inspect(_) | Protect);
+        if common.pre.is_none() && !is_about_tables {
+            return Ok(session);
+        }
+        let mut exception = None;
+        if common.pre.is_none() {
+            exception = prefix::exception(&session, &prefix).await;
+            if let Some(doubt) = session.variables.other_prefix().filter(|_| exception.is_none()) {
+                return Err(Failure::new(doubt));
+            }
+        }
+        let note = match exception {
+            Some(reason) => format!(
+                "no prefix: {origin} is `{prefix}`, but it applies only with `--pre`{reason}"
+            ),
+            None => format!("the prefix is `{prefix}`, from {origin}"),
+        };
+        // The protection holds for every prefix.
+        if !matches!(command, Protect | Unprotect { .. }) {
             session.note(&note);
         }
+        match exception {
+            Some(_) => session.unused_prefix = Some(prefix),
+            None => session.prefix = prefix,
+        }
         Ok(session)
-    }
-
-    /// Returns the prefix that the service uses, if `--pre` is missing.
-    pub(crate) fn unused_prefix(&self) -> Option<String> {
-        self.variables.prefix().filter(|_| self.common.pre.is_none())
     }
 
     /// Returns the options with which another command reaches the same database.

@@ -33,13 +33,13 @@ impl Variables {
     }
 
     /// Describes how the environment overrides the prefix of a profile that this run has named.
-    fn other_prefix(&self, common: &Common) -> Option<String> {
+    pub(crate) fn other_prefix(&self) -> Option<String> {
         let profile = &self.files.profile;
         let named = profile.entries.get("DB_PREFIX").filter(|entry| !entry.value.is_empty())?;
         let used = self.get("DB_PREFIX").ok()??;
         let is_named = !matches!(profile.selection, Selection::File(_));
         let is_overridden = used.file.is_none() && used.value != named.value;
-        (common.pre == Some(None) && is_named && is_overridden).then(|| {
+        (is_named && is_overridden).then(|| {
             format!(
                 "{} has the prefix `{}`, but the environment overrides that with `{}`; unset \
                  DB_PREFIX, or give `--pre` a value",
@@ -48,11 +48,6 @@ impl Variables {
                 used.value
             )
         })
-    }
-
-    /// Returns the value of `DB_PREFIX`.
-    pub(crate) fn prefix(&self) -> Option<String> {
-        Some(self.get("DB_PREFIX").ok()??.value)
     }
 
     /// Parses a variable of the ORM, or else its default.
@@ -83,34 +78,22 @@ fn failed(error: impl std::fmt::Display) -> Failure {
     Failure::new(error.to_string())
 }
 
-/// Returns the table prefix and an optional note on its source.
+/// Returns the value of `--pre`, or else that of `DB_PREFIX` with its source.
 pub(crate) fn prefix(
     pre: Option<&Option<String>>,
     variables: &Variables,
 ) -> Result<(String, Option<String>), Failure> {
-    let variable = || {
-        let found = variables.get("DB_PREFIX").map_err(failed)?;
-        Ok::<_, Failure>(found.map(|it| (it.origin("DB_PREFIX"), it.value)))
-    };
-    match pre {
-        Some(Some(prefix)) => Ok((prefix.clone(), None)),
-        Some(None) => match variable()? {
-            Some((origin, value)) => {
-                let note = format!("the prefix is `{value}`, from {origin}");
-                Ok((value, Some(note)))
-            }
-            None => Err(Failure::new(
-                "`--pre` has no value, and DB_PREFIX is set neither in the environment nor in \
-                 .env: write `--pre biz_`, or set DB_PREFIX=biz_; leave it out if the structs have \
-                 the full names of their tables, as after `doudou new --database`",
-            )),
-        },
-        None => {
-            let note = variable()?.map(|(origin, value)| {
-                format!("no prefix: {origin} is `{value}`, but it applies only with `--pre`")
-            });
-            Ok((String::new(), note))
-        }
+    if let Some(Some(prefix)) = pre {
+        return Ok((prefix.clone(), None));
+    }
+    match variables.get("DB_PREFIX").map_err(failed)? {
+        Some(variable) => Ok((variable.value.clone(), Some(variable.origin("DB_PREFIX")))),
+        None if pre.is_none() => Ok((String::new(), None)),
+        None => Err(Failure::new(
+            "`--pre` has no value, and DB_PREFIX is set neither in the environment nor in .env: \
+             write `--pre biz_`, or set DB_PREFIX=biz_; leave it out if the structs have the full \
+             names of their tables, as after `doudou new --database`",
+        )),
     }
 }
 
@@ -155,7 +138,8 @@ pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Databas
         key: common.tls_key.clone(),
     };
     flags.apply(&mut target).map_err(failed)?;
-    Ok(Database { target, origin, doubt: doubt.or_else(|| variables.other_prefix(common)) })
+    let other_prefix = variables.other_prefix().filter(|_| common.pre == Some(None));
+    Ok(Database { target, origin, doubt: doubt.or(other_prefix) })
 }
 
 #[cfg(test)]
@@ -220,11 +204,9 @@ mod tests {
         let file = variables(&[], "DB_PREFIX=biz_\n");
         let (value, note) = prefix(Some(&None), &file).unwrap();
         assert_eq!(value, "biz_");
-        assert_eq!(note.unwrap(), "the prefix is `biz_`, from DB_PREFIX in .env");
+        assert_eq!(note.unwrap(), "DB_PREFIX in .env");
         let process = variables(&[("DB_PREFIX", "a_")], "DB_PREFIX=biz_\n");
         assert_eq!(prefix(Some(&None), &process).unwrap().0, "a_");
-        let (value, note) = prefix(None, &file).unwrap();
-        assert!(value.is_empty() && note.unwrap().starts_with("no prefix: DB_PREFIX in .env"));
         let error = prefix(Some(&None), &variables(&[], "")).unwrap_err().to_string();
         assert!(error.contains("set DB_PREFIX=biz_"), "{error}");
     }

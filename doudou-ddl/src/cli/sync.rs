@@ -16,6 +16,7 @@ use super::arguments::{Compare, Sync};
 use super::compare::{Compared, Purpose, compare, failure};
 use super::outcome::{Failure, Outcome, refused};
 use super::output::{self, RED, tell};
+use super::overview::Reader;
 use super::plan_file::{Content, PlanFile};
 use super::progress::{Interrupt, Watch};
 use super::session::Session;
@@ -128,31 +129,33 @@ fn review(
 ) -> Result<ControlFlow<Outcome, Option<Plan>>, Failure> {
     let (pass, quiet) = (&compared.pass, session.common.quiet);
     if let Some(text) = compared.nothing_to_do() {
+        compared.warn();
         if !quiet {
             output::print(&text)?;
         }
         return Ok(Break(Outcome::Done));
     }
     let asks = !arguments.yes && output::can_ask();
-    let shown = format!("{}{}\n", compared.text(), compared.summary());
+    let needs_plan = compared.is_protected && arguments.plan.is_none();
+    let later = &compared.forecast.losses;
+    let mut refusals = compared.refusals(session, &pass.allow)?;
+    for (table, change) in later.iter().filter(|(_, change)| change.is_refused(&pass.allow)) {
+        refusals
+            .push(text::refusal(&RefusedChange { table: table.clone(), change: change.render() }));
+    }
+    let reader = if refusals.is_empty() || needs_plan { Reader::Terminal } else { Reader::Refused };
+    let shown = format!("{}{}\n", compared.text(reader), compared.summary());
     if !quiet || arguments.dry_run {
         output::print(&shown)?;
     }
-    if compared.is_protected && arguments.plan.is_none() {
+    if needs_plan {
         let refusal = protection::refusal(&session.database_options(), &session.prefix);
         return Ok(Break(refused(&[output::tame(&refusal)])));
     }
-    let mut refusals = compared.refusals(session, &pass.allow)?;
-    let later = &compared.forecast.losses;
     let idle = compared.release.idle_drops(pass, later);
     output::warn(
         idle.iter().map(|name| format!("`--allow-drop={name}` names nothing that is dropped")),
     );
-    refusals.extend(later.iter().filter(|(_, change)| change.is_refused(&pass.allow)).map(
-        |(table, change)| {
-            text::refusal(&RefusedChange { table: table.clone(), change: change.render() })
-        },
-    ));
     if !refusals.is_empty() {
         output::print(&single_drops(pass, later).filter(|_| !quiet).unwrap_or_default())?;
         return Ok(Break(refused(&refusals)));
@@ -166,7 +169,7 @@ fn review(
 
     if quiet {
         output::warn(text::constraint_risks(&pass.plan));
-        output::warn(pass.remarks().map(ToString::to_string));
+        compared.warn();
         // Those of the command line are known.
         output::warn(arguments.plan.iter().flat_map(|_| overview::saved_guards(compared)));
     }
@@ -237,7 +240,7 @@ async fn apply(
         Ok((report, rest)) => {
             let outcome =
                 print_report(&report, &skipped, quiet || has_work && report.done.is_empty());
-            match if outcome == Outcome::Done { print_rest(&rest, release) } else { outcome } {
+            match if outcome == Outcome::Done { print_rest(&rest) } else { outcome } {
                 Outcome::Done => verify(connection, release).await,
                 Outcome::Failed | Outcome::Interrupted if interrupt.is_aborted() => {
                     tell("aborted: no statement of this sync is running");
@@ -274,7 +277,7 @@ async fn verify(connection: &mut Connection, release: &mut Release) -> Result<Ou
         "all statements ran, but the tables still differ from the structs; `sync --reverse \
          --dry-run` shows what the server has stored",
     );
-    tell(text::plan(&rest, &[], &|_| None).trim_end());
+    tell(text::plan(&rest, Some(&[]), &|_| None).trim_end());
     Ok(Outcome::Failed)
 }
 
@@ -283,11 +286,11 @@ fn lines(changes: &[RefusedChange]) -> Vec<String> {
 }
 
 /// Prints the changes that turned out to need a person after the first pass.
-fn print_rest(rest: &Pass, release: &Release) -> Outcome {
+fn print_rest(rest: &Pass) -> Outcome {
     let left = rest.survey.differences().iter().filter(|it| matches!(it.verdict, Verdict::Left(_)));
     // The plan has named the differences in another program's tables.
     let lines: Vec<_> = left
-        .filter(|it| !release.is_external(&it.table))
+        .filter(|difference| !difference.is_external)
         .map(|it| output::tame(&it.to_string()))
         .chain(pending::refusals(rest, &rest.allow))
         .collect();

@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 
 use anstyle::Style;
 use doudou_schema::plan::{
-    Allow, Cause, Change, Cost, Effect, Estimate, Kept, Plan, RefusedChange, Risk, Sign, Statement,
-    rendered,
+    Allow, Cause, Change, Cost, Edit, Effect, Estimate, Kept, Object, Plan, RefusedChange, Risk,
+    Sign, Statement, count_drops, rendered,
 };
 
 use super::output::{BOLD, DIM, GREEN, RED, YELLOW, tame};
@@ -16,8 +16,8 @@ use super::wrap::wrap;
 type Costs<'a> = &'a dyn Fn(&Statement) -> Option<Cost>;
 
 /// Formats a plan in execution order, grouped by table. Changes not covered by `allowed` are marked
-/// as refused.
-pub(crate) fn plan(plan: &Plan, allowed: &[Allow], cost: Costs<'_>) -> String {
+/// as refused. `None` leaves the refusals to another list.
+pub(crate) fn plan(plan: &Plan, allowed: Option<&[Allow]>, cost: Costs<'_>) -> String {
     let mut text = String::new();
     for group in plan.statements.chunk_by(|one, next| one.table == next.table) {
         push_group(&mut text, group, allowed, cost);
@@ -41,7 +41,7 @@ pub(crate) fn kept(kept: &[Kept]) -> String {
     text
 }
 
-fn push_group(text: &mut String, group: &[Statement], allowed: &[Allow], cost: Costs<'_>) {
+fn push_group(text: &mut String, group: &[Statement], allowed: Option<&[Allow]>, cost: Costs<'_>) {
     let Some(first) = group.first() else { return };
     let (sign, style) = sign(table_sign(group));
     let table = tame(&first.table);
@@ -66,9 +66,9 @@ fn push_group(text: &mut String, group: &[Statement], allowed: &[Allow], cost: C
     }
 }
 
-fn push_risk(text: &mut String, change: &Change, allowed: &[Allow]) {
+fn push_risk(text: &mut String, change: &Change, allowed: Option<&[Allow]>) {
     let Some(risk) = risk(change) else { return };
-    let (style, refusal) = match change.is_refused(allowed) {
+    let (style, refusal) = match allowed.is_some_and(|allowed| change.is_refused(allowed)) {
         true => (RED, format!("; refused {}", remedy(change))),
         false if change.risk == Risk::Rebuild && change.lost_constraints.is_empty() => {
             (DIM, String::new())
@@ -85,10 +85,22 @@ pub(crate) fn risk(change: &Change) -> Option<String> {
         Risk::Safe => return lost,
         Risk::Rebuild => "may lock or rebuild the table",
         Risk::MayFail => "may fail on existing rows",
+        Risk::LosesData if change.is_permitted && change.allow == Some(Allow::DataLoss) => {
+            "loses no value"
+        }
+        Risk::LosesData if holds_no_data(change) => "drops an unmanaged object",
         Risk::LosesData => "loses data",
     };
     let lost = lost.filter(|_| change.allow.is_none()).map(|lost| format!("; {lost}"));
     Some(format!("{words}{}{}", rows(&change.render()), lost.unwrap_or_default()))
+}
+
+fn holds_no_data(change: &Change) -> bool {
+    use Object::{Attached, Check, Exclusion, ForeignKey, Index, PrimaryKey};
+    matches!(
+        change.object,
+        PrimaryKey | Index(_) | ForeignKey(_) | Check(_) | Exclusion(_) | Attached(_)
+    )
 }
 
 pub(crate) fn lost_constraints(change: &Change) -> Option<String> {
@@ -152,23 +164,57 @@ pub(crate) fn with_rows(RefusedChange { table, change }: &RefusedChange) -> Stri
     tame(&format!("{table}: {}{colon}{}{}", change.object, change.reason, rows(change)))
 }
 
-/// Counts the tables to create, change and drop. `later` are changed after the plan's statements.
-pub(crate) fn summary(plan: &Plan, more_to_create: usize, later: &[&str]) -> String {
-    let mut signs = BTreeMap::from_iter(later.iter().map(|table| (*table, Sign::Change)));
-    for statement in &plan.statements {
-        let table_sign = table_sign(std::slice::from_ref(statement));
-        let known = signs.entry(&statement.table).or_insert(table_sign);
-        if *known == Sign::Change {
-            *known = table_sign;
+/// Counts the tables to create and to change, and all objects to drop. `later` are the changes
+/// after the plan's statements, and `filled` the tables with other work.
+pub(crate) fn summary(
+    plan: &Plan,
+    more_to_create: usize,
+    later: &[(String, Change)],
+    filled: &[&str],
+) -> String {
+    let changes =
+        plan.changes_by_table().chain(later.iter().map(|(table, change)| (&**table, change)));
+    let mut signs = BTreeMap::from_iter(filled.iter().map(|table| (*table, Sign::Change)));
+    for (table, change) in changes.clone() {
+        let known = signs.entry(table).or_insert(Sign::Change);
+        if *known == Sign::Change && change.object == Object::Table {
+            *known = change.sign();
+        }
+    }
+    for (_, change) in changes.clone() {
+        // A table that is changed before its rename counts once.
+        if let (Object::Table, Edit::Rename { from }) = (&change.object, &change.edit)
+            && signs.get(&**from) == Some(&Sign::Change)
+        {
+            signs.remove(&**from);
         }
     }
     let count = |sign: Sign| signs.values().filter(|table_sign| **table_sign == sign).count();
-    format!(
+    let drops = count_drops(changes);
+    let mut text = format!(
         "{} to create, {} to change, {} to drop",
         count(Sign::Add) + more_to_create,
         count(Sign::Change),
-        count(Sign::Remove)
-    )
+        drops.values().sum::<usize>()
+    );
+    if drops.keys().any(|kind| *kind != "table") {
+        let kinds = drops.iter().map(|(kind, count)| match (*count, kind.ends_with('x')) {
+            (1, _) => format!("1 {kind}"),
+            (_, true) => format!("{count} {kind}es"),
+            (_, false) => format!("{count} {kind}s"),
+        });
+        text += &format!(" ({})", Vec::from_iter(kinds).join(", "));
+    }
+    text
+}
+
+/// Returns the verb for a change.
+pub(crate) fn verb(change: &Change) -> &'static str {
+    match change.sign() {
+        Sign::Add => "add",
+        Sign::Change => "change",
+        Sign::Remove => "drop",
+    }
 }
 
 /// Summarises a statement: ``~ users: column `name`, index `i` and 3 more``.
@@ -229,7 +275,7 @@ fn grouped(number: u64) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use doudou_schema::plan::{AtStake, Edit, Object};
+    use doudou_schema::plan::AtStake;
 
     use super::*;
 
@@ -338,24 +384,31 @@ kept as it is:
   biz_old: no struct declares it; `--prune` would drop it
 
 ";
-        let text = plan(&example(), &[Allow::Drop], &|_| None);
+        let text = plan(&example(), Some(&[Allow::Drop]), &|_| None);
         assert_eq!(plain(&text), expected);
         assert!(text.contains("\u{1b}[32m+"), "no colours: {text}");
     }
 
     #[test]
-    fn the_summary_counts_tables() {
+    fn the_summary_counts_tables_and_all_drops() {
         let mut plan = example();
-        assert_eq!(summary(&plan, 0, &[]), "1 to create, 1 to change, 0 to drop");
+        assert_eq!(summary(&plan, 0, &[], &[]), "1 to create, 1 to change, 1 to drop (1 column)");
+        plan.statements[1].changes.remove(0);
         let key = change(Object::ForeignKey("k"), Edit::Add("".into()), Risk::Safe);
         let alter = "ALTER TABLE `biz_dept` ADD CONSTRAINT `k` …";
         plan.statements.push(statement_of("biz_dept", alter, vec![key]));
-        let gone = change(Object::Table, Edit::Drop("".into()), Risk::LosesData);
-        plan.statements.push(statement_of("biz_x", "DROP TABLE `biz_x`", vec![gone]));
-        assert_eq!(summary(&plan, 0, &[]), "1 to create, 1 to change, 1 to drop");
-        assert_eq!(summary(&Plan::default(), 0, &[]), "0 to create, 0 to change, 0 to drop");
-        let later = ["biz_dept", "biz_y", "biz_y"];
-        assert_eq!(summary(&plan, 0, &later), "1 to create, 2 to change, 1 to drop");
+        let drop = |object| change(object, Edit::Drop("".into()), Risk::LosesData);
+        let gone = vec![drop(Object::ForeignKey("x")), drop(Object::Table)];
+        plan.statements.push(statement_of("biz_x", "DROP TABLE `biz_x`", gone));
+        assert_eq!(summary(&plan, 0, &[], &[]), "1 to create, 1 to change, 1 to drop");
+        assert_eq!(summary(&Plan::default(), 0, &[], &[]), "0 to create, 0 to change, 0 to drop");
+        // The plan adds `no_idx` again.
+        let later = ["no_idx", "a_idx", "b_idx"]
+            .map(|name| ("biz_user".to_owned(), drop(Object::Index(name))));
+        assert_eq!(
+            summary(&plan, 0, &later, &["biz_dept", "biz_y", "biz_y"]),
+            "1 to create, 2 to change, 3 to drop (2 indexes, 1 table)"
+        );
     }
 
     #[test]

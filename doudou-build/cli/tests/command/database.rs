@@ -213,6 +213,24 @@ pub(crate) fn with_sqlite_file(sql: &str) -> Folder {
 }
 
 #[test]
+fn new_and_crud_choose_types_that_hold_the_rows() {
+    let table = |name| {
+        format!(
+            "CREATE TABLE {name} (id INTEGER PRIMARY KEY, verdict BOOLEAN NOT NULL, pinned BOOLEAN NOT NULL);
+             INSERT INTO {name} VALUES (1, 2, 1);"
+        )
+    };
+    let mut folder = with_sqlite_file(&["review", "report"].map(table).concat());
+    let output = folder.run(0, "doudou new shop --database *.db --tables review");
+    assert_has(&output, &["column `verdict` has other numbers than 0 and 1"]);
+    folder.enter("shop");
+    folder.run(0, "doudou crud report");
+    for file in ["src/domain/review.rs", "src/domain/report.rs"] {
+        assert_has(&folder.read(file), &["pub verdict: i64", "pub pinned: bool"]);
+    }
+}
+
+#[test]
 fn generated_types_hide_passwords_and_require_whole_updates() {
     let mut folder = with_sqlite_file(BLOG);
     let output = folder.run(0, "doudou new part --database *.db --tables login,post");

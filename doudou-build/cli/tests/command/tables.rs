@@ -34,7 +34,7 @@ fn diff_says_which_table_changes_are_safe_postponed_or_breaking() {
     folder.expect(
         1,
         "doudou diff",
-        &["breaking   book: change `code` from u8 to text(255): the old version uses"],
+        &["breaking   book: change `code` from tinyint unsigned to varchar(255): the old version uses"],
     );
     folder.replace("src/main.rs", ".release(", ".sync(");
     folder.expect(0, "doudou diff", &["1 breaking", "warning: `db.sync` doesn't wait"]);

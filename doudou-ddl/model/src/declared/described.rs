@@ -1,6 +1,7 @@
 //! Existing tables as declarations, from which structs are written.
 
 use super::{DefaultValue, Index, IndexKey, IndexPart, Table};
+use crate::Program;
 
 /// The tables of a database as declarations.
 ///
@@ -40,7 +41,7 @@ impl Kept {
 
     #[doc(hidden)]
     pub fn undeclared(kind: &str, name: &str) -> String {
-        format!("no struct declares the {kind} `{name}`; `doudou-ddl sync` would drop it")
+        format!("no struct declares the {kind} `{name}`; `{Program} sync` would drop it")
     }
 }
 

@@ -49,8 +49,14 @@ const PREFIXED: &[&str] = &[LOGINS, JOBS, SCHEDULES, KEYS, TURNS, EVENTS, SUBSCR
 /// Whether a table holds our own records. It needs no struct, and is never pruned.
 #[must_use]
 pub fn is_ours(table: &str) -> bool {
+    is_of_migrations(table) || PREFIXED.iter().any(|name| table.ends_with(name))
+}
+
+/// Whether a table holds the state of one database's migrations, which a copy of its schema must
+/// not get.
+#[must_use]
+pub fn is_of_migrations(table: &str) -> bool {
     [VERSIONS, STEPS, HISTORY, PROTECTION, LOCKS].contains(&table)
-        || PREFIXED.iter().any(|name| table.ends_with(name))
 }
 
 /// Compares column, index or constraint names, ignoring case.

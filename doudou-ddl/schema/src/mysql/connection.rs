@@ -106,6 +106,7 @@ impl Connection {
             database::inspect(&mut self.0).await?;
         let server = self.0.server();
         schema.tables.retain(|table| server.has_prefix(&table.name, prefix));
+        schema.tables.retain(|table| !crate::declared::names::is_of_migrations(&table.name));
         schema.views.retain(|view| server.has_prefix(view, prefix));
         Ok((schema, self.managed(inexpressible, prefix)))
     }

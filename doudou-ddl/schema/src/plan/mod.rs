@@ -21,7 +21,7 @@ pub use clauses::split_alter;
 pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
 pub use options::Options;
-pub use policy::{admit, refused};
+pub use policy::{admit, count_drops, refused};
 #[cfg(feature = "connect")]
 pub(crate) use run::AdvisoryLock;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
@@ -51,7 +51,7 @@ impl Plan {
     }
 
     /// Every change, with the table of its statement.
-    pub fn changes_by_table(&self) -> impl Iterator<Item = (&str, &Change)> {
+    pub fn changes_by_table(&self) -> impl Iterator<Item = (&str, &Change)> + Clone {
         self.statements.iter().flat_map(|statement| {
             statement.changes.iter().map(|change| (&*statement.table, change))
         })

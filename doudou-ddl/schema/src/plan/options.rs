@@ -28,6 +28,10 @@ pub struct Options {
     /// Whether the rows of dropped tables and columns stay uncounted, which saves a scan.
     #[doc(hidden)]
     pub skips_drop_counts: bool,
+    /// MySQL and MariaDB: whether a conversion that changes no stored value needs no permission. It
+    /// then keeps writers out and counts again, because the server would round a new value silently.
+    #[doc(hidden)]
+    pub proves_lossless: bool,
     /// Whether another program owns some tables, so that a table without a struct may be its own.
     #[doc(hidden)]
     pub shares_database: bool,

@@ -1,10 +1,10 @@
 //! Decides whether a plan may run, by the same rules on every database.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use super::{
     Allow, ApplyOptions, AtStake, Cause, Change, Edit, Error, Object, Options, Plan, RefusedChange,
-    Risk, rendered,
+    Risk, Sign, rendered,
 };
 
 impl Plan {
@@ -12,32 +12,85 @@ impl Plan {
     /// definition doesn't count, also if an index or a constraint is dropped and added again for that.
     #[must_use]
     pub fn drops_or_renames(&self) -> bool {
-        let adds = |(_, change): &(&str, &Change)| {
-            matches!(change.edit, Edit::Add(_) | Edit::Index { to: Some(_), .. })
-                && !matches!(change.object, Object::Table | Object::Column(_))
-        };
-        let added = self.changes_by_table().filter(adds);
-        let added =
-            HashSet::<_>::from_iter(added.map(|(table, it)| (table, it.object().kind_and_name())));
+        let additions = Additions::of(self.changes_by_table());
         self.changes_by_table().any(|(table, change)| {
-            let is_added = |object: Object<&str>| {
-                let (kind, name) = object.kind_and_name();
-                // SQLite stores the name of an index behind that of its table.
-                let short = name.and_then(|name| name.strip_prefix(table)?.strip_prefix('.'));
-                added.contains(&(table, (kind, short.or(name))))
-            };
             change.allow.is_some()
                 || !change.lost_constraints.is_empty()
+                || !additions.dropped_by(table, change).is_empty()
                 || match (&change.edit, &change.object) {
                     // PostgreSQL's old index makes way for its successor.
-                    (Edit::Rename { from }, Object::Index(_)) => !is_added(Object::Index(from)),
+                    (Edit::Rename { from }, Object::Index(_)) => {
+                        !additions.has(table, Object::Index(from))
+                    }
                     (Edit::Rename { .. } | Edit::Relabel { .. }, _) => true,
-                    (Edit::Drop(_) | Edit::Index { to: None, .. }, _) => !is_added(change.object()),
-                    (Edit::Check { to, .. }, _) => to.is_none(),
-                    (Edit::Constraints { dropped }, _) => !dropped.is_empty(),
                     _ => false,
                 }
         })
+    }
+}
+
+/// Counts the objects that changes drop for good, by the word for their kind. The parts of a dropped
+/// table don't count.
+pub fn count_drops<'a>(
+    changes: impl Iterator<Item = (&'a str, &'a Change)> + Clone,
+) -> BTreeMap<&'a str, usize> {
+    let additions = Additions::of(changes.clone());
+    let is_whole =
+        |change: &Change| change.object == Object::Table && change.sign() == Sign::Remove;
+    let gone = changes.clone().filter(|(_, change)| is_whole(change)).map(|(table, _)| table);
+    let gone: HashSet<_> = gone.collect();
+    let mut seen = HashSet::new();
+    let mut counts = BTreeMap::new();
+    for (table, change) in
+        changes.filter(|(table, change)| is_whole(change) || !gone.contains(table))
+    {
+        for (kind, name) in additions.dropped_by(table, change) {
+            if seen.insert((table, kind, name)) {
+                *counts.entry(kind).or_default() += 1;
+            }
+        }
+    }
+    counts
+}
+
+/// The word for the kind of an object, and its name if it has one.
+type Named<'a> = (&'a str, Option<&'a str>);
+
+/// The indexes and constraints that a plan creates, with their tables.
+struct Additions<'a>(HashSet<(&'a str, Named<'a>)>);
+
+impl<'a> Additions<'a> {
+    fn of(changes: impl Iterator<Item = (&'a str, &'a Change)>) -> Self {
+        let added = changes.filter(|(_, change)| {
+            matches!(change.edit, Edit::Add(_) | Edit::Index { to: Some(_), .. })
+                && !matches!(change.object, Object::Table | Object::Column(_))
+        });
+        Self(added.map(|(table, change)| (table, change.object().kind_and_name())).collect())
+    }
+
+    fn has(&self, table: &'a str, object: Object<&'a str>) -> bool {
+        let (kind, name) = object.kind_and_name();
+        // SQLite stores the name of an index behind that of its table.
+        let short = name.and_then(|name| name.strip_prefix(table)?.strip_prefix('.'));
+        self.0.contains(&(table, (kind, short.or(name))))
+    }
+
+    /// Returns what a change drops, unless the plan creates it again.
+    fn dropped_by(&self, table: &'a str, change: &'a Change) -> Vec<Named<'a>> {
+        let object = change.object();
+        match &change.edit {
+            Edit::Drop(_) | Edit::Index { to: None, .. } if !self.has(table, object) => {
+                match object {
+                    Object::Attached(title) => vec![("other object", Some(title))],
+                    _ => vec![object.kind_and_name()],
+                }
+            }
+            Edit::Check { to: None, .. } => vec![("check", object.kind_and_name().1)],
+            Edit::Constraints { dropped } => {
+                dropped.iter().map(|name| ("constraint", Some(&**name))).collect()
+            }
+            _ => Vec::new(),
+        }
     }
 }
 

@@ -295,7 +295,8 @@ impl Connection {
     /// # Errors
     /// The tables can't be read.
     pub async fn definitions(&mut self, prefix: &str) -> Result<(String, Vec<Kept>), Error> {
-        let Described { tables, omitted, .. } = self.describe(&[], prefix).await?;
+        let Described { mut tables, omitted, .. } = self.describe(&[], prefix).await?;
+        tables.retain(|table| !crate::declared::names::is_of_migrations(&table.name));
         self.begin_reading().await?;
         let planned = async {
             let (home, options) = (self.home().await?, Options::default());

@@ -77,7 +77,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use apply::{Entry, Locking, MigrationLock};
-pub use checks::{INVENTED_VALUE, checks_table};
+pub use checks::{INVENTED_VALUE, PLANNER, checks_table};
 pub(crate) use facts::former::choose_former_names;
 pub use model::difference::{Difference, Refusal, Verdict};
 pub use model::finding::{Finding, Level};
@@ -85,6 +85,7 @@ pub use model::version::{DEVELOPMENT, Version, fingerprint};
 pub use planning::compare::{Comparison, compare, compare_with};
 pub use planning::forecast::Forecast;
 pub use planning::saved::{SavedPlan, Snapshot};
+pub use planning::undone::undone_declarations;
 pub use records::identity::Identity;
 pub use records::store::heartbeat_interval;
 pub use records::{history, protection};

@@ -127,7 +127,9 @@ async fn a_narrower_type_needs_no_flag_if_the_server_rejects_every_loss() {
         }
         project.sql("ALTER TABLE north_item MODIFY a decimal(9,2) NOT NULL").await.unwrap();
         declare(&project, "a: i32");
-        project.run("sync").ended(1).prints("--allow-data-loss");
+        // The server would round a late value, so this one needs the lock, or else the flag.
+        project.run("sync --dry-run").ended(0).prints("blocks reads and writes");
+        project.run("sync --lock shared").ended(1).prints("--allow-data-loss");
     }
 }
 

@@ -61,3 +61,16 @@ async fn many_unrelated_tables_are_drawn_below_each_other() {
         assert_eq!(project.run(DRAW).ended(0).out.contains("direction LR"), number == 9);
     }
 }
+
+#[tokio::test]
+async fn so_are_many_children_of_one_table() {
+    let mut project = Project::on("s").await.remove(0);
+    project.sql("CREATE TABLE north_parent (id integer PRIMARY KEY)").await.unwrap();
+    for number in 1..=9 {
+        project
+            .sql(&format!("CREATE TABLE north_{number} (id int REFERENCES north_parent (id))"))
+            .await
+            .unwrap();
+        assert_eq!(project.run(DRAW).ended(0).out.contains("direction LR"), number == 9);
+    }
+}

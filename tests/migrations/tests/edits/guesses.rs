@@ -169,13 +169,8 @@ async fn a_reverse_asks_before_it_skips_a_field_that_may_be_new() {
         assert_eq!(run.err.matches("has no column").count(), 1, "{run:?}");
         run.prints("`north_item.new` has no column");
 
-        // `script` gives the program a terminal.
-        let line = format!("'{}' --pre=north_ sync --reverse", crate::cli::executable().display());
-        let mut command = std::process::Command::new("sh");
-        command.args(["-c", r#"echo n | script -qec "$0" /dev/null"#, &line]);
         let before = project.text();
-        let output = command.current_dir(project.root()).env("DATABASE_URL", &project.url).output();
-        crate::cli::Run::from(output.unwrap()).ended(1).prints("edit the structs?");
+        project.answer("sync --reverse", "n").ended(1).prints("edit the structs?");
         assert_eq!(project.text(), before);
     }
 }

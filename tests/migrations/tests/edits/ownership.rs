@@ -88,7 +88,9 @@ async fn check_reports_any_difference_without_advising_a_drop() {
         project.run("sync").ended(0);
         list(&project, "\"customer\"");
         project.run("check").ended(0);
-        for fields in ["/** Ours. */ a: i32, b: Option<i32>", "a: i32", "a: i32, c: String"] {
+        declare(&project, "/** Ours. */ a: i32, b: Option<i32>", "");
+        project.run("check").ended(0);
+        for fields in ["a: i32", "a: i32, c: String"] {
             declare(&project, fields, "");
             let check = project.run("check").ended(1).prints(REVERSE);
             let drift = check.prints("0 to change, 0 to drop; 1 external table differs").out;
@@ -100,6 +102,34 @@ async fn check_reports_any_difference_without_advising_a_drop() {
             .ended(1)
             .prints("only the table has the column `b`")
             .prints("`theirs`");
+    }
+}
+
+#[tokio::test]
+async fn a_difference_is_a_fact_that_is_stated_once() {
+    for mut project in Project::on("maps").await {
+        let name = |length| format!(r#"#[dd(type = "varchar({length})")] name: String"#);
+        declare(&project, &format!("{}, phone: Option<i32>, level: i32", name(80)), "");
+        project.run("sync").ended(0);
+        list(&project, r#""customer", "costumer", "later_*""#);
+        declare(&project, &format!("{}, level: i32", name(50)), "");
+        for arguments in ["sync", "check"] {
+            let run = project.run(arguments).prints("only the table has the column `phone`");
+            let text = run.prints("(50)").prints("has `costumer`, which names no");
+            let text = text.out + &text.err;
+            assert_eq!(
+                [text.matches("`phone`").count(), text.matches(REVERSE).count()],
+                [1, 1],
+                "{text}"
+            );
+            assert!(
+                ["drop the", "narrow", "text(", "later_"].iter().all(|word| !text.contains(word)),
+                "{text}"
+            );
+        }
+        // A service can't insert without this column, and so doesn't start.
+        declare(&project, &name(80), "");
+        project.run("sync").ended(1).prints("an insert needs a value for `level`");
     }
 }
 

@@ -155,6 +155,23 @@ impl Project {
         run
     }
 
+    /// Runs the program on a terminal, and types `answer`.
+    pub(super) fn answer(&self, arguments: &str, answer: &str) -> Run {
+        let line = format!("'{}' --pre={PREFIX} {arguments}", executable().display());
+        let mut command = Command::new("sh");
+        command.args(["-c", r#"echo "$1" | script -qec "$0" /dev/null"#, &line, answer]);
+        Run::from(command.current_dir(self.root()).env("DATABASE_URL", &self.url).output().unwrap())
+    }
+
+    /// Writes the structs, deriving `Table` for each.
+    pub(super) fn declare(&self, structs: &str) {
+        let (start, derive) = ("struct ", "#[derive(Table)] ");
+        let lines = structs.lines().map(|line| {
+            if line.contains(start) { derive.to_owned() + line } else { line.to_owned() }
+        });
+        self.write("mod.rs", &Vec::from_iter(lines).join("\n"));
+    }
+
     /// Runs a sync. Fails if it is refused, but has changed a definition, a row or a record.
     pub(super) async fn refusable(&mut self, arguments: &str) -> Result<Run, String> {
         let before = self.dump().await;

@@ -14,8 +14,9 @@ use super::consent::declare;
 use super::project::Project;
 use super::replicated::{replicated, until};
 
-const LIFT: &str = "doudou ddl unprotect";
-const LIFT_BY_URL: &str = "doudou ddl --url URL unprotect";
+const LIFT: &str = "doudou-ddl unprotect";
+const LIFT_OF_SERVICE: &str = "doudou ddl unprotect";
+const LIFT_BY_URL: &str = "doudou-ddl --url URL unprotect";
 
 #[tokio::test]
 async fn the_command_needs_a_saved_plan() {
@@ -56,10 +57,14 @@ async fn no_service_changes_a_table() {
         project.sql(r#"ALTER TABLE "user" DROP score"#).await.unwrap();
         for profile in ["dev", "prod"] {
             let db = connect(&project.url, &[("GDD_ENV", profile), ("DB_SYNC", "apply")]).await;
-            fails!(db.sync(dao::TABLES), Error::Schema(_), LIFT);
-            fails!(db.release(dao::TABLES, "shop", "1.0.0").into_future(), Error::Schema(_), LIFT);
+            fails!(db.sync(dao::TABLES), Error::Schema(_), LIFT_OF_SERVICE);
+            fails!(
+                db.release(dao::TABLES, "shop", "1.0.0").into_future(),
+                Error::Schema(_),
+                LIFT_OF_SERVICE
+            );
             let logins = doudou_db::Tables::new(&[]).with_logins();
-            fails!(db.sync(logins), Error::Schema(_), LIFT);
+            fails!(db.sync(logins), Error::Schema(_), LIFT_OF_SERVICE);
         }
         project.run("unprotect").ended(0);
         connect(&project.url, &[]).await.sync(dao::TABLES).await.unwrap();
@@ -70,7 +75,7 @@ async fn no_service_changes_a_table() {
             let db = connect(&project.url, &[("GDD_ENV", profile)]).await;
             db.release(dao::TABLES, "shop", "1.0.0").once("step", async |_| Ok(())).await
         };
-        fails!(step("dev"), Error::Schema(_), LIFT);
+        fails!(step("dev"), Error::Schema(_), LIFT_OF_SERVICE);
         step("prod").await.unwrap();
     }
 }

@@ -102,6 +102,11 @@ pub(super) async fn start_service(project: &Project, fields: &str) {
 
 pub(super) async fn start_version(project: &Project, name: &str, fields: &str) {
     declare(project, fields);
+    start_declared(project, name).await;
+}
+
+/// Starts a version of a service with the project's structs.
+pub(super) async fn start_declared(project: &Project, name: &str) {
     let tables =
         doudou_ddl::parse::declare(&project.root().join("src/domain"), PREFIX, Kind::MySql)
             .unwrap()

@@ -90,11 +90,7 @@ async fn a_source_is_not_truncated_before_its_backfill() {
     for mut project in Project::on("maps").await {
         project.begin("s: String", "INSERT INTO north_item VALUES (1, 'long')").await;
         declare(&project, &both);
-        project.run("sync --allow-data-loss").ended(2).prints("in separate syncs");
-        for fields in [&format!("s: String, {COPY}"), &both] {
-            declare(&project, fields);
-            project.run("sync --allow-data-loss").ended(0);
-        }
+        project.run("sync --allow-data-loss").ended(0);
         assert_eq!(project.value("SELECT whole FROM north_item WHERE s = 'lo'").await, "long");
     }
 }

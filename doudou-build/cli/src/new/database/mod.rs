@@ -19,7 +19,7 @@ use std::collections::{BTreeSet, HashMap};
 use doudou_ddl::emit::{File, emit_for_service, type_path};
 use doudou_ddl::model::Mapping;
 use doudou_schema::declared::names::same_name;
-use doudou_schema::declared::{Described, Index, Table};
+use doudou_schema::declared::{Described, Index, Table, TableName};
 use quote::ToTokens;
 use syn::Item;
 
@@ -111,6 +111,7 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
         }
     }
     keep_with_references(&mut tables, &wanted);
+    let optional = source.fit(&mut tables, "")?;
     let is_approximate = tables.iter().any(|table| approximate.contains(&table.name));
     let mut difference = is_approximate.then_some("only approximate the SQLite tables");
     let columns = tables.iter_mut().flat_map(|Table { columns, primary_key, .. }| {
@@ -125,7 +126,7 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
         }
     }
 
-    let emitted = emit_for_service(&prefix, &with_optional_dates(&tables, &mut source));
+    let emitted = emit_for_service(&prefix, &with_optional_dates(&tables, &optional));
     let mut features = source.features(&tables);
     options.check(&tables)?;
     let remembered = options.settings();
@@ -201,8 +202,8 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
 }
 
 /// Returns the tables with nullable columns where rows have zero dates. [`annotate`] adds `not_null`.
-fn with_optional_dates(tables: &[Table], source: &mut source::Source) -> Vec<Table> {
-    let (optional, mut tables) = (source.zero_dates(tables), tables.to_vec());
+fn with_optional_dates(tables: &[Table], optional: &BTreeSet<(TableName, String)>) -> Vec<Table> {
+    let mut tables = tables.to_vec();
     for table in &mut tables {
         let owner = table.full_name();
         for column in &mut table.columns {

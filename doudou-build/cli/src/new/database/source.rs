@@ -9,11 +9,10 @@ use doudou_ddl::model::Mapping;
 use doudou_schema::Kind;
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::{Column, Described, Table, TableName};
-use doudou_schema::reverse::{self, Sampled};
+use doudou_schema::reverse::{self, Reversed, Sampled};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use tokio::runtime::Runtime;
 
-use super::resource::{defaults_to_zero_date, is_date};
 use crate::outcome::{Context, Result, failure};
 use crate::{files, output};
 
@@ -66,27 +65,20 @@ impl Source {
             .context(UNREADABLE)
     }
 
-    /// Returns the `NOT NULL` columns with a zero date as their default or in a sample of their rows.
-    /// Only an `Option` can read them.
-    pub(super) fn zero_dates(&mut self, tables: &[Table]) -> BTreeSet<(TableName, String)> {
-        let mut found = BTreeSet::new();
-        let kind = self.connection.kind();
-        let has_zero = |values: Vec<Sampled>| {
-            values.iter().flat_map(|it| &it.value).any(|value| value.starts_with("0000-00-00"))
-        };
-        for table in tables {
-            for column in table.columns.iter().filter(|it| is_date(it) && !it.nullable) {
-                // If this account may not read the rows, the service checks them at startup.
-                if table.key_columns().all(|key| key != column.name)
-                    && (defaults_to_zero_date(column)
-                        || kind.has_zero_dates()
-                            && self.sample(table, column, None).is_ok_and(has_zero))
-                {
-                    found.insert((table.full_name(), column.name.clone()));
-                }
-            }
-        }
-        found
+    /// Gives the columns the types that `sync --reverse` would choose for their rows. Returns the
+    /// `NOT NULL` columns that only an `Option` can read.
+    pub(super) fn fit(
+        &mut self,
+        tables: &mut Vec<Table>,
+        prefix: &str,
+    ) -> Result<BTreeSet<(TableName, String)>> {
+        let stored = Described { tables: std::mem::take(tables), ..Described::default() };
+        let fitted =
+            self.runtime.block_on(reverse::describe(&mut self.connection, &[], prefix, &stored));
+        let Reversed { described, optional, warnings, .. } = fitted.context(UNREADABLE)?;
+        warnings.into_iter().for_each(output::warning);
+        *tables = described.tables;
+        Ok(optional)
     }
 
     pub(super) fn close(self) -> Result<()> {

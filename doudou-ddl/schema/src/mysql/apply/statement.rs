@@ -6,6 +6,7 @@ use doudou_connect::mysql::session::STRICT;
 use super::key_checks::{self, CHECKS_OFF, CHECKS_ON, KeyChecks};
 use super::steps::{added_keys, lock_tables};
 use super::wrapper;
+use crate::Program;
 use crate::mysql::diff::Method;
 use crate::mysql::model::{Server, Table};
 use crate::mysql::session::Connection;
@@ -61,13 +62,19 @@ pub(crate) async fn run(
     }
 }
 
-/// Whether an admitted statement changes values.
+/// Whether an admitted statement changes values, or must prove that it doesn't.
 pub(crate) fn is_lossy(statement: &Statement) -> bool {
-    let rows = |change: &Change| change.at_stake.as_ref().and_then(|stake| stake.rows);
-    statement
-        .changes
-        .iter()
-        .any(|change| change.allow == Some(Allow::DataLoss) && rows(change) != Some(0))
+    statement.changes.iter().any(|change| is_unasked(change) || loses_values(change))
+}
+
+fn loses_values(change: &Change) -> bool {
+    let rows = change.at_stake.as_ref().and_then(|stake| stake.rows);
+    change.allow == Some(Allow::DataLoss) && rows != Some(0)
+}
+
+/// Whether a conversion runs without the flag, because it has no value to lose.
+fn is_unasked(change: &Change) -> bool {
+    change.allow == Some(Allow::DataLoss) && change.is_permitted
 }
 
 /// Runs a statement without strict mode, which would reject the allowed loss. The server then
@@ -86,7 +93,11 @@ async fn run_lossy(
                 "rows that were written to `{}` after the last count may have changed too",
                 statement.table
             );
-            lock(connection, &sql, &risk).await?;
+            if statement.changes.iter().any(is_unasked) {
+                execute_lock(connection, &sql).await?;
+            } else {
+                lock(connection, &sql, &risk).await?;
+            }
         }
         count_again(connection, statement, table).await?;
     }
@@ -108,6 +119,18 @@ pub(crate) async fn lock(
         }
         Some(error) => Err(error::describe(&error)),
         None => Ok(true),
+    }
+}
+
+/// Runs a `LOCK TABLES` without which no value may be converted.
+async fn execute_lock(connection: &mut Connection, sql: &str) -> Result<(), String> {
+    match connection.query_yielding(sql).await.error {
+        Some(error) if error::is_refusal(&error) => Err(format!(
+            "{}; grant LOCK TABLES, or pass --allow-data-loss, which converts without that lock",
+            error::describe(&error)
+        )),
+        Some(error) => Err(error::describe(&error)),
+        None => Ok(()),
     }
 }
 
@@ -186,7 +209,7 @@ async fn run_with_options(
         let problem = format!("the plan said \"{cost}\", but the server refuses that: {reason}");
         if is_large(connection, statement).await {
             return Err(format!(
-                "{problem}; allow more with `doudou-ddl sync --algorithm inplace --lock none`, or \
+                "{problem}; allow more with `{Program} sync --algorithm inplace --lock none`, or \
                  with `--algorithm copy`, which blocks writes"
             ));
         }

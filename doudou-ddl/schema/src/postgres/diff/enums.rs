@@ -3,6 +3,7 @@
 use super::Diff;
 use super::dependents::Needed;
 use super::step::{Slot, Step};
+use crate::Program;
 use crate::declared::Type;
 use crate::plan::{Change, Edit, Object};
 use crate::postgres::model::Name;
@@ -27,9 +28,11 @@ impl<'a> Diff<'a> {
                 Some(old) if includes(labels, old) => self.add_labels(name, labels, old),
                 // The previous version of a service must start beside the next one.
                 Some(old) if self.options.keep_undeclared && includes(old, labels) => {
-                    let reason = "the type has labels that its enum lacks; `doudou-ddl sync` \
-                                  would remove them";
-                    self.keep(name, reason.to_owned());
+                    let reason = format!(
+                        "the type has labels that its enum lacks; `{Program} sync` \
+                                  would remove them"
+                    );
+                    self.keep(name, reason);
                     continue;
                 }
                 Some(old) => self.replace_enum(name, labels, old),

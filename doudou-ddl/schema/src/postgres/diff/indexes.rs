@@ -5,6 +5,7 @@
 use super::dependents::Needed;
 use super::step::{Slot, Step};
 use super::{Diff, pair_keys};
+use crate::Program;
 use crate::declared::Deferral;
 use crate::plan::options::KeyKind;
 use crate::plan::{Change, Conflict, Edit, IndexState, Kept, Object, TableLock, Work};
@@ -126,7 +127,7 @@ impl Diff<'_> {
         if self.options.keep_undeclared && !loses_column && !is_replaced {
             if is_wanted {
                 let message = format!(
-                    "its index `{}` has the name of a declared one: run `doudou-ddl sync`",
+                    "its index `{}` has the name of a declared one: run `{Program} sync`",
                     index.name
                 );
                 self.conflicts.push(Conflict { table: self.label(&table.name), message });

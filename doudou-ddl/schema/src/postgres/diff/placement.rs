@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use super::Diff;
 use super::step::{Slot, Step};
+use crate::Program;
 use crate::lexer;
 use crate::plan::{Change, Conflict, Edit, Object, Work};
 use crate::postgres::citus::{sql, views};
@@ -214,9 +215,10 @@ impl<'a> Diff<'a> {
         }
         // This is set for a service, and for the command while a running version needs old keys.
         if self.options.keep_undeclared {
-            return Err("distributing it needs a maintenance window: stop the service, and run \
-                        `doudou ddl sync --ignore-versions`"
-                .to_owned());
+            return Err(format!(
+                "distributing it needs a maintenance window: stop the service, and run \
+                        `{Program} sync --ignore-versions`"
+            ));
         }
         let paired = self.compared.pairs.iter().filter_map(|pair| pair.old.as_ref());
         let planned = list(paired.chain(&self.compared.dropped).map(|table| table.oid));

@@ -22,7 +22,7 @@ pub use self::entry::Entry;
 use crate::Connection;
 use crate::connection::Guard;
 use crate::plan::{
-    AdvisoryLock, Allow, ApplyOptions, Blocking, Conflict, Error, Object, Progress, Report,
+    AdvisoryLock, Allow, ApplyOptions, Blocking, Change, Conflict, Error, Object, Progress, Report,
     Statement, Work, admit,
 };
 use crate::release::facts::Facts;
@@ -334,9 +334,8 @@ impl Release {
         }
         let mut apply = ApplyOptions { allow: pass.allow.clone(), ..given.clone() };
         // The connection plans again, and knows no single permissions. `confirmed` excludes other drops.
-        if pass.plan.changes().any(|change| change.is_permitted)
-            && !apply.allow.contains(&Allow::Drop)
-        {
+        let is_named = |change: &Change| change.is_permitted && change.allow == Some(Allow::Drop);
+        if pass.plan.changes().any(is_named) && !apply.allow.contains(&Allow::Drop) {
             apply.allow.push(Allow::Drop);
         }
         if self.learned.has_changed || apply.allow != given.allow && given.confirmed.is_none() {

@@ -8,7 +8,7 @@ use crate::declared::{Column, Table};
 use crate::is_required;
 use crate::release::model::difference::{Verdict, cost, sentence};
 use crate::release::model::expression::is_constant;
-use crate::release::model::likeness::Likeness;
+use crate::release::model::likeness::{Likeness, Renames, Suspicion};
 use crate::release::model::rule::Rule;
 use crate::release::model::usage::{default_text, zero};
 
@@ -46,10 +46,19 @@ impl<'a> TableDiff<'a> {
         let lacking = self.users(name, |used| used.is_none());
         let mut verdict = Verdict::Now;
         let mut cautions = Vec::new();
-        if let Some((old, likeness)) = self.lookalike(own) {
-            let advice = format!(
-                "if it was `{old}`, write `#[dd(rename_from = \"{old}\")]` to keep the values"
-            );
+        if let Some(Suspicion { likeness, partner }) = self.renames().of_new(name) {
+            let (old, advice) = match partner {
+                Some(old) => (
+                    format!("`{old}`"),
+                    format!(
+                        "if it was `{old}`, write `#[dd(rename_from = \"{old}\")]` to keep the values"
+                    ),
+                ),
+                None => (
+                    "a column".to_owned(),
+                    "if it was renamed, give it a `rename_from` to keep the values".to_owned(),
+                ),
+            };
             let is_service = matches!(self.situation.role, Role::Recorded | Role::Unrecorded);
             let ty = match likeness {
                 Likeness::Same => Some("the same type"),
@@ -58,7 +67,7 @@ impl<'a> TableDiff<'a> {
             match ty.filter(|_| is_service) {
                 Some(ty) => {
                     verdict = Verdict::refused(format!(
-                        "`{old}` has {ty} and no field; {advice}; if it is new, give it a \
+                        "{old} has {ty} and no field; {advice}; if it is new, give it a \
                          `fill` or a release of its own; if this version is the older one, run the newer"
                     ));
                 }
@@ -84,7 +93,8 @@ impl<'a> TableDiff<'a> {
             }
         }
         let is_computed = own.generated.is_some() || own.auto.is_some() || !own.has_plain_default();
-        let difference = self.need(change, verdict);
+        let difference =
+            self.need(change, verdict).states(format!("only the struct has the column `{name}`"));
         difference.caution = (!cautions.is_empty()).then(|| cautions.join("; "));
         difference.cost = is_computed.then_some(cost::MAY_COPY);
         if let Some(waits) = waits.filter(|_| column.default.is_some()) {
@@ -108,14 +118,14 @@ impl<'a> TableDiff<'a> {
             .filter(move |column| !self.is_declared(&column.name) && was_used(&column.name))
     }
 
-    /// Returns the existing column without a field that is most like the new field `own`. The
-    /// field may be a rename of it whose `rename_from` was forgotten.
-    fn lookalike(&self, own: &Column) -> Option<(&'a str, Likeness)> {
-        let rate = |old: &'a Column| {
-            let likeness = Likeness::of(self.kind(), (self.actual, old), (self.own, own))?;
-            Some((&*old.name, likeness))
+    /// Pairs the new fields with the columns that have none. A `rename_from` may be forgotten.
+    fn renames(&self) -> Renames<'a> {
+        let is_new = |field: &&Column| {
+            let mut names = field.renamed_from.iter().chain([&field.name]);
+            names.all(|name| self.actual.column(name).is_none())
         };
-        self.orphans().filter_map(rate).min_by_key(|(_, likeness)| *likeness)
+        let new = Vec::from_iter(self.own.columns.iter().filter(is_new));
+        Renames::new(self.kind(), [self.actual, self.own], &Vec::from_iter(self.orphans()), &new)
     }
 
     /// Returns advice for the error message if a recorded version has renamed this field's column.
@@ -146,13 +156,17 @@ impl<'a> TableDiff<'a> {
         let former = own.renamed_from.as_ref()?;
         let holds = self.capacity(own);
         let is_related = |other: &Capacity| other.holds(&holds) || holds.holds(other);
-        let old = &self.orphans().find(|old| is_related(&self.capacity(old)))?.name;
-        (self.situation.role != Role::Development).then(|| {
-            format!(
-                "no column has a name in its `rename_from`, and `{old}` has no field; if that is an \
-                 earlier name, write `rename_from = [\"{former}\", \"{old}\"]`; otherwise remove `rename_from`"
-            )
-        })
+        let related = Vec::from_iter(self.orphans().filter(|old| is_related(&self.capacity(old))));
+        let (subject, old) = match related[..] {
+            _ if self.situation.role == Role::Development => return None,
+            [] => return None,
+            [old] => (format!("`{}` has", old.name), &*old.name),
+            _ => ("several columns of such a type have".to_owned(), "…"),
+        };
+        Some(format!(
+            "no column has a name in its `rename_from`, and {subject} no field; if that is an earlier \
+             name, write `rename_from = [\"{former}\", \"{old}\"]`; otherwise remove `rename_from`"
+        ))
     }
 }
 

@@ -24,7 +24,9 @@ impl<'a> TableDiff<'a> {
         let old = &self.actual.name;
         let needing = self.table_readers(&self.actual.full_name());
         let change = format!("rename the table from `{old}`");
-        if self.situation.late.tables.contains(&self.own.full_name()) {
+        if self.keeps_old_table_name() {
+            // The indexes that the new ones replace stay too.
+            self.bridge.keeps_undeclared = true;
             self.table.name.clone_from(old);
             self.table.renamed_from = None;
             self.need(change, Verdict::Next);

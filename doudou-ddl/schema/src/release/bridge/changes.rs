@@ -3,6 +3,7 @@
 
 use super::Role;
 use super::state::{TableDiff, blank};
+use crate::Program;
 use crate::declared::Column;
 use crate::matching::{Columns, Name};
 use crate::release::model::difference::{Unreadable, Verdict, cost, sentence};
@@ -106,7 +107,7 @@ impl<'a> TableDiff<'a> {
             {
                 let steps = format!(
                     "a trigger links it to `{}`; first finish that change, or give it up with \
-                     `doudou ddl sync --allow-drop` on the structs from before it",
+                     `{Program} sync --allow-drop` on the structs from before it",
                     transition.target
                 );
                 self.need(format!("change `{}`", own.name), Verdict::refused(steps));
@@ -172,6 +173,7 @@ impl<'a> TableDiff<'a> {
         let readers = self.users(stored, |used| used.is_some_and(|used| !used.is_nullable));
         let cost = self.kind().alters_by_copy().then_some(cost::COPIES);
         let difference = self.need(format!("make `{}` optional", own.name), Verdict::Now);
+        difference.states(format!("`{}` is optional only in the struct", own.name));
         difference.cost = cost;
         difference.caution =
             sentence(&readers, "can't read NULL, so write `None` only when it is gone");
@@ -209,6 +211,7 @@ impl<'a> TableDiff<'a> {
         let cost = self.validation_cost();
         self.note(format!("require `{name}`"), verdict.unwrap_or(Verdict::Now))
             .costs(cost)
+            .states(format!("`{name}` is optional only in the table"))
             .unreadable = column.nullable.then_some(unreadable);
     }
 
@@ -248,7 +251,8 @@ impl<'a> TableDiff<'a> {
                 column.sequence.clone_from(&actual.sequence);
                 column.auto = actual.auto;
             }
-            self.note(format!("remove the default of `{name}`"), verdict.unwrap_or(Verdict::Now));
+            self.note(format!("remove the default of `{name}`"), verdict.unwrap_or(Verdict::Now))
+                .states(format!("`{name}` has a default only in the table"));
         }
     }
 
@@ -281,16 +285,19 @@ impl<'a> TableDiff<'a> {
         let is_plain = column.literal_default().is_some() || column.defaults_to_now();
         let Some(waits) = Verdict::waits(&relying) else {
             if is_first && !(self.is_superseded && is_plain) {
-                self.need(change, Verdict::Now);
+                self.need(change, Verdict::Now)
+                    .states(format!("`{name}` has a default only in the struct"));
             }
             return;
         };
         if is_plain {
             self.note(change, waits);
         } else {
-            let steps = "relies on the present one, and only the database can compute the new one; first \
-                         release a version that sets the field in its code, and then run `doudou ddl sync \
-                         --ignore-versions`";
+            let steps = &format!(
+                "relies on the present one, and only the database can compute the new one; first \
+                         release a version that sets the field in its code, and then run `{Program} sync \
+                         --ignore-versions`"
+            );
             self.note(change, Verdict::unless_used(&relying, steps));
         }
         column.default.clone_from(&actual.default);

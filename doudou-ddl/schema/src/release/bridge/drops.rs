@@ -4,6 +4,7 @@ use super::Role;
 use super::additions::is_constrained;
 use super::others::held_by;
 use super::state::TableDiff;
+use crate::Program;
 use crate::declared::{Column, IndexKind};
 use crate::is_required;
 use crate::release::model::difference::{Verdict, sentence};
@@ -26,21 +27,30 @@ impl TableDiff<'_> {
         let mut verdict = self.drop_verdict(&name);
         let is_in_key = self.actual.key_columns().any(|key| key == name);
         let key_delay = self.key_delay.clone().filter(|_| is_in_key);
-        // A column of the present key can't become optional, and one that only awaits a later pass
-        // needn't.
-        let stays_unchanged =
-            key_delay.is_some() || verdict == Verdict::Now && self.situation.late.drops;
-        if stays_unchanged && verdict == Verdict::Now {
+        let is_in_held_key = key_delay.is_some();
+        let is_only_late =
+            verdict == Verdict::Now && !is_in_held_key && self.is_dropped_later(&name);
+        if verdict == Verdict::Now && (is_in_held_key || is_only_late) {
             verdict = key_delay.unwrap_or(Verdict::Next);
         }
-        self.note(format!("drop the column `{name}`"), verdict.clone());
+        if matches!(verdict, Verdict::Now | Verdict::Next) {
+            self.bridge.drops.push((self.actual.full_name(), Some(name.clone())));
+        }
+        self.note(format!("drop the column `{name}`"), verdict.clone())
+            .states(format!("only the table has the column `{name}`"));
         if verdict == Verdict::Now {
             return;
         }
-        if !stays_unchanged {
-            self.allow_omission(&mut column);
+        if is_only_late {
+            // It may lose its key in this pass, which a counter needs.
+            (column.auto, column.sequence) = (None, None);
+        } else {
+            // A column of the present key can't become optional.
+            if !is_in_held_key {
+                self.allow_omission(&mut column);
+            }
+            self.bridge.keeps_undeclared = true;
         }
-        self.bridge.keeps_undeclared = true;
         let before = self.actual.columns[..at].iter().rev();
         let position =
             |old: &Column| self.table.columns.iter().position(|own| own.name == old.name);
@@ -91,8 +101,11 @@ impl TableDiff<'_> {
             return waits;
         }
         match self.situation.role {
+            Role::Command if (self.situation.is_external)(&self.own.full_name().to_string()) => {
+                return Verdict::Left("another program owns it".into());
+            }
             Role::Command => {}
-            Role::Recorded => return Verdict::Left("needs `doudou ddl sync --allow-drop`".into()),
+            Role::Recorded => return Verdict::Left(format!("needs `{Program} sync --allow-drop`")),
             Role::Unrecorded | Role::Development => {
                 return Verdict::Left("another version may use it".into());
             }
@@ -152,7 +165,7 @@ impl TableDiff<'_> {
             && self.was_written(&names)
         {
             let steps = format!(
-                "the trigger of `{}` needs a value; first finish that change with `doudou ddl sync --allow-drop`",
+                "the trigger of `{}` needs a value; first finish that change with `{Program} sync --allow-drop`",
                 names[1]
             );
             self.note(format!("accept inserts without `{}`", column.name), Verdict::refused(steps));
@@ -214,7 +227,9 @@ impl TableDiff<'_> {
         };
         let caution = sentence(&readers, "reads zero or an empty value in those rows")
             .filter(|_| verdict == Verdict::Now);
-        self.need(format!("accept inserts without `{name}`"), verdict).caution = caution;
+        self.need(format!("accept inserts without `{name}`"), verdict)
+            .states(format!("an insert needs a value for `{name}`, which has no field"))
+            .caution = caution;
     }
 }
 

@@ -3,6 +3,7 @@
 
 use super::Role;
 use super::state::TableDiff;
+use crate::Program;
 use crate::declared::names::hash;
 use crate::declared::{self, Column, Table};
 use crate::dialect::Health;
@@ -353,8 +354,10 @@ impl<'a> TableDiff<'a> {
         names.push(own.name.clone());
         let is_unsafe = names.iter().any(|name| is_cleared(self.actual, name)) && !fails_it;
         let writers = self.without_value(own);
-        let predicate = "accepts the NULL that its foreign key sets; keep the field an `Option` until \
-                         `doudou ddl sync` has removed the `set null`";
+        let predicate = &format!(
+            "accepts the NULL that its foreign key sets; keep the field an `Option` until \
+                         `{Program} sync` has removed the `set null`"
+        );
         (is_unsafe && !own.nullable && !writers.is_empty())
             .then(|| Verdict::unless_used(&writers, predicate))
     }

@@ -120,6 +120,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) kept: &'a BTreeSet<(String, String)>,
     /// Whether the package of the structs has the edition.
     pub(crate) has_edition: bool,
+    /// Tells whether another program owns the table with this full name.
+    pub(crate) is_external: &'a (dyn Fn(&str) -> bool + Sync),
 }
 
 impl Situation<'_> {
@@ -162,6 +164,8 @@ pub(crate) struct Bridge {
     /// The tables without a struct that a later pass of this sync drops.
     pub(crate) late_drops: BTreeSet<String>,
     pub(crate) unready: Vec<Unready>,
+    /// The existing tables, or columns of them, that this sync drops in any pass.
+    pub(crate) drops: Vec<(TableName, Option<String>)>,
 }
 
 impl Bridge {
@@ -170,6 +174,7 @@ impl Bridge {
         self.differences.append(&mut part.differences);
         self.tasks.append(&mut part.tasks);
         self.unready.append(&mut part.unready);
+        self.drops.append(&mut part.drops);
         self.stale.append(&mut part.stale);
         self.early_constraints.append(&mut part.early_constraints);
         self.keeps_undeclared |= part.keeps_undeclared;
@@ -208,6 +213,8 @@ impl Bridge {
             caution: None,
             cost: None,
             is_needed: false,
+            is_external: false,
+            fact: None,
             is_repair: false,
             unreadable: None,
         })

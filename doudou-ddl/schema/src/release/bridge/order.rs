@@ -20,9 +20,12 @@ pub(crate) type Field = (TableName, String);
 /// The changes that a pass leaves to a later one, because a `fill` still reads what they destroy.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Late {
-    /// Whether all drops wait. One alone can't, because the keys and generated columns that stay
-    /// with it may need others.
-    pub(crate) drops: bool,
+    /// Whether the tables without a struct stay. One alone can't, because it may refer to others.
+    pub(crate) table_drops: bool,
+    /// The columns without a field that stay, each with the name of its struct's table.
+    pub(crate) columns: BTreeSet<Field>,
+    /// The structs whose tables keep their partitions.
+    pub(crate) partitions: BTreeSet<TableName>,
     /// The fields whose columns keep their definitions.
     pub(crate) values: BTreeSet<Field>,
     /// The fields whose columns keep their names too.
@@ -76,8 +79,16 @@ impl<'a> TableDiff<'a> {
             || self.situation.late.values.contains(&self.field(column))
     }
 
-    /// Whether an index or a constraint must wait for one of its columns.
-    pub(super) fn awaits_column(&self, rule: Rule<'_>) -> bool {
+    pub(super) fn keeps_old_table_name(&self) -> bool {
+        self.situation.late.tables.contains(&self.own.full_name())
+    }
+
+    /// Whether a new index or constraint must wait for one of its columns, or for the table's new
+    /// name, from which it may get its own.
+    pub(super) fn must_wait(&self, rule: Rule<'_>) -> bool {
+        if self.keeps_old_table_name() {
+            return true;
+        }
         let fields = || self.own.columns.iter();
         let is_computed_from = |field: &Column, input: &Column| {
             let expression = field.generated.as_ref().map(|generated| &generated.expression);
@@ -115,8 +126,7 @@ impl<'a> TableDiff<'a> {
             });
             self.table.columns = columns.collect();
         }
-        if self.situation.late.drops {
-            // A partition has rows too.
+        if self.situation.late.partitions.contains(&self.own.full_name()) {
             self.table.partition_by.clone_from(&self.actual.partition_by);
         }
     }
@@ -128,8 +138,13 @@ impl<'a> TableDiff<'a> {
                 |table: &Table| table.column(name).is_some_and(|column| column.nullable);
             self.is_unready(name) || is_nullable(&self.table) && !is_nullable(self.own)
         };
-        let Some(awaited) = self.own.key_columns().find(is_unready) else { return };
-        self.key_delay = Some(self.delay(&[], Some(awaited)).unwrap_or(Verdict::Next));
+        let awaited = self.own.key_columns().find(is_unready);
+        let is_replaced = self.own.key_columns().ne(self.actual.key_columns());
+        if awaited.is_none() && !(self.keeps_old_table_name() && is_replaced) {
+            return;
+        }
+        let delay = awaited.and_then(|column| self.delay(&[], Some(column)));
+        self.key_delay = Some(delay.unwrap_or(Verdict::Next));
         self.bridge.keeps_undeclared = true;
         let mut key = self.actual.primary_key.clone();
         for part in key.iter_mut().flat_map(|key| &mut key.parts) {
@@ -145,6 +160,31 @@ impl<'a> TableDiff<'a> {
             }
         }
         self.table.primary_key = key;
+        // A counter needs its key.
+        for field in self.own.columns.iter().filter(|field| field.auto.is_some()) {
+            let mut names = field.renamed_from.iter().chain([&field.name]);
+            if names.all(|name| self.actual.column(name).is_none()) {
+                self.table.columns.retain(|column| column.name != field.name);
+                self.unfilled.push(&field.name);
+            }
+        }
+    }
+
+    pub(super) fn is_dropped_later(&self, column: &str) -> bool {
+        self.situation.late.columns.contains(&self.field(column))
+    }
+
+    /// Keeps the indexes of the columns that are dropped later, because a `fill` may search them.
+    /// Their other rules go now, so that they hold back no other change.
+    pub(super) fn keep_late_indexes(&mut self) {
+        for index in &self.actual.indexes {
+            let is_late = |name| self.is_dropped_later(name);
+            if index.columns().any(is_late)
+                && index.columns().all(|name| self.table.column(name).is_some())
+            {
+                self.table.indexes.push(index.clone());
+            }
+        }
     }
 
     /// Orders this table's tasks so that a column is backfilled before any task that reads it.

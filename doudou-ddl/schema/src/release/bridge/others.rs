@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::state::TableDiff;
+use crate::Program;
 use crate::declared::{Action, Column, IndexKind, Table};
 use crate::release::facts::unmanaged_objects::{Tie, UnmanagedObject};
 use crate::release::model::difference::Verdict;
@@ -64,7 +65,7 @@ impl<'a> TableDiff<'a> {
         if let Some(title) = self.titles(|object| grows && object.counts_columns()).pop() {
             let steps = format!(
                 "writes through {title}, which passes on whole rows; make it list its columns, or add \
-                 the column to its target and run `doudou ddl sync --ignore-mentions`"
+                 the column to its target and run `{Program} sync --ignore-mentions`"
             );
             self.need(
                 "add columns".to_owned(),
@@ -76,8 +77,9 @@ impl<'a> TableDiff<'a> {
     /// Returns the verdict that leaves the removal of an old name to `doudou ddl sync`, or `None`
     /// if this sync may finish renames itself.
     pub(super) fn needs_command(&self) -> Option<Verdict> {
-        let reason = "no version needs the old name any more; finish it with `doudou ddl sync`";
-        (!self.situation.finishes_renames).then(|| Verdict::Left(reason.to_owned()))
+        let reason =
+            format!("no version needs the old name any more; finish it with `{Program} sync`");
+        (!self.situation.finishes_renames).then_some(Verdict::Left(reason))
     }
 
     /// Returns the reason why the replaced column `old` must still be kept in step with the column

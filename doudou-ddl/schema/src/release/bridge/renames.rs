@@ -95,7 +95,7 @@ impl<'a> TableDiff<'a> {
                 || transition.down.contains(name)
                 || transition.twin() == Some(name) && transition.target != own.name
         }) {
-            "an earlier change of the column lasts until its versions are gone and `doudou ddl sync` has run"
+            "an earlier change of the column lasts until its versions are gone and the command `sync` has run"
         } else if self.actual.key_columns().any(|key| key == name)
             || referenced.any(|key| *key == own.name)
         {

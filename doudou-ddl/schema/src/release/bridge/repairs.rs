@@ -1,6 +1,7 @@
 //! Repairs or reports doudou's triggers that are recorded, but missing or broken in the database.
 
 use super::state::TableDiff;
+use crate::Program;
 use crate::dialect::Health;
 use crate::release::model::difference::{Difference, Verdict};
 use crate::release::model::transition::{Action, Stage, Transition};
@@ -68,8 +69,10 @@ impl TableDiff<'_> {
                 self.note_fault(transition, health, Verdict::Now);
                 self.plan(transition.clone(), Action::RepairTwins { health, is_required });
             } else if transition.is_fill() && self.own.column(&transition.target).is_none() {
-                let cure = "start the version that has this field, or run `doudou ddl sync` with its structs";
-                self.note_fault(transition, health, Verdict::Left(cure.to_owned()));
+                let cure = format!(
+                    "start the version that has this field, or run `{Program} sync` with its structs"
+                );
+                self.note_fault(transition, health, Verdict::Left(cure));
             }
         }
     }

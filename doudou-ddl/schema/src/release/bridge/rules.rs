@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::order::Unready;
 use super::state::TableDiff;
 use super::{Role, settled};
+use crate::Program;
 use crate::declared::{Column, Deferral, ForeignKey, Index, IndexKind};
 use crate::release::model::difference::{Verdict, cost, sentence};
 use crate::release::model::meaning::{effect, of_rule};
@@ -155,8 +156,10 @@ impl<'a> TableDiff<'a> {
         // fails. If it changes rows in a way that this version doesn't expect, refuse.
         let differs = |old, new| effect(old).is_some() && effect(old) != effect(new);
         if differs(old.on_delete, new.on_delete) || differs(old.on_update, new.on_update) {
-            let steps = "relies on the present action, which would change rows for this version too; first \
-                         release code that needs neither, and then run `doudou ddl sync --ignore-versions`";
+            let steps = &format!(
+                "relies on the present action, which would change rows for this version too; first \
+                         release code that needs neither, and then run `{Program} sync --ignore-versions`"
+            );
             self.note(change, Verdict::unless_used(&needing, steps));
         } else {
             self.postpone(change, waits);
@@ -247,7 +250,7 @@ impl<'a> TableDiff<'a> {
         let is_missing = |name: &str| self.table.key_columns().all(|present| present != name);
         let awaits_key = matches!(rule, Rule::Foreign(_))
             && self.own.key_columns().any(|name| rule.uses(name) && is_missing(name));
-        let is_unfilled = awaits_key || self.awaits_column(rule);
+        let is_unfilled = awaits_key || self.must_wait(rule);
         let awaited = if is_early { &[][..] } else { &violating };
         let delay = self.delay(awaited, None).filter(|_| rule.restricts());
         let verdict = delay.or(is_unfilled.then_some(Verdict::Next)).unwrap_or(Verdict::Now);
@@ -269,6 +272,7 @@ impl<'a> TableDiff<'a> {
         self.bridge.early_constraints.extend(is_early.then(|| self.table.name.to_lowercase()));
         let cost = if let Rule::Index(_) = rule { cost::SCANS } else { self.validation_cost() };
         let difference = self.note(change, verdict.clone()).costs(cost);
+        difference.states(format!("only the struct has the {}", texts[0]));
         difference.caution = caution;
         if verdict == Verdict::Now {
             difference.is_needed = rule.restricts() && !is_early;

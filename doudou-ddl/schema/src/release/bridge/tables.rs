@@ -49,7 +49,10 @@ pub(crate) fn bridge(situation: &Situation<'_>) -> Bridge {
         let mut readers = situation.readers.clone();
         readers.retain(|version| version.tables.contains_key(&text(table.full_name())));
         let mut verdict = Verdict::waits(&readers).unwrap_or(Verdict::Now);
-        if verdict == Verdict::Now && situation.late.drops {
+        if verdict == Verdict::Now {
+            bridge.drops.push((table.full_name(), None));
+        }
+        if verdict == Verdict::Now && situation.late.table_drops {
             verdict = Verdict::Next;
             bridge.late_drops.insert(text(table.full_name()));
         }
@@ -113,7 +116,7 @@ pub(super) fn create(situation: &Situation<'_>, own: &Table) -> Bridge {
     };
     let mut bridge = Bridge { tables: vec![own.clone()], ..Bridge::default() };
     let difference = bridge.note(own, "create the table".to_owned(), verdict);
-    difference.is_needed = true;
+    difference.states("the table is missing".to_owned()).is_needed = true;
     difference.caution = own.foreign_keys.iter().find_map(|key| situation.parent_caution(key));
     bridge
 }
@@ -153,6 +156,7 @@ impl TableDiff<'_> {
         self.columns();
         self.refuse_longer_rows();
         self.rules();
+        self.keep_late_indexes();
         if let Some(mut transition) = alias {
             let columns = self.table.columns.iter().map(|column| column.name.clone());
             let columns = BTreeSet::from_iter(columns).into_iter().collect();

@@ -2,10 +2,12 @@
 
 use super::Role;
 use super::state::{TableDiff, retype};
+use crate::Program;
 use crate::capacity::Capacity;
 use crate::declared::{Column, Type};
-use crate::release::model::difference::{Unreadable, Verdict, cost, sentence};
+use crate::release::model::difference::{Difference, Unreadable, Verdict, cost, sentence};
 use crate::release::model::usage::Inserts;
+use crate::storage::Storage as _;
 
 impl TableDiff<'_> {
     /// Decides on changing the existing column `actual` to the type of `column`. If narrowing must
@@ -16,6 +18,9 @@ impl TableDiff<'_> {
         if was == is {
             return;
         }
+        let [from, to] = [actual, &*column].map(|column| self.kind().type_name(self.own, column));
+        let types = format!("`{}` from {from} to {to}", column.name);
+        let fact = format!("`{}` is {from} in the table, but {to} in the struct", column.name);
         let widens = !was.holds(&is);
         let narrows = !is.holds(&was);
         let has_labels = matches!((&column.ty, &actual.ty), (Type::Enum { .. }, Type::Enum { .. }))
@@ -35,26 +40,28 @@ impl TableDiff<'_> {
         {
             let steps = "uses the present type; add a field with another name and a `fill` that converts \
                          the values, give it a `down` that converts them back, and remove this one";
-            let change = format!("change `{}` from {was} to {is}", column.name);
-            self.need(change, Verdict::unless_used(&needing, steps)).costs(cost::COPIES);
+            let verdict = Verdict::unless_used(&needing, steps);
+            self.need(format!("change {types}"), verdict).costs(cost::COPIES).states(fact);
             return;
         }
         if widens {
-            self.widen(&column.name, &actual.name, &was, &is);
+            self.widen(format!("widen {types}"), &actual.name, &is).states(fact.clone());
         }
         if !narrows {
             return;
         }
-        let change = format!("narrow `{}` from {was} to {is}", column.name);
+        let change = format!("narrow {types}");
         let replaces_type =
             has_labels && self.kind().has_named_enums() && self.situation.role == Role::Recorded;
         let delay = (self.delay_undoing(&needing, &column.name))
             .or_else(|| self.delay_for_default(column, actual))
-            .or_else(|| replaces_type.then(|| Verdict::Left("needs `doudou ddl sync`".to_owned())))
+            .or_else(|| replaces_type.then(|| Verdict::Left(format!("needs `{Program} sync`"))))
             .or_else(|| self.delay_for_view());
         let table = self.actual.full_name();
-        let difference =
-            self.note(change, delay.clone().unwrap_or(Verdict::Now)).costs(cost::COPIES);
+        let difference = self
+            .note(change, delay.clone().unwrap_or(Verdict::Now))
+            .costs(cost::COPIES)
+            .states(fact);
         if delay.is_none() {
             return;
         }
@@ -157,15 +164,17 @@ impl TableDiff<'_> {
 
     /// Adds the change that widens a column's type, with a warning about running versions that
     /// can't read the new values. `stored` is the column's current name in the database.
-    fn widen(&mut self, name: &str, stored: &str, was: &Capacity, is: &Capacity) {
+    fn widen(&mut self, change: String, stored: &str, is: &Capacity) -> &mut Difference {
         let adds_labels = matches!(is, Capacity::Labels(_)) && self.kind().has_named_enums();
         let verdict = if self.is_fixed_by_view() && !adds_labels {
             Verdict::refused(
                 "the view of the table's rename keeps the type; finish that rename first",
             )
         } else if !self.kind().retypes_under_foreign_keys() && self.is_in_foreign_key(stored) {
-            let steps = "relies on a foreign key, which this database must drop for the change; stop the \
-                         service, and run `doudou ddl sync --ignore-versions`";
+            let steps = &format!(
+                "relies on a foreign key, which this database must drop for the change; stop the \
+                         service, and run `{Program} sync --ignore-versions`"
+            );
             Verdict::unless_used(&self.users(stored, |_| true), steps)
         } else {
             Verdict::Now
@@ -174,11 +183,12 @@ impl TableDiff<'_> {
             used.is_some_and(|used| used.holds.limits_reading() && !used.holds.holds(is))
         });
         let copies = self.kind().alters_by_copy() || matches!(is, Capacity::Integer(..));
-        let difference = self.need(format!("widen `{name}` from {was} to {is}"), verdict);
+        let difference = self.need(change, verdict);
         difference.cost =
             (!adds_labels).then_some(if copies { cost::COPIES } else { cost::MAY_COPY });
         difference.caution =
             sentence(&limited, "can't read the new values, so write them only when it is gone");
+        difference
     }
 
     fn is_in_foreign_key(&self, column: &str) -> bool {

@@ -3,7 +3,7 @@
 use super::{Findings, Review};
 use crate::plan::{Allow, Edit, Object};
 use crate::release::model::finding::Finding;
-use crate::release::model::likeness::{drop_advice, lookalike};
+use crate::release::model::likeness::Renames;
 use crate::release::model::removal::Removal;
 
 /// Finds the drops that are allowed only by a name that allows a column's drop too.
@@ -51,14 +51,14 @@ pub(super) async fn renamed(Review { pass, subjects, .. }: Review<'_>) -> Findin
     let facts = &pass.survey.facts;
     for subject in subjects.iter().filter(|_| facts.is_shallow) {
         let (Some(actual), Some(planned)) = (&subject.actual, &subject.planned) else { continue };
+        let renames = Renames::among(facts.kind, [actual, planned], subject.changes(&pass.plan));
         for change in subject.changes(&pass.plan) {
             if let (Object::Column(old), Edit::Drop(_)) = (change.object(), &change.edit)
                 && !change.is_refused(&pass.allow)
-                && let Some(new) =
-                    lookalike(facts.kind, [actual, planned], old, subject.changes(&pass.plan))
+                && let Some(advice) = renames.drop_advice(old)
             {
                 let change = format!("drop the column `{old}`");
-                findings.push(Finding::of_change(&planned.name, change, drop_advice(old, new)));
+                findings.push(Finding::of_change(&planned.name, change, advice));
             }
         }
     }

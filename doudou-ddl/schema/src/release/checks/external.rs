@@ -1,8 +1,11 @@
 //! Guards the tables that another program owns.
 
 use super::{Findings, Review};
+use crate::matching::is_listed;
 use crate::plan::Object;
+use crate::release::Mode;
 use crate::release::model::finding::Finding;
+use crate::release::model::usage::former_names;
 
 /// Finds the first such table that the change of an own table would reach, through a foreign key or
 /// a shared type.
@@ -24,4 +27,31 @@ pub(super) async fn reached(Review { release, connection, pass, .. }: Review<'_>
                 its column";
     let table = reached.into_iter().find(|table| release.is_external(table));
     Ok(table.into_iter().map(|table| Finding::of_table(table, text)).collect())
+}
+
+/// Finds the entries that name nothing. The table that was meant would be migrated.
+pub(super) async fn unknown(Review { release, connection, .. }: Review<'_>) -> Findings {
+    let names = |pattern: &String, table: &str| {
+        is_listed(std::slice::from_ref(pattern), &release.options.prefix, table)
+    };
+    let mut entries =
+        Vec::from_iter(release.external_tables.iter().filter(|entry| !entry.contains('*')));
+    for own in release.tables() {
+        for table in former_names(own).chain([own.full_name().to_string()]) {
+            entries.retain(|entry| !names(entry, &table));
+        }
+    }
+    if entries.is_empty() || release.mode == Mode::Off {
+        return Ok(Vec::new());
+    }
+    for table in connection.table_names().await? {
+        entries.retain(|entry| !names(entry, &table));
+    }
+    let describe = |entry| {
+        Finding::of_sync(format!(
+            "`external-tables` in Cargo.toml has `{entry}`, which names no struct and no table that \
+             the account can see; correct or remove it"
+        ))
+    };
+    Ok(entries.into_iter().map(describe).collect())
 }

@@ -1,6 +1,7 @@
 //! Finds the backfills that would fire an unmanaged trigger which doesn't test doudou's marker.
 
 use super::{Findings, Review};
+use crate::Program;
 use crate::release::model::finding::Finding;
 use crate::release::model::transition::Action;
 
@@ -38,7 +39,7 @@ pub(super) async fn by_backfills(Review { release, connection, pass, .. }: Revie
         let condition = if has_values { task.unfilled(dialect) } else { "1 = 1".to_owned() };
         let any_row = format!("SELECT 1 FROM {} WHERE {condition} LIMIT 1", dialect.table(&table));
         if !connection.query("counting rows", &any_row).await?.is_empty() {
-            let text = format!("{problem}, or let it run with `doudou ddl sync --ignore-mentions`");
+            let text = format!("{problem}, or let it run with `{Program} sync --ignore-mentions`");
             findings.push(Finding::of_change(&table, format!("backfill `{column}`"), text));
         }
     }

@@ -67,8 +67,14 @@ pub(super) async fn tables(Review { release, connection, pass, .. }: Review<'_>)
             (is_alike && (shared > 1 || own.columns.len() == 1))
                 .then_some((shared, 100 * shared / old))
         };
-        let best = candidates.into_iter().filter_map(|table| Some((rate(table)?, *table))).max();
-        if let Some((_, old)) = best {
+        let rated = candidates.into_iter().filter_map(|table| Some((rate(table)?, *table)));
+        let mut best = Vec::from_iter(rated);
+        let top = best.iter().map(|(rating, _)| *rating).max();
+        best.retain(|(rating, _)| Some(*rating) == top);
+        if let [_, _, ..] = best[..] {
+            let text = "the new table is empty; if it was renamed, give its struct a `rename_from` to keep the rows";
+            findings.push(Finding::of_table(own.full_name(), text));
+        } else if let [(_, old)] = best[..] {
             let local = old.rsplit('.').next().unwrap_or(old);
             let bare = local.strip_prefix(&release.options.prefix).unwrap_or(local);
             let text = format!(

@@ -10,7 +10,9 @@ mod firing;
 mod hidden_code;
 mod logins;
 mod lookalikes;
+mod planner;
 mod prefix;
+mod references;
 mod sources;
 mod table;
 mod unreadable;
@@ -22,7 +24,7 @@ use std::fmt::Write as _;
 use std::pin::Pin;
 
 use self::table::CHECKS;
-pub use self::table::INVENTED_VALUE;
+pub use self::table::{INVENTED_VALUE, PLANNER};
 use crate::Connection;
 use crate::plan::{Conflict, Error};
 use crate::release::model::finding::{Finding, Level};

@@ -1,10 +1,10 @@
 //! Guards the sources of a backfill: the columns that its `fill` reads.
 
 use super::{Findings, Review};
-use crate::declared::names::same_name;
 use crate::declared::{Column, Table};
 use crate::dialect::trigger::Formula;
-use crate::plan::{Change, Edit, Effect, Object, Plan};
+use crate::plan::{Edit, Object, Plan};
+use crate::release::Survey;
 use crate::release::facts::Facts;
 use crate::release::model::finding::Finding;
 use crate::release::model::reads::Reads;
@@ -27,26 +27,33 @@ pub(super) async fn destroyed(Review { release, pass, subjects, .. }: Review<'_>
     Ok(clashes.filter(Clash::is_certain).map(describe).collect())
 }
 
-/// Finds the `fill`s of new tables whose source is dropped. They look like a copy, but make no rows.
-pub(super) async fn uncopied(Review { pass, .. }: Review<'_>) -> Findings {
-    let facts = &pass.survey.facts;
+/// Finds the `fill`s of new tables whose source has rows and is dropped. They look like a copy, but
+/// make no rows.
+pub(super) async fn uncopied(Review { connection, pass, .. }: Review<'_>) -> Findings {
+    let Survey { facts, bridge, .. } = &pass.survey;
     let mut findings = Vec::new();
-    let created = pass.plan.statements.iter().filter(|one| one.effect() == Effect::Create);
-    for statement in created {
-        let mut wanted = facts.wanted.iter();
-        let Some(own) =
-            wanted.find(|own| same_name(&own.full_name().to_string(), &statement.table))
-        else {
-            continue;
-        };
+    for own in facts.wanted.iter().filter(|own| facts.table_of(own).is_none()) {
         for field in &own.columns {
-            if let Some(source) = dropped_source(facts, &pass.plan, own, field) {
-                let text = format!(
-                    "the table is new, so the `fill` of `{}` has no rows to copy {source} to; first \
-                     create the table and insert its rows, and then add the field",
-                    field.name
-                );
-                findings.push(Finding::of_table(own.full_name(), text));
+            let Some(reads) = reads_of(facts, own, field) else { continue };
+            for (table, column) in &bridge.drops {
+                let Some(source) = source_name(&reads, &table.to_string(), column.as_deref())
+                else {
+                    continue;
+                };
+                let any_row =
+                    format!("SELECT 1 FROM {} LIMIT 1", connection.dialect().table(table));
+                if connection.count(&any_row).await?.is_some() {
+                    let text = format!(
+                        "the table is new, so there are no rows to copy {source} to; first create the \
+                         table and insert its rows, and then add the field"
+                    );
+                    findings.push(Finding::of_change(
+                        own.full_name(),
+                        format!("fill `{}`", field.name),
+                        text,
+                    ));
+                    break;
+                }
             }
         }
     }
@@ -85,8 +92,14 @@ pub(super) async fn changed(Review { release, connection, pass, .. }: Review<'_>
                 Ok(rows) => rows.to_string(),
                 Err(_) => "unknown".to_owned(),
             };
+            let lost = if field.nullable {
+                "any write to it since the backfill, or all its values if the column is older than its \
+                 `fill`, which then never ran"
+            } else {
+                "any write to it since the backfill"
+            };
             let text = format!(
-                "dropping {source} loses any write to it since the backfill; rows in which `{}` \
+                "dropping {source} loses {lost}; rows in which `{}` \
                  differs from its `fill`: {rows}",
                 field.name
             );
@@ -96,23 +109,28 @@ pub(super) async fn changed(Review { release, connection, pass, .. }: Review<'_>
     Ok(findings)
 }
 
-/// Returns the first table or column that a plan drops and that a field's `fill` names, in quotes.
-fn dropped_source(facts: &Facts, plan: &Plan, own: &Table, field: &Column) -> Option<String> {
+fn reads_of(facts: &Facts, own: &Table, field: &Column) -> Option<Reads> {
     let former = own.renamed_from.as_ref().unwrap_or(&own.name);
-    let reads = Reads::new(field.fill.as_ref()?, [&own.name, former], &facts.code);
-    let name = |(table, change): (&str, &Change)| {
-        let local = table.rsplit('.').next().unwrap_or(table);
-        match (change.object(), &change.edit) {
-            (Object::Table, Edit::Drop(_)) if reads.names_table(local) => {
-                Some(format!("`{table}`"))
-            }
-            (Object::Column(name), Edit::Drop(_)) if reads.names_column([local; 2], name) => {
-                let owner =
-                    if reads.is_owner(local) { String::new() } else { format!("`{table}`.") };
-                Some(format!("{owner}`{name}`"))
-            }
-            _ => None,
-        }
-    };
-    plan.changes_by_table().find_map(name)
+    Some(Reads::new(field.fill.as_ref()?, [&own.name, former], &facts.code))
+}
+
+/// Returns a table or one of its columns in quotes, if a `fill` names it.
+fn source_name(reads: &Reads, table: &str, column: Option<&str>) -> Option<String> {
+    let local = table.rsplit('.').next().unwrap_or(table);
+    match column {
+        None => reads.names_table(local).then(|| format!("`{table}`")),
+        Some(name) if !reads.names_column([local; 2], name) => None,
+        Some(name) if reads.is_owner(local) => Some(format!("`{name}`")),
+        Some(name) => Some(format!("`{table}`.`{name}`")),
+    }
+}
+
+/// Returns the first table or column that a plan drops and that a field's `fill` names.
+fn dropped_source(facts: &Facts, plan: &Plan, own: &Table, field: &Column) -> Option<String> {
+    let reads = reads_of(facts, own, field)?;
+    plan.changes_by_table().find_map(|(table, change)| match (change.object(), &change.edit) {
+        (Object::Table, Edit::Drop(_)) => source_name(&reads, table, None),
+        (Object::Column(name), Edit::Drop(_)) => source_name(&reads, table, Some(name)),
+        _ => None,
+    })
 }

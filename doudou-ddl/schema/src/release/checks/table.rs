@@ -5,12 +5,15 @@
 
 use super::{
     Check, Levels, Phase, Test, clocks, drops, external, firing, hidden_code, logins, lookalikes,
-    prefix, sources, unreadable, values, variants, verdicts,
+    planner, prefix, references, sources, unreadable, values, variants, verdicts,
 };
 use crate::release::model::finding::Level;
 
 /// The name of the check whose findings have a heading of their own in a plan.
 pub const INVENTED_VALUE: &str = "invented-value";
+
+/// The name of the check whose findings are about the server and the account, not about a change.
+pub const PLANNER: &str = "planner";
 
 const OFF: Levels = [None; 2];
 const NOTE: Levels = [Some(Level::Note); 2];
@@ -34,6 +37,13 @@ pub(super) const CHECKS: &[Check] = &[
         test: Test::Verdicts(verdicts::risky),
     },
     Check {
+        name: "retargeted-key",
+        finds: "A foreign key that keeps its values, but now refers to other columns, as beside a `fill` that replaces its parent's key.",
+        command: WARNING,
+        service: WARNING,
+        test: Test::Verdicts(references::retargeted),
+    },
+    Check {
         name: "unreadable-rows",
         finds: "A postponed change, while rows have values that the field can't read.",
         command: OFF,
@@ -46,6 +56,13 @@ pub(super) const CHECKS: &[Check] = &[
         command: REFUSAL,
         service: REFUSAL,
         test: Test::Database(Phase::Survey, |review| Box::pin(firing::by_backfills(review))),
+    },
+    Check {
+        name: "unknown-external-table",
+        finds: "An entry of `external-tables`, without `*`, that names nothing.",
+        command: WARNING,
+        service: WARNING,
+        test: Test::Database(Phase::Survey, |review| Box::pin(external::unknown(review))),
     },
     Check {
         name: "reached-external-table",
@@ -106,7 +123,7 @@ pub(super) const CHECKS: &[Check] = &[
     Check {
         name: "uncopied-source",
         finds: "A dropped column or table that the `fill` of a new, and therefore empty, table reads.",
-        command: WARNING,
+        command: REFUSAL,
         service: OFF,
         test: Test::Database(Phase::Plan, |review| Box::pin(sources::uncopied(review))),
     },
@@ -165,5 +182,12 @@ pub(super) const CHECKS: &[Check] = &[
         command: WARNING,
         service: WARNING,
         test: Test::Database(Phase::Plan, |review| Box::pin(lookalikes::tables(review))),
+    },
+    Check {
+        name: PLANNER,
+        finds: "A limit of the server or the account, such as a cost that is only an estimate.",
+        command: WARNING,
+        service: WARNING,
+        test: Test::Database(Phase::Plan, |review| Box::pin(planner::warnings(review))),
     },
 ];

@@ -24,6 +24,10 @@ pub struct Difference {
     pub cost: Option<&'static str>,
     /// Whether the version that runs the sync can't work without this change.
     pub is_needed: bool,
+    /// Whether another program owns the table. `change` then states the difference as a fact.
+    pub is_external: bool,
+    /// The difference as a fact: ``only the table has the column `author` ``.
+    pub(crate) fact: Option<String>,
     /// Whether the change recreates a missing or broken trigger or view that doudou had created.
     pub(crate) is_repair: bool,
     /// The values that the column can hold until this change is made, but that the field can't
@@ -138,6 +142,11 @@ pub(crate) fn sentence(versions: &[&Version], predicate: &str) -> Option<String>
 impl Difference {
     pub(crate) fn costs(&mut self, cost: &'static str) -> &mut Self {
         self.cost = Some(cost);
+        self
+    }
+
+    pub(crate) fn states(&mut self, fact: String) -> &mut Self {
+        self.fact = Some(fact);
         self
     }
 

@@ -17,7 +17,7 @@ pub(crate) enum Likeness {
 
 impl Likeness {
     /// Returns `None` if the field `new` is unlikely to be the column `old`.
-    pub(crate) fn of(
+    fn of(
         kind: Kind,
         (actual, old): (&Table, &Column),
         (own, new): (&Table, &Column),
@@ -39,24 +39,89 @@ impl Likeness {
     }
 }
 
-/// Returns the added column that is most like the dropped column `old`, and so may be that column
-/// under a new name.
-pub(crate) fn lookalike<'a>(
-    kind: Kind,
-    [actual, planned]: [&Table; 2],
-    old: &str,
-    changes: impl IntoIterator<Item = &'a Change>,
-) -> Option<&'a str> {
-    let old = actual.column(old)?;
-    let rated =
-        changes.into_iter().filter(|change| change.sign() == Sign::Add).filter_map(|change| {
-            let Object::Column(name) = change.object() else { return None };
-            Some((Likeness::of(kind, (actual, old), (planned, planned.column(name)?))?, name))
-        });
-    rated.min_by_key(|(likeness, _)| *likeness).map(|(_, name)| name)
+/// The ways in which the new fields of one struct could be columns that have no field.
+pub(crate) struct Renames<'a>(Vec<Pair<'a>>);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Pair<'a> {
+    old: &'a str,
+    new: &'a str,
+    likeness: Likeness,
 }
 
-/// Returns the advice for the dropped column `old`, which may now be `new`.
-pub(crate) fn drop_advice(old: &str, new: &str) -> String {
-    format!("if it is now `{new}`, write `#[dd(rename_from = \"{old}\")]` to keep the values")
+/// The sign that a column was renamed.
+pub(crate) struct Suspicion<'a> {
+    pub(crate) likeness: Likeness,
+    /// Its other name, if each of the two is the only closest match of the other.
+    pub(crate) partner: Option<&'a str>,
+}
+
+impl<'a> Renames<'a> {
+    pub(crate) fn new(
+        kind: Kind,
+        [actual, own]: [&Table; 2],
+        old: &[&'a Column],
+        new: &[&'a Column],
+    ) -> Self {
+        let pairs = old.iter().flat_map(|old| new.iter().map(move |new| (*old, *new)));
+        let pairs = pairs.filter_map(|(old, new)| {
+            let likeness = Likeness::of(kind, (actual, old), (own, new))?;
+            Some(Pair { old: &old.name, new: &new.name, likeness })
+        });
+        Self(pairs.collect())
+    }
+
+    /// Pairs the columns that `changes` drop from `actual` with those that they add.
+    pub(crate) fn among<'c>(
+        kind: Kind,
+        [actual, planned]: [&'a Table; 2],
+        changes: impl IntoIterator<Item = &'c Change>,
+    ) -> Self {
+        let (mut old, mut new) = (Vec::new(), Vec::new());
+        for change in changes {
+            let (list, table) = match change.sign() {
+                Sign::Remove => (&mut old, actual),
+                Sign::Add => (&mut new, planned),
+                Sign::Change => continue,
+            };
+            if let Object::Column(name) = change.object()
+                && let Some(column) = table.column(name).filter(|column| !list.contains(column))
+            {
+                list.push(column);
+            }
+        }
+        Self::new(kind, [actual, planned], &old, &new)
+    }
+
+    fn closest(&self, is_its: impl Fn(&Pair<'_>) -> bool) -> Vec<Pair<'a>> {
+        let mut pairs = Vec::from_iter(self.0.iter().copied().filter(is_its));
+        let best = pairs.iter().map(|pair| pair.likeness).min();
+        pairs.retain(|pair| Some(pair.likeness) == best);
+        pairs
+    }
+
+    fn suspect(
+        &self,
+        is_its: impl Fn(&Pair<'_>) -> bool,
+        other: fn(Pair<'a>) -> &'a str,
+    ) -> Option<Suspicion<'a>> {
+        let pair = *self.closest(is_its).first()?;
+        let is_unique = self.closest(|other| other.old == pair.old) == [pair]
+            && self.closest(|other| other.new == pair.new) == [pair];
+        Some(Suspicion { likeness: pair.likeness, partner: is_unique.then(|| other(pair)) })
+    }
+
+    /// Returns the sign that a new field is an existing column.
+    pub(crate) fn of_new(&self, field: &str) -> Option<Suspicion<'a>> {
+        self.suspect(|pair| pair.new == field, |pair| pair.old)
+    }
+
+    /// Returns the advice for a dropped column, if it may be a new field.
+    pub(crate) fn drop_advice(&self, old: &str) -> Option<String> {
+        let attribute = format!("`#[dd(rename_from = \"{old}\")]`");
+        Some(match self.suspect(|pair| pair.old == old, |pair| pair.new)?.partner {
+            Some(new) => format!("if it is now `{new}`, write {attribute} to keep the values"),
+            None => format!("if it was renamed, write {attribute} on its field to keep the values"),
+        })
+    }
 }

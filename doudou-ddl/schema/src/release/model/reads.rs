@@ -28,6 +28,10 @@ struct Name {
     name: String,
     /// The name that follows, which is the alias if this is a table.
     alias: Option<String>,
+    /// Whether it is within a subquery.
+    is_inner: bool,
+    /// Whether it follows `FROM` or `JOIN`.
+    is_table: bool,
     /// Whether it stands where a subquery can have a table.
     may_be_table: bool,
     /// Whether it stands where PostgreSQL takes a whole row, as in `to_json(book)`.
@@ -82,9 +86,17 @@ impl Reads {
         let mut found = self.names.iter().filter(|name| same_name(&name.name, column));
         found.any(|name| match &name.qualifier {
             Some(qualifier) if self.is_owner(qualifier) => is_owner,
-            Some(_) => is_source,
-            None => is_source || is_owner,
+            Some(qualifier) => is_source && !self.means_other_table(qualifier, table),
+            None => is_source && name.is_inner || is_owner,
         })
+    }
+
+    /// Whether a qualifier is the name or the alias of a source, but never of `table`.
+    fn means_other_table(&self, qualifier: &String, table: [&str; 2]) -> bool {
+        let is_meant =
+            |source: &Name| source.name == *qualifier || source.alias.as_ref() == Some(qualifier);
+        self.names.iter().any(|source| source.is_table && is_meant(source))
+            && !table.iter().any(|table| self.sources(table).any(is_meant))
     }
 
     /// Whether it may read rows of the existing table `actual`.
@@ -132,7 +144,17 @@ fn takes_all_columns(tokens: &[Token<'_>], at: usize) -> bool {
 
 fn read_names(tokens: &[Token<'_>]) -> Vec<Name> {
     let (mut names, mut start) = (Vec::new(), 0);
+    // For the expression and each open parenthesis, whether a subquery has begun there.
+    let mut levels = vec![false];
     while start < tokens.len() {
+        let token = tokens[start];
+        if token.is("(") {
+            levels.push(false);
+        } else if token.is(")") && levels.len() > 1 {
+            levels.pop();
+        } else if let Some(level) = levels.last_mut().filter(|_| token.is("SELECT TABLE")) {
+            *level = true;
+        }
         let end = start + path_length(&tokens[start..]);
         let follows = |list| start > 0 && is_at(tokens, start - 1, list);
         let qualifier = (end - start > 1).then(|| tokens[end - 3].name()).flatten();
@@ -140,6 +162,8 @@ fn read_names(tokens: &[Token<'_>]) -> Vec<Name> {
         names.extend(tokens[end - 1].name().map(|name| Name {
             name,
             alias: alias.and_then(Token::name),
+            is_inner: levels.contains(&true),
+            is_table: follows("FROM JOIN"),
             may_be_table: follows("FROM JOIN STRAIGHT_JOIN TABLE ONLY , ("),
             may_be_row: qualifier.is_none()
                 && (follows("( ,") && is_at(tokens, end, ") ,") || is_at(tokens, end, ":")),
@@ -185,6 +209,8 @@ mod tests {
             ("(SELECT author.name FROM author WHERE id = book.note)", "book.note author.name"),
             ("(SELECT a.`name` FROM shop.author AS a)", "author.name"),
             ("(SELECT name FROM author)", "book.name author.name"),
+            ("concat(note, (SELECT author.name FROM author))", "book.note author.name"),
+            ("(SELECT s.note FROM author a JOIN shelf s ON s.x = a.name)", "author.name"),
             ("(SELECT b.name FROM book b)", "book.name"),
             ("(SELECT count(*) * 2 FROM author)", ""),
             ("EXISTS (SELECT * FROM author)", ""),

@@ -66,6 +66,7 @@ pub fn compare_with(
         filled: &BTreeSet::new(),
         kept: &BTreeSet::new(),
         has_edition: edition.is_some(),
+        is_external: &|_| false,
     });
     for table in &facts.wanted {
         let Some(old) = facts.table_of(table) else { continue };

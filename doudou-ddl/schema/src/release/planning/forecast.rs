@@ -4,7 +4,7 @@ use crate::Connection;
 use crate::declared::names::same_name;
 use crate::declared::{Table, TableName};
 use crate::plan::{
-    Allow, Change, Edit, Effect, Error, Object, Plan, Statement, Work, refused, split_alter,
+    Allow, Change, Edit, Effect, Error, Kept, Object, Plan, Statement, Work, refused, split_alter,
 };
 use crate::release::bridge::{Bridge, Late};
 use crate::release::facts::former::without_history;
@@ -32,6 +32,12 @@ pub struct Forecast {
 }
 
 impl Forecast {
+    /// Whether a difference that the first plan keeps is still there at the end.
+    #[must_use]
+    pub fn keeps(&self, kept: &Kept) -> bool {
+        self.whole.kept.contains(kept) || self.changes.iter().all(|(table, _)| *table != kept.table)
+    }
+
     /// Whether a later change drops or renames anything.
     #[must_use]
     pub fn drops_or_renames(&self) -> bool {

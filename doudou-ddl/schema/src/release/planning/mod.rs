@@ -6,6 +6,7 @@ mod definition;
 pub(crate) mod forecast;
 mod kept;
 pub(crate) mod saved;
+pub(crate) mod undone;
 mod unmanaged;
 mod unmanaged_drops;
 mod widening;
@@ -13,6 +14,7 @@ mod widening;
 use std::collections::BTreeSet;
 
 use crate::Connection;
+use crate::Program;
 use crate::declared::names::same_name;
 use crate::fills::{Fill, fills};
 use crate::plan::{
@@ -228,11 +230,13 @@ fn obstacle(change: &Change) -> String {
     let rows =
         change.at_stake.as_ref().and_then(|stake| Some(format!(" ({stake}: {})", stake.rows?)));
     let cure = match change.allow {
-        Some(Allow::Drop) => "needs `doudou ddl sync --allow-drop`",
+        Some(Allow::Drop) => format!("needs `{Program} sync --allow-drop`"),
         Some(Allow::DataLoss) => {
-            "needs `doudou ddl sync --allow-data-loss`, unless another version uses the values"
+            format!(
+                "needs `{Program} sync --allow-data-loss`, unless another version uses the values"
+            )
         }
-        None => change.advice(),
+        None => change.advice().to_owned(),
     };
     format!("{cure}{}", rows.unwrap_or_default())
 }

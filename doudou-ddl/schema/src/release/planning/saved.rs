@@ -164,7 +164,7 @@ impl Release {
         saved: &SavedPlan,
         allow: &[Allow],
     ) -> Result<Pass, Error> {
-        Error::unless_saved(compare("struct", &saved.structs, &self.structs(saved)))?;
+        Error::unless_saved(self.changed_structs(saved))?;
         let mut tables = self.tables_of(connection, saved).await?;
         tables.retain(|name, _| saved.tables.contains_key(name));
         let pass = self.plan_affected(connection, saved, allow).await?;
@@ -340,6 +340,27 @@ impl Release {
             }
         }
         Ok(tables)
+    }
+
+    /// Lists the differences from the saved structs. Of an unaffected one, only a hash is known.
+    fn changed_structs(&self, saved: &SavedPlan) -> Vec<String> {
+        let (mut before, mut now) = (saved.structs.clone(), self.structs(saved));
+        let mut lines = Vec::new();
+        for name in BTreeSet::from_iter(before.keys().chain(now.keys()).cloned()) {
+            if saved.changes.contains_key(&name) {
+                continue;
+            }
+            let what = match (before.remove(&name), now.remove(&name)) {
+                (old, new) if old == new => continue,
+                (None, _) => "was added",
+                (_, None) => "was removed",
+                _ => "has changed",
+            };
+            lines.push(format!(
+                "+ struct `{name}`: it {what} since the plan was saved, as by a merge"
+            ));
+        }
+        [compare("struct", &before, &now), lines].concat()
     }
 
     fn structs(&self, saved: &SavedPlan) -> Snapshot {

@@ -11,7 +11,7 @@ use crate::declared::Table;
 use crate::declared::names::{foreign_key_name, hashed, qualified, same_name};
 use crate::plan::{Allow, Change, Edit, Error, Object, Risk, Sign, Statement};
 use crate::release::model::expression::mentions;
-use crate::release::model::likeness::{drop_advice, lookalike};
+use crate::release::model::likeness::Renames;
 use crate::release::model::meaning::of_rule;
 use crate::release::model::removal::Removal;
 use crate::release::model::rule::Rule;
@@ -49,6 +49,7 @@ pub(crate) async fn review(
         let Some(planned) = &subject.planned else { continue };
         let actual = existing.get(&subject.stored).copied().cloned().unwrap_or_default();
         let actual = &*subject.actual.insert(actual);
+        let renames = Renames::among(kind, [actual, planned], &all);
         let has_edition = release.has_edition;
         let origins = Origins { survey, actual, planned, all: &all, has_records, has_edition };
         for &at in &subject.statements {
@@ -74,9 +75,9 @@ pub(crate) async fn review(
                     }
                 } else if let (Object::Column(old), Edit::Drop(_)) = (change.object(), &change.edit)
                     && change.is_refused(allow)
-                    && let Some(new) = lookalike(kind, [actual, planned], old, &all)
+                    && let Some(advice) = renames.drop_advice(old)
                 {
-                    change.hint = format!(" ({})", drop_advice(old, new));
+                    change.hint = format!(" ({advice})");
                 }
             }
         }

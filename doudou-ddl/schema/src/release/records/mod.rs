@@ -9,6 +9,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use crate::Connection;
+use crate::Program;
 use crate::declared::Table;
 use crate::declared::names::{HISTORY, STEPS, VERSIONS, same_name};
 use crate::plan::{ApplyOptions, Error};
@@ -150,7 +151,7 @@ pub async fn forget(connection: &mut Connection, name: &str) -> Result<Vec<Strin
     }
     if labels.is_empty() {
         return Err(Error::Options(format!(
-            "no reader, service or version is recorded as `{name}`; `doudou ddl versions` lists them"
+            "no reader, service or version is recorded as `{name}`; `{Program} versions` lists them"
         )));
     }
     history::note(connection, &format!("forget {}", labels.join(", "))).await.map(|()| labels)

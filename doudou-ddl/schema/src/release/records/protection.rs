@@ -6,6 +6,7 @@
 use super::history;
 use super::store;
 use crate::Connection;
+use crate::Program;
 use crate::declared::names::{HISTORY, PROTECTION};
 use crate::plan::Error;
 
@@ -16,9 +17,9 @@ pub fn refusal(options: &[String], prefix: &str) -> String {
     let options = String::from_iter(options.iter().map(|option| format!(" {option}")));
     let pre = if prefix.is_empty() { String::new() } else { format!(" --pre={prefix}") };
     format!(
-        "the database is protected, so it needs `doudou ddl{options}{pre} plan --out FILE` and \
-         `doudou ddl{options}{pre} sync --plan FILE`; if it is only a copy, such as a restored dump, \
-         lift that with `doudou ddl{options} unprotect`"
+        "the database is protected, so it needs `{Program}{options}{pre} plan --out FILE` and \
+         `{Program}{options}{pre} sync --plan FILE`; if it is only a copy, such as a restored dump, \
+         lift that with `{Program}{options} unprotect`"
     )
 }
 

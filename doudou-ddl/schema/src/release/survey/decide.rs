@@ -85,6 +85,7 @@ impl Release {
             filled: &self.learned.filled,
             kept: &self.kept_columns,
             has_edition: self.has_edition,
+            is_external: &|table| self.is_external(table),
         });
         self.leave_external(facts, &mut bridge);
         // A version that has started before must be able to restart. So a refused change that it

@@ -3,6 +3,7 @@
 //! They are compared as usual, so that a version which can't work with them doesn't start. But they
 //! are left out of the plan, and each difference is resolved by changing the struct.
 
+use crate::Program;
 use crate::matching::is_listed;
 use crate::release::Release;
 use crate::release::bridge::Bridge;
@@ -12,10 +13,6 @@ use crate::release::model::usage::former_names;
 
 const MISSING: &str = "another program owns the table, so run that program's migration, or take the \
     table over: remove it from `external-tables` in Cargo.toml";
-
-/// `sync --reverse` can't remove the keys that `#[dd(tenant)]` implies.
-const TENANT_KEYS: &str = "; a key with the tenant column needs a migration of that program, whose \
-    SQL `doudou ddl check` shows, or `across_tenants`, which lets a row refer to another tenant's";
 
 impl Release {
     /// Whether another program owns a table, also one that its struct would rename.
@@ -36,7 +33,7 @@ impl Release {
             prefix => format!("--pre={prefix} "),
         };
         format!(
-            "another program owns the table, so update the struct with `doudou ddl {pre}sync \
+            "another program owns the table, so update the struct with `{Program} {pre}sync \
              --reverse`, or take the table over: remove it from `external-tables` in Cargo.toml"
         )
     }
@@ -56,10 +53,19 @@ impl Release {
             } else if difference.is_needed
                 && own.is_some_and(|own| own.columns.iter().any(|column| column.is_tenant))
             {
-                advice += TENANT_KEYS;
+                // `sync --reverse` can't remove the keys that `#[dd(tenant)]` implies.
+                advice += &format!(
+                    "; a key with the tenant column needs a migration of that program, whose SQL \
+                     `{Program} check` shows, or `across_tenants`, which lets a row refer to another \
+                     tenant's"
+                );
             }
             difference.verdict = verdict(advice);
             difference.caution = None;
+            difference.is_external = true;
+            let other =
+                format!("the table differs from its struct, which would {}", difference.change);
+            difference.change = difference.fact.take().unwrap_or(other);
         }
     }
 }

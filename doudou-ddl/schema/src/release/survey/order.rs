@@ -6,17 +6,18 @@
 use super::{Pass, Survey, TableStatements};
 use crate::declared::names::same_name;
 use crate::declared::{Column, Table};
-use crate::plan::{Allow, Change, Edit, Object};
+use crate::plan::{Allow, Change, Edit, Object, Risk};
 use crate::release::Release;
 use crate::release::bridge::Late;
+use crate::release::model::expression::mentions;
 use crate::release::model::reads::Reads;
 use crate::release::model::transition::{Action, Stage};
 
 /// What a change takes away from the rows or their names.
 #[derive(Clone, Copy)]
 enum Destroyed<'a> {
-    /// The table, or some of its partitions.
-    Rows,
+    Table,
+    Partitions,
     TableName,
     Column(&'a str),
     ColumnName {
@@ -34,12 +35,14 @@ enum Destroyed<'a> {
 
 impl<'a> Destroyed<'a> {
     fn by(change: &'a Change) -> Option<Self> {
-        let loses_values = change.allow == Some(Allow::DataLoss)
-            && change.at_stake.as_ref().is_none_or(|stake| stake.rows != Some(0));
+        // A narrower type may respell values that the count takes for equal, as `1.5000` and `1.50`.
+        let has_rows = change.at_stake.as_ref().is_none_or(|stake| stake.rows != Some(0));
+        let loses_values =
+            change.allow == Some(Allow::DataLoss) && (has_rows || change.risk == Risk::LosesData);
         Some(match (change.object(), &change.edit) {
-            (Object::Table, Edit::Drop(_)) => Self::Rows,
+            (Object::Table, Edit::Drop(_)) => Self::Table,
             (Object::Table, Edit::Rename { .. }) => Self::TableName,
-            (Object::Partitions, _) if change.allow.is_some() => Self::Rows,
+            (Object::Partitions, _) if change.allow.is_some() => Self::Partitions,
             (Object::Column(name), Edit::Drop(_)) => Self::Column(name),
             (Object::Column(new), Edit::Rename { from }) => Self::ColumnName { old: from, new },
             (Object::Column(column), Edit::Relabel { from, to }) => {
@@ -167,7 +170,8 @@ impl Release {
         }
         let subjects = TableStatements::all(pass);
         let before = self.learned.late.clone();
-        let Late { drops, values, names, tables } = &mut self.learned.late;
+        let Late { table_drops, columns, partitions, values, names, tables } =
+            &mut self.learned.late;
         let own_name = |actual: &Table| Some(struct_of(&pass.survey, actual)?.full_name());
         let mut loses_values = false;
         for Clash { reader, actual, destroyed, .. } in clashes(pass, &subjects, &readers) {
@@ -175,7 +179,13 @@ impl Release {
             match destroyed {
                 // No later pass of this sync would be any better.
                 _ if reader.need == Need::LastingTrigger => {}
-                Destroyed::Rows | Destroyed::Column(_) => *drops = true,
+                Destroyed::Table => *table_drops = true,
+                Destroyed::Partitions => partitions.extend(own_name(actual)),
+                Destroyed::Column(name) => {
+                    columns.extend(field(name));
+                    let inputs = renamed_inputs(&pass.survey, actual, name);
+                    names.extend(inputs.into_iter().filter_map(field));
+                }
                 Destroyed::TableName => tables.extend(own_name(actual)),
                 Destroyed::ColumnName { new, .. } => names.extend(field(new)),
                 Destroyed::Label { column, .. } => values.extend(field(column)),
@@ -193,6 +203,19 @@ impl Release {
         }
         self.learned.late != before
     }
+}
+
+/// Returns the fields that rename an input of the generated column `name`.
+fn renamed_inputs<'a>(survey: &'a Survey, actual: &Table, name: &str) -> Vec<&'a str> {
+    let Some(generated) = actual.column(name).and_then(|column| column.generated.as_ref()) else {
+        return Vec::new();
+    };
+    let fields = struct_of(survey, actual).into_iter().flat_map(|own| &own.columns);
+    let is_input = |field: &&Column| {
+        actual.column(&field.name).is_none()
+            && field.renamed_from.as_ref().is_some_and(|old| mentions(&generated.expression, old))
+    };
+    fields.filter(is_input).map(|field| &*field.name).collect()
 }
 
 fn existing<'a>(survey: &'a Survey, subject: &TableStatements) -> Option<&'a Table> {
@@ -261,7 +284,7 @@ impl Source<'_> {
                 && names.any(|name| reads.may_read_column(actual, new_name, name))
         };
         match destroyed {
-            Destroyed::Rows => reads.may_read_table(actual),
+            Destroyed::Table | Destroyed::Partitions => reads.may_read_table(actual),
             Destroyed::Column(name) => {
                 let is_safe = match need {
                     Need::Backfill => false,

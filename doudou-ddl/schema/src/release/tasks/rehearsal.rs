@@ -150,8 +150,9 @@ impl Rehearsal<'_> {
             task.unfilled(dialect)
         );
         let problem = format!(
-            "the `fill` of `{}` doesn't fit {holds} for some rows; correct it or those rows, or widen the field",
-            formula.column
+            "the `fill` of `{}` doesn't fit {} for some rows; correct it or those rows, or widen the field",
+            formula.column,
+            self.survey.facts.kind.type_name(planned, column)
         );
         Some(Operation::ExpectNone { query, problem })
     }

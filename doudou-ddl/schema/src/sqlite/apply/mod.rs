@@ -32,7 +32,10 @@ pub async fn definitions(
 ) -> Result<Vec<String>, Error> {
     let mut statements = Vec::new();
     for actual in inspect::read(connection).await?.into_values() {
-        if actual.name.starts_with(prefix) && actual.kind != "shadow" {
+        if actual.name.starts_with(prefix)
+            && actual.kind != "shadow"
+            && !crate::declared::names::is_of_migrations(&actual.name)
+        {
             statements.push(actual.sql);
             statements
                 .extend(actual.indexes.into_iter().chain(actual.triggers).map(|(_, sql)| sql));

@@ -3,6 +3,7 @@
 use super::changes::{change, guard, removal};
 use super::impact::{Converted, on_expression};
 use super::write::indexes;
+use crate::Program;
 use crate::mysql::model::{IndexKind, Table};
 use crate::plan::options::KeyKind;
 use crate::plan::{AtStake, Change, Edit, Kept, Object, Options, Risk};
@@ -290,5 +291,5 @@ pub(super) fn title(rule: &Rule<'_>) -> (&'static str, String) {
 
 /// Returns the note for an unmanaged rule or index that stays.
 pub(super) fn note(object: Object<&str>) -> String {
-    format!("no struct declares the {object}; `doudou-ddl sync --prune` would drop it")
+    format!("no struct declares the {object}; `{Program} sync --prune` would drop it")
 }

@@ -191,10 +191,10 @@ pub(super) fn review(
     restraint: Option<&Restraint>,
     options: &Options,
 ) -> Result<()> {
+    pass.remarks().for_each(|finding| finding.report(&mut Log));
     let differences = pass.survey.differences();
     if release.mode == Mode::Apply || pass.has_refusals() {
         refuse(pass, options)?;
-        pass.remarks().for_each(|finding| finding.report(&mut Log));
     } else if !pass.is_empty() {
         let work = pass.survey.work().into_iter().map(|line| format!("  {line}\n"));
         let cure = match restraint {

@@ -174,7 +174,7 @@ impl Domain {
                 table.name
             ));
         }
-        let optional = source.zero_dates(&tables);
+        let optional = source.fit(&mut tables, &prefix)?;
         let parsed =
             declare(&self.path, &prefix, database(&self.path)).context("can't read the structs")?;
         let edits =

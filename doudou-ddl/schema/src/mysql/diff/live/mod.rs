@@ -3,6 +3,7 @@
 pub(crate) mod cluster;
 mod expressions;
 pub(crate) mod foreign_keys;
+mod lossless;
 pub(crate) mod online;
 mod preflight;
 pub(crate) mod rights;
@@ -110,6 +111,10 @@ pub(crate) async fn typed_plan(
         if let Some(old) = existing(table) {
             zone::choose(connection, &mut plan, [old, table], options).await?;
         }
+    }
+    // Galera's `LOCK TABLES` stops no writer on another node.
+    if options.proves_lossless && connection.session.node.galera.is_none() {
+        lossless::permit(&mut plan, &tables, &inspected.schema, &server);
     }
     connection.steps = Steps::new(&plan, &tables, &inspected.schema, &server);
     if connection.session.node.galera.is_some() {

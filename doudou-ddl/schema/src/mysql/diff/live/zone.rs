@@ -4,6 +4,7 @@
 //! session. Ours is UTC unless a zone is declared, but other programs may have written the rows in
 //! the server's zone. Nothing records the zone of a stored value, so a query tries both.
 
+use crate::Program;
 use crate::mysql::diff::{differ, follows_zone, is_local, rounded, sessions_zone};
 use crate::mysql::model::{Column, ColumnType, DefaultValue, IndexKey, Schema, Table, same_name};
 use crate::mysql::normalise::canonical;
@@ -107,7 +108,7 @@ pub(crate) async fn choose(
             return Err(conflict(format!(
                 "the change may store or index {} again, which differs between UTC and the \
                  server's time zone; name the zone of the sessions that use the table with \
-                 `doudou-ddl sync --time-zone` (+00:00 for the ORM)",
+                 `{Program} sync --time-zone` (+00:00 for the ORM)",
                 hidden[at]
             )));
         }

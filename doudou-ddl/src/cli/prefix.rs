@@ -1,0 +1,55 @@
+//! Decides whether `DB_PREFIX` applies without `--pre`.
+//!
+//! With the edition it does, as in the service. Tables without the prefix are then a mistake, unless
+//! they are the only ones, or the command may be meant for another program's structs or database.
+
+use doudou_ddl::parse::has_edition;
+use doudou_schema::connection::{Connection, Waits};
+use doudou_schema::declared::Table;
+
+use super::domain;
+use super::session::Session;
+
+/// Returns the reason why `prefix` doesn't apply, or `None` if it does.
+pub(crate) async fn exception(session: &Session<'_>, prefix: &str) -> Option<&'static str> {
+    let common = session.common;
+    if !has_edition(&domain::target(common.domain.as_deref())) {
+        Some("")
+    } else if common.domain.is_some() || common.url.is_some() {
+        Some(" if you pass `--domain` or `--url`")
+    } else if has_only_bare_tables(session, prefix).await == Some(true) {
+        Some(", because only tables without it exist")
+    } else {
+        None
+    }
+}
+
+/// Returns `None` if the database can't be read, which the command then reports.
+async fn has_only_bare_tables(session: &Session<'_>, prefix: &str) -> Option<bool> {
+    let target = session.database().ok()?;
+    // The structs come first, so that invalid ones create no database file.
+    let bare = domain::tables_if_valid(session, "")?;
+    let prefixed = domain::tables_if_valid(session, prefix)?;
+    let mut connection = Connection::open(target, Waits::default()).await.ok()?;
+    let existing = connection.table_names().await;
+    let _ = connection.close().await;
+    let existing = Vec::from_iter(existing.ok()?.iter().map(|name| local(name).to_lowercase()));
+    let has_any = |tables: &[Table]| {
+        let former =
+            tables.iter().flat_map(|table| table.renamed_from.iter().chain(&table.earlier_names));
+        let mut names = tables.iter().map(|table| &table.name).chain(former);
+        names.any(|name| existing.contains(&name.to_lowercase()))
+    };
+    if bare.is_empty() {
+        let prefix = prefix.to_lowercase();
+        return Some(
+            !existing.is_empty() && !existing.iter().any(|name| name.starts_with(&prefix)),
+        );
+    }
+    Some(has_any(&bare) && !has_any(&prefixed))
+}
+
+/// Removes the namespace from the name of a table.
+fn local(table: &str) -> &str {
+    table.rsplit('.').next().unwrap_or(table)
+}

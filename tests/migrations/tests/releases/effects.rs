@@ -253,7 +253,7 @@ async fn a_faulty_fill_or_down_is_refused_before_its_column_is_added() {
                 r#"price: i32, #[dd(fill = "1")] next: i32, #[dd(fill = "next + typo")] last: i32"#,
                 "typo",
             ),
-            (r#"price: i32, #[dd(fill = "price * 100")] next: i16"#, "doesn't fit i16"),
+            (r#"price: i32, #[dd(fill = "price * 100")] next: i16"#, "doesn't fit smallint"),
             (
                 r#"price: i32, #[dd(type = "varchar(2)", fill = "price")] next: String"#,
                 "doesn't fit",

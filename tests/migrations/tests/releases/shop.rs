@@ -99,7 +99,11 @@ impl Shop {
         let lines =
             Vec::from_iter(rest.survey.differences().iter().map(ToString::to_string)).join("\n");
         if rest.is_refused() || report.failed.is_some() {
-            return Err(format!("{:?}: {lines} {:?} {:?}", self.kind, report.failed, rest.plan));
+            let refusals = String::from_iter(rest.refusals().map(|finding| format!("{finding}\n")));
+            return Err(format!(
+                "{:?}: {refusals}{lines} {:?} {:?}",
+                self.kind, report.failed, rest.plan
+            ));
         }
         if !release.version().service.is_empty() {
             release.mark_running(connection).await.unwrap();

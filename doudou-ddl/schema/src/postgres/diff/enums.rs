@@ -30,7 +30,7 @@ impl<'a> Diff<'a> {
                 Some(old) if self.options.keep_undeclared && includes(old, labels) => {
                     let reason = format!(
                         "the type has labels that its enum lacks; `{Program} sync` \
-                                  would remove them"
+                         would remove them"
                     );
                     self.keep(name, reason);
                     continue;

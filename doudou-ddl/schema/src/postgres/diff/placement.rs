@@ -217,7 +217,7 @@ impl<'a> Diff<'a> {
         if self.options.keep_undeclared {
             return Err(format!(
                 "distributing it needs a maintenance window: stop the service, and run \
-                        `{Program} sync --ignore-versions`"
+                 `{Program} sync --ignore-versions`"
             ));
         }
         let paired = self.compared.pairs.iter().filter_map(|pair| pair.old.as_ref());

@@ -295,8 +295,8 @@ impl<'a> TableDiff<'a> {
         } else {
             let steps = &format!(
                 "relies on the present one, and only the database can compute the new one; first \
-                         release a version that sets the field in its code, and then run `{Program} sync \
-                         --ignore-versions`"
+                 release a version that sets the field in its code, and then run `{Program} sync \
+                 --ignore-versions`"
             );
             self.note(change, Verdict::unless_used(&relying, steps));
         }

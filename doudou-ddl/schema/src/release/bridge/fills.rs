@@ -356,7 +356,7 @@ impl<'a> TableDiff<'a> {
         let writers = self.without_value(own);
         let predicate = &format!(
             "accepts the NULL that its foreign key sets; keep the field an `Option` until \
-                         `{Program} sync` has removed the `set null`"
+             `{Program} sync` has removed the `set null`"
         );
         (is_unsafe && !own.nullable && !writers.is_empty())
             .then(|| Verdict::unless_used(&writers, predicate))

@@ -179,7 +179,9 @@ impl<'a> TableDiff<'a> {
     pub(super) fn keep_late_indexes(&mut self) {
         for index in &self.actual.indexes {
             let is_late = |name| self.is_dropped_later(name);
+            let is_replaced = self.table.indexes.iter().any(|other| other.name == index.name);
             if index.columns().any(is_late)
+                && !is_replaced
                 && index.columns().all(|name| self.table.column(name).is_some())
             {
                 self.table.indexes.push(index.clone());

@@ -3,6 +3,7 @@
 
 use super::Role;
 use super::state::{TableDiff, blank, retype};
+use crate::Program;
 use crate::declared::Column;
 use crate::release::model::difference::{Unreadable, Verdict, cost};
 use crate::release::model::expression::mentions;
@@ -46,7 +47,8 @@ impl<'a> TableDiff<'a> {
             return self.table.columns.push(column);
         }
         let rival = self.titles(|object| object.competes_for(&old.name)).pop();
-        let problem = (self.rename_problem(own, old).map(str::to_owned))
+        let problem = self
+            .rename_problem(own, old)
             .or(rival
                 .map(|title| format!("{title} would see or change only one of the two columns")))
             .or_else(|| self.echoing_trigger());
@@ -77,7 +79,7 @@ impl<'a> TableDiff<'a> {
 
     /// Returns the reason why a renamed column can't exist under both names with a trigger, or
     /// `None` if it can.
-    fn rename_problem(&self, own: &Column, old: &Column) -> Option<&'static str> {
+    fn rename_problem(&self, own: &Column, old: &Column) -> Option<String> {
         let name = &old.name;
         let keys = self.situation.facts.wanted.iter().flat_map(|table| &table.foreign_keys);
         let mut referenced =
@@ -88,14 +90,17 @@ impl<'a> TableDiff<'a> {
         let is_computed = |column: &Column| {
             column.auto.is_some() || column.generated.is_some() || column.on_update.is_some()
         };
-        Some(if self.own.column(name).is_some() || self.actual.column(&own.name).is_some() {
+        let problem = if self.own.column(name).is_some() || self.actual.column(&own.name).is_some()
+        {
             "another column uses the old or the new name"
         } else if self.transitions.iter().any(|transition| {
             transition.writes(name)
                 || transition.down.contains(name)
                 || transition.twin() == Some(name) && transition.target != own.name
         }) {
-            "an earlier change of the column lasts until its versions are gone and the command `sync` has run"
+            return Some(format!(
+                "an earlier change of the column lasts until its versions are gone and `{Program} sync` has run"
+            ));
         } else if self.actual.key_columns().any(|key| key == name)
             || referenced.any(|key| *key == own.name)
         {
@@ -114,7 +119,8 @@ impl<'a> TableDiff<'a> {
             "with its default, a trigger can't tell which of the two names an insert has set"
         } else {
             return None;
-        })
+        };
+        Some(problem.to_owned())
     }
 
     /// Refuses a field's `rename_from` if the old and the new column both exist, because the new

@@ -158,7 +158,7 @@ impl<'a> TableDiff<'a> {
         if differs(old.on_delete, new.on_delete) || differs(old.on_update, new.on_update) {
             let steps = &format!(
                 "relies on the present action, which would change rows for this version too; first \
-                         release code that needs neither, and then run `{Program} sync --ignore-versions`"
+                 release code that needs neither, and then run `{Program} sync --ignore-versions`"
             );
             self.note(change, Verdict::unless_used(&needing, steps));
         } else {

@@ -173,7 +173,7 @@ impl TableDiff<'_> {
         } else if !self.kind().retypes_under_foreign_keys() && self.is_in_foreign_key(stored) {
             let steps = &format!(
                 "relies on a foreign key, which this database must drop for the change; stop the \
-                         service, and run `{Program} sync --ignore-versions`"
+                 service, and run `{Program} sync --ignore-versions`"
             );
             Verdict::unless_used(&self.users(stored, |_| true), steps)
         } else {

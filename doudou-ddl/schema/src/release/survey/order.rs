@@ -13,7 +13,7 @@ use crate::release::model::expression::mentions;
 use crate::release::model::reads::Reads;
 use crate::release::model::transition::{Action, Stage};
 
-/// What a change takes away from the rows or their names.
+/// The table, column, name or values that a change takes away.
 #[derive(Clone, Copy)]
 enum Destroyed<'a> {
     Table,

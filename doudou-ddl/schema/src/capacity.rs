@@ -1,7 +1,5 @@
 //! The values that a column can hold, in terms of no database.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 /// The values of a column's type. It is stored in the records of versions.
@@ -54,28 +52,5 @@ impl Capacity {
     /// Whether a field of this type can't read the values that only a wider column holds.
     pub(crate) fn limits_reading(&self) -> bool {
         matches!(self, Self::Integer(..) | Self::Labels(_))
-    }
-}
-
-impl fmt::Display for Capacity {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Integer(min, max) => match (*min, max.trailing_ones(), max.count_ones()) {
-                (0, bits, all) if bits == all => write!(f, "u{bits}"),
-                (min, bits, all)
-                    if bits == all && min.unsigned_abs().checked_sub(1) == Some(*max) =>
-                {
-                    write!(f, "i{}", bits + 1)
-                }
-                _ => write!(f, "{min}..={max}"),
-            },
-            Self::Decimal(u32::MAX, _) => f.write_str("any decimal"),
-            Self::Decimal(whole, part) => write!(f, "decimal({},{part})", whole + part),
-            Self::Text(u64::MAX) => f.write_str("any text"),
-            Self::Text(length) => write!(f, "text({length})"),
-            Self::Labels(labels) => f.write_str(&labels.join("|")),
-            Self::Sized(family, u64::MAX) | Self::Other(family) => f.write_str(family),
-            Self::Sized(family, size) => write!(f, "{family}({size})"),
-        }
     }
 }

@@ -111,7 +111,8 @@ async fn a_difference_is_a_fact_that_is_stated_once() {
         let name = |length| format!(r#"#[dd(type = "varchar({length})")] name: String"#);
         declare(&project, &format!("{}, phone: Option<i32>, level: i32", name(80)), "");
         project.run("sync").ended(0);
-        list(&project, r#""customer", "costumer", "later_*""#);
+        project.sql("CREATE VIEW later_view AS SELECT 1 AS n").await.unwrap();
+        list(&project, r#""customer", "costumer", "later_*", "later_view""#);
         declare(&project, &format!("{}, level: i32", name(50)), "");
         for arguments in ["sync", "check"] {
             let run = project.run(arguments).prints("only the table has the column `phone`");

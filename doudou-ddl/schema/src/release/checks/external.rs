@@ -1,6 +1,7 @@
 //! Guards the tables that another program owns.
 
 use super::{Findings, Review};
+use crate::declared::TableName;
 use crate::matching::is_listed;
 use crate::plan::Object;
 use crate::release::Mode;
@@ -47,11 +48,15 @@ pub(super) async fn unknown(Review { release, connection, .. }: Review<'_>) -> F
     for table in connection.table_names().await? {
         entries.retain(|entry| !names(entry, &table));
     }
-    let describe = |entry| {
-        Finding::of_sync(format!(
-            "`external-tables` in Cargo.toml has `{entry}`, which names no struct and no table that \
-             the account can see; correct or remove it"
-        ))
-    };
-    Ok(entries.into_iter().map(describe).collect())
+    let mut findings = Vec::new();
+    for entry in entries {
+        // That list lacks views, and foreign or virtual tables.
+        if !connection.exists(&TableName { namespace: None, name: entry.clone() }).await? {
+            findings.push(Finding::of_sync(format!(
+                "`external-tables` in Cargo.toml has `{entry}`, which names no struct and no table \
+                 that the account can see; correct or remove it"
+            )));
+        }
+    }
+    Ok(findings)
 }

@@ -12,8 +12,8 @@ use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
 use doudou_schema::plan::{Allow, ApplyOptions, Cost, Error, Statement};
 use doudou_schema::release::{
-    Finding, Forecast, Identity, Level, PLANNER, Pass, Release, Role, Verdict, Version, protection,
-    records,
+    Finding, Forecast, Identity, Level, ON_STANDARD_ERROR, Pass, Release, Role, Verdict, Version,
+    protection, records,
 };
 
 use super::arguments::{self, Compare, Online, PlanFormat};
@@ -274,8 +274,8 @@ pub(crate) async fn compare(
         };
         let mut warnings = connection.take_warnings();
         let findings = planned.iter().flat_map(Pass::remarks);
-        warnings
-            .extend(findings.filter(|finding| finding.check == PLANNER).map(Finding::to_string));
+        let findings = findings.filter(|finding| ON_STANDARD_ERROR.contains(&finding.check));
+        warnings.extend(findings.map(Finding::to_string));
         output::warn(warnings.clone());
         if let Err(error @ Error::Outdated(_)) = &planned {
             return Ok(refused(&[output::tame(&error.to_string())]));

@@ -310,6 +310,6 @@ fn a_new_column_that_old_rows_may_not_read_is_a_warning() {
     {
         folder.write("domain.rs", &STRUCT.replace("u64", &format!("u64, pub extra: {field}")));
         let run = folder.run("sync --dry-run", &[]);
-        assert_eq!((run.code, run.out.contains("new column `extra`")), (Some(0), warns), "{run:?}");
+        assert_eq!((run.code, run.err.contains("new column `extra`")), (Some(0), warns), "{run:?}");
     }
 }

@@ -60,24 +60,15 @@ async fn a_later_loss_is_shown_and_needs_its_flag_before_anything_changes() {
 
 #[tokio::test]
 async fn a_fill_that_uses_a_view_or_a_function_reads_everything() {
-    for (letters, code, fill) in [
-        (
-            "maps",
-            "CREATE VIEW cities AS SELECT id, city AS place FROM north_shipment",
-            "(SELECT place FROM cities WHERE cities.id = north_orders.id)",
-        ),
-        (
-            "ma",
-            "CREATE FUNCTION place(n int) RETURNS text READS SQL DATA RETURN (SELECT city FROM north_shipment WHERE id = n)",
-            "place(id)",
-        ),
-        (
-            "p",
-            "CREATE FUNCTION place(n int) RETURNS text LANGUAGE sql AS 'SELECT city FROM north_shipment WHERE id = n'",
-            "place(id)",
-        ),
+    const VIEW: &str = "CREATE VIEW cities AS SELECT id, city AS place FROM north_shipment";
+    const ON_MYSQL: &str = "CREATE FUNCTION place(n int) RETURNS text READS SQL DATA RETURN (SELECT city FROM north_shipment WHERE id = n)";
+    const ON_POSTGRES: &str = "CREATE FUNCTION place(n int) RETURNS text LANGUAGE sql AS 'SELECT city FROM north_shipment WHERE id = n'";
+    for (letters, [code, on_postgres], fill) in [
+        ("maps", [VIEW; 2], "(SELECT place FROM cities WHERE cities.id = north_orders.id)"),
+        ("map", [ON_MYSQL, ON_POSTGRES], "place(id)"),
     ] {
         for mut project in shops(letters).await {
+            let code = if project.letter == 'p' { on_postgres } else { code };
             project.sql(code).await.unwrap();
             let narrow =
                 r#"struct Shipment { #[dd(pk)] id: i32, #[dd(type = "varchar(2)")] city: String }"#;

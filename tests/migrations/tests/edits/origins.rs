@@ -115,6 +115,10 @@ async fn a_forgotten_prefix_is_in_the_plan_and_with_the_edition_an_error() {
             command.env("DB_PREFIX", "north_").current_dir(project.root());
             Run::from(command.output().unwrap())
         };
+        for command in ["plan", "sync --dry-run"] {
+            let shown = run(command).ended(0);
+            assert!(shown.err.contains(MISTAKE), "{shown:?}");
+        }
         for format in ["text", "markdown", "sql"] {
             let plan = run(&format!("-q plan --format {format}")).ended(0);
             assert!(plan.err.contains(MISTAKE) && plan.out.contains(MISTAKE), "{plan:?}");

@@ -12,8 +12,12 @@ use crate::release::model::finding::Level;
 /// The name of the check whose findings have a heading of their own in a plan.
 pub const INVENTED_VALUE: &str = "invented-value";
 
-/// The name of the check whose findings are about the server and the account, not about a change.
-pub const PLANNER: &str = "planner";
+const FORGOTTEN_PREFIX: &str = "forgotten-prefix";
+const UNREADABLE_ZERO: &str = "unreadable-zero";
+const PLANNER: &str = "planner";
+
+/// The checks whose findings the command always prints to standard error, where scripts read them.
+pub const ON_STANDARD_ERROR: [&str; 3] = [FORGOTTEN_PREFIX, UNREADABLE_ZERO, PLANNER];
 
 const OFF: Levels = [None; 2];
 const NOTE: Levels = [Some(Level::Note); 2];
@@ -72,7 +76,7 @@ pub(super) const CHECKS: &[Check] = &[
         test: Test::Database(Phase::Plan, |review| Box::pin(external::reached(review))),
     },
     Check {
-        name: "forgotten-prefix",
+        name: FORGOTTEN_PREFIX,
         finds: "A new table that exists already with `DB_PREFIX`.",
         command: [Some(Level::Warning), Some(Level::Error)],
         service: OFF,
@@ -142,7 +146,7 @@ pub(super) const CHECKS: &[Check] = &[
         test: Test::Database(Phase::Plan, |review| Box::pin(values::invented(review))),
     },
     Check {
-        name: "unreadable-zero",
+        name: UNREADABLE_ZERO,
         finds: "A new required column whose zero value the field may not read. The change itself is refused if the table has rows.",
         command: WARNING,
         service: OFF,

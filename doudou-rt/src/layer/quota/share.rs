@@ -8,6 +8,7 @@
 //! Credit leaks away with the level that has paid for it. Otherwise a process could spend it on top
 //! of a whole new burst.
 
+use std::mem::take;
 use std::time::Duration;
 
 use crate::layer::Rate;
@@ -21,9 +22,9 @@ const MIN_CAPACITY: i128 = 250 * MILLISECOND;
 /// Minimum time until a full bucket is read again.
 const MIN_PAUSE: i128 = 100 * MILLISECOND;
 
-/// Time by which credit outlasts its level. It exceeds the precision of the database's clock, and
-/// the usual time until a request that has waited for the credit wakes.
-const LEAK_DELAY: i128 = 10 * MILLISECOND;
+/// Time by which credit outlasts its level. A key with a high rate would otherwise need a write every
+/// few milliseconds.
+const LEAK_DELAY: i128 = 50 * MILLISECOND;
 
 /// Time after which a rejection is checked against the shared bucket again. A reset, a refund or a
 /// corrected clock may have made room.
@@ -38,8 +39,14 @@ pub(super) struct Share {
     paid_until: u64,
     /// The time before which the shared bucket has no room.
     full_until: u64,
-    /// The number of admitted requests.
+    /// The number of admitted requests, which sets the size of a batch.
     admitted: u32,
+    /// The number of those since the latest order.
+    served: u32,
+    /// Whether credit has leaked away since then.
+    has_leaked: bool,
+    /// The level after the latest grant.
+    level: i128,
     /// The end of the latest refill.
     refilled_at: u64,
     /// The credit from refunds that has yet to return to the shared bucket.
@@ -88,6 +95,7 @@ impl Share {
         let paid = self.paid_until.saturating_sub(arrival).into();
         if self.credit > paid {
             self.credit = paid;
+            self.has_leaked = true;
             // The bucket has regained as much, which the next refill can take.
             self.full_until = 0;
         }
@@ -118,8 +126,7 @@ impl Share {
     /// Gives up the refunded credit that is still unspent, and returns the order that frees it for
     /// the other instances.
     pub(super) fn give_back(&mut self, rate: Rate) -> Option<Order> {
-        let credit =
-            std::mem::take(&mut self.refunded).min(self.credit) / MILLISECOND * MILLISECOND;
+        let credit = take(&mut self.refunded).min(self.credit) / MILLISECOND * MILLISECOND;
         (credit > 0).then(|| {
             self.credit -= credit;
             self.full_until = 0;
@@ -132,15 +139,21 @@ impl Share {
         self.busy = rate.admit(self.busy, now).unwrap_or(self.busy);
         self.credit -= i128::from(rate.interval);
         self.admitted = self.admitted.saturating_add(1);
+        self.served = self.served.saturating_add(1);
     }
 
     /// Starts a refill for at least the `waiting` requests.
     pub(super) fn order(&mut self, rate: Rate, waiting: usize, now: u64) -> Order {
         // Forgive the debt that would have leaked out by now, so that an outage locks no caller out.
         self.credit = self.credit.max(-i128::from(self.busy.saturating_sub(now)));
+        let (capacity, served) = (capacity(rate), take(&mut self.served));
+        // The batches of many replicas would fill the bucket only to leak away. So above half its
+        // capacity, a batch is no larger than the used part of the last one.
+        if take(&mut self.has_leaked) && self.level > capacity / 2 {
+            self.admitted = self.admitted.min(served.saturating_sub(1).saturating_mul(10));
+        }
         // Other replicas can't use this credit. So it is small, compared both with the bucket and
         // with the traffic that this process has seen.
-        let capacity = capacity(rate);
         let most = (capacity / 32).max((capacity / 10).min(50 * MILLISECOND));
         let ahead = (most / i128::from(rate.interval)).min((self.admitted / 10 + 1).into());
         let requests = ahead.max((waiting as i128).clamp(1, rate.burst.into()));
@@ -152,6 +165,7 @@ impl Share {
         self.refilled_at = now;
         if let Some(grant) = grant {
             self.credit += grant.credit;
+            self.level = grant.level;
             self.paid_until = now.saturating_add(clamped(grant.level + LEAK_DELAY));
             self.full_until = now.saturating_add(grant.pause);
             // The level includes all that this process has spent, unless the key was reset.
@@ -195,16 +209,18 @@ impl Order {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use doudou_test_support::numbers::Numbers;
 
     use super::*;
 
     const SECOND: u64 = 1_000_000_000;
 
-    /// Three instances and their row, in virtual time.
+    /// Instances and their row, in virtual time.
     #[derive(Default)]
     struct Fleet {
-        shares: [Share; 3],
+        shares: BTreeMap<usize, Share>,
         expires_at: Duration,
         is_down: bool,
         reads: u64,
@@ -212,7 +228,7 @@ mod tests {
 
     impl Fleet {
         fn admits(&mut self, replica: usize, rate: Rate, now: u64) -> bool {
-            let share = &mut self.shares[replica];
+            let share = self.shares.entry(replica).or_default();
             share.leak(now);
             if share.covers(rate, now) == Ok(false) && !self.is_down {
                 let clock = Duration::from_millis(now / 1_000_000);
@@ -249,6 +265,22 @@ mod tests {
     }
 
     #[test]
+    fn many_replicas_below_the_rate_reject_nothing() {
+        let mut numbers = Numbers(3);
+        for (rate, burst) in [(Rate::per_second(1000), 1000), (Rate::per_minute(6000), 6000)] {
+            for (replicas, percent) in [(3, 80), (20, 80), (50, 10), (50, 50), (100, 50)] {
+                let (rate, mut fleet, mut now) = (rate.burst(burst), Fleet::default(), 0);
+                let is_rejected = |_: &u32| {
+                    now += rate.interval * numbers.next(200) as u64 / percent;
+                    !fleet.admits(numbers.next(replicas), rate, now)
+                };
+                let rejected = (0..100_000).filter(is_rejected).count();
+                assert_eq!(rejected, 0, "{rate:?}, {replicas} replicas at {percent} %");
+            }
+        }
+    }
+
+    #[test]
     fn no_window_has_more_requests_than_the_burst_and_the_rate_allow() {
         let mut numbers = Numbers(2);
         for _ in 0..40 {
@@ -275,7 +307,7 @@ mod tests {
         for delay in [1, SECOND / 100, SECOND, 59 * SECOND] {
             let mut fleet = Fleet::default();
             assert!(fleet.admits(0, rate, 0));
-            fleet.shares[0].refund(rate);
+            fleet.shares.get_mut(&0).unwrap().refund(rate);
             assert!(fleet.admits(0, rate, delay), "{delay}");
             assert!(!fleet.admits(1, rate, delay), "{delay}");
         }

@@ -87,7 +87,7 @@ impl Compared<'_> {
     }
 
     /// Returns the findings that don't stop the sync, without those that were printed as warnings.
-    pub(crate) fn unprinted(&self) -> impl Iterator<Item = &Finding> {
+    fn unprinted(&self) -> impl Iterator<Item = &Finding> {
         self.pass.remarks().filter(|finding| !self.warnings.contains(&finding.to_string()))
     }
 

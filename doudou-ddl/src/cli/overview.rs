@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use doudou_schema::plan::{Allow, Change, Cost, Effect, Object, Risk, Sign, Statement};
-use doudou_schema::release::{Difference, Finding, INVENTED_VALUE};
+use doudou_schema::release::{Difference, Finding, INVENTED_VALUE, PLANNER};
 
 use super::arguments::{Compare, Sync};
 use super::compare::Compared;
@@ -17,7 +17,7 @@ pub(crate) type Section = (&'static str, Vec<String>);
 pub(crate) enum Reader {
     /// It stands alone.
     File,
-    /// It follows the warnings.
+    /// It follows the warnings of the planner.
     Terminal,
     /// It also precedes the list of all refusals.
     Refused,
@@ -26,10 +26,9 @@ pub(crate) enum Reader {
 /// Returns the sections. The short ones come first, so that they are on the screen.
 fn sections(compared: &Compared<'_>, reader: Reader) -> Vec<Section> {
     let pass = &compared.pass;
-    let (invented, cautions): (Vec<_>, Vec<_>) = match reader {
-        Reader::File => pass.remarks().partition(|finding| finding.check == INVENTED_VALUE),
-        _ => compared.unprinted().partition(|finding| finding.check == INVENTED_VALUE),
-    };
+    let shown = pass.remarks().filter(|finding| reader == Reader::File || finding.check != PLANNER);
+    let (invented, cautions): (Vec<_>, Vec<_>) =
+        shown.partition(|finding| finding.check == INVENTED_VALUE);
     let lines = |findings: Vec<&Finding>| findings.into_iter().map(Finding::to_string).collect();
     let is_listed = reader == Reader::Refused;
     vec![

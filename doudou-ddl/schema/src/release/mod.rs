@@ -77,7 +77,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use apply::{Entry, Locking, MigrationLock};
-pub use checks::{INVENTED_VALUE, ON_STANDARD_ERROR, checks_table};
+pub use checks::{INVENTED_VALUE, ON_STANDARD_ERROR, PLANNER, checks_table};
 pub(crate) use facts::former::choose_former_names;
 pub use model::difference::{Difference, Refusal, Verdict};
 pub use model::finding::{Finding, Level};

@@ -24,7 +24,7 @@ use std::fmt::Write as _;
 use std::pin::Pin;
 
 use self::table::CHECKS;
-pub use self::table::{INVENTED_VALUE, ON_STANDARD_ERROR};
+pub use self::table::{INVENTED_VALUE, ON_STANDARD_ERROR, PLANNER};
 use crate::Connection;
 use crate::plan::{Conflict, Error};
 use crate::release::model::finding::{Finding, Level};

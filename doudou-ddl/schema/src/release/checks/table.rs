@@ -12,9 +12,11 @@ use crate::release::model::finding::Level;
 /// The name of the check whose findings have a heading of their own in a plan.
 pub const INVENTED_VALUE: &str = "invented-value";
 
+/// The name of the check whose findings are about the server and the account, not about a change.
+pub const PLANNER: &str = "planner";
+
 const FORGOTTEN_PREFIX: &str = "forgotten-prefix";
 const UNREADABLE_ZERO: &str = "unreadable-zero";
-const PLANNER: &str = "planner";
 
 /// The checks whose findings the command always prints to standard error, where scripts read them.
 pub const ON_STANDARD_ERROR: [&str; 3] = [FORGOTTEN_PREFIX, UNREADABLE_ZERO, PLANNER];

@@ -140,9 +140,11 @@ async fn a_crowd_shares_statements_and_is_no_outage() {
         let replicas = [quota(), quota(), quota()];
         let checks = (0..3000).flat_map(|key| replicas.iter().map(move |it| it.check(key)));
         let results = join_all(checks).await;
-        assert!(results.chunks(3).all(|own| own.iter().filter(|it| it.is_ok()).count() == 2));
+        assert_eq!(fallbacks("crowd").await, 0.0, "a batch has timed out on {:?}", db.backend());
+        for own in results.chunks(3) {
+            assert_eq!(own.iter().filter(|result| result.is_ok()).count(), 2, "{:?}", db.backend());
+        }
     }
-    assert_eq!(fallbacks("crowd").await, 0.0);
     let db = Db::test(bookshop::dao::TABLES).await;
     db.execute("DROP TABLE doudou_logins", ()).await.unwrap();
     assert_eq!(admitted(&Quota::new(&db, "lost", Rate::per_minute(1).burst(3)), "a", 9).await, 3);

@@ -69,18 +69,36 @@ impl Target {
         {
             return Err(Error::Options(format!("{cause}: set that variable, or remove the line")));
         }
-        Ok(warning.into_iter().chain(personal_zone(lookup, profile)).collect())
+        let personal = personal_zone(lookup, profile).or_else(|| self.local_url(profile));
+        Ok(warning.into_iter().chain(personal).collect())
     }
 
-    /// Applies `DB_TIME_ZONE`. Returns a warning if the database has no zone.
+    /// Finds a URL that gives a deployed profile the time zone of this machine.
+    fn local_url(&self, profile: &Profile) -> Option<String> {
+        let is_flag = matches!(profile.selection, Selection::Name | Selection::Path);
+        (is_flag && !profile.is_development() && self.declaration()?.is_local()).then(|| {
+            "the URL asks for the zone of this machine; set DB_TIME_ZONE to the service's zone"
+                .to_owned()
+        })
+    }
+
+    /// Applies `DB_TIME_ZONE` and its confirmation. Returns a warning if the database has no zone.
     ///
     /// # Errors
-    /// Fails if the value is invalid, or if the URL declares another zone.
+    /// Fails if a value is invalid, or if the URL declares another zone.
     pub fn read_zone(&mut self, lookup: Lookup<'_>) -> Result<Option<String>, Error> {
-        let text = lookup(settings::TIME_ZONE.about.name)?.map(|variable| variable.value);
-        let zone = settings::TIME_ZONE.read(&|_| text.clone())?;
+        let confirmed = lookup(settings::TIME_ZONE_CONFIRMED.about.name)?.map(|it| it.value);
+        let confirmed = settings::TIME_ZONE_CONFIRMED.read(&|_| confirmed.clone())?;
+        let name = settings::TIME_ZONE.about.name;
+        let variable = lookup(name)?;
+        let zone = settings::TIME_ZONE.read(&|_| Some(variable.as_ref()?.value.clone()))?;
+        let variable = variable.map(|it| (it.origin(name), settings::is_local(&it.value)));
+        let is_local = matches!(variable, Some((_, true)));
+        if let Some(declaration) = self.declaration_mut() {
+            (declaration.variable, declaration.confirmed) = (variable, confirmed);
+        }
         let Some(zone) = zone else { return Ok(None) };
-        if text.is_some_and(|text| text.trim().eq_ignore_ascii_case("Local")) {
+        if is_local {
             self.prefer_client_zone(&zone);
         }
         self.declare_zone(&zone)
@@ -141,7 +159,7 @@ fn personal_zone(lookup: Lookup<'_>, profile: &Profile) -> Option<String> {
             format!("overrides {} in {}; remove one of them", own.value, own.file.display())
         }
         None if is_personal => "doesn't reach a deployed service; move it to .env".to_owned(),
-        _ if is_flag && used.value.trim().eq_ignore_ascii_case("Local") => {
+        _ if is_flag && settings::is_local(&used.value) => {
             "means the zone of this machine; name the service's zone in its profile".to_owned()
         }
         _ => return None,

@@ -5,9 +5,12 @@
 #![cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
 
 mod choice;
+mod declaration;
 mod error;
 #[cfg(feature = "mysql")]
 mod flags;
+#[cfg(feature = "network")]
+mod mismatch;
 #[cfg(feature = "mysql")]
 pub mod mysql;
 #[cfg(feature = "network")]
@@ -31,6 +34,7 @@ mod zone;
 #[cfg(not(feature = "network"))]
 mod zoneless;
 
+pub use declaration::Declaration;
 pub use error::Error;
 #[cfg(feature = "mysql")]
 pub use flags::TlsFlags;

@@ -21,7 +21,7 @@ impl Replicas {
     pub fn parse(text: &str) -> Result<Self, Error> {
         // Split only at a comma that precedes a URL scheme, because a password may contain commas
         // too.
-        let text = ["mysql://", "mariadb://", "postgres://", "postgresql://"]
+        let text = ["mysql://", "mariadb://", "jdbc:mysql://", "postgres://", "postgresql://"]
             .iter()
             .fold(text.to_owned(), |text, scheme| {
                 text.replace(&format!(",{scheme}"), &format!(" {scheme}"))

@@ -57,7 +57,7 @@ impl<T> Setting<T> {
 /// The database. [`Target::choose`](crate::Target::choose) reads it.
 pub const DATABASE_URL: About = About {
     name: "DATABASE_URL",
-    accepts: "a `postgres:`, `mysql:`, `mariadb:` or `sqlite:` URL",
+    accepts: "a `postgres:`, `mysql:`, `mariadb:`, `jdbc:mysql:` or `sqlite:` URL",
     default: "",
     doc: "the database and its account, also from `DB_HOST`, `DB_PORT`, `DB_USER`, `DB_PASSWD` \
           and `DB_SCHEMA`; shown without the password",
@@ -88,6 +88,8 @@ settings! {
         "prefix of the table names"),
     ("DB_TIME_ZONE", "a zone such as `Asia/Shanghai`, an offset such as `+08:00`, or `Local`", "", TIME_ZONE: Option<Zone> = zone,
         "zone of the times that are stored without one; empty means that of the URL, or else UTC"),
+    ("DB_TIME_ZONE_CONFIRMED", "a zone such as `Asia/Shanghai`, or an offset such as `+08:00`", "", TIME_ZONE_CONFIRMED: Option<Zone> = named_zone,
+        "ends the warnings that the server, the rows or another service contradict this zone"),
     ("DB_POOL_SIZE", "a whole number from 1", "10", POOL_SIZE: NonZeroU32 = number,
         "maximum number of connections"),
     ("DB_WAIT_MS", MILLIS, "30000", WAIT_MS: NonZeroU32 = number,
@@ -150,6 +152,16 @@ fn replicas(text: &str) -> Result<Replicas, String> {
 
 fn zone(text: &str) -> Result<Option<Zone>, String> {
     (!text.is_empty()).then(|| text.parse()).transpose().map_err(|error| format!(": {error}"))
+}
+
+/// `Local` would confirm whichever zone the process has.
+fn named_zone(text: &str) -> Result<Option<Zone>, String> {
+    if is_local(text) { Err(" is `Local`; write the zone's name".to_owned()) } else { zone(text) }
+}
+
+/// Whether a text stands for the zone of the process.
+pub fn is_local(zone: &str) -> bool {
+    zone.trim().trim_matches(['\'', '"']).eq_ignore_ascii_case("Local")
 }
 
 fn sync_mode(text: &str) -> Result<Option<SyncMode>, String> {

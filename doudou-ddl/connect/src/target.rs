@@ -9,7 +9,7 @@ use doudou_text::dotenv::{self, Environment};
 use crate::mysql::ConnectOptions;
 #[cfg(feature = "postgres")]
 use crate::postgres;
-use crate::{Error, Zone};
+use crate::{Declaration, Error, Zone};
 
 pub(crate) const EXAMPLES: &str = "postgres://user:password@host/database, \
                         mysql://user:password@host/database or sqlite://app.db?mode=rwc";
@@ -62,8 +62,10 @@ impl Target {
 
     /// Returns the kind of database that a URL names, without checking the rest.
     pub fn kind_of(url: &str) -> Option<Kind> {
-        let (start, _) = url.split_once([':', '='])?;
+        let (start, rest) = url.split_once([':', '='])?;
+        let names_mysql = rest.get(..8).is_some_and(|it| it.eq_ignore_ascii_case("mysql://"));
         match (&*start.trim().to_ascii_lowercase(), &url[start.len()..=start.len()]) {
+            ("jdbc", ":") if names_mysql => Some(Kind::MySql),
             ("mysql" | "mariadb", ":") => Some(Kind::MySql),
             // The second form is libpq's `host=db dbname=shop`.
             ("postgres" | "postgresql", ":") | (_, "=") => Some(Kind::Postgres),
@@ -117,6 +119,29 @@ impl Target {
         }
     }
 
+    /// Returns the settings that declare the time zone, unless the database has no zones.
+    pub fn declaration(&self) -> Option<&Declaration> {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(options) => Some(&options.declaration),
+            #[cfg(feature = "postgres")]
+            Self::Postgres(options) => Some(&options.declaration),
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(_) => None,
+        }
+    }
+
+    pub(crate) fn declaration_mut(&mut self) -> Option<&mut Declaration> {
+        match self {
+            #[cfg(feature = "mysql")]
+            Self::MySql(options) => Some(&mut options.declaration),
+            #[cfg(feature = "postgres")]
+            Self::Postgres(options) => Some(&mut options.declaration),
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(_) => None,
+        }
+    }
+
     /// Returns the URL parameters that give another connection the same times. Empty for UTC.
     pub fn zone_parameters(&self) -> String {
         let all: Vec<Option<String>> = match self {
@@ -156,10 +181,16 @@ impl Target {
     /// Declares a zone as `DB_TIME_ZONE` does. Returns a warning if the database has no zone.
     ///
     /// # Errors
-    /// The URL declares another zone.
+    /// The URL declares another zone, and not as `Local`.
     pub(crate) fn declare_zone(&mut self, zone: &Zone) -> Result<Option<String>, Error> {
         match (self.zone(), self) {
             (Some(own), _) if own.agrees_with(zone) => {}
+            #[cfg(feature = "mysql")]
+            (_, Self::MySql(options)) if options.declaration.has_local_url => {
+                let ConnectOptions { client_zone, session_zone, .. } = &mut **options;
+                *if client_zone.is_some() { client_zone } else { session_zone } =
+                    Some(zone.clone());
+            }
             (Some(own), _) => {
                 return Err(Error::Options(format!(
                     "DB_TIME_ZONE is {zone}, but the URL declares the time zone {own}; remove one"

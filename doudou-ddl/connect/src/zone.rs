@@ -1,5 +1,6 @@
 //! The time zone of a database. Times are seconds since 1970, and offsets are seconds east of UTC.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
@@ -65,6 +66,9 @@ fn timestamp(time: i64) -> Timestamp {
 }
 
 impl Zone {
+    /// The zone of a database that declares none.
+    pub const UTC: Self = Self(TimeZone::UTC);
+
     /// Returns the offset at an instant.
     pub fn offset_at(&self, time: i64) -> i32 {
         self.0.to_offset(timestamp(time)).seconds()
@@ -86,6 +90,31 @@ impl Zone {
         self.0.following(now).next().is_none().then(|| self.0.to_offset(now))
     }
 
+    /// Whether the offset will change, as it does with summer time.
+    pub fn changes(&self) -> bool {
+        self.lasting_offset().is_none()
+    }
+
+    /// Returns a name or an offset that means this zone on every machine, if there is one.
+    pub fn name(&self) -> Option<String> {
+        let offset = || Some(offset_text(self.lasting_offset()?.seconds()));
+        self.0.iana_name().map(str::to_owned).or_else(offset)
+    }
+
+    /// Returns the [name](Self::name), or else the offsets of the coming year.
+    pub fn label(&self) -> String {
+        self.name().unwrap_or_else(|| self.offsets())
+    }
+
+    /// Whether the zone with this [label](Self::label) has the same offsets.
+    pub fn fits_label(&self, label: &str) -> bool {
+        label.parse().map_or_else(|_| label == self.offsets(), |other| self.agrees_with(&other))
+    }
+
+    fn offsets(&self) -> String {
+        offsets_text(coming_year().map(|time| self.offset_at(time)))
+    }
+
     /// Whether the offset is always 0.
     pub fn is_utc(&self) -> bool {
         self.0.following(Timestamp::UNIX_EPOCH).next().is_none() && self.offset_at(0) == 0
@@ -99,11 +128,7 @@ impl Zone {
 
 impl fmt::Display for Zone {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.0.iana_name(), self.lasting_offset()) {
-            (Some(name), _) => f.write_str(name),
-            (None, Some(offset)) => f.write_str(&offset_text(offset.seconds())),
-            (None, None) => f.write_str("Local"),
-        }
+        f.write_str(self.name().as_deref().unwrap_or("Local"))
     }
 }
 
@@ -113,17 +138,9 @@ pub(crate) fn coming_year() -> impl Iterator<Item = i64> {
     (0..13).map(move |month| now + month * 30 * 86_400)
 }
 
-/// A regular expression for the names of the columns that record a write, and so hold no future time.
-pub(crate) const STAMPS: &str = "^(gmt_)?(creat|updat|modif|insert)";
-
-/// Describes the first of some columns whose newest time is ahead of UTC by as many minutes as a zone
-/// can be.
-pub(crate) fn column_ahead(columns: impl IntoIterator<Item = (String, i64)>) -> Option<String> {
-    let (column, minutes) = columns.into_iter().find(|it| (20..=14 * 60 + 5).contains(&it.1))?;
-    Some(format!(
-        "the newest time in `{column}` is {} ahead of UTC",
-        &offset_text(minutes as i32 * 60)[1..]
-    ))
+/// Lists the distinct offsets: `+01:00 or +02:00`.
+pub(crate) fn offsets_text(offsets: impl IntoIterator<Item = i32>) -> String {
+    Vec::from_iter(BTreeSet::from_iter(offsets).into_iter().map(offset_text)).join(" or ")
 }
 
 #[cfg(test)]
@@ -150,5 +167,15 @@ mod tests {
             ["UTC", "GMT", "+00:00", "Europe/London"].map(is_utc),
             [true, true, true, false]
         );
+    }
+
+    #[test]
+    fn a_label_fits_the_zones_with_its_offsets() {
+        let unnamed = Zone(TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap());
+        assert_eq!(unnamed.label(), "+01:00 or +02:00");
+        let labels = [&*unnamed.label(), "Europe/Paris", "+01:00", "Europe/London"];
+        for zone in [&unnamed, &"Europe/Berlin".parse().unwrap()] {
+            assert_eq!(labels.map(|label| zone.fits_label(label)), [true, true, false, false]);
+        }
     }
 }

@@ -2,6 +2,7 @@
 //! rules of zones.
 #![allow(clippy::unused_self, reason = "the methods are those of the zone that has rules")]
 
+use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
@@ -9,17 +10,30 @@ use crate::Error;
 
 /// The name of a declared zone, which only causes a warning.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Zone(String);
+pub struct Zone(Cow<'static, str>);
 
 impl FromStr for Zone {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Self, Error> {
-        Ok(Self(text.trim().to_owned()))
+        Ok(Self(text.trim().to_owned().into()))
     }
 }
 
 impl Zone {
+    /// The zone of a database that declares none.
+    pub const UTC: Self = Self(Cow::Borrowed("UTC"));
+
+    /// Returns the name.
+    pub fn label(&self) -> String {
+        self.to_string()
+    }
+
+    /// Whether the name is this one.
+    pub fn fits_label(&self, label: &str) -> bool {
+        self.0 == label
+    }
+
     /// Returns the offset of UTC.
     pub fn offset_at(&self, _time: i64) -> i32 {
         0

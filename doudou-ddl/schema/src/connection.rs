@@ -171,15 +171,14 @@ impl Connection {
         Ok(())
     }
 
-    /// Returns a warning if no time zone is declared, but the server or the newest rows suggest
-    /// another one than UTC.
+    /// Returns a warning if the clock of other sessions or the newest rows contradict the time zone.
     #[doc(hidden)]
-    pub async fn zone_doubt(&mut self) -> Option<String> {
+    pub async fn zone_mismatch(&mut self) -> Option<String> {
         match self {
             #[cfg(feature = "mysql")]
-            Self::MySql(own) => own.zone_doubt().await,
+            Self::MySql(own) => own.zone_mismatch().await,
             #[cfg(feature = "postgres")]
-            Self::Postgres(own) => own.zone_doubt().await,
+            Self::Postgres(own) => own.zone_mismatch().await,
             #[cfg(feature = "sqlite")]
             Self::Sqlite(_) => None,
         }
@@ -205,6 +204,28 @@ impl Connection {
             return own.0.wrong_conversion(sql);
         }
         None
+    }
+
+    /// Describes a conversion of the clock that [`with_clock`](Self::with_clock) replaces.
+    #[cfg_attr(not(feature = "mysql"), allow(unused_variables, clippy::unused_self))]
+    pub(crate) fn double_shift(&self, sql: &str) -> Option<String> {
+        #[cfg(feature = "mysql")]
+        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
+        if let Self::MySql(own) = self {
+            return own.0.double_shift(sql);
+        }
+        None
+    }
+
+    /// Whether the server converts this session's times to another zone than UTC.
+    #[cfg_attr(not(feature = "mysql"), allow(clippy::unused_self))]
+    pub(crate) fn converts_times(&self) -> bool {
+        #[cfg(feature = "mysql")]
+        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
+        if let Self::MySql(own) = self {
+            return !own.0.is_in_utc();
+        }
+        false
     }
 
     /// Whether a zone is declared, but a trigger computes a field's time in that of the writer.

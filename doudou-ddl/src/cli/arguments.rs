@@ -39,6 +39,7 @@ Environment variables (DATABASE_URL and DB_* are also read from `.env`):
   DB_CHARSET    utf8mb4, utf8mb3 or utf8; connections always use utf8mb4
   DB_PREFIX     the prefix of the tables; without the edition, it needs `--pre`
   DB_TIME_ZONE  the time zone of the stored times, also with `--url`
+  DB_TIME_ZONE_CONFIRMED  the same zone, to end the warnings about it
   DB_BACKFILL_REPLICAS  the URLs of the replicas for which a backfill pauses
   NO_COLOR      disables colours; `CLICOLOR_FORCE=1` forces them"
     };
@@ -206,10 +207,14 @@ pub(crate) enum Command {
     },
     /// Stop waiting for a reader, a retired service or one version.
     #[command(after_long_help = long_help!("  doudou-ddl forget reports
-  doudou-ddl forget 3f2a9c"))]
+  doudou-ddl forget 3f2a9c
+  doudou-ddl forget --zone shop"))]
     Forget {
         /// The name of the reader or service, or the id that `versions` shows.
         name: String,
+        /// Forget only the service's time zone, so that it may start with another.
+        #[arg(long)]
+        zone: bool,
     },
     /// Make the database accept only saved plans.
     #[command(after_long_help = long_help!("  doudou-ddl --env prod protect"))]

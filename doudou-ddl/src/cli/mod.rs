@@ -118,7 +118,7 @@ fn execute(command: &Command, common: &Common) -> Result<Outcome, Failure> {
             Command::History { limit } => records::history(&session, *limit).await,
             Command::Versions => records::versions(&session).await,
             Command::Reader { name, columns } => records::reader(&session, name, columns).await,
-            Command::Forget { name } => records::forget(&session, name).await,
+            Command::Forget { name, zone } => records::forget(&session, name, *zone).await,
             Command::Protect => records::protect(&session).await,
             Command::Unprotect { yes } => records::unprotect(&session, *yes).await,
         }

@@ -71,16 +71,20 @@ pub(crate) async fn reader(
     .await
 }
 
-pub(crate) async fn forget(session: &Session<'_>, name: &str) -> Result<Outcome, Failure> {
+pub(crate) async fn forget(
+    session: &Session<'_>,
+    name: &str,
+    only_zone: bool,
+) -> Result<Outcome, Failure> {
     if session.is_in_doubt()? {
         return Err(Failure::new(IN_DOUBT));
     }
     run(session, async |connection| {
-        Ok(records::forget(connection, name)
-            .await?
-            .iter()
-            .map(|label| format!("forgot {label}"))
-            .collect())
+        let labels = match only_zone {
+            true => records::forget_zone(connection, name).await?,
+            false => records::forget(connection, name).await?,
+        };
+        Ok(labels.iter().map(|label| format!("forgot {label}")).collect())
     })
     .await
 }

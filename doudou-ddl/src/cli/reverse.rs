@@ -66,7 +66,6 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         let others = parsed.declared.iter().filter(|table| !is_chosen(table));
         reversed.described.tables.extend(others.cloned());
         output::warn(connection.take_warnings());
-        output::warn(connection.zone_doubt().await);
         let fresh = match arguments.overwrite {
             true => {
                 Some(reverse::describe(connection, &[], prefix, &stored).await?.described.tables)

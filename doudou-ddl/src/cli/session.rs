@@ -6,6 +6,7 @@ use doudou_connect::Target;
 use doudou_connect::settings::ALLOW_UNSAFE_TOPOLOGY;
 use doudou_ddl::parse::has_edition;
 use doudou_schema::connection::{Connection, Waits};
+use doudou_schema::release::records::zones::{self, Caller};
 
 use super::arguments::{Command, Common};
 use super::outcome::Failure;
@@ -127,9 +128,22 @@ impl<'a> Session<'a> {
         if let Some(server) = connection.server() {
             self.detail(&format!("the server is {server}"));
         }
+        self.check_zone(&mut connection).await?;
         let result = work(&mut connection).await;
         let closed = connection.close().await;
         result.and_then(|done| Ok(closed.map(|()| done)?))
+    }
+
+    /// Warns if the server, the rows or the records contradict the time zone.
+    async fn check_zone(&self, connection: &mut Connection) -> Result<(), Failure> {
+        warn(connection.zone_mismatch().await);
+        let has_edition = has_edition(&domain::target(self.common.domain.as_deref()));
+        let caller = Caller { service: "", prefix: &self.prefix, has_edition };
+        // A command such as `inspect` needs no right to read the records.
+        if let Ok(comparison) = zones::compare(connection, self.database()?, caller).await {
+            warn(comparison.warnings);
+        }
+        Ok(())
     }
 
     /// Prints a note unless `--quiet` is set.

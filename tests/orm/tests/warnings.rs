@@ -41,7 +41,7 @@ async fn another_zone_hidden_operators_and_listen_are_warned_of() {
     let database = servers()[0].database("warnings").await;
     let db = Db::connect(&database.url).await.unwrap();
     assert!(logged(db.execute("LISTEN news", ())).await.contains("PgListener"));
-    assert_eq!(logged(Db::connect(&database.url)).await, "");
+    assert_eq!(logged_at(tracing::Level::WARN, Db::connect(&database.url)).await, "");
     let zone = format!("ALTER DATABASE {} SET timezone = 'Asia/Tokyo'", database.name);
     database
         .run(&format!("{zone}; CREATE SCHEMA more; CREATE EXTENSION citext SCHEMA more"))

@@ -37,7 +37,7 @@ pub(crate) struct Conventions {
     /// Value of such a column in the rows that are not deleted: 0, 1 or null
     #[arg(long, value_name = "[TABLE.]COLUMN=VALUE", value_delimiter = ',', value_parser = Choice::of_live)]
     pub(crate) live: Vec<Choice>,
-    /// Store times in the zone of the process, not in UTC. A new project gets `DB_TIME_ZONE=Local`
+    /// Store times in the zone of the process, not in UTC. A new project gets it as `DB_TIME_ZONE`
     #[arg(long)]
     pub(crate) local_time: bool,
 }

@@ -17,10 +17,11 @@ pub(super) const PRODUCTION: &str = "prod";
 pub(super) const GOSSIP_KEY: &str = "GDD_MEM_SECRET_KEY";
 
 /// The variables of `.env` that describe the service itself, and so apply in every profile.
-const INHERITED: [&str; 13] = [
+const INHERITED: [&str; 14] = [
     "DB_PREFIX",
     "DB_TIMEOUT_MS",
     "DB_TIME_ZONE",
+    "DB_TIME_ZONE_CONFIRMED",
     "GDD_GRACE_TIMEOUT",
     "GDD_LOAD_SHEDDING",
     "GDD_MANAGE_PORT",

@@ -321,10 +321,11 @@ fn the_time_zone_is_a_setting_and_needs_no_code() {
                 "{before} doudou new {name} --database '{url}{parameters}' --tables pet {flag}"
             );
             let output = folder.run(0, &format!("{command} && cd {name} && doudou crud toy"));
-            let files = folder.run(0, &format!("cat {name}/.env {name}/src/*/*.rs"));
+            let files = folder.run(0, &format!("cat {name}/.env* {name}/src/*/*.rs"));
             assert!(
                 files.contains("db::now()")
                     && !files.contains("Local::")
+                    && !files.to_lowercase().contains("=local")
                     && !files.contains("local_time")
             );
             (
@@ -335,7 +336,7 @@ fn the_time_zone_is_a_setting_and_needs_no_code() {
         let (output, zone) = new("", "none", "", "");
         assert!(output.contains("`pet.created_at` is 0") && zone.is_none(), "{output}");
         let (output, zone) = new("export TZ=CST-8;", "local", "", "--local-time");
-        assert!(output.contains("local time of +08:00") && zone.unwrap() == "Local", "{output}");
+        assert!(output.contains("local time of +08:00") && zone.unwrap() == "+08:00", "{output}");
         let (output, zone) = new("", "go", "?loc=Asia%2FShanghai", "--local-time");
         assert!(output.contains("local time of Asia/Shanghai"), "{output}");
         assert_eq!(zone.unwrap(), "Asia/Shanghai");
@@ -343,8 +344,12 @@ fn the_time_zone_is_a_setting_and_needs_no_code() {
         let (output, _) = new("", "session", "?TimeZone=Asia%2FShanghai", "");
         assert!(output.contains("the URL of every environment"), "{output}");
         let (output, zone) = new("export TZ=CST-8;", "java", "?connectionTimeZone=LOCAL", "");
-        assert_eq!(zone.unwrap(), "Local", "{output}");
-        let (output, zone) = new("DB_TIME_ZONE=UTC", "utc", "", "");
+        assert_eq!(zone.unwrap(), "+08:00", "{output}");
+        let (output, zone) = new("export TZ=Asia/Shanghai;", "gorm", "?loc=Local", "");
+        assert_eq!(zone.unwrap(), "Asia/Shanghai");
+        assert!(output.contains("the server's clock is at +00:00"), "{output}");
+        let confirmed = "export DB_TIME_ZONE_CONFIRMED=UTC; DB_TIME_ZONE=UTC";
+        let (output, zone) = new(confirmed, "utc", "", "");
         assert!(!output.contains("UTC") && zone.unwrap() == "UTC", "{output}");
     }
 }

@@ -190,7 +190,7 @@ impl Files {
     /// Takes the prefix and the time zone from files that `--env` replaces, unless these have their
     /// own. They describe the tables, not the database.
     fn keep_table_settings(&mut self, mut replaced: Self) {
-        for name in ["DB_PREFIX", ZONE] {
+        for name in ["DB_PREFIX", ZONE, "DB_TIME_ZONE_CONFIRMED"] {
             if let Some(entry) = replaced.entries.remove(name) {
                 self.paths.push(entry.file.clone());
                 self.entries.entry(name.to_owned()).or_insert(entry);

@@ -3,7 +3,8 @@
 use std::{fmt, path::PathBuf, str::FromStr, time::Duration};
 
 use crate::network::{ESCAPING, decode, invalid};
-use crate::{Error, Zone};
+use crate::settings::is_local;
+use crate::{Declaration, Error, Zone};
 
 /// Connection options. Parse them from a URL, or start from [`Default`].
 #[derive(Clone, PartialEq, Eq)]
@@ -43,6 +44,8 @@ pub struct ConnectOptions {
     pub client_zone: Option<Zone>,
     /// The zone of the session: `time_zone`. Without `client_zone`, also that of the stored times.
     pub session_zone: Option<Zone>,
+    /// The settings that those zones come from.
+    pub declaration: Declaration,
 }
 
 /// Whether a connection is encrypted.
@@ -99,6 +102,7 @@ impl Default for ConnectOptions {
             lock_wait_timeout: Duration::from_secs(10),
             client_zone: None,
             session_zone: None,
+            declaration: Declaration::default(),
         }
     }
 }
@@ -130,7 +134,8 @@ impl fmt::Display for ConnectOptions {
 impl FromStr for ConnectOptions {
     type Err = Error;
 
-    /// Parses `mysql://user:password@host:port/schema?tls=required`, or the same with `mariadb://`.
+    /// Parses `mysql://user:password@host:port/schema?tls=required`, or the same with `mariadb://` or
+    /// `jdbc:mysql://`.
     /// Omitted parts keep their defaults. Several `host:port` are separated by commas.
     ///
     /// The parameters are `socket`, `charset`, `tls`, `tls-ca`, `tls-cert`, `tls-key` (or sqlx's
@@ -148,6 +153,9 @@ impl ConnectOptions {
     /// # Errors
     /// Fails if the URL is malformed, or ambiguous because of an unescaped password.
     pub fn parse_url(url: &str) -> Result<(Self, Vec<String>), Error> {
+        if let Some(url) = super::jdbc::without_prefix(url) {
+            return super::jdbc::parse(url);
+        }
         let (_, rest) = url
             .trim()
             .split_once("://")
@@ -199,6 +207,7 @@ impl ConnectOptions {
             // Later names may be the rest of a password with an `&`.
             follows_password |= name.eq_ignore_ascii_case("password");
         }
+        options.declaration.lacks_loc &= options.client_zone.is_none();
         if sets_session {
             options.session_zone = options.client_zone.take().or(options.session_zone);
         }
@@ -292,8 +301,17 @@ impl ConnectOptions {
             "connectiontimezone" | "servertimezone" if value.len() == 3 && zone().is_err() => {
                 return Ok(false);
             }
-            "timezone" | "time-zone" => self.session_zone = zone()?,
-            "loc" | "connectiontimezone" | "servertimezone" => self.client_zone = zone()?,
+            "timezone" | "time-zone" => {
+                self.session_zone = zone()?;
+                self.declaration.parameters.push(name.to_owned());
+                self.declaration.lacks_loc = value.starts_with('\'');
+                self.declaration.has_local_url |= self.client_zone.is_none() && is_local(value);
+            }
+            "loc" | "connectiontimezone" | "servertimezone" => {
+                self.client_zone = zone()?;
+                self.declaration.parameters.push(name.to_owned());
+                self.declaration.has_local_url = is_local(value);
+            }
             // The values of Go's MySQL driver.
             "tls" if value == "true" => self.tls = Tls::VerifyIdentity,
             "tls" if value == "skip-verify" => self.tls = Tls::Required,

@@ -83,6 +83,8 @@ pub struct Session {
     pub overrides_timestamps: bool,
     /// The declared time zone, unless all is in UTC.
     pub clock: Option<Clock>,
+    /// The `time_zone` that the login gave this session, as it does those of other programs.
+    pub usual_zone: String,
 }
 
 /// Sets up a new session in two round trips. Settings that the server rejects are added to
@@ -102,14 +104,15 @@ pub(super) async fn configure(
     );
     let batch = format!(
         "SET NAMES utf8mb4; \
-         SET sql_mode = '{STRICT}', time_zone = '+00:00', autocommit = 1, foreign_key_checks = 1; \
+         SET sql_mode = '{STRICT}', autocommit = 1, foreign_key_checks = 1; \
          SELECT VERSION(), @@version_comment, DATABASE(), @@character_set_database, \
          @@collation_database, @@default_storage_engine, @@explicit_defaults_for_timestamp, \
-         @@lower_case_table_names, @@max_allowed_packet, CONNECTION_ID(); \
+         @@lower_case_table_names, @@max_allowed_packet, CONNECTION_ID(), @@time_zone; \
          SELECT character_set_name, default_collate_name, maxlen \
          FROM information_schema.character_sets; \
          SELECT * FROM information_schema.collation_character_set_applicability; \
-         SHOW VARIABLES WHERE variable_name IN ('{}', {})",
+         SHOW VARIABLES WHERE variable_name IN ('{}', {}); \
+         SET time_zone = '+00:00'",
         names.join("', '"),
         Node::VARIABLES
     );
@@ -124,7 +127,9 @@ pub(super) async fn configure(
         answer = ask(batcher).await;
     }
     let answer = answer.complete(READING)?;
-    let [.., facts, charsets, collations, variables] = &*answer else { return Err(incomplete()) };
+    let [.., facts, charsets, collations, variables, _] = &*answer else {
+        return Err(incomplete());
+    };
     let facts = facts.first().ok_or_else(incomplete)?;
     let pairs =
         Vec::from_iter(variables.iter().map(|row| (row.text(0).to_lowercase(), row.last())));
@@ -177,6 +182,7 @@ pub(super) async fn configure(
         node,
         overrides_timestamps,
         clock: None,
+        usual_zone: facts.text(10),
     })
 }
 

@@ -1,4 +1,4 @@
-//! Gives a session the declared time zone, and finds signs of an undeclared one.
+//! Gives a session the declared time zone.
 //!
 //! The drivers of Go and Java write local times, but leave the session in the server's zone. If that
 //! is another one, their `timestamp` columns hold shifted instants, which only a session in the
@@ -6,9 +6,10 @@
 //! wrong for all columns, and [`Clock::correct`] replaces it.
 
 use std::borrow::Cow;
+use std::ops::Range;
 
 use doudou_model::lexer::{self, Kind, Syntax, Token, is_at};
-use doudou_model::mysql::sql::{identifier, string};
+use doudou_model::mysql::sql::string;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -16,7 +17,7 @@ use super::ConnectOptions;
 use super::batch::{Batcher, Row};
 use super::error;
 use crate::Error;
-use crate::zone::{STAMPS, Zone, column_ahead, coming_year, offset_text};
+use crate::zone::{Zone, coming_year, offset_text};
 
 /// The times of a session that isn't in UTC alone.
 #[derive(Debug, Clone)]
@@ -35,7 +36,7 @@ pub struct Clock {
 const SETTING: &str = "setting the time zone";
 
 /// Returns the offsets of a zone in the coming year. `zone` is SQL.
-async fn offsets(batcher: &mut Batcher, zone: &str) -> Result<Vec<i32>, Error> {
+pub(super) async fn offsets(batcher: &mut Batcher, zone: &str) -> Result<Vec<i32>, Error> {
     let offset = |time| {
         let time = format!("TIMESTAMPADD(SECOND, {time}, '1970-01-01 00:00:00')");
         format!("TIMESTAMPDIFF(SECOND, {time}, CONVERT_TZ({time}, '+00:00', {zone}))")
@@ -106,6 +107,16 @@ impl Clock {
             false => sql.into(),
         }
     }
+
+    /// Describes a `CONVERT_TZ` in which [`correct`](Self::correct) replaces the clock.
+    pub fn double_shift(&self, sql: &str) -> Option<String> {
+        let expression = converted_clock(sql).filter(|_| self.is_wrong)?;
+        Some(format!(
+            "`{expression:.200}` may shift its time twice, because the server's clock is replaced \
+             by that of {}; write `now()` alone for that time, or convert `utc_timestamp()`",
+            self.zone
+        ))
+    }
 }
 
 /// Returns the first function that converts between a Unix time and the zone of the session, unless
@@ -121,15 +132,24 @@ pub fn conversion<'a>(tokens: &[Token<'a>]) -> Option<&'a str> {
     (0..tokens.len()).find(converts).map(|at| tokens[at].text)
 }
 
-fn with_offset(sql: &str, offset: i32) -> Cow<'_, str> {
+/// A call of the clock, such as `now(3)`.
+struct Call<'a> {
+    /// The indexes of its tokens.
+    tokens: Range<usize>,
+    /// The function that takes its part of the time, if it has only a part.
+    part: &'static str,
+    digits: &'a str,
+}
+
+/// Finds the calls of the clock that must give the time of the declared zone.
+fn clock_calls<'a>(tokens: &[Token<'a>]) -> Vec<Call<'a>> {
     const KEYWORDS: &str = "CURRENT_TIMESTAMP LOCALTIMESTAMP LOCALTIME CURRENT_DATE CURRENT_TIME";
-    let tokens = Vec::from_iter(lexer::code(sql, Syntax::BACKTICKS));
-    let (mut corrected, mut end) = (String::new(), 0);
+    let mut calls = Vec::new();
     // The depth of brackets within `UNIX_TIMESTAMP(…)`, which expects the session's own time,
     // unless it converts a local one.
     let mut depth = 0;
     for (at, token) in tokens.iter().enumerate() {
-        let is = |ahead: usize, words| is_at(&tokens, at + ahead, words);
+        let is = |ahead: usize, words| is_at(tokens, at + ahead, words);
         let follows = |words| at > 0 && tokens[at - 1].is(words);
         if depth > 0 || follows("UNIX_TIMESTAMP") && !is(1, "CONVERT_TZ") {
             depth += i32::from(is(0, "(")) - i32::from(depth > 0 && is(0, ")"));
@@ -145,60 +165,50 @@ fn with_offset(sql: &str, offset: i32) -> Cow<'_, str> {
         let part = [("DATE", "CURDATE CURRENT_DATE"), ("TIME", "CURTIME CURRENT_TIME")];
         let part = part.into_iter().find(|it| is(0, it.1)).map_or("", |it| it.0);
         let digits = if has_digits { tokens[at + 2].text } else { "" };
-        corrected += &sql[end..token.start];
+        calls.push(Call { tokens: at..at + length + 1, part, digits });
+    }
+    calls
+}
+
+fn with_offset(sql: &str, offset: i32) -> Cow<'_, str> {
+    let tokens = Vec::from_iter(lexer::code(sql, Syntax::BACKTICKS));
+    let (mut corrected, mut end) = (String::new(), 0);
+    for Call { tokens: call, part, digits } in clock_calls(&tokens) {
+        corrected += &sql[end..tokens[call.start].start];
         corrected += &format!("{part}(UTC_TIMESTAMP({digits}) + INTERVAL {offset} SECOND)");
-        end = tokens[at + length].range().end;
+        end = tokens[call.end - 1].range().end;
     }
     if end == 0 { sql.into() } else { (corrected + &sql[end..]).into() }
 }
 
-/// Returns a warning if no zone is declared, but the server or the newest rows suggest another one
-/// than UTC. A failed query is no sign.
-pub async fn doubt(batcher: &mut Batcher, options: &ConnectOptions) -> Option<String> {
-    if options.time_zone().is_some() {
-        return None;
-    }
-    let offsets = offsets(batcher, "@@global.time_zone").await.unwrap_or_default();
-    let sign = match offsets.into_iter().find(|offset| *offset != 0) {
-        Some(offset) => format!("the server's clock is at {}", offset_text(offset)),
-        None => rows_ahead(batcher).await?,
-    };
-    Some(format!(
-        "{sign}, but no time zone is declared, so times are read and written in UTC; if other \
-         programs store local time, set DB_TIME_ZONE in .env to their zone, such as \
-         Asia/Shanghai, and otherwise to UTC"
-    ))
-}
-
-/// Reads the last row of each of up to 32 tables.
-async fn rows_ahead(batcher: &mut Batcher) -> Option<String> {
-    let tables = format!(
-        "SELECT table_name, MIN(IF(column_key = 'PRI' AND data_type LIKE '%int', column_name, NULL)) AS id, \
-         MIN(IF(data_type IN ('datetime', 'timestamp') AND LOWER(column_name) REGEXP '{STAMPS}', \
-         column_name, NULL)) AS stamp FROM information_schema.columns WHERE table_schema = DATABASE() \
-         GROUP BY table_name HAVING SUM(column_key = 'PRI') = 1 AND id IS NOT NULL AND stamp IS NOT NULL LIMIT 32"
-    );
-    let tables = batcher.query(tables).await.sets.pop().filter(|tables| !tables.is_empty())?;
-    let newest = tables.iter().enumerate().map(|(at, row)| {
-        let [table, id, stamp] = [0, 1, 2].map(|at| identifier(&row.text(at)));
-        format!(
-            "(SELECT {at}, TIMESTAMPDIFF(MINUTE, UTC_TIMESTAMP(), {stamp}) FROM {table} ORDER BY {id} DESC LIMIT 1)"
-        )
-    });
-    // A table that is being changed must not delay the start.
-    let wait = "SET @doudou_wait = @@lock_wait_timeout, lock_wait_timeout = 1";
-    let answer =
-        batcher.query(format!("{wait}; {}", Vec::from_iter(newest).join(" UNION ALL "))).await;
-    batcher.query("SET lock_wait_timeout = @doudou_wait".to_owned()).await;
-    column_ahead(answer.sets.iter().flatten().filter_map(|row| {
-        let table = tables.get(row.number(0)? as usize)?;
-        Some((format!("{}.{}", table.text(0), table.text(2)), row.text(1).parse().ok()?))
-    }))
+/// Returns the first `CONVERT_TZ(…)` that has such a call.
+fn converted_clock(sql: &str) -> Option<&str> {
+    let tokens = Vec::from_iter(lexer::code(sql, Syntax::BACKTICKS));
+    let calls = clock_calls(&tokens);
+    let mut starts = (0..tokens.len()).filter(|at| tokens[*at].is("CONVERT_TZ"));
+    starts.find_map(|start| {
+        let mut depth = 0;
+        let end = (start + 1..tokens.len()).find(|at| {
+            depth += i32::from(tokens[*at].is("(")) - i32::from(tokens[*at].is(")"));
+            depth <= 0
+        })?;
+        let next = calls.get(calls.partition_point(|call| call.tokens.start < start))?;
+        (next.tokens.start < end).then(|| &sql[tokens[start].start..tokens[end].range().end])
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::with_offset;
+    use super::{converted_clock, with_offset};
+
+    #[test]
+    fn a_conversion_of_the_clock_is_found() {
+        let shifted = "CONVERT_TZ(date(now()) - INTERVAL 1 DAY, @@time_zone, '+08:00')";
+        let kept = "SELECT convert_tz(at, '+00:00', '+08:00'), now(), convert_tz, \
+                    convert_tz(utc_timestamp(), '+00:00', '+08:00'), 'convert_tz(now())'";
+        assert_eq!(converted_clock(kept), None);
+        assert_eq!(converted_clock(&format!("{kept}, {shifted}, 1")), Some(shifted));
+    }
 
     #[test]
     fn only_calls_of_the_clock_are_corrected() {

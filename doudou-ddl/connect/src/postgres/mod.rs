@@ -8,6 +8,7 @@ mod dial;
 mod error;
 mod keywords;
 mod login;
+mod mismatch;
 mod options;
 mod passfile;
 mod relay;
@@ -26,6 +27,7 @@ pub mod zone;
 pub use cancel::CancelRequest;
 pub use error::{Retryability, describe};
 pub use login::Driver;
+pub use mismatch::zone_mismatch;
 pub use options::Options;
 #[cfg(feature = "pipeline")]
 pub use self_test::verify_driver;

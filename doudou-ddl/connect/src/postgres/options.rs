@@ -13,9 +13,9 @@ use doudou_text::dotenv::{self, Environment};
 use super::keywords::Keywords;
 use super::syntax;
 use super::tls::Tls;
-use crate::Error;
 use crate::network::{ESCAPING, invalid};
 use crate::relay::Keepalives;
+use crate::{Declaration, Error};
 
 const PORT: u16 = 5432;
 
@@ -35,6 +35,8 @@ pub struct Options {
     pub(super) later_schemas: Vec<String>,
     /// The time zone of the ORM's sessions. Default: UTC.
     pub time_zone: Option<String>,
+    /// The settings that this zone comes from.
+    pub(crate) declaration: Declaration,
     /// The TCP keepalive settings. With `None` (`keepalives=0`), the client configures no
     /// keepalives, and the server's settings apply.
     pub(super) keepalives: Option<Keepalives>,
@@ -157,6 +159,10 @@ impl Options {
             password: keywords.take("password"),
             schema: keywords.take("schema").or_else(|| schemas.next()),
             later_schemas: schemas.collect(),
+            declaration: Declaration {
+                parameters: time_zone.iter().map(|_| "TimeZone".to_owned()).collect(),
+                ..Declaration::default()
+            },
             time_zone,
             keepalives: (keywords.take("keepalives").as_deref() != Some("0"))
                 .then_some(Keepalives(keepalives)),

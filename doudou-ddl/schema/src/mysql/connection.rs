@@ -163,8 +163,8 @@ impl Connection {
         script::write(&self.0, plan, show)
     }
 
-    pub(crate) async fn zone_doubt(&mut self) -> Option<String> {
-        self.0.zone_doubt().await
+    pub(crate) async fn zone_mismatch(&mut self) -> Option<String> {
+        self.0.zone_mismatch().await
     }
 
     pub(crate) fn take_warnings(&mut self) -> Vec<String> {

@@ -84,8 +84,8 @@ impl Connection {
         self.options.time_zone.as_ref().map(set).unwrap_or_default()
     }
 
-    pub(crate) async fn zone_doubt(&mut self) -> Option<String> {
-        postgres::zone::doubt(&mut self.session.connection, &self.options).await
+    pub(crate) async fn zone_mismatch(&mut self) -> Option<String> {
+        postgres::zone_mismatch(&mut self.session.connection, &self.options).await
     }
 
     /// Returns the major and the minor version of the server.

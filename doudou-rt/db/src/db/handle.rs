@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
+use doudou_connect::Zone;
 use doudou_context::boxed;
 use doudou_context::overload::Ticket;
 use doudou_context::recording;
@@ -115,6 +116,10 @@ impl Db {
     pub async fn connect_with(options: Options) -> Result<Self> {
         if let Some(origin) = &options.origin {
             doudou_text::log!(INFO, "the database is {}, from {origin}", options.target);
+        }
+        if let Some(declaration) = options.target.declaration().filter(|_| options.checks_zone()) {
+            let zone = declaration.describe(&options.target.zone().unwrap_or(Zone::UTC));
+            doudou_text::log!(INFO, "the time zone is {zone}");
         }
         let pool = backend::open(&options).await?;
         crate::options::settings::publish(&options);

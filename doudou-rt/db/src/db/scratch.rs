@@ -54,8 +54,10 @@ impl Db {
                 is_stand_in,
                 ..Options::new(url)?
             };
-            let read = options.target.read_zone(&|_| Ok(zone.clone().map(Variable::exported)));
-            read.map_err(|it| Error::Config(it.to_string()))?;
+            let declared = |name: &str| {
+                Ok(zone.clone().filter(|_| name == TIME_ZONE.about.name).map(Variable::exported))
+            };
+            options.target.read_zone(&declared).map_err(|it| Error::Config(it.to_string()))?;
             let name = format!("doudou_test_{:016x}", RandomState::new().hash_one(0));
             let created = backend::admin(&options.target)?.create(&name).await?;
             let beside = std::mem::replace(&mut options.target, created);

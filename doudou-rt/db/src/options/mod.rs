@@ -130,8 +130,16 @@ impl Options {
     /// Returns the defaults for a `postgres:`, `mysql:`, `mariadb:` or `sqlite:` URL. A debug build
     /// counts as development. Fails with [`Error::Config`].
     pub fn new(url: &str) -> Result<Self> {
-        let (target, warnings) = Target::parse(url).map_err(invalid)?;
+        let (mut target, warnings) = Target::parse(url).map_err(invalid)?;
         warn(warnings);
+        // A URL has no way to confirm its zone.
+        let confirmation = |name: &str| {
+            let value = std::env::var(name).ok().filter(|value| !value.is_empty());
+            Ok(value
+                .filter(|_| name == declared::TIME_ZONE_CONFIRMED.about.name)
+                .map(Variable::exported))
+        };
+        target.read_zone(&confirmation).map_err(invalid)?;
         Ok(Self::defaults(target, cfg!(debug_assertions)))
     }
 
@@ -238,6 +246,12 @@ impl Options {
         let options = Self::with_values(chosen.target, development, get).map_err(invalid)?;
         let options = Self { origin: Some(chosen.origin), doubt: chosen.doubt, ..options };
         Ok(options.with_sources(|name| source(&lookup, name)))
+    }
+
+    /// Whether to name the time zone and compare it with the server. A read replica has that of its
+    /// primary, and no other program uses a test's database.
+    pub(crate) fn checks_zone(&self) -> bool {
+        !self.is_replica && !self.is_scratch
     }
 
     /// Returns the rollback window, within its limits.

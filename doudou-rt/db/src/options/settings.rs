@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use doudou_connect::settings::{
     ALLOW_UNSAFE_TOPOLOGY, About, BACKFILL_REPLICAS, BLOCKING_ROWS, DATABASE_URL, FINISH_RENAMES,
     KEEPALIVES, PIPELINE, POOL_SIZE, PREFIX, REPLICA_MAX_LAG, REPLICAS, ROLLBACK_WINDOW,
-    SHARE_READS, SLOW_MS, SYNC, TENANT_ROLE, TIME_ZONE, TIMEOUT_MS, WAIT_MS,
+    SHARE_READS, SLOW_MS, SYNC, TENANT_ROLE, TIME_ZONE, TIME_ZONE_CONFIRMED, TIMEOUT_MS, WAIT_MS,
 };
 use doudou_connect::{Target, Zone};
 
@@ -78,10 +78,12 @@ pub(crate) fn publish(options: &Options) {
 
 /// Describes the options. `source` takes the name of a variable.
 pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Vec<Setting> {
+    let confirmed = options.target.declaration().and_then(|it| it.confirmed.as_ref());
     let values = [
         (DATABASE_URL, options.target.to_string()),
         (PREFIX.about, options.prefix.clone()),
         (TIME_ZONE.about, options.zone.as_ref().map(Zone::to_string).unwrap_or_default()),
+        (TIME_ZONE_CONFIRMED.about, confirmed.map(Zone::to_string).unwrap_or_default()),
         (POOL_SIZE.about, options.pool_size.to_string()),
         (WAIT_MS.about, options.wait.as_millis().to_string()),
         (TIMEOUT_MS.about, options.timeout.unwrap_or_default().as_millis().to_string()),

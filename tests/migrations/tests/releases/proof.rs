@@ -82,7 +82,8 @@ async fn leftovers(db: &Db) -> Vec<String> {
              UNION ALL SELECT table_name FROM information_schema.views WHERE table_schema = DATABASE()"
         }
     };
-    let links: Vec<String> = db.query("SELECT name FROM doudou_steps", ()).await.unwrap();
+    let links: Vec<String> =
+        db.query("SELECT name FROM doudou_steps WHERE kind <> 'zone'", ()).await.unwrap();
     [db.query(objects, ()).await.unwrap(), links].concat()
 }
 

@@ -179,7 +179,7 @@ async fn a_change_waits_for_another_service_and_is_made_when_that_has_stopped() 
         let now = "UPDATE doudou_versions SET needed_until = seen_at + 4000";
         db.execute(now, ()).await.unwrap();
         db.release(tables![after::AddFilled], "shop", "2.0.0").await.unwrap();
-        let old = "SELECT count(*) FROM doudou_steps";
+        let old = "SELECT count(*) FROM doudou_steps WHERE kind <> 'zone'";
         while db.query::<i64>(old, ()).await.unwrap() != [0] {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }

@@ -309,8 +309,8 @@ impl Recogniser {
                 output::list(tables)
             ));
         }
-        let doubt = self.source.as_mut().and_then(Source::zone_doubt);
-        self.report_zone(doubt);
+        let mismatch = self.source.as_mut().and_then(Source::zone_mismatch);
+        self.report_zone(mismatch);
         self.source.map_or(Ok(()), Source::close)
     }
 }

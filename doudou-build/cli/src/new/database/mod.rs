@@ -68,9 +68,10 @@ pub(super) fn is_empty(url: &str) -> Result<bool> {
     source.close().map(|()| is_empty)
 }
 
-/// Returns a URL as a value of a `.env` file. Single quotes prevent the expansion of `$`.
+/// Returns a URL as a value of a `.env` file, with the name of its time zone. Single quotes prevent
+/// the expansion of `$`.
 pub(super) fn quoted_url(url: &str) -> String {
-    format!("'{}'", url.replace('\'', "%27"))
+    format!("'{}'", zone::without_local(url).replace('\'', "%27"))
 }
 
 /// Returns the lines of the manifest that leave these tables to the program that made them.

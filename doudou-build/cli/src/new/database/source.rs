@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use doudou_connect::settings::TIME_ZONE;
+use doudou_connect::settings::{self, TIME_ZONE};
 use doudou_connect::{Target, Variable, Zone};
 use doudou_ddl::model::Mapping;
 use doudou_schema::Kind;
@@ -13,6 +13,7 @@ use doudou_schema::reverse::{self, Reversed, Sampled};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use tokio::runtime::Runtime;
 
+use super::zone::local_name;
 use crate::outcome::{Context, Result, failure};
 use crate::{files, output};
 
@@ -42,9 +43,9 @@ impl Source {
         described.context(UNREADABLE)
     }
 
-    /// Returns a warning if the server or the rows suggest a time zone that isn't declared.
-    pub(super) fn zone_doubt(&mut self) -> Option<String> {
-        self.runtime.block_on(self.connection.zone_doubt())
+    /// Returns a warning if the server or the rows contradict the time zone.
+    pub(super) fn zone_mismatch(&mut self) -> Option<String> {
+        self.runtime.block_on(self.connection.zone_mismatch())
     }
 
     pub(super) fn is_empty(&mut self) -> Result<bool> {
@@ -100,7 +101,7 @@ impl Source {
 
 /// Opens a URL or the path of a SQLite file. The database is neither changed nor created. Also
 /// returns a value for `DATABASE_URL` that is valid in any folder, and one for `DB_TIME_ZONE` if the
-/// project needs it: that of the environment or the URL, or `Local` for `--local-time`.
+/// project needs it: that of the environment or the URL, or this machine's for `--local-time`.
 pub(super) fn open(given: &str, is_local: bool) -> Result<(Source, String, Option<String>)> {
     let (url, options) = match file_of(given) {
         Some(path) => (url_of(path.as_ref())?, "?mode=ro"),
@@ -111,19 +112,11 @@ pub(super) fn open(given: &str, is_local: bool) -> Result<(Source, String, Optio
     let parsed = Target::parse_with(&format!("{url}{options}"), &variables);
     let (mut target, warnings) = parsed.context(UNREADABLE)?;
     warnings.into_iter().for_each(output::warning);
-    let exported = std::env::var(TIME_ZONE.about.name).ok().filter(|zone| !zone.is_empty());
-    let zone = exported.or_else(|| (is_local && target.zone().is_none()).then(|| "Local".into()));
-    let names_local = url
-        .to_lowercase()
-        .split(['?', '&'])
-        .any(|it| it == "loc=local" || it.ends_with("zone=local"));
-    // The URL goes into a file that colleagues and production don't have.
-    let zone = zone.or_else(|| match names_local {
-        true => Some("Local".to_owned()),
-        false => Some(target.zone().filter(|zone| !zone.is_utc())?.to_string()),
-    });
-    let zone = zone.filter(|_| target.kind() != Kind::Sqlite);
-    let declared = |_: &str| Ok(zone.clone().map(Variable::exported));
+    let zone = project_zone(&target, is_local)?;
+    let declared = |name: &str| {
+        let value = if name == TIME_ZONE.about.name { zone.clone() } else { exported(name) };
+        Ok(value.map(Variable::exported))
+    };
     target.read_zone(&declared).context(UNREADABLE)?;
     if target.kind().computes_in_session_zone()
         && let Some((address, _)) = url.rsplit_once('?')
@@ -138,6 +131,27 @@ pub(super) fn open(given: &str, is_local: bool) -> Result<(Source, String, Optio
         ));
     }
     Ok((Source::open(&target)?, url, zone))
+}
+
+fn exported(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
+}
+
+/// Returns the value of `DB_TIME_ZONE` for a new project. The URL goes into a file that colleagues
+/// and production don't have, and `Local` would mean another zone there.
+fn project_zone(target: &Target, is_local: bool) -> Result<Option<String>> {
+    let Some(declaration) = target.declaration() else { return Ok(None) };
+    match (exported(TIME_ZONE.about.name), target.zone()) {
+        (Some(zone), _) if !settings::is_local(&zone) => Ok(Some(zone)),
+        (None, Some(zone)) if !declaration.is_local() => {
+            Ok((!zone.is_utc()).then(|| zone.to_string()))
+        }
+        (None, None) if !is_local => Ok(None),
+        _ => local_name().map(Some).ok_or_else(|| {
+            failure!("the time zone of this machine has no name that the project could keep")
+                .help("name it, as in `DB_TIME_ZONE=Europe/Berlin doudou new …`")
+        }),
+    }
 }
 
 /// Returns the path, if the argument names a file.

@@ -3,6 +3,9 @@
 //! The ORM follows a declared zone, so the methods need no code for it. They compute local time
 //! themselves only where none is declared: on SQLite, and in projects whose structs have `local_time`.
 
+use doudou_connect::Zone;
+use doudou_connect::settings::is_local;
+
 use super::conventions::Recogniser;
 use crate::output;
 
@@ -11,8 +14,8 @@ const UTC: &str = "timestamps without a time zone are written in UTC: if another
     and otherwise to UTC. SQLite has no zone, and needs --local-time instead";
 
 const ONLY_GENERATED: &str = "only the generated methods and soft deletes write local time; your own \
-    writes and the database's defaults use UTC. On a database server, set DB_TIME_ZONE=Local instead \
-    of --local-time. Give all programs that write these times the same `TZ`";
+    writes and the database's defaults use UTC. On a database server, set DB_TIME_ZONE to the zone's \
+    name instead of using --local-time. Give all programs that write these times the same `TZ`";
 
 impl Recogniser {
     /// Whether generated code must compute the local time for a column without a time zone.
@@ -36,26 +39,41 @@ impl Recogniser {
         true
     }
 
-    /// Says in which zone times are written. `doubt` is a sign of another zone than UTC.
-    pub(super) fn report_zone(&self, doubt: Option<String>) {
-        match (&self.zone, doubt) {
-            (Some(zone), _) if zone.is_utc() => {}
-            (Some(zone), _) => output::note(format!(
+    /// Says in which zone times are written. `mismatch` is a warning that something contradicts it.
+    pub(super) fn report_zone(&self, mismatch: Option<String>) {
+        match &self.zone {
+            Some(zone) if zone.is_utc() => {}
+            Some(zone) => output::note(format!(
                 "all times without a zone are in the local time of {zone}: docs/reference/time-zones.md \
                  has the rules"
             )),
-            (None, _) if self.options.local_time => output::warning(ONLY_GENERATED),
-            (None, Some(doubt)) => output::warning(doubt),
-            (None, None) if self.assumes_utc => output::warning(UTC),
-            (None, None) => {}
+            None if self.options.local_time => return output::warning(ONLY_GENERATED),
+            None if self.assumes_utc && mismatch.is_none() => output::warning(UTC),
+            None => {}
         }
+        mismatch.into_iter().for_each(output::warning);
     }
 }
 
 /// Returns the lines of `.env` that declare a zone.
 pub(super) fn setting(zone: &str) -> String {
-    format!(
-        "\n# The zone of the times that the tables store without one. `Local` is that of the process.\n\
-         DB_TIME_ZONE={zone}\n"
-    )
+    format!("\n# The zone of the times that the tables store without one.\nDB_TIME_ZONE={zone}\n")
+}
+
+/// Returns the name or the offset of this machine's zone.
+pub(super) fn local_name() -> Option<String> {
+    "Local".parse::<Zone>().ok()?.name()
+}
+
+/// Replaces each `Local` among the zones of a URL by the name of this machine's zone.
+pub(super) fn without_local(url: &str) -> String {
+    let Some((address, parameters)) = url.split_once('?') else { return url.to_owned() };
+    let named = |parameter: &str| {
+        let (name, value) = parameter.split_once('=')?;
+        let is_zone = name.eq_ignore_ascii_case("loc") || name.to_lowercase().ends_with("zone");
+        let zone = (is_zone && is_local(value)).then(local_name)??;
+        Some(format!("{name}={}", zone.replace('+', "%2B")))
+    };
+    let parameters = parameters.split('&').map(|it| named(it).unwrap_or_else(|| it.to_owned()));
+    format!("{address}?{}", Vec::from_iter(parameters).join("&"))
 }

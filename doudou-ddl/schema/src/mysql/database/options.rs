@@ -99,13 +99,13 @@ macro_rules! convert {
                     tls_key: options.tls_key,
                     connect_timeout: options.connect_timeout,
                     lock_wait_timeout: options.lock_wait_timeout,
-                    $($unset: None,)*
+                    $($unset: Default::default(),)*
                 }
             }
         }
     };
 }
-convert!(self, inner, client_zone, session_zone);
+convert!(self, inner, client_zone, session_zone, declaration);
 convert!(inner, self);
 
 impl FromStr for Tls {

@@ -1,6 +1,6 @@
 //! The time zone of the session. It is that of the ORM's sessions, so both compute the same values.
 
-use doudou_connect::mysql::zone;
+use doudou_connect::mysql::{zone, zone_mismatch};
 
 use super::Connection;
 use crate::lexer::{self, Syntax};
@@ -42,7 +42,15 @@ impl Connection {
         self.session.clock.as_ref().is_some_and(|clock| !clock.is_wrong)
     }
 
-    pub(crate) async fn zone_doubt(&mut self) -> Option<String> {
-        zone::doubt(&mut self.batcher, &self.target).await
+    pub(crate) fn double_shift(&self, sql: &str) -> Option<String> {
+        self.session.clock.as_ref()?.double_shift(sql)
+    }
+
+    pub(crate) fn is_in_utc(&self) -> bool {
+        self.session.clock.as_ref().is_none_or(|clock| clock.offsets == ["+00:00"])
+    }
+
+    pub(crate) async fn zone_mismatch(&mut self) -> Option<String> {
+        zone_mismatch(&mut self.batcher, &self.session, &self.target).await
     }
 }

@@ -21,6 +21,15 @@ pub(super) async fn wrong_zone(Review { connection, pass, .. }: Review<'_>) -> F
     Ok(findings.collect())
 }
 
+/// Finds those that convert a clock which is already replaced by that of the declared zone.
+pub(super) async fn double_shift(Review { connection, pass, .. }: Review<'_>) -> Findings {
+    let findings = formulas(&pass.survey).filter_map(|(task, Formula { column, sql, .. })| {
+        let text = format!("fill `{column}`: {}", connection.double_shift(sql)?);
+        Some(Finding::of_table(&task.table, text))
+    });
+    Ok(findings.collect())
+}
+
 /// Finds those that are wrong for the rows of a writer in another zone.
 pub(super) async fn writers_zone(Review { connection, pass, .. }: Review<'_>) -> Findings {
     let mut findings = Vec::new();

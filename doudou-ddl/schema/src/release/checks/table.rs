@@ -176,6 +176,13 @@ pub(super) const CHECKS: &[Check] = &[
         test: Test::Database(Phase::Plan, |review| Box::pin(clocks::wrong_zone(review))),
     },
     Check {
+        name: "double-shift",
+        finds: "A `fill` with a `CONVERT_TZ` of `now()`, where `now()` is replaced by the time of the declared zone.",
+        command: WARNING,
+        service: WARNING,
+        test: Test::Database(Phase::Plan, |review| Box::pin(clocks::double_shift(review))),
+    },
+    Check {
         name: "writers-zone",
         finds: "A `fill` whose trigger computes local times in the zone of each writer.",
         command: WARNING,

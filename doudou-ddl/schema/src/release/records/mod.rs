@@ -4,6 +4,7 @@ pub mod history;
 pub(crate) mod identity;
 pub mod protection;
 pub(crate) mod store;
+pub mod zones;
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
@@ -136,7 +137,7 @@ pub async fn add_reader(
 }
 
 /// Deletes the records of the external reader or service called `name`, or of the version with that
-/// short id. Returns their labels. A version that is still running will record itself again.
+/// short id. A service loses its time zone too. Returns their labels. A version that is still running will record itself again.
 ///
 /// # Errors
 /// No record has that name or id, or a query fails.
@@ -149,10 +150,24 @@ pub async fn forget(connection: &mut Connection, name: &str) -> Result<Vec<Strin
             labels.push(version.label());
         }
     }
+    labels.extend(zones::forget(connection, name).await?);
     if labels.is_empty() {
         return Err(Error::Options(format!(
             "no reader, service or version is recorded as `{name}`; `{Program} versions` lists them"
         )));
+    }
+    history::note(connection, &format!("forget {}", labels.join(", "))).await.map(|()| labels)
+}
+
+/// Deletes the recorded time zone of a service, so that its next start records another. Returns the
+/// labels of the records.
+///
+/// # Errors
+/// The service has no recorded zone, or a query fails.
+pub async fn forget_zone(connection: &mut Connection, service: &str) -> Result<Vec<String>, Error> {
+    let labels = zones::forget(connection, service).await?;
+    if labels.is_empty() {
+        return Err(Error::Options(format!("no time zone is recorded for a service `{service}`")));
     }
     history::note(connection, &format!("forget {}", labels.join(", "))).await.map(|()| labels)
 }

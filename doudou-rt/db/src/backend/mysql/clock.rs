@@ -74,10 +74,9 @@ impl Server {
                 "{problem} the server's time zone, {offsets}, not the declared one; {CURE}"
             ));
         }
-        match clock.correct(sql) {
-            Cow::Owned(corrected) => Some(corrected),
-            Cow::Borrowed(_) => None,
-        }
+        let Cow::Owned(corrected) = clock.correct(sql) else { return None };
+        clock.double_shift(sql).into_iter().for_each(warn_once);
+        Some(corrected)
     }
 
     fn uncorrectable(&self, sql: &str) -> Option<String> {

@@ -45,8 +45,9 @@ async fn connect(target: &ConnectOptions) -> Result<Opened> {
 /// Opens a pool. A first connection finds the TLS mode and the properties of the server.
 pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<Arc<Pool>> {
     let mut first = connect(target).await?;
-    if !options.is_replica {
-        mysql::zone::doubt(&mut first.batcher, target).await.into_iter().for_each(warn_once);
+    if options.checks_zone() {
+        let mismatch = mysql::zone_mismatch(&mut first.batcher, &first.session, target).await;
+        mismatch.into_iter().for_each(warn_once);
     }
     let clock = first.session.clock.take();
     let zone = clock.as_ref().map_or("+00:00", |clock| &clock.session).to_owned();

@@ -6,10 +6,14 @@
 use sqlx::{Executor as _, MySqlConnection, Row as _};
 
 use super::physical::MySqlPhysical;
-use crate::driver::errors::warn_of_session;
+use crate::driver::errors::{warn_of_session, warn_once};
 use crate::sql::tokens::{Kind, Token, is_at};
 
 pub(super) const RELEASE_LOCKS: &str = "DO RELEASE_ALL_LOCKS()";
+
+const OTHER_ZONE: &str = "`SET time_zone` changes the zone of a session, but the ORM still converts \
+    its times and `now()` for the declared one, so they may be hours off; remove the statement, \
+    and set DB_TIME_ZONE or `time_zone=` in the URL";
 
 /// Returns the session's counts of the statements that can leave state, if the server has them.
 pub(super) async fn counters(physical: &mut MySqlConnection) -> sqlx::Result<Vec<String>> {
@@ -50,6 +54,9 @@ pub(super) fn note(physical: &mut MySqlPhysical, tokens: &[Token<'_>], is_pinned
         } else if is_set && depth == 0 && (at == 1 || is(at - 1, ",")) {
             let name = tokens[at..].iter().find(|name| !name.is("@ . SESSION LOCAL"));
             if let Some(name) = name.filter(|name| !name.is("GLOBAL PERSIST PERSIST_ONLY")) {
+                if name.name().as_deref() == Some("time_zone") {
+                    warn_once(OTHER_ZONE);
+                }
                 leave(&format!("SET {}", name.text), None);
             }
         } else if token.text.eq_ignore_ascii_case("GET_LOCK") && is(at + 1, "(") {

@@ -140,7 +140,7 @@ pub(super) async fn open(target: &postgres::Options, options: &Options) -> Resul
         let warning = refuse_or_warn(options.allow_unsafe_topology, problem, way_out);
         first.warnings.push(warning.map_err(|error| Error::Config(error.to_string()))?);
     }
-    let doubts = settings::check(&mut first.connection, &target).await;
+    let doubts = settings::check(&mut first.connection, &target, options.checks_zone()).await;
     let doubts = doubts.map_err(|error| Error::Connection(postgres::describe(&error)))?;
     for warning in first.warnings.iter().chain(&doubts) {
         doudou_text::log!(WARN, "{warning}");

@@ -1,7 +1,7 @@
 //! Configures each new session of a pool, and warns about database settings that would change query
 //! results.
 
-use doudou_connect::postgres::{Options, zone};
+use doudou_connect::postgres::{Options, zone_mismatch};
 use doudou_model::postgres::names::string;
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 
@@ -97,9 +97,13 @@ async fn reset_except(physical: &mut PgConnection, names: &str) -> sqlx::Result<
 pub(super) async fn check(
     physical: &mut PgConnection,
     target: &Options,
+    checks_zone: bool,
 ) -> sqlx::Result<Vec<String>> {
     set_zone(physical, target).await?;
-    let mut warnings = Vec::from_iter(zone::doubt(physical, target).await);
+    let mut warnings = Vec::new();
+    if checks_zone {
+        warnings.extend(zone_mismatch(physical, target).await);
+    }
     if target.schema.is_none()
         && let Ok(Some(hidden)) = text(physical, HIDDEN_OPERATORS).await
     {

@@ -12,6 +12,7 @@ mod readable;
 pub(super) mod release;
 pub(super) mod running;
 mod steps;
+mod zone;
 
 use std::time::Duration;
 
@@ -29,6 +30,7 @@ use self::readable::Doubt;
 use self::steps::Step;
 use super::handle::Db;
 use crate::backend;
+use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
 use crate::options::SyncMode;
 use crate::table::Tables;
@@ -198,6 +200,7 @@ impl Db {
     async fn run_sync(&self, sync: &mut Sync, steps: Vec<Step>) -> Result<()> {
         let settings = &self.0.shared.options;
         let mut connection = self.admin().await?;
+        let zone = self.compare_zone(&mut connection, sync).await?;
         sync.restraint = if protection::is_on(&mut connection).await.map_err(failed)? {
             sync.release.stand_back();
             Some(Restraint::Protected { prefix: settings.prefix.clone() })
@@ -237,6 +240,7 @@ impl Db {
         write_own_defaults(sync.tables, &survey);
         sync.conclude(&survey, has_failed, settings.window());
         if sync.release.is_recorded() {
+            zone.record(&mut connection).await.map_err(failed)?.into_iter().for_each(warn_once);
             sync.release.mark_running(&mut connection).await.map_err(failed)?;
             sync.heartbeat = Some(sync.release.heartbeat(&connection));
         }

@@ -43,6 +43,9 @@ impl Db {
     /// `service` must stay the same in all versions. Two builds with the same `version` but
     /// different tables count as different versions.
     ///
+    /// On a server, the service's time zone is recorded too. A later start with other offsets fails
+    /// with [`Error::Config`].
+    ///
     /// A change that cannot be made safe is an [`Error::Schema`] that names the safe steps. An account
     /// that cannot write the record gets a warning, and changes nothing that another version may need.
     ///

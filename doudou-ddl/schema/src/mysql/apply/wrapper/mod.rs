@@ -59,8 +59,7 @@ pub(crate) async fn assign(connection: &mut Connection, table: &Altered) -> Resu
         return Ok(());
     }
     // A tool works in the server's zone, in the one that its command sets, or in UTC.
-    let is_session_in_utc =
-        connection.session.clock.as_ref().is_none_or(|it| it.offsets == ["+00:00"]);
+    let is_session_in_utc = connection.is_in_utc();
     let is_in_utc = is_session_in_utc
         && (wrapper.mentions("time_zone") || !connection.rows(IS_UTC.to_owned()).await.is_empty());
     let server = &connection.server().clone();

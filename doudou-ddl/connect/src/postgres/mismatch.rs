@@ -1,0 +1,93 @@
+//! Compares the time zone with that of other sessions, and with the newest rows.
+
+use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
+
+use super::Options;
+use super::zone::rules;
+use crate::Zone;
+use crate::mismatch::{Mismatch, STAMPS};
+
+/// A query for the time zone that other clients get by default.
+///
+/// It returns the setting of the role or the database, if there is one. sqlx's own zone hides the
+/// server's default, so `log_timezone` is the fallback. That is only a guess, so it is used only
+/// if a `date` or `timestamp` column has a default, which may be `now()` and depend on the zone.
+const USUAL_ZONE: &str = "\
+    SELECT coalesce((\
+        SELECT split_part(setting, '=', 2) \
+        FROM pg_catalog.pg_db_role_setting, unnest(setconfig) AS setting \
+        WHERE setting ILIKE 'TimeZone=%' AND setrole IN (0, quote_ident(session_user)::regrole) \
+        AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database())) \
+        ORDER BY setrole DESC, setdatabase DESC LIMIT 1\
+    ), (\
+        SELECT current_setting('log_timezone') FROM pg_catalog.pg_attrdef \
+        JOIN pg_catalog.pg_attribute ON attrelid = adrelid AND attnum = adnum \
+        WHERE atttypid IN ('date'::regtype, 'timestamp'::regtype) LIMIT 1))";
+
+/// A query for the columns of times without a zone. Those with a default come first.
+const TIME_COLUMNS: &str = "\
+    SELECT concat(relname, '.', attname) FROM pg_catalog.pg_attribute \
+    JOIN pg_catalog.pg_class ON pg_class.oid = attrelid \
+    WHERE (atttypid = 'timestamp'::regtype OR atttypid = 'date'::regtype AND atthasdef) \
+    AND relkind IN ('r', 'p') AND NOT relispartition AND pg_table_is_visible(attrelid) \
+    ORDER BY NOT atthasdef, relname, attnum";
+
+/// Returns a warning if they contradict the zone, unless it is confirmed. A failed query is no sign.
+pub async fn zone_mismatch(connection: &mut PgConnection, options: &Options) -> Option<String> {
+    let zone = &match &options.time_zone {
+        None => Zone::UTC,
+        Some(name) if let Some(zone) = rules(name) => zone,
+        Some(name) => {
+            return Some(format!(
+                "the rules of `TimeZone={name}` are unknown, so a `DateTime` in a `timestamp` column \
+                 is in UTC; write a name such as Europe/Berlin"
+            ));
+        }
+    };
+    if options.declaration.confirms(zone) {
+        return None;
+    }
+    let mut mismatch = Mismatch::new(zone, &options.declaration);
+    let usual = text(connection, USUAL_ZONE.to_owned()).await;
+    if let Some(usual) = usual.filter(|it| rules(it).is_none_or(|it| !it.agrees_with(zone))) {
+        let follow = format!(
+            "If other programs store that time, write `TimeZone={usual}` in the URL{}.",
+            mismatch.unsetting()
+        );
+        let own = options.time_zone.as_deref().unwrap_or("UTC");
+        let keep = format!("If they store {own}, give the database that `TimeZone`.");
+        mismatch.add(format!("other sessions get the time zone {usual}"), [follow, keep]);
+    }
+    mismatch.add_rows(newest_times(connection).await.unwrap_or_default());
+    if mismatch.is_empty() {
+        return None;
+    }
+    let rows = connection.fetch_all(TIME_COLUMNS).await.unwrap_or_default();
+    let columns = Vec::from_iter(rows.iter().filter_map(|row| row.try_get(0).ok()));
+    // Most databases have only `timestamptz`, which is the same in every zone.
+    (options.time_zone.is_none() || !columns.is_empty()).then(|| mismatch.text(&columns))
+}
+
+async fn text(connection: &mut PgConnection, sql: String) -> Option<String> {
+    connection.fetch_all(AssertSqlSafe(sql)).await.ok()?.first()?.try_get(0).ok()?
+}
+
+/// Reads the last row of each of up to 32 tables. Returns its time in minutes from now in UTC.
+async fn newest_times(connection: &mut PgConnection) -> Option<Vec<(String, i64)>> {
+    let newest = format!(
+        "SELECT string_agg(format('(SELECT %L, (extract(epoch FROM %I - timezone(''UTC'', now())) / 60)::int8 \
+         FROM %s ORDER BY %I DESC LIMIT 1)', concat(source, '.', stamp), stamp, source, id), ' UNION ALL ') \
+         FROM (SELECT conrelid::regclass AS source, k.attname AS id, min(a.attname::text) AS stamp \
+         FROM pg_catalog.pg_constraint \
+         JOIN pg_catalog.pg_attribute k ON k.attrelid = conrelid AND ARRAY[k.attnum] = conkey \
+         JOIN pg_catalog.pg_attribute a ON a.attrelid = conrelid \
+         WHERE contype = 'p' AND k.atttypid IN ('int4'::regtype, 'int8'::regtype) \
+         AND a.atttypid = 'timestamp'::regtype AND a.attname::text ~* '{STAMPS}' \
+         AND pg_table_is_visible(conrelid) AND has_table_privilege(conrelid, 'SELECT') \
+         GROUP BY 1, 2 LIMIT 32) AS tables"
+    );
+    // A table that is being changed must not delay the start.
+    let sql = format!("SET LOCAL lock_timeout = 200; {}", text(connection, newest).await?);
+    let rows = connection.fetch_all(AssertSqlSafe(sql)).await.ok()?;
+    Some(rows.iter().filter_map(|row| Some((row.try_get(0).ok()?, row.try_get(1).ok()?))).collect())
+}

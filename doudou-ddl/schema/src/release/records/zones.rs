@@ -1,0 +1,193 @@
+//! Records the time zone in which each service stores its times.
+//!
+//! A record is a row of `doudou_steps`. Earlier releases skip its `kind`, and write none. So a
+//! service with a started version but without a record has last run on such a release.
+
+use doudou_connect::{Declaration, Target, Zone};
+use serde::{Deserialize, Serialize};
+
+use super::store;
+use crate::declared::names::{STEPS, VERSIONS};
+use crate::plan::Error;
+use crate::release::model::version::{READER, UNRECORDED, fingerprint};
+use crate::{Connection, Program};
+
+/// The value of the column `kind`.
+const ZONE: &str = "zone";
+
+/// The program that compares its zone with the records.
+#[derive(Debug, Clone, Copy)]
+pub struct Caller<'a> {
+    /// The name of the service. It is empty for a command, and for a service without versions.
+    pub service: &'a str,
+    /// The prefix of its tables.
+    pub prefix: &'a str,
+    /// Whether its package has the edition.
+    pub has_edition: bool,
+}
+
+/// The zone of a service with one table prefix.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Record {
+    service: String,
+    prefix: String,
+    /// The zone's label.
+    zone: String,
+}
+
+impl Record {
+    fn name(&self) -> String {
+        format!("doudou_{ZONE}_{}", fingerprint(&[&self.service, &self.prefix]))
+    }
+}
+
+/// The result of [`compare`].
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Comparison {
+    /// The reason why the service must not start.
+    pub refusal: Option<String>,
+    /// The doubts that don't stop it.
+    pub warnings: Vec<String>,
+    /// The record to write, and whether it replaces one.
+    pending: Option<(Record, bool)>,
+}
+
+/// Compares the zone of `target`, to which `connection` leads, with the recorded ones.
+///
+/// # Errors
+/// A query fails.
+pub async fn compare(
+    connection: &mut Connection,
+    target: &Target,
+    caller: Caller<'_>,
+) -> Result<Comparison, Error> {
+    let mut comparison = Comparison::default();
+    let Some(declaration) = target.declaration() else { return Ok(comparison) };
+    let zone = &target.zone().unwrap_or(Zone::UTC);
+    let Caller { service, prefix, has_edition } = caller;
+    let wanted = Record { service: service.into(), prefix: prefix.into(), zone: zone.label() };
+    let is_utc = zone.is_utc() && !connection.converts_times();
+    let ignored = declaration.only_parameters().filter(|_| !has_edition && !is_utc);
+    // A service records its zone before it counts as started, so the order of these reads matters.
+    let started = if ignored.is_some() { started_services(connection).await? } else { Vec::new() };
+    let records = read(connection).await?;
+
+    let (own, others): (Vec<_>, Vec<_>) = records.iter().partition(|it| it.name() == wanted.name());
+    let earlier = started.iter().find(|name| records.iter().all(|it| it.service != **name));
+    match (own.first(), ignored.zip(earlier)) {
+        (Some(own), _) if !zone.fits_label(&own.zone) => {
+            comparison.refusal = Some(refusal(own, declaration, zone));
+        }
+        (None, Some((parameters, earlier))) => {
+            comparison.warnings.push(ambiguity(earlier, &parameters, zone));
+        }
+        (own, _) if service.is_empty() || own.is_some_and(|own| **own == wanted) => {}
+        (own, _) => comparison.pending = Some((wanted, own.is_some())),
+    }
+    let others =
+        others.iter().filter(|it| !zone.fits_label(&it.zone) && !declaration.confirms(zone));
+    comparison.warnings.extend(others.map(|Record { service, zone: stored, .. }| {
+        format!(
+            "the service `{service}` stores times in {stored}, but here the time zone is {}. If both \
+             use the same tables, declare the same zone; otherwise set DB_TIME_ZONE_CONFIRMED={zone}",
+            declaration.describe(zone)
+        )
+    }));
+    Ok(comparison)
+}
+
+fn refusal(
+    Record { service, zone: stored, .. }: &Record,
+    own: &Declaration,
+    zone: &Zone,
+) -> String {
+    format!(
+        "the service `{service}` has stored its times in {stored}, but the time zone is now {}. \
+         Restore the zone, or convert the rows as docs/reference/time-zones.md#change-the-zone \
+         shows. Once they are in the new zone, confirm that with `{Program} forget --zone {service}`",
+        own.describe(zone)
+    )
+}
+
+fn ambiguity(service: &str, parameters: &str, zone: &Zone) -> String {
+    format!(
+        "the service `{service}` may have rows of doudou 0.1.10, which are in UTC although the URL \
+         has {parameters}; later versions obey that, and store {zone}. If the rows are in UTC, \
+         remove {parameters} from the URL, and set DB_TIME_ZONE=UTC. If they were written as the \
+         URL says, keep it, and set DB_TIME_ZONE={zone}"
+    )
+}
+
+impl Comparison {
+    /// Records the zone, unless it is recorded already or in doubt. Returns a warning if the record
+    /// can't be written.
+    ///
+    /// # Errors
+    /// A query fails, or an instance that starts at the same time has recorded another zone.
+    pub async fn record(&self, connection: &mut Connection) -> Result<Option<String>, Error> {
+        let Some((record, replaces)) = &self.pending else { return Ok(None) };
+        let name = record.name();
+        let state = connection.dialect().string(&serde_json::to_string(record).unwrap_or_default());
+        let sql = match replaces {
+            true => format!("UPDATE {STEPS} SET state = {state} WHERE name = '{name}'"),
+            false => format!(
+                "INSERT INTO {STEPS} (name, kind, state) VALUES ('{name}', '{ZONE}', {state})"
+            ),
+        };
+        let Err(error) = store::write(connection, sql).await else { return Ok(None) };
+        let is_same = |zone: &str| {
+            zone == record.zone || zone.parse().is_ok_and(|it: Zone| it.fits_label(&record.zone))
+        };
+        match read(connection).await?.iter().find(|it| it.name() == name) {
+            Some(other) if is_same(&other.zone) => Ok(None),
+            Some(Record { service, zone, .. }) => Err(Error::Options(format!(
+                "another instance of `{service}` stores times in {zone}, not in {}; declare the \
+                 same time zone for all",
+                record.zone
+            ))),
+            None => Ok(Some(format!("the time zone is not recorded: {error}"))),
+        }
+    }
+}
+
+/// Deletes the zones of a service. Returns a label for each.
+pub(super) async fn forget(
+    connection: &mut Connection,
+    service: &str,
+) -> Result<Vec<String>, Error> {
+    let mut labels = Vec::new();
+    for record in read(connection).await?.iter().filter(|record| record.service == service) {
+        let sql = format!("DELETE FROM {STEPS} WHERE name = '{}'", record.name());
+        store::write(connection, sql).await?;
+        labels.push(format!("the time zone {} of {service}", record.zone));
+    }
+    Ok(labels)
+}
+
+async fn read(connection: &mut Connection) -> Result<Vec<Record>, Error> {
+    let query = format!("SELECT state FROM {STEPS} WHERE kind = '{ZONE}' ORDER BY name");
+    let states = column(connection, STEPS, &query).await?;
+    Ok(states.iter().filter_map(|state| serde_json::from_str(state).ok()).collect())
+}
+
+async fn started_services(connection: &mut Connection) -> Result<Vec<String>, Error> {
+    let query = format!(
+        "SELECT DISTINCT service FROM {VERSIONS} WHERE has_started = 1 AND service <> '' \
+         AND name NOT IN ('{READER}', '{UNRECORDED}') ORDER BY service"
+    );
+    column(connection, VERSIONS, &query).await
+}
+
+/// Returns the values of a query on a table that may not exist.
+async fn column(
+    connection: &mut Connection,
+    table: &str,
+    query: &str,
+) -> Result<Vec<String>, Error> {
+    if !store::exists(connection, table).await? {
+        return Ok(Vec::new());
+    }
+    let rows = connection.query("reading the recorded time zones", query).await?;
+    Ok(rows.into_iter().flatten().flatten().collect())
+}

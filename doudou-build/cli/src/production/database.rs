@@ -1,12 +1,15 @@
 //! The databases that a service has drivers for, and the one that a profile gives it.
 
-use doudou_connect::{Chosen, Target, Variable};
+use std::path::Path;
+
+use doudou_connect::settings::{TIME_ZONE, is_local};
+use doudou_connect::{Chosen, Declaration, Target, Variable};
 use doudou_schema::Kind;
 use doudou_text::dotenv::Profile;
 
 use super::settings::Settings;
 use crate::outcome::{Result, failure};
-use crate::project::Package;
+use crate::project::{Package, Workspace};
 use crate::{files, output};
 
 /// The features of doudou-rt that link each driver. The best database for production comes first.
@@ -42,6 +45,28 @@ pub(super) fn warn_of_missing_driver(package: &Package, settings: &Settings) {
              build its image, run `cargo add -p {name} doudou-rt --features {}`",
             features[0],
             name = package.name,
+        ));
+    }
+}
+
+/// Warns if a profile takes its time zone from the process, which is UTC in a container without `TZ`.
+pub(super) fn warn_of_local_zone(workspace: &Workspace, package: &Package, settings: &Settings) {
+    let is_local = match chosen(package, settings) {
+        Some(Chosen { target, .. }) => target.declaration().is_some_and(Declaration::is_local),
+        None => settings.value(TIME_ZONE.about.name).is_some_and(is_local),
+    };
+    let sets_zone = |folder: &Path| {
+        let text = std::fs::read_to_string(folder.join("Dockerfile")).unwrap_or_default();
+        let mut code = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+        code.any(|line| line.split([' ', '\t', '=']).any(|word| word == "TZ"))
+    };
+    let folders = [package.folder(), &workspace.root];
+    if is_local && settings.value("TZ").is_none() && !folders.into_iter().any(sets_zone) {
+        output::warning(format_args!(
+            "{} takes the database's time zone from its process (`Local`), which is UTC in a \
+             container without TZ; set DB_TIME_ZONE in .env to the zone's name, such as \
+             Asia/Shanghai",
+            package.name
         ));
     }
 }

@@ -117,6 +117,7 @@ impl<'a> System<'a> {
         for service in system.chosen() {
             service.settings.warn();
             database::warn_of_missing_driver(service.package, &service.settings);
+            database::warn_of_local_zone(workspace, service.package, &service.settings);
             let long = service.package.folder().join(".env.production");
             if requested.is_none() && default == PRODUCTION && long.is_file() {
                 let file = files::shown(&long);

@@ -72,3 +72,27 @@ fn a_database_without_a_driver_gets_the_command_that_adds_it() {
         assert!(!folder.run(0, &format!("{cure} && doudou push -r team")).contains("no driver"));
     }
 }
+
+#[test]
+fn a_local_time_zone_without_tz_is_warned_of() {
+    const URL: &str = "DATABASE_URL=mysql://a/b?loc=Local";
+    for (settings, warns) in [
+        (URL, true),
+        ("DATABASE_URL=jdbc:mysql://a/b", true),
+        ("DB_TIME_ZONE=Local", true),
+        (&format!("{URL}\nTZ=Asia/Shanghai"), false),
+        (&format!("{URL}\nDB_TIME_ZONE=Asia/Shanghai"), false),
+    ] {
+        let folder = Folder::project("shop");
+        folder.write(".env.prod.local", settings);
+        for command in ["doudou push -r team", "doudou manifests"] {
+            assert_eq!(
+                folder.run(0, command).contains("without TZ"),
+                warns,
+                "{command}: {settings}"
+            );
+        }
+        folder.run(0, "echo 'ENV TZ=Asia/Shanghai' >>Dockerfile");
+        assert!(!folder.run(0, "doudou push -r team").contains("without TZ"));
+    }
+}

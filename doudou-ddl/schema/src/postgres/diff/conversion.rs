@@ -4,6 +4,7 @@
 //! which needs no knowledge of the two types.
 
 use super::Diff;
+use super::zone::Local;
 use crate::declared::reading::{UUID, is_parsed_text};
 use crate::declared::{Column, Type as Rust};
 use crate::lexer::{self, is_at};
@@ -20,8 +21,8 @@ pub(super) struct Conversion {
     casts: [String; 2],
     /// The server's time zone as SQL, if it isn't UTC and only one of the types follows it.
     pub(super) zone: Option<String>,
-    /// The declared time zone as SQL, if a local time becomes an instant or the reverse.
-    local: Option<String>,
+    /// The declared time zone, if a local time becomes an instant or the reverse.
+    local: Option<Local>,
     /// Whether every value stays as it is.
     pub(super) is_exact: bool,
     pub(super) rewrites: bool,
@@ -119,7 +120,7 @@ impl Diff<'_> {
         let local = self.declared_zone().filter(|_| crosses && has_local && !stays_naive);
         let widens = if stays { Some(true) } else { widens(&old, new).filter(|_| local.is_none()) };
         let zone = (crosses && local.is_none())
-            .then(|| self.declared_zone().or_else(|| self.server_zone()))
+            .then(|| self.declared_zone().map(|zone| zone.sql).or_else(|| self.server_zone()))
             .flatten();
         Conversion {
             casts: [self.casts(&old, new), self.casts(new, &old)],
@@ -133,20 +134,15 @@ impl Diff<'_> {
         }
     }
 
-    /// Returns the declared zone as an operand of `AT TIME ZONE`, where a number would count westward.
-    fn declared_zone(&self) -> Option<String> {
-        let zone = self.options.declared_zone.as_ref()?;
-        Some(
-            zone.parse::<f64>()
-                .map_or_else(|_| string(zone), |it| format!("INTERVAL '{it} hours'")),
-        )
+    fn declared_zone(&self) -> Option<Local> {
+        self.options.declared_zone.as_deref().map(Local::new)
     }
 
     /// Returns a default that reads the clock as the service's sessions compute it, if that differs.
     pub(super) fn local_default(&self, ty: &Type, default: &str) -> Option<String> {
         const CLOCKS: &str = "NOW CURRENT_TIMESTAMP LOCALTIMESTAMP CURRENT_DATE CLOCK_TIMESTAMP \
                               STATEMENT_TIMESTAMP TRANSACTION_TIMESTAMP LOCALTIME";
-        let zone = self.declared_zone().filter(|_| is_local(ty))?;
+        let zone = self.declared_zone().filter(|_| is_local(ty))?.sql;
         let tokens = Vec::from_iter(lexer::code(default, doudou_model::postgres::lex::SYNTAX));
         // These expect an instant, as in `now() AT TIME ZONE 'utc'`.
         if tokens.iter().any(|token| token.is("AT TIMEZONE EPOCH")) {
@@ -231,9 +227,11 @@ impl Conversion {
 
     /// Turns a local time of the type `ty` into an instant, or the reverse.
     fn shifted(&self, value: String, ty: &Type) -> String {
-        let Some(zone) = &self.local else { return value };
-        let cast = if is_instant(ty) { "" } else { "::timestamp" };
-        format!("({value}{cast} AT TIME ZONE {zone})")
+        match &self.local {
+            None => value,
+            Some(zone) if is_instant(ty) => zone.local_time(&value),
+            Some(zone) => zone.instant(&value),
+        }
     }
 
     /// Returns the value of a column as an array of labels.
@@ -292,7 +290,10 @@ impl Conversion {
 
     /// Returns the condition under which the value of a column changes.
     pub(super) fn changes(&self, column: &str) -> String {
-        let changes = self.changes_in_utc(column);
+        let mut changes = self.changes_in_utc(column);
+        let local = if is_instant(&self.old) { self.value(column) } else { column.to_owned() };
+        let moves = self.local.as_ref().filter(|_| !self.wraps).and_then(|zone| zone.moves(&local));
+        changes.extend(moves.map(|moves| format!(" OR {moves}")));
         let Some(zone) = &self.zone else { return changes };
         let instant = if is_instant(&self.old) { column.to_owned() } else { self.value(column) };
         format!("{changes} OR {instant} AT TIME ZONE {zone} <> {instant} AT TIME ZONE 'UTC'")

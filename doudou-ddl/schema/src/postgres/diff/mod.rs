@@ -14,6 +14,7 @@ mod placement;
 mod rows;
 mod step;
 mod tables;
+mod zone;
 
 use std::collections::{HashMap, HashSet};
 

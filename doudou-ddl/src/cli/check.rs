@@ -53,13 +53,11 @@ struct ExternalDrift {
 impl ExternalDrift {
     /// Plans as if the project owned all tables, because only a planner sees every difference.
     async fn find(compared: &mut Compared<'_>) -> Result<Self, Failure> {
-        let Compared { release, connection, declared, .. } = compared;
+        let Compared { release, connection, declared, pass, .. } = compared;
         if release.external_tables.is_empty() {
             return Ok(Self::default());
         }
-        let mut owner = release.clone();
-        owner.external_tables.clear();
-        let pass = owner.plan(connection, &[]).await;
+        let pass = release.as_owner(&pass.survey).plan(connection, &[]).await;
         let pass = pass.map_err(|error| failure(&error, &declared.places))?;
         if pass.is_empty() && !pass.is_refused() {
             return Ok(Self::default());

@@ -5,6 +5,7 @@
 //! looks for unmanaged objects.
 
 pub(crate) mod former;
+mod local_times;
 mod triggers;
 pub(crate) mod unmanaged_objects;
 pub(crate) mod visibility;
@@ -156,6 +157,7 @@ impl Release {
         }
         facts.actual = self.describe(connection, &facts.wanted).await?;
         former::choose_former_names(&mut facts.wanted, &facts.actual);
+        self.fit_local_times(connection, &mut facts);
         let may_fill =
             |own: &Table| facts.table_of(own).is_some_and(|actual| may_fill(own, actual));
         if facts.wanted.iter().any(may_fill) {

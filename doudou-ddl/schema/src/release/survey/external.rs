@@ -5,11 +5,11 @@
 
 use crate::Program;
 use crate::matching::is_listed;
-use crate::release::Release;
 use crate::release::bridge::Bridge;
 use crate::release::facts::Facts;
 use crate::release::model::difference::Verdict;
 use crate::release::model::usage::former_names;
+use crate::release::{Release, Survey};
 
 const MISSING: &str = "another program owns the table, so run that program's migration, or take the \
     table over: remove it from `external-tables` in Cargo.toml";
@@ -23,6 +23,19 @@ impl Release {
         let mut own = renamed.filter(|own| own.full_name().to_string() == table);
         !self.external_tables.is_empty()
             && (is_listed(table) || own.any(|own| former_names(own).any(|name| is_listed(&name))))
+    }
+
+    /// Returns this sync as if it owned the external tables, to find all their differences.
+    #[must_use]
+    pub fn as_owner(&self, survey: &Survey) -> Self {
+        let mut owner = Self { external_tables: Vec::new(), ..self.clone() };
+        // The fields keep the types that they have taken from those tables.
+        for (own, fitted) in owner.tables.iter_mut().zip(&survey.facts.wanted) {
+            for (field, fitted) in own.columns.iter_mut().zip(&fitted.columns) {
+                field.sql_type.clone_from(&fitted.sql_type);
+            }
+        }
+        owner
     }
 
     /// Returns the cure for a difference in such a table.

@@ -141,17 +141,15 @@ impl Dialect for PostgresDialect {
     }
 
     fn encode(&self, value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
-        // A domain may be based on either type of time. The server keeps the offset for one, and
-        // ignores it for the other. With seconds in the offset, the text is left to the server.
-        if let (Bound::Timestamp(time), Some(Type::Native), Some(zone)) = (&value, ty, &self.zone)
+        // A domain may be based on either type of time, and an external table may have a
+        // `timestamp` for an instant. The offset counts for one type, and is ignored for the other.
+        if let (Bound::Timestamp(time), Some(Type::Native))
+        | (Bound::DateTime(time), Some(Type::DateTime { is_utc: true, .. })) = (&value, ty)
+            && let Some(zone) = &self.zone
             && let Some(offset) = FixedOffset::east_opt(zone.offset_at(time.and_utc().timestamp()))
         {
-            return Ok(time
-                .and_utc()
-                .with_timezone(&offset)
-                .format("%F %T%.6f%::z")
-                .to_string()
-                .into());
+            let local = time.and_utc().with_timezone(&offset);
+            return Ok(local.format("%F %T%.6f%::z").to_string().into());
         }
         forms::encode(value, ty, purpose)
     }

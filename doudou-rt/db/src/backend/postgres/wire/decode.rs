@@ -45,7 +45,7 @@ pub(in super::super) fn decode<'a>(
             let days = i32::from_be_bytes(exactly(bytes)?);
             Content::Date(since_epoch(TimeDelta::days(days.into()))?.date())
         }
-        Wire::Timestamp => {
+        Wire::Timestamp { .. } => {
             let micros = i64::from_be_bytes(exactly(bytes)?);
             Content::DateTime(since_epoch(TimeDelta::microseconds(micros))?)
         }

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use chrono::NaiveTime;
+use chrono::{NaiveDateTime, NaiveTime, TimeDelta};
 use sea_query::Value;
 
 use super::{EPOCH, MICROSECONDS_PER_DAY, Type, Wire, array, numeric};
@@ -93,8 +93,13 @@ pub(super) fn text(text: &str, wire: Wire<'_>, out: &mut Vec<u8>) -> Option<()> 
             let time = parse_date_time(text).ok().filter(|it| it.time() == NaiveTime::MIN)?;
             out.extend(i32::try_from((time - EPOCH).num_days()).ok()?.to_be_bytes());
         }
-        Wire::Timestamp => {
-            out.extend((parse_date_time(text).ok()? - EPOCH).num_microseconds()?.to_be_bytes());
+        Wire::Timestamp { has_zone } => {
+            let time = match with_offset(text) {
+                Some((local, offset)) if has_zone => local.checked_sub_signed(offset)?,
+                Some((local, _)) => local,
+                None => parse_date_time(text).ok()?,
+            };
+            out.extend((time - EPOCH).num_microseconds()?.to_be_bytes());
         }
         Wire::Time | Wire::Interval => integer(microseconds(text)?, wire, out)?,
         // Binary `inet` starts with four bytes: the address family, the prefix length, a flag for
@@ -106,6 +111,14 @@ pub(super) fn text(text: &str, wire: Wire<'_>, out: &mut Vec<u8>) -> Option<()> 
         Wire::Array(element) => array::encode(text, element, out)?,
     }
     Some(())
+}
+
+/// Parses a local time that ends with an offset of the form `+hh:mm:ss`.
+fn with_offset(text: &str) -> Option<(NaiveDateTime, TimeDelta)> {
+    let (local, offset) = text.split_at_checked(text.len().checked_sub("+00:00:00".len())?)?;
+    let length = offset.strip_prefix(['+', '-'])?.parse::<NaiveTime>().ok()? - NaiveTime::MIN;
+    let local = NaiveDateTime::parse_from_str(local, "%F %T%.f").ok()?;
+    Some((local, if offset.starts_with('-') { -length } else { length }))
 }
 
 /// Parses a duration of the form `[-]h:mm:ss.ffffff` into microseconds.

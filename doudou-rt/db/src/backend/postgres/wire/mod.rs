@@ -42,7 +42,9 @@ pub(super) enum Wire<'a> {
     Uuid,
     Date,
     Time,
-    Timestamp,
+    Timestamp {
+        has_zone: bool,
+    },
     Interval,
     Inet,
     /// An array with this element type, which itself has a supported binary format.
@@ -83,8 +85,8 @@ pub(super) fn built_in(oid: u32) -> Option<(Wire<'static>, &'static str)> {
         1043 => (Wire::Text, "varchar"),
         1082 => (Wire::Date, "date"),
         1083 => (Wire::Time, "time"),
-        1114 => (Wire::Timestamp, "timestamp"),
-        1184 => (Wire::Timestamp, "timestamptz"),
+        1114 => (Wire::Timestamp { has_zone: false }, "timestamp"),
+        1184 => (Wire::Timestamp { has_zone: true }, "timestamptz"),
         1186 => (Wire::Interval, "interval"),
         1700 => (Wire::Numeric, "numeric"),
         2278 => (Wire::Text, "void"),

@@ -20,8 +20,8 @@ mod value;
 
 pub use backend::Backend;
 pub use db::{
-    AllTenants, Db, IntoRelated, Load, Many, NoTenant, Page, Parent, Related, Release, Replica,
-    Slice, Sqlx, Tenancy, Tenant, Transaction, children, linked, parent,
+    AllTenants, Db, DbTimeZone, IntoRelated, Load, Many, NoTenant, Page, Parent, Related, Release,
+    Replica, Slice, Sqlx, Tenancy, Tenant, Transaction, children, linked, parent,
 };
 pub use doudou_macros::Value;
 pub use error::{BoxError, Error, Index, Result};

@@ -5,6 +5,7 @@ fn main() {
     doudou_ddl::compile("after");
     doudou_ddl::compile("domains");
     doudou_ddl::compile("legacy");
+    doudou_ddl::compile("moments");
     doudou_ddl::compile("sites");
     doudou_ddl::compile("uuids");
     doudou_ddl::compile("zoned");

@@ -3,6 +3,8 @@
 
 ACTIONLINT=1.7
 CARGO_DENY=0.19.0
+CONNECTOR_J=9.1.0
+GO=1.24
 GRPCURL=1.9
 KUBERNETES=1.34
 MDBOOK=0.5.2
@@ -107,6 +109,17 @@ install_grpc_tools() {
     install_tools mcp
     PATH=$tools/mcp/venv/bin:$PATH install_tools grpc
     PATH=$grpcurl/bin:$PATH type grpcurl &>/dev/null || conda_install "$grpcurl" "grpcurl=$GRPCURL" || true
+}
+
+# Builds the programs of tests/tools/zones. Debian 12's Go is too old for its driver.
+install_zone_clients() {
+    local PATH=$PATH:$cache/go-$GO/bin
+    command -v go >/dev/null || conda_install "$cache/go-$GO" "go-nocgo=$GO"
+    mkdir -p "$tools/zones"
+    go build -C tests/tools/zones -buildvcs=false -o "$tools/zones/go"
+    mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
+        "-Dartifact=com.mysql:mysql-connector-j:$CONNECTOR_J" "-DoutputDirectory=$tools/zones"
+    javac -d "$tools/zones" tests/tools/zones/Client.java
 }
 
 # conda_install FOLDER PACKAGE...

@@ -9,7 +9,7 @@ declare -A PACKAGES=(
     [pg_createcluster]=postgresql [pgbouncer]=pgbouncer [protoc]='protobuf-compiler libprotobuf-dev'
     [pt-online-schema-change]=percona-toolkit [python3]='python3 python3-venv' [script]=bsdutils
     [galera]=galera-4 [patroni]='patroni python3-etcd' [pgpool]=pgpool2 [rsync]=rsync
-    [c++]=g++ [mariadb_config]=libmariadb-dev [pkg-config]=pkgconf
+    [javac]=default-jdk-headless [mvn]=maven [c++]=g++ [mariadb_config]=libmariadb-dev [pkg-config]=pkgconf
     [sqlite3]=sqlite3 [unshare]=util-linux [valgrind]=valgrind [wrk]=wrk
 )
 

@@ -4,7 +4,7 @@
 
 SOAK_PARTS=(benches server simulator growth features layouts sqlx systems manual packaging protocols gateway tokens large-table edits
     routes tools killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers cancels
-    history citus clusters failover replicas direct pooler{,-sqlx} mysql-{8.0,9.6} postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
+    history zones citus clusters failover replicas direct pooler{,-sqlx} mysql-{8.0,9.6} postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
 # The duration of the tests that run until they are stopped, in seconds.
 SOAK=300
 
@@ -68,6 +68,10 @@ soak() {
         PATH=$PATH:/usr/sbin cargo test --manifest-path tests/benches/topics/Cargo.toml --locked --test relay
         ;;
     history) DOUDOU_ROUNDS=10 run_tests distributed --nocapture proof::history ;;
+    zones)
+        install_zone_clients
+        DOUDOU_ZONE_CLIENTS=$tools/zones run_tests orm --ignored --nocapture zones::drivers::
+        ;;
     clusters) run_tests distributed --include-ignored clusters:: ;;
     failover) run_tests distributed --ignored --nocapture --test-threads=1 failover_on_ ;;
     replicas) DOUDOU_PAIRS=10000 run_tests distributed --nocapture --test-threads=1 replicas:: ;;

@@ -11,7 +11,7 @@ use super::project::Project;
 
 const REVERSE: &str = "sync --reverse";
 
-fn list(project: &Project, tables: &str) {
+pub(super) fn list(project: &Project, tables: &str) {
     let list = format!("[package.metadata.doudou]\r\nexternal-tables = [{tables}] # theirs\r\n");
     fs::write(project.root().join("Cargo.toml"), super::package::manifest() + &list).unwrap();
 }

@@ -65,7 +65,7 @@ async fn existing_rows_get_the_local_time() {
             let hours = project.value(&format!("SELECT round({hours}) FROM north_item")).await;
             assert_eq!(hours, "8", "{column}: {}", project.log);
         }
-        assert!(!project.run("sync --reverse --dry-run").ended(0).err.contains("time zone"));
+        assert!(!project.run("sync --reverse --dry-run").ended(0).err.contains("in the future"));
     }
 }
 
@@ -193,15 +193,120 @@ async fn a_plan_names_the_values_that_follow_the_servers_zone() {
         declare(&project, "s: i64, #[dd(default = \"now()\")] t: chrono::DateTime<chrono::Utc>");
         project.run("plan").ended(0).prints("`t` from the server's clock");
         declare(&project, "s: i64, #[dd(fill = \"now()\")] t: chrono::DateTime<chrono::Utc>");
-        assert!(!project.run("sync").ended(0).err.contains("server's clock"), "{}", project.log);
+        assert!(
+            !project.run("sync").ended(0).err.contains("from the server's clock"),
+            "{}",
+            project.log
+        );
 
         let filled = |sql| format!("s: i64, #[dd(fill = {sql:?})] at: chrono::NaiveDateTime");
         declare(&project, &filled("from_unixtime(s)"));
         project.run("plan").ended(0).prints("`from_unixtime` converts times in the server's");
         project.set_edition();
         project.run("sync --allow-drop").ended(1).prints("convert_tz");
+        declare(&project, &filled("convert_tz(now(), @@time_zone, '+08:00')"));
+        project.run("plan").ended(0).prints("'+08:00')` may shift its time twice");
         declare(&project, &filled("convert_tz(from_unixtime(s), @@time_zone, '+08:00')"));
         project.run("sync --allow-drop").ended(0);
         assert_eq!(project.value("SELECT left(concat(at), 19) FROM north_item").await, NOON);
+    }
+}
+
+#[tokio::test]
+async fn a_conversion_on_postgres_keeps_each_instant_or_is_refused() {
+    const LOCAL: &str = "pub at: chrono::NaiveDateTime,";
+    // Each half hour around the changes of the clocks. The skipped hour has no way back.
+    const TIMES: &str = "SELECT row_number() OVER (), at FROM unnest(ARRAY['2026-03-28', \
+        '2026-04-04', '2026-10-24', '2026-10-31']::timestamp[]) AS day, \
+        generate_series(day, day + INTERVAL '3 days', INTERVAL '30 minutes') AS at \
+        WHERE at::timestamptz::timestamp = at";
+    for zone in ["CET", "EET", "Europe/Dublin", "America/New_York", "Australia/Lord_Howe"] {
+        for mut project in Project::on("p").await {
+            project.url += &format!("?TimeZone={zone}");
+            project
+                .begin(LOCAL, &format!("SET TimeZone = '{zone}'; INSERT INTO north_item {TIMES}"))
+                .await;
+            let db = doudou_test_support::orm::connect(&project.url, &[]).await;
+            let read = async || {
+                let all = "SELECT at FROM north_item ORDER BY id";
+                db.query::<chrono::DateTime<chrono::Utc>>(all, ()).await.unwrap()
+            };
+            let before = read().await;
+            declare(&project, "pub at: chrono::DateTime<chrono::Utc>,");
+            project.run("sync").ended(0).prints("with time zone");
+            assert_eq!(read().await, before, "{zone}");
+            declare(&project, LOCAL);
+            project.run("sync").ended(0);
+            assert_eq!(read().await, before, "{zone}");
+        }
+    }
+    for mut project in projects().await.into_iter().filter(|it| it.letter == 'p') {
+        project.begin(LOCAL, "INSERT INTO north_item VALUES (1, '1988-09-11 01:30')").await;
+        declare(&project, "pub at: chrono::DateTime<chrono::Utc>,");
+        project.run("sync").ended(1).prints("--allow-data-loss");
+    }
+}
+
+#[tokio::test]
+async fn an_instant_in_an_external_table_is_no_drift_on_postgres() {
+    for mut project in projects().await.into_iter().filter(|it| it.letter == 'p') {
+        project
+            .begin(
+                "pub at: chrono::NaiveDateTime,",
+                &format!("INSERT INTO north_item VALUES (1, '{NOON}')"),
+            )
+            .await;
+        declare(&project, "pub at: chrono::DateTime<chrono::Utc>,");
+        project.run("check").ended(1);
+        super::ownership::list(&project, "\"item\"");
+        project.run("check").ended(0);
+        project.sql("ALTER TABLE north_item ALTER at TYPE timestamp(0)").await.unwrap();
+        project.run("check").ended(0);
+    }
+}
+
+#[tokio::test]
+async fn each_command_checks_the_zone_until_it_is_confirmed() {
+    for mut project in projects().await.into_iter().filter(|it| it.url.contains("loc=")) {
+        project.begin("pub at: chrono::NaiveDateTime,", "SELECT 1").await;
+        for command in ["check", "plan", "sync", "inspect", "sync --reverse --dry-run"] {
+            let warnings = project.run(command).ended(0).err;
+            assert_eq!(warnings.matches("This affects `north_item.at`").count(), 1, "{warnings}");
+        }
+        std::fs::write(project.root().join(".env"), "DB_TIME_ZONE_CONFIRMED=+08:00").unwrap();
+        assert!(!project.run("check").ended(0).err.contains("zone"), "{}", project.log);
+    }
+}
+
+#[tokio::test]
+async fn a_service_gets_another_zone_once_the_command_has_forgotten_its_own() {
+    for mut project in Project::on("amp").await {
+        declare(&project, "");
+        let plain = project.url.clone();
+        let start = async |zone| {
+            let db = doudou_test_support::orm::connect(&plain, &[("DB_TIME_ZONE", zone)]).await;
+            db.release(doudou_db::Tables::new(&[]), "shop", "1.0.0").await
+        };
+        start("").await.unwrap();
+        project.url += "?TimeZone=Asia/Tokyo";
+        project.run("plan").ended(0).prints("the service `shop` stores times in UTC");
+        start("Asia/Tokyo").await.unwrap_err();
+        project.run("forget --zone shop").ended(0).prints("forgot the time zone UTC of shop");
+        project.run("forget --zone shop").ended(2).prints("no time zone is recorded");
+        // Only the URL declares the zone, and the records now look like those of an earlier release.
+        project.run("versions").ended(0).prints("shop 1.0.0").prints("rows of doudou 0.1.10");
+        start("Asia/Tokyo").await.unwrap();
+        assert!(!project.run("plan").ended(0).err.contains("`shop`"), "{}", project.log);
+        project.run("forget shop").ended(0).prints("the time zone Asia/Tokyo of shop");
+    }
+}
+
+#[tokio::test]
+async fn a_local_zone_in_the_url_is_warned_of_for_a_deployed_profile() {
+    for mut project in Project::on("am").await {
+        declare(&project, "");
+        project.url += "?loc=Local";
+        std::fs::write(project.root().join(".env.prod"), "").unwrap();
+        project.run("--env prod plan").ended(0).prints("the URL asks for the zone of this machine");
     }
 }

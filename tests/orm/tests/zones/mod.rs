@@ -1,5 +1,9 @@
 //! A database with a declared time zone, beside a program that stores local times.
 
+mod drivers;
+mod mismatches;
+mod records;
+
 use std::time::SystemTime;
 
 use chrono::{DateTime, NaiveDate, NaiveDateTime, TimeDelta, Utc};
@@ -146,7 +150,7 @@ async fn a_zone_of_the_session_keeps_true_instants_without_the_servers_tables() 
 }
 
 #[tokio::test]
-async fn a_server_in_another_zone_is_warned_of_until_one_is_declared() {
+async fn a_server_in_another_zone_is_warned_of_until_that_is_declared() {
     needs!(MariaDb);
     let east = mysql_server::private("-east", &["--default-time-zone=+08:00"], &[]);
     let database = Box::leak(Box::new(east)).database("zones").await;
@@ -155,7 +159,8 @@ async fn a_server_in_another_zone_is_warned_of_until_one_is_declared() {
         logged(Db::connect_with(options(&[("DATABASE_URL", url), ("DB_TIME_ZONE", zone)]).unwrap()))
             .await
     };
-    assert_eq!([declared("UTC").await, declared("Asia/Shanghai").await], ["", ""]);
+    assert_eq!(declared("Asia/Shanghai").await, "");
+    assert!(declared("UTC").await.contains("declare the zone as `loc=UTC` in the URL"));
     assert!(declared("").await.contains("the server's clock is at +08:00"));
     assert_eq!(declared("").await, "");
     let confirmed = connect(url, &[("DB_TIME_ZONE", "UTC")]).await;
@@ -184,7 +189,8 @@ async fn rows_from_the_future_are_warned_of() {
         db.insert(at(utc("2026-01-05T00:00:00"))).await.unwrap();
         let log = logged(Db::connect(url)).await;
         assert!(log.contains("`visit.created_at` is 0") && log.contains("DB_TIME_ZONE"), "{log}");
-        assert_eq!(logged(Db::connect(&format!("{url}?TimeZone=UTC"))).await, "");
+        let log = logged(Db::connect(&format!("{url}?TimeZone=UTC"))).await;
+        assert!(log.contains("wrote it, and remove `TimeZone` from the URL"), "{log}");
     }
 }
 
@@ -271,6 +277,102 @@ async fn the_clock_in_a_call_or_a_variable_is_local() {
 }
 
 #[tokio::test]
+async fn sql_that_the_replaced_clock_may_harm_is_warned_of() {
+    for (server, zone) in mysql_server::servers().zip(["+01:00", "+02:00", "+03:00"]) {
+        let database = server.database("zones").await;
+        let shifted = format!("convert_tz(now(), @@time_zone, '{zone}')");
+        let select = format!("SELECT {shifted}");
+        let right = connect(&format!("{}?time_zone={zone}", database.url), &[]).await;
+        assert_eq!(logged(right.execute(&select, ())).await, "");
+        let db = connect(&database.url, &[("DB_TIME_ZONE", zone)]).await;
+        assert!(logged(db.execute(&select, ())).await.contains(&format!("`{shifted}` may shift")));
+    }
+}
+
+#[tokio::test]
+async fn another_zone_for_a_session_is_warned_of() {
+    // The warning is logged once, so one server gets it.
+    for server in mysql_server::servers().take(1) {
+        let database = server.database("zones").await;
+        let session = connect(&database.url, &[]).await.connection().await.unwrap();
+        assert_eq!(logged(session.execute("SET @time_zone = '+08:00'", ())).await, "");
+        let log = logged(session.execute("SET @@session.time_zone = '+08:00'", ())).await;
+        assert!(log.contains("`SET time_zone` changes"), "{log}");
+    }
+}
+
+#[tokio::test]
+async fn a_handler_converts_a_local_time_as_the_orm_does() {
+    let (urls, _guard) = all_urls().await;
+    for url in urls {
+        let db = connect(&url, &[("DB_TIME_ZONE", "Asia/Shanghai")]).await;
+        let zone = db.time_zone();
+        if db.backend() == Backend::Sqlite {
+            assert_eq!(zone.to_string(), "UTC");
+            continue;
+        }
+        assert_eq!(zone.to_string(), "Asia/Shanghai");
+        // Winter, a past summer, its repeated hour and its skipped one.
+        for (local, instant) in [
+            ("2026-01-06T01:30:00", "2026-01-06T01:30:00+08:00"),
+            ("1988-07-01T09:00:00", "1988-07-01T09:00:00+09:00"),
+            ("1988-09-11T01:30:00", "1988-09-11T01:30:00+09:00"),
+            ("1988-04-17T02:30:00", "1988-04-17T03:30:00+09:00"),
+        ] {
+            let converted = zone.to_instant(local.parse().unwrap()).unwrap();
+            assert_eq!(converted.to_rfc3339(), instant);
+            assert_eq!(zone.to_local(&converted.to_utc()), instant[..19].parse().ok());
+            let stored = format!("SELECT TIMESTAMP '{}'", local.replace('T', " "));
+            assert_eq!(db.query::<DateTime<Utc>>(&stored, ()).await.unwrap(), [converted]);
+        }
+        assert_eq!(zone.to_instant(NaiveDateTime::MIN), None);
+    }
+}
+
+#[tokio::test]
+async fn a_jdbc_url_logs_in_with_its_parameters() {
+    for server in mysql_server::servers() {
+        let database = server.database("zones").await;
+        let account =
+            database.account(&format!("GRANT SELECT ON {}.* TO {{}}", database.name)).await;
+        let (login, place) = account.url["mysql://".len()..].split_once('@').unwrap();
+        let (user, _) = login.split_once(':').unwrap();
+        let url = format!("jdbc:mysql://{place}?useUnicode=true&user={user}&password=p@ss+w/rd");
+        let db = Db::connect(&format!("{url}&serverTimezone=GMT%2B8")).await.unwrap();
+        assert!(
+            db.query::<String>("SELECT current_user()", ()).await.unwrap()[0].starts_with(user)
+        );
+        assert_eq!(db.time_zone().to_string(), "+08:00");
+        // No test server has a certificate that the system trusts.
+        fails!(Db::connect(&format!("{url}&verifyServerCertificate=true")), Error::Connection(_));
+    }
+}
+
+#[tokio::test]
+async fn an_instant_fits_the_local_times_of_an_external_table_on_postgres() {
+    needs!(Postgres);
+    let database = postgres_server::servers()[0].database("zones").await;
+    let url = &database.url;
+    in_zone(url, "UTC").await;
+    database.run("ALTER TABLE visit ALTER instant TYPE timestamp").await.unwrap();
+    let tables = TABLES.with_external(&["visit"]);
+    fails!(connect(url, &[]).await.sync(tables), Error::Schema(_), "`instant`");
+    let db = connect(url, &[("DB_TIME_ZONE", "Asia/Shanghai")]).await;
+    db.release(tables, "shop", "1.0.0").await.unwrap();
+    agrees(&db, &Db::connect(&format!("{url}?TimeZone=Asia/Shanghai")).await.unwrap()).await;
+
+    let time = utc("2003-01-01T00:00:00");
+    let row = |day| {
+        Insert::new([visit::LOCAL.set(time + TimeDelta::days(day)), visit::INSTANT.set(time)])
+    };
+    db.insert_many([row(0), row(1)]).await.unwrap();
+    db.upsert_many([row(1), row(2)], visit::unique::LOCAL_IDX).await.unwrap();
+    assert_eq!(db.count(visit::INSTANT.is_in([time, time + SHANGHAI])).await.unwrap(), 3);
+    let stored = "SELECT DISTINCT instant::text FROM visit WHERE extract(year FROM local) = 2003";
+    assert_eq!(database.column(stored).await, ["2003-01-01 08:00:00"]);
+}
+
+#[tokio::test]
 async fn offsets_and_domains_on_postgres_mean_what_the_server_means() {
     needs!(Postgres);
     let database = postgres_server::servers()[0].database("zones").await;
@@ -310,7 +412,7 @@ async fn jobs_and_versions_keep_their_times_when_a_zone_is_declared() {
             assert_recent(DateTime::from_timestamp_millis(now.unwrap()[0]).unwrap());
             TestWorker::new(recorder(), &after).await.run_due().await;
             assert_eq!(effects(&after).await, [2]);
-            after.release(TABLES, "shop", "1.0.0").await.unwrap();
+            after.release(TABLES, parameter, "1.0.0").await.unwrap();
             let seen = before.query::<i64>("SELECT seen_at FROM doudou_versions", ()).await;
             assert_recent(DateTime::from_timestamp_millis(seen.unwrap()[0]).unwrap());
         }
@@ -325,6 +427,9 @@ fn a_zone_is_declared_once() {
             .map_err(|it| it.to_string())
     };
     assert_eq!(read("mysql://h/s?loc=Asia%2FShanghai", "+08:00"), Ok(()));
+    for url in ["mysql://h/s?loc=Local", "jdbc:mysql://h/s", "mysql://h/s?time_zone=LOCAL"] {
+        assert_eq!([read(url, "+05:15"), read(url, "-05:15")], [Ok(()), Ok(())]);
+    }
     for url in ["mysql://h/s?loc=Asia%2FShanghai", "postgres://h/s?TimeZone=Asia/Shanghai"] {
         assert!(read(url, "UTC").unwrap_err().contains("remove one"));
         assert!(read(url, "Shanghai").unwrap_err().contains("DB_TIME_ZONE"));

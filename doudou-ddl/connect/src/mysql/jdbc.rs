@@ -3,18 +3,17 @@
 //! A plain `mysql://` URL ignores the account and the TLS switches in these parameters. It was
 //! released that way, and obeying them could change a working program's account.
 
-use super::{ConnectOptions, Tls};
+use super::ConnectOptions;
 use crate::Error;
 use crate::network::{decode, invalid};
+
+const PASSWORD: &str = "password";
 
 /// The parameters that name Java's key stores, in lower case, with their replacements.
 const KEY_STORES: [(&str, &str); 2] = [
     ("trustcertificatekeystoreurl", "`tls-ca`"),
     ("clientcertificatekeystoreurl", "`tls-cert` and `tls-key`"),
 ];
-
-/// The parameters that name the zone of the stored times, in lower case.
-const ZONES: [&str; 3] = ["connectiontimezone", "servertimezone", "loc"];
 
 /// Returns the rest of a URL that begins with `jdbc:`.
 pub(super) fn without_prefix(url: &str) -> Option<&str> {
@@ -26,49 +25,68 @@ pub(super) fn without_prefix(url: &str) -> Option<&str> {
 pub(super) fn parse(url: &str) -> Result<(ConnectOptions, Vec<String>), Error> {
     let (address, parameters) = url.split_once('?').unwrap_or((url, ""));
     let (mut user, mut password, mut switches) = (None, None, Switches::default());
-    let (mut others, mut has_mode, mut has_zone) = (Vec::new(), false, false);
+    let (mut others, mut zone, mut converts_instants) = (Vec::new(), None, true);
     for parameter in parameters.split('&').filter(|parameter| !parameter.is_empty()) {
         // The text is not quoted in the error: it may be part of a password.
         let (name, value) = parameter.split_once('=').ok_or_else(|| {
             invalid("a parameter has no value; in a password, `&` is written `%26`")
         })?;
-        // Java decodes a `+` as a space.
-        let text = || decode(&value.replace('+', " "), name).map(|text| Some(text.into_owned()));
+        let text = || decode(&with_spaces(value), name).map(|text| Some(text.into_owned()));
         match &*name.to_ascii_lowercase() {
             "user" => user = text()?,
-            "password" => password = text()?,
+            "password" => {
+                password = text()?;
+                // The names after this one are not reported, because they may be part of it.
+                others.push(PASSWORD);
+            }
             "usessl" => switches.forbids = !switch(name, value)?,
             "requiressl" => switches.requires = switch(name, value)?,
             "verifyservercertificate" => switches.verifies = switch(name, value)?,
+            "connectiontimezone" | "loc" => zone = Some(parameter),
+            "servertimezone" => zone = zone.or(Some(parameter)),
+            "preserveinstants" => converts_instants = switch(name, value)?,
+            "forceconnectiontimezonetosession" => {
+                others.extend(
+                    switch(name, value)?.then_some("forceConnectionTimeZoneToSession=true"),
+                );
+            }
             lower if let Some((_, own)) = KEY_STORES.iter().find(|it| it.0 == lower) => {
                 return Err(invalid(&format!(
                     "`{name}` names a Java key store, which can't be read; export it as PEM, and \
                      write {own}"
                 )));
             }
-            lower => {
-                has_mode |= ["sslmode", "tls"].contains(&lower);
-                has_zone |= ZONES.contains(&lower);
-                others.push(parameter);
-            }
+            _ => others.push(parameter),
         }
     }
-    others.extend((!has_zone).then_some("connectionTimeZone=LOCAL"));
-    let (mut options, ignored) =
-        ConnectOptions::parse_url(&format!("{address}?{}", others.join("&")))?;
-    if !has_zone {
-        // Messages must not name a parameter that the URL lacks.
-        options.declaration.parameters.pop();
+    if zone.is_some() && !converts_instants {
+        return Err(invalid(
+            "with `preserveInstants=false`, Java stores the time of its machine, whichever zone \
+             the URL names; remove both parameters, and set DB_TIME_ZONE to that machine's zone",
+        ));
     }
-    if !has_mode {
-        options.tls = switches.mode().unwrap_or(options.tls);
+    // Later parameters win, so an explicit TLS mode overrides the switches.
+    let first = [Some(zone.unwrap_or("connectionTimeZone=LOCAL")), switches.parameter()];
+    let parameters = Vec::from_iter(first.into_iter().flatten().chain(others)).join("&");
+    let (account, place) = address.split_at(address.rfind('@').unwrap_or(0));
+    let (mut options, mut ignored) =
+        ConnectOptions::parse_url(&format!("{}{place}?{parameters}", with_spaces(account)))?;
+    ignored.retain(|name| name != PASSWORD);
+    if zone.is_none() {
+        // Messages must not name a parameter that the URL lacks.
+        options.declaration.parameters.remove(0);
     }
     // As in Connector/J, an account before the host wins.
-    if !address.contains('@') {
+    if account.is_empty() {
         options.user = user.filter(|user| !user.is_empty()).unwrap_or(options.user);
     }
     options.password = options.password.or(password.filter(|password| !password.is_empty()));
     Ok((options, ignored))
+}
+
+/// Java decodes a `+` as a space.
+fn with_spaces(text: &str) -> String {
+    text.replace('+', "%20")
 }
 
 /// The parameters that `sslMode` has replaced.
@@ -80,11 +98,11 @@ struct Switches {
 }
 
 impl Switches {
-    fn mode(&self) -> Option<Tls> {
+    fn parameter(&self) -> Option<&'static str> {
         match self {
-            Self { forbids: true, .. } => Some(Tls::Disabled),
-            Self { verifies: true, .. } => Some(Tls::VerifyCa),
-            Self { requires: true, .. } => Some(Tls::Required),
+            Self { forbids: true, .. } => Some("tls=disabled"),
+            Self { verifies: true, .. } => Some("tls=verify_ca"),
+            Self { requires: true, .. } => Some("tls=required"),
             _ => None,
         }
     }
@@ -101,6 +119,7 @@ fn switch(name: &str, value: &str) -> Result<bool, Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::mysql::Tls;
 
     fn read(parameters: &str) -> Result<(ConnectOptions, Vec<String>), String> {
         let url = format!("jdbc:mysql://db:3307/shop?{parameters}");
@@ -109,11 +128,14 @@ mod tests {
 
     #[test]
     fn the_account_is_in_the_parameters() {
-        let (options, ignored) = read("user=jo&password=p@ss+w%26rd&useUnicode=true").unwrap();
+        let (options, ignored) =
+            read("useUnicode=true&user=jo&password=p@ss+w%26rd&hunter2=x").unwrap();
         assert_eq!(options.to_string(), "jo@db:3307/shop");
         assert_eq!(options.password.as_deref(), Some("p@ss w&rd"));
         assert_eq!(ignored, ["useUnicode"]);
         assert!(!read("password=a&hunter2").unwrap_err().contains("hunter2"));
+        let before: ConnectOptions = "jdbc:mysql://al:a+b@db/shop?user=jo".parse().unwrap();
+        assert_eq!((&*before.user, before.password.as_deref()), ("al", Some("a b")));
         let (plain, ignored) = ConnectOptions::parse_url("mysql://db/shop?user=jo").unwrap();
         assert_eq!((&*plain.user, &*ignored), ("root", &["user".to_owned()][..]));
     }
@@ -126,6 +148,7 @@ mod tests {
             ("useSSL=true&requireSSL=true", Tls::Required),
             ("requireSSL=YES&verifyServerCertificate=true", Tls::VerifyCa),
             ("sslMode=VERIFY_IDENTITY&useSSL=false", Tls::VerifyIdentity),
+            ("ssl-mode=VERIFY_IDENTITY&requireSSL=true", Tls::VerifyIdentity),
         ] {
             assert_eq!(read(parameters).unwrap().0.tls, tls, "{parameters}");
         }
@@ -137,5 +160,11 @@ mod tests {
     fn the_zone_is_that_of_the_process_unless_one_is_named() {
         let is_local = |parameters| read(parameters).unwrap().0.declaration.is_local();
         assert_eq!(["", "serverTimezone=UTC"].map(is_local), [true, false]);
+        let both = "connectionTimeZone=Asia/Tokyo&serverTimezone=UTC";
+        let (options, _) = read(&format!("{both}&forceConnectionTimeZoneToSession=yes")).unwrap();
+        assert_eq!(options.session_zone, "Asia/Tokyo".parse().ok());
+        assert!(
+            read(&format!("{both}&preserveInstants=false")).unwrap_err().contains("its machine")
+        );
     }
 }

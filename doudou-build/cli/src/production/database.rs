@@ -64,7 +64,7 @@ pub(super) fn warn_of_local_zone(workspace: &Workspace, package: &Package, setti
     if is_local && settings.value("TZ").is_none() && !folders.into_iter().any(sets_zone) {
         output::warning(format_args!(
             "{} takes the database's time zone from its process (`Local`), which is UTC in a \
-             container without TZ; set DB_TIME_ZONE in .env to the zone's name, such as \
+             container without TZ; set DB_TIME_ZONE to the zone's name, such as \
              Asia/Shanghai",
             package.name
         ));

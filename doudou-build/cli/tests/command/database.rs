@@ -348,6 +348,8 @@ fn the_time_zone_is_a_setting_and_needs_no_code() {
         let (output, zone) = new("export TZ=Asia/Shanghai;", "gorm", "?loc=Local", "");
         assert_eq!(zone.unwrap(), "Asia/Shanghai");
         assert!(output.contains("the server's clock is at +00:00"), "{output}");
+        assert!(output.contains("gets Asia/Shanghai, the time zone of this machine"), "{output}");
+        folder.run(0, "cd gorm && DB_TIME_ZONE=Asia/Tokyo doudou ddl inspect");
         let confirmed = "export DB_TIME_ZONE_CONFIRMED=UTC; DB_TIME_ZONE=UTC";
         let (output, zone) = new(confirmed, "utc", "", "");
         assert!(!output.contains("UTC") && zone.unwrap() == "UTC", "{output}");

@@ -71,7 +71,7 @@ pub(super) fn is_empty(url: &str) -> Result<bool> {
 /// Returns a URL as a value of a `.env` file, with the name of its time zone. Single quotes prevent
 /// the expansion of `$`.
 pub(super) fn quoted_url(url: &str) -> String {
-    format!("'{}'", zone::without_local(url).replace('\'', "%27"))
+    format!("'{}'", zone::without_local(url, false).replace('\'', "%27"))
 }
 
 /// Returns the lines of the manifest that leave these tables to the program that made them.

@@ -13,7 +13,7 @@ use doudou_schema::reverse::{self, Reversed, Sampled};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use tokio::runtime::Runtime;
 
-use super::zone::local_name;
+use super::zone::{local_name, without_local};
 use crate::outcome::{Context, Result, failure};
 use crate::{files, output};
 
@@ -109,24 +109,27 @@ pub(super) fn open(given: &str, is_local: bool) -> Result<(Source, String, Optio
     };
     // `PGTZ` is a person's preference, which must not become the project's zone.
     let variables = |name: &str| std::env::var(name).ok().filter(|_| name != "PGTZ");
-    let parsed = Target::parse_with(&format!("{url}{options}"), &variables);
-    let (mut target, warnings) = parsed.context(UNREADABLE)?;
+    let parse = |url: &str| Target::parse_with(&format!("{url}{options}"), &variables);
+    let (pasted, warnings) = parse(&url).context(UNREADABLE)?;
     warnings.into_iter().for_each(output::warning);
-    let zone = project_zone(&target, is_local)?;
+    let zone = project_zone(&pasted, is_local)?;
+    let url = without_local(&url, zone.is_some());
+    let (mut target, _) = parse(&url).context(UNREADABLE)?;
     let declared = |name: &str| {
         let value = if name == TIME_ZONE.about.name { zone.clone() } else { exported(name) };
         Ok(value.map(Variable::exported))
     };
     target.read_zone(&declared).context(UNREADABLE)?;
+    // `jdbc:` alone declares a zone too.
+    let address = url.split('?').next().unwrap_or_default().trim_start_matches("jdbc:");
     if target.kind().computes_in_session_zone()
-        && let Some((address, _)) = url.rsplit_once('?')
-        && let Ok((mut plain, _)) = Target::parse_with(address, &variables)
+        && let Ok((mut plain, _)) = parse(address)
         && plain.read_zone(&declared).is_ok()
         && plain.zone_parameters() != target.zone_parameters()
     {
         output::warning(format_args!(
-            "DB_TIME_ZONE can't express `{}`, so give the URL of every environment the same time \
-             zone parameters as this one",
+            "this URL means `{}`, which DB_TIME_ZONE can't express, so give the URL of every \
+             environment the same time zone parameters",
             target.zone_parameters()
         ));
     }
@@ -147,10 +150,17 @@ fn project_zone(target: &Target, is_local: bool) -> Result<Option<String>> {
             Ok((!zone.is_utc()).then(|| zone.to_string()))
         }
         (None, None) if !is_local => Ok(None),
-        _ => local_name().map(Some).ok_or_else(|| {
-            failure!("the time zone of this machine has no name that the project could keep")
-                .help("name it, as in `DB_TIME_ZONE=Europe/Berlin doudou new …`")
-        }),
+        _ => {
+            let name = local_name().ok_or_else(|| {
+                failure!("the time zone of this machine has no name that the project could keep")
+                    .help("name it, as in `DB_TIME_ZONE=Europe/Berlin doudou new …`")
+            })?;
+            output::note(format_args!(
+                "the project gets {name}, the time zone of this machine; if the other program runs \
+                 in another, change DB_TIME_ZONE in .env"
+            ));
+            Ok(Some(name))
+        }
     }
 }
 

@@ -65,15 +65,23 @@ pub(super) fn local_name() -> Option<String> {
     "Local".parse::<Zone>().ok()?.name()
 }
 
-/// Replaces each `Local` among the zones of a URL by the name of this machine's zone.
-pub(super) fn without_local(url: &str) -> String {
+/// Replaces each `Local` among the zones of a URL by the name of this machine's zone. With
+/// `has_setting`, it leaves a lone one out, so that the zone can be changed in one place.
+pub(super) fn without_local(url: &str, has_setting: bool) -> String {
     let Some((address, parameters)) = url.split_once('?') else { return url.to_owned() };
-    let named = |parameter: &str| {
-        let (name, value) = parameter.split_once('=')?;
-        let is_zone = name.eq_ignore_ascii_case("loc") || name.to_lowercase().ends_with("zone");
-        let zone = (is_zone && is_local(value)).then(local_name)??;
-        Some(format!("{name}={}", zone.replace('+', "%2B")))
-    };
-    let parameters = parameters.split('&').map(|it| named(it).unwrap_or_else(|| it.to_owned()));
-    format!("{address}?{}", Vec::from_iter(parameters).join("&"))
+    let is_zone =
+        |name: &str| name.eq_ignore_ascii_case("loc") || name.to_lowercase().contains("zone");
+    let names = parameters.split('&').filter_map(|parameter| parameter.split('=').next());
+    let is_needless = has_setting && names.filter(|name| is_zone(name)).count() == 1;
+    let kept = parameters.split('&').filter_map(|parameter| match parameter.split_once('=') {
+        Some((name, value)) if is_zone(name) && is_local(value) => {
+            let zone = local_name().map_or(value.to_owned(), |zone| zone.replace('+', "%2B"));
+            (!is_needless).then(|| format!("{name}={zone}"))
+        }
+        _ => Some(parameter.to_owned()),
+    });
+    match &*Vec::from_iter(kept).join("&") {
+        "" => address.to_owned(),
+        kept => format!("{address}?{kept}"),
+    }
 }

@@ -95,7 +95,8 @@ impl Target {
         let variable = variable.map(|it| (it.origin(name), settings::is_local(&it.value)));
         let is_local = matches!(variable, Some((_, true)));
         if let Some(declaration) = self.declaration_mut() {
-            (declaration.variable, declaration.confirmed) = (variable, confirmed);
+            declaration.variable = variable.or(declaration.variable.take());
+            declaration.confirmed = confirmed;
         }
         let Some(zone) = zone else { return Ok(None) };
         if is_local {

@@ -11,7 +11,7 @@ pub struct Declaration {
     pub(crate) has_local_url: bool,
     /// Whether the URL has Go's quoted `time_zone`, but no `loc`. Go then still writes UTC.
     pub(crate) lacks_loc: bool,
-    /// The source of `DB_TIME_ZONE`, and whether its value is `Local`.
+    /// The variable that names the zone, with its file, and whether its value is `Local`.
     pub(crate) variable: Option<(String, bool)>,
     /// `DB_TIME_ZONE_CONFIRMED`.
     pub confirmed: Option<Zone>,

@@ -59,8 +59,9 @@ impl<'a> Mismatch<'a> {
     }
 
     /// Returns the step without which `DB_TIME_ZONE` would contradict a new zone in the URL.
-    pub(crate) fn unsetting(&self) -> &'static str {
-        if self.declaration.variable.is_some() { ", and remove DB_TIME_ZONE" } else { "" }
+    pub(crate) fn unsetting(&self) -> String {
+        let variable = self.declaration.variable.as_ref();
+        variable.map(|(source, _)| format!(", and remove {source}")).unwrap_or_default()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -82,7 +83,7 @@ impl<'a> Mismatch<'a> {
             self.signs.join(", and "),
             self.declaration.describe(self.zone),
             self.cures.join(" "),
-            self.zone
+            self.zone.setting()
         )
     }
 }

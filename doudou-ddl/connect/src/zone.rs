@@ -9,6 +9,9 @@ use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 
 use crate::Error;
 
+/// Stands in a message for an IANA name that only the reader knows.
+pub(crate) const UNKNOWN_NAME: &str = "Area/City";
+
 /// The rules of a time zone. `Display` gives its IANA name, its offset, or `Local`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Zone(pub(crate) TimeZone);
@@ -99,6 +102,11 @@ impl Zone {
     pub fn name(&self) -> Option<String> {
         let offset = || Some(offset_text(self.lasting_offset()?.seconds()));
         self.0.iana_name().map(str::to_owned).or_else(offset)
+    }
+
+    /// Returns the [name](Self::name) for a setting in a message, or else a placeholder.
+    pub fn setting(&self) -> String {
+        self.name().unwrap_or_else(|| UNKNOWN_NAME.to_owned())
     }
 
     /// Returns the [name](Self::name), or else the offsets of the coming year.

@@ -29,6 +29,11 @@ impl Zone {
         self.to_string()
     }
 
+    /// Returns the name.
+    pub fn setting(&self) -> String {
+        self.to_string()
+    }
+
     /// Whether the name is this one.
     pub fn fits_label(&self, label: &str) -> bool {
         self.0 == label

@@ -11,7 +11,7 @@ use crate::declared::{Column, DefaultValue, Described, Table, TableName, Type};
 use crate::dialect::{Dialect, Misfit, Remedy};
 use crate::matching::{Case, Columns, Name, Tables};
 use crate::plan::Error;
-use crate::release::{Version, choose_former_names, records};
+use crate::release::{Version, choose_former_names, is_local_instant, records};
 
 /// A column with more unknown values than this gets a `String` in place of new variants.
 const MOST_VARIANTS: usize = 16;
@@ -68,6 +68,17 @@ pub async fn describe(
         declared.into_iter().for_each(|declared| keep_renamed_variants(table, declared));
     }
     Ok(Reversed { described, ..scan.result })
+}
+
+/// Keeps the instants of `declared`, the struct of an external table, that fit its local times.
+pub fn keep_instants(connection: &Connection, table: &mut Table, declared: &Table) {
+    for field in &declared.columns {
+        if is_local_instant(connection, field, table)
+            && let Some(column) = table.columns.iter_mut().find(|it| it.name == field.name)
+        {
+            (column.ty, column.sql_type) = (field.ty.clone(), field.sql_type.clone());
+        }
+    }
 }
 
 /// Describes the enums of a table as they are after the pending renames of their variants.

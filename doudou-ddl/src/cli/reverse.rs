@@ -7,9 +7,10 @@ use doudou_build::syntax::package_settings;
 use doudou_ddl::Parsed;
 use doudou_ddl::emit::{EmitError, FileEdit, list_as_external, update_for_rows, write};
 use doudou_ddl::model::Mapping;
-use doudou_ddl::parse::{CRUD_PREFIX, has_wide_columns, manifest_path};
+use doudou_ddl::parse::{CRUD_PREFIX, external_tables, has_wide_columns, manifest_path};
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::{Described, Table};
+use doudou_schema::matching::is_listed;
 use doudou_schema::release::records::unsynced_fields;
 use doudou_schema::release::undone_declarations;
 use doudou_schema::reverse::{self, Reversed};
@@ -47,6 +48,15 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
             connection.take_warnings();
         }
         let mut reversed = reverse::describe(connection, &parsed.declared, prefix, &stored).await?;
+        let external = external_tables(&folder);
+        for table in &mut reversed.described.tables {
+            if is_listed(&external, prefix, &table.full_name().to_string())
+                && let Some(own) =
+                    parsed.declared.iter().find(|it| it.full_name() == table.full_name())
+            {
+                reverse::keep_instants(connection, table, own);
+            }
+        }
         if arguments.views || !folder.exists() {
             let mut views = reverse::views(connection, prefix, mapping).await?;
             // An ordinary struct with such a name may await a rename.

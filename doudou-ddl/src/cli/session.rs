@@ -27,6 +27,8 @@ pub(crate) struct Session<'a> {
     pub(crate) unused_prefix: Option<String>,
     pub(crate) variables: Variables,
     database: OnceCell<Database>,
+    /// Whether to warn about the time zone. `forget` is the cure for such a warning.
+    checks_zone: bool,
 }
 
 impl<'a> Session<'a> {
@@ -40,6 +42,7 @@ impl<'a> Session<'a> {
             unused_prefix: None,
             variables,
             database: OnceCell::new(),
+            checks_zone: !matches!(command, Command::Forget { .. }),
         };
         let (prefix, origin) = settings::prefix(common.pre.as_ref(), &session.variables)?;
         let Some(origin) = origin else { return Ok(Self { prefix, ..session }) };
@@ -128,7 +131,9 @@ impl<'a> Session<'a> {
         if let Some(server) = connection.server() {
             self.detail(&format!("the server is {server}"));
         }
-        self.check_zone(&mut connection).await?;
+        if self.checks_zone {
+            self.check_zone(&mut connection).await?;
+        }
         let result = work(&mut connection).await;
         let closed = connection.close().await;
         result.and_then(|done| Ok(closed.map(|()| done)?))

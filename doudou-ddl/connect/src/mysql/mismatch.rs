@@ -11,7 +11,7 @@ use super::session::Session;
 use super::zone::offsets;
 use crate::Zone;
 use crate::mismatch::{Mismatch, STAMPS};
-use crate::zone::{coming_year, offset_text, offsets_text};
+use crate::zone::{UNKNOWN_NAME, coming_year, offset_text, offsets_text};
 
 /// The side effect of another zone for the sessions.
 const MOVES: &str = "which moves the times that they have written into `timestamp` columns";
@@ -35,10 +35,11 @@ pub async fn zone_mismatch(
         );
     } else if has_wrong_clock && let Some(own) = &options.session_zone {
         // An offset needs no time zone tables.
-        let name = zone.lasting_offset().map_or(zone.to_string(), |it| offset_text(it.seconds()));
+        let name = zone.lasting_offset().map_or(zone.setting(), |it| offset_text(it.seconds()));
+        let name = name.replace('+', "%2B").replace('/', "%2F");
         mismatch.add(
             format!("`time_zone` in the URL makes the server fill in the time of {own}"),
-            [format!("Give the sessions of all programs `time_zone='{name}'`, {MOVES}.")],
+            [format!("Give the sessions of all programs `time_zone=%27{name}%27`, {MOVES}.")],
         );
     } else {
         compare_clock(&mut mismatch, batcher, session, options, zone).await;
@@ -64,11 +65,12 @@ async fn compare_clock(
     if !differs && clock.as_ref().is_none_or(|clock| !clock.is_wrong) {
         return None;
     }
+    let zone = zone.setting();
     let shown = offsets_text(usual.iter().copied());
     // The server has only an ambiguous abbreviation for the zone of its machine.
     let name = match setting {
         "SYSTEM" if usual.iter().all(|offset| *offset == usual[0]) => &shown,
-        "SYSTEM" => "Area/City",
+        "SYSTEM" => UNKNOWN_NAME,
         name => name,
     };
     // `loc` and `DB_TIME_ZONE` take the global zone, which `init_connect` or a proxy may override.
@@ -88,7 +90,7 @@ async fn compare_clock(
             true => format!("If they store {zone}, give the server that zone, {MOVES}."),
             false => format!(
                 "If they store {zone} but leave their sessions in the server's zone, as the drivers \
-                 of Go and Java do, declare the zone as `loc={zone}` in the URL."
+                 of Go and Java do, declare the zone as `loc={zone}` in the URL, without `time_zone`."
             ),
         };
         vec![follow, keep]
@@ -119,7 +121,7 @@ async fn newest_times(batcher: &mut Batcher) -> Option<Vec<(String, i64)>> {
         "SELECT table_name, MIN(IF(column_key = 'PRI' AND data_type LIKE '%int', column_name, NULL)) AS id, \
          MIN(IF(data_type IN ('datetime', 'timestamp') AND LOWER(column_name) REGEXP '{STAMPS}', \
          column_name, NULL)) AS stamp FROM information_schema.columns WHERE table_schema = DATABASE() \
-         GROUP BY table_name HAVING SUM(column_key = 'PRI') = 1 AND id IS NOT NULL AND stamp IS NOT NULL LIMIT 32"
+         AND privileges LIKE '%select%' GROUP BY table_name HAVING SUM(column_key = 'PRI') = 1 AND id IS NOT NULL AND stamp IS NOT NULL LIMIT 32"
     );
     let tables = batcher.query(tables).await.sets.pop().filter(|tables| !tables.is_empty())?;
     let newest = tables.iter().enumerate().map(|(at, row)| {

@@ -7,22 +7,23 @@ use super::zone::rules;
 use crate::Zone;
 use crate::mismatch::{Mismatch, STAMPS};
 
-/// A query for the time zone that other clients get by default.
-///
-/// It returns the setting of the role or the database, if there is one. sqlx's own zone hides the
-/// server's default, so `log_timezone` is the fallback. That is only a guess, so it is used only
-/// if a `date` or `timestamp` column has a default, which may be `now()` and depend on the zone.
-const USUAL_ZONE: &str = "\
-    SELECT coalesce((\
-        SELECT split_part(setting, '=', 2) \
-        FROM pg_catalog.pg_db_role_setting, unnest(setconfig) AS setting \
-        WHERE setting ILIKE 'TimeZone=%' AND setrole IN (0, quote_ident(session_user)::regrole) \
-        AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database())) \
-        ORDER BY setrole DESC, setdatabase DESC LIMIT 1\
-    ), (\
-        SELECT current_setting('log_timezone') FROM pg_catalog.pg_attrdef \
-        JOIN pg_catalog.pg_attribute ON attrelid = adrelid AND attnum = adnum \
-        WHERE atttypid IN ('date'::regtype, 'timestamp'::regtype) LIMIT 1))";
+/// A query for the time zone of the role or the database, which other clients get by default.
+const SET_ZONE: &str = "\
+    SELECT split_part(setting, '=', 2) \
+    FROM pg_catalog.pg_db_role_setting, unnest(setconfig) AS setting \
+    WHERE setting ILIKE 'TimeZone=%' AND setrole IN (0, quote_ident(session_user)::regrole) \
+    AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database())) \
+    ORDER BY setrole DESC, setdatabase DESC LIMIT 1";
+
+/// A query for the zone of the log. sqlx's own zone hides the server's default, and `initdb` gives
+/// both the same. That is only a guess, so it is used only if a `date` or `timestamp` column has a
+/// default, which may be `now()` and depend on the zone.
+const LOG_ZONE: &str = "\
+    SELECT current_setting('log_timezone') FROM pg_catalog.pg_attrdef \
+    JOIN pg_catalog.pg_attribute ON attrelid = adrelid AND attnum = adnum \
+    WHERE atttypid IN ('date'::regtype, 'timestamp'::regtype) LIMIT 1";
+
+const GUESSED: &str = " if they follow the server's log (`SHOW TimeZone` in psql tells)";
 
 /// A query for the columns of times without a zone. Those with a default come first.
 const TIME_COLUMNS: &str = "\
@@ -48,7 +49,10 @@ pub async fn zone_mismatch(connection: &mut PgConnection, options: &Options) -> 
         return None;
     }
     let mut mismatch = Mismatch::new(zone, &options.declaration);
-    let usual = text(connection, USUAL_ZONE.to_owned()).await;
+    let (usual, basis) = match text(connection, SET_ZONE.to_owned()).await {
+        None => (text(connection, LOG_ZONE.to_owned()).await, GUESSED),
+        set => (set, ""),
+    };
     if let Some(usual) = usual.filter(|it| rules(it).is_none_or(|it| !it.agrees_with(zone))) {
         let follow = format!(
             "If other programs store that time, write `TimeZone={usual}` in the URL{}.",
@@ -56,7 +60,7 @@ pub async fn zone_mismatch(connection: &mut PgConnection, options: &Options) -> 
         );
         let own = options.time_zone.as_deref().unwrap_or("UTC");
         let keep = format!("If they store {own}, give the database that `TimeZone`.");
-        mismatch.add(format!("other sessions get the time zone {usual}"), [follow, keep]);
+        mismatch.add(format!("other sessions get the time zone {usual}{basis}"), [follow, keep]);
     }
     mismatch.add_rows(newest_times(connection).await.unwrap_or_default());
     if mismatch.is_empty() {

@@ -118,9 +118,10 @@ impl Options {
         let variables =
             &|name: &str| variables(name).filter(|_| name != "PGTZ" || own_zone.is_none());
         let mut keywords = Keywords::read(text, variables)?;
-        let personal_zone = variables("PGTZ").filter(|zone| {
-            !["", "UTC"].contains(&&**zone) && !text.to_lowercase().contains("timezone")
-        });
+        let personal_zone = variables("PGTZ")
+            .filter(|zone| !zone.is_empty() && !text.to_lowercase().contains("timezone"));
+        let variable = personal_zone.as_ref().map(|_| ("PGTZ".to_owned(), false));
+        let personal_zone = personal_zone.filter(|zone| zone != "UTC");
         let mut warnings = Vec::from_iter(personal_zone.map(|zone| {
             format!("PGTZ declares {zone} as the zone of the stored times; set DB_TIME_ZONE to confirm or replace that")
         }));
@@ -160,7 +161,10 @@ impl Options {
             schema: keywords.take("schema").or_else(|| schemas.next()),
             later_schemas: schemas.collect(),
             declaration: Declaration {
-                parameters: time_zone.iter().map(|_| "TimeZone".to_owned()).collect(),
+                parameters: Vec::from_iter(
+                    (time_zone.is_some() && variable.is_none()).then(|| "TimeZone".to_owned()),
+                ),
+                variable,
                 ..Declaration::default()
             },
             time_zone,

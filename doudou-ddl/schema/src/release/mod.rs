@@ -79,6 +79,7 @@ use std::time::Duration;
 pub use apply::{Entry, Locking, MigrationLock};
 pub use checks::{INVENTED_VALUE, ON_STANDARD_ERROR, PLANNER, checks_table};
 pub(crate) use facts::former::choose_former_names;
+pub(crate) use facts::local_times::is_local_instant;
 pub use model::difference::{Difference, Refusal, Verdict};
 pub use model::finding::{Finding, Level};
 pub use model::version::{DEVELOPMENT, Version, fingerprint};

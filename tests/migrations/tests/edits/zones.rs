@@ -262,6 +262,8 @@ async fn an_instant_in_an_external_table_is_no_drift_on_postgres() {
         project.run("check").ended(0);
         project.sql("ALTER TABLE north_item ALTER at TYPE timestamp(0)").await.unwrap();
         project.run("check").ended(0);
+        let edits = project.run("sync --reverse --dry-run").ended(0).out;
+        assert!(!edits.contains("`at`"), "{edits}");
     }
 }
 

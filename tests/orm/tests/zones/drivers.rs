@@ -192,7 +192,7 @@ impl Cell {
         if let Some(added) = between("dd `", "` to the URL") {
             self.parameters += &format!("&{added}");
         } else if let Some(zone) = between("all programs `time_zone=", "`") {
-            let parameter = format!("time_zone={}", zone.replace('+', "%2B"));
+            let parameter = format!("time_zone={zone}");
             let others =
                 if is_java { format!("sessionVariables={parameter}") } else { parameter.clone() };
             set(&mut self.parameters, "time_zone", parameter);

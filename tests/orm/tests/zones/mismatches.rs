@@ -56,7 +56,7 @@ async fn a_declared_zone_is_compared_with_the_servers_clock_on_mysql() {
             ),
             ("time_zone=+09:00", &["as `loc=+09:00` in the URL"]),
             ("time_zone=%27%2B09%3A00%27", &["add `loc=UTC` to the URL"]),
-            ("loc=Asia/Tokyo&time_zone=+00:00", &["all programs `time_zone='+09:00'`"]),
+            ("loc=Asia/Tokyo&time_zone=+00:00", &["all programs `time_zone=%27%2B09:00%27`"]),
         ] {
             let confirmed =
                 async |zone| mismatch(&url(parameters), &[("DB_TIME_ZONE_CONFIRMED", zone)]).await;
@@ -107,6 +107,19 @@ async fn the_newest_rows_are_compared_with_a_declared_zone() {
             let warning = mismatch(&url, &[("DB_TIME_ZONE", zone)]).await;
             assert_eq!(warning.contains("time in `visit.created_at`"), is_ahead, "{warning}");
         }
+    }
+}
+
+#[tokio::test]
+async fn an_unreadable_table_hides_no_rows_of_another_on_mysql() {
+    for server in mysql_server::private_servers() {
+        let database = server.database("zones").await;
+        let tables = "CREATE TABLE sale (id int PRIMARY KEY, created datetime); \
+                      CREATE TABLE audit LIKE sale; INSERT INTO sale VALUES (1, now() + INTERVAL 8 HOUR)";
+        database.run(tables).await.unwrap();
+        let account =
+            database.account("GRANT SELECT ON sale TO {}; GRANT INSERT ON audit TO {}").await;
+        assert_says(&mismatch(&account.url, &[]).await, &["the newest time in `sale.created`"]);
     }
 }
 

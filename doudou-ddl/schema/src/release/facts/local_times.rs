@@ -12,26 +12,27 @@ use crate::storage::Storage as _;
 
 const LOCAL: &str = " without time zone";
 
+/// Whether a field is an instant, its column in `table` has local times, and a zone is declared.
+pub(crate) fn is_local_instant(connection: &Connection, field: &Column, table: &Table) -> bool {
+    let is_local = |column| matches!(connection.kind().capacity(table, column), Capacity::Sized(name, _) if name == "timestamp");
+    field.ty == Type::Instant
+        && !connection.like_writers().is_empty()
+        && table.column(&field.name).is_some_and(is_local)
+}
+
 impl Release {
-    /// Gives each such field the type of its column, if a zone is declared.
+    /// Gives each such field the type of its column.
     pub(super) fn fit_local_times(&self, connection: &Connection, facts: &mut Facts) {
-        if self.external_tables.is_empty() || connection.like_writers().is_empty() {
-            return;
-        }
         let Facts { kind, wanted, actual, .. } = facts;
-        let is = |table: &Table, column: &Column, name: &str| matches!(kind.capacity(table, column), Capacity::Sized(family, _) if family == name);
         for own in wanted.iter_mut().filter(|it| self.is_external(&it.full_name().to_string())) {
             let Some(table) = actual.iter().find(|it| it.full_name() == own.full_name()) else {
                 continue;
             };
-            for field in own.columns.iter_mut().filter(|field| field.ty == Type::Instant) {
-                if let Some(column) = table.column(&field.name)
-                    && is(table, column, "timestamp")
-                {
-                    // For an instant, a plain `timestamp` is the portable name of `timestamptz`.
-                    let name = kind.sql_type(table, column);
-                    field.sql_type = Some(name.trim_end_matches(LOCAL).to_owned() + LOCAL);
-                }
+            for field in own.columns.iter_mut().filter(|it| is_local_instant(connection, it, table))
+            {
+                // For an instant, a plain `timestamp` is the portable name of `timestamptz`.
+                let name = table.column(&field.name).map(|column| kind.sql_type(table, column));
+                field.sql_type = name.map(|name| name.trim_end_matches(LOCAL).to_owned() + LOCAL);
             }
         }
     }

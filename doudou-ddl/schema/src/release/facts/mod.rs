@@ -5,7 +5,7 @@
 //! looks for unmanaged objects.
 
 pub(crate) mod former;
-mod local_times;
+pub(crate) mod local_times;
 mod triggers;
 pub(crate) mod unmanaged_objects;
 pub(crate) mod visibility;

@@ -69,9 +69,11 @@ pub async fn compare(
     let wanted = Record { service: service.into(), prefix: prefix.into(), zone: zone.label() };
     let is_utc = zone.is_utc() && !connection.converts_times();
     let ignored = declaration.only_parameters().filter(|_| !has_edition && !is_utc);
+    let waits = !service.is_empty();
     // A service records its zone before it counts as started, so the order of these reads matters.
-    let started = if ignored.is_some() { started_services(connection).await? } else { Vec::new() };
-    let records = read(connection).await?;
+    let started =
+        if ignored.is_some() { started_services(connection, waits).await? } else { Vec::new() };
+    let records = read(connection, waits).await?;
 
     let (own, others): (Vec<_>, Vec<_>) = records.iter().partition(|it| it.name() == wanted.name());
     let earlier = started.iter().find(|name| records.iter().all(|it| it.service != **name));
@@ -90,8 +92,9 @@ pub async fn compare(
     comparison.warnings.extend(others.map(|Record { service, zone: stored, .. }| {
         format!(
             "the service `{service}` stores times in {stored}, but here the time zone is {}. If both \
-             use the same tables, declare the same zone; otherwise set DB_TIME_ZONE_CONFIRMED={zone}",
-            declaration.describe(zone)
+             use the same tables, declare the same zone; otherwise set DB_TIME_ZONE_CONFIRMED={}",
+            declaration.describe(zone),
+            zone.setting()
         )
     }));
     Ok(comparison)
@@ -111,6 +114,7 @@ fn refusal(
 }
 
 fn ambiguity(service: &str, parameters: &str, zone: &Zone) -> String {
+    let zone = zone.setting();
     format!(
         "the service `{service}` may have rows of doudou 0.1.10, which are in UTC although the URL \
          has {parameters}; later versions obey that, and store {zone}. If the rows are in UTC, \
@@ -139,7 +143,7 @@ impl Comparison {
         let is_same = |zone: &str| {
             zone == record.zone || zone.parse().is_ok_and(|it: Zone| it.fits_label(&record.zone))
         };
-        match read(connection).await?.iter().find(|it| it.name() == name) {
+        match read(connection, true).await?.iter().find(|it| it.name() == name) {
             Some(other) if is_same(&other.zone) => Ok(None),
             Some(Record { service, zone, .. }) => Err(Error::Options(format!(
                 "another instance of `{service}` stores times in {zone}, not in {}; declare the \
@@ -157,7 +161,7 @@ pub(super) async fn forget(
     service: &str,
 ) -> Result<Vec<String>, Error> {
     let mut labels = Vec::new();
-    for record in read(connection).await?.iter().filter(|record| record.service == service) {
+    for record in read(connection, true).await?.iter().filter(|record| record.service == service) {
         let sql = format!("DELETE FROM {STEPS} WHERE name = '{}'", record.name());
         store::write(connection, sql).await?;
         labels.push(format!("the time zone {} of {service}", record.zone));
@@ -165,29 +169,33 @@ pub(super) async fn forget(
     Ok(labels)
 }
 
-async fn read(connection: &mut Connection) -> Result<Vec<Record>, Error> {
+async fn read(connection: &mut Connection, waits: bool) -> Result<Vec<Record>, Error> {
     let query = format!("SELECT state FROM {STEPS} WHERE kind = '{ZONE}' ORDER BY name");
-    let states = column(connection, STEPS, &query).await?;
+    let states = column(connection, STEPS, &query, waits).await?;
     Ok(states.iter().filter_map(|state| serde_json::from_str(state).ok()).collect())
 }
 
-async fn started_services(connection: &mut Connection) -> Result<Vec<String>, Error> {
+async fn started_services(connection: &mut Connection, waits: bool) -> Result<Vec<String>, Error> {
     let query = format!(
         "SELECT DISTINCT service FROM {VERSIONS} WHERE has_started = 1 AND service <> '' \
          AND name NOT IN ('{READER}', '{UNRECORDED}') ORDER BY service"
     );
-    column(connection, VERSIONS, &query).await
+    column(connection, VERSIONS, &query, waits).await
 }
 
-/// Returns the values of a query on a table that may not exist.
+/// Returns the values of a query on a table that may not exist. Unless it `waits`, a locked table
+/// has none, because a warning must not delay a command.
 async fn column(
     connection: &mut Connection,
     table: &str,
     query: &str,
+    waits: bool,
 ) -> Result<Vec<String>, Error> {
-    if !store::exists(connection, table).await? {
-        return Ok(Vec::new());
-    }
-    let rows = connection.query("reading the recorded time zones", query).await?;
+    const DOING: &str = "reading the recorded time zones";
+    let rows = match store::exists(connection, table).await? {
+        false => Vec::new(),
+        true if waits => connection.query(DOING, query).await?,
+        true => connection.attempt(DOING, query).await?.unwrap_or_default(),
+    };
     Ok(rows.into_iter().flatten().flatten().collect())
 }

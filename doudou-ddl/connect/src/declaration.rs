@@ -2,6 +2,11 @@
 
 use crate::Zone;
 
+/// Whether a text stands for the zone of the process.
+pub fn is_local(zone: &str) -> bool {
+    zone.trim().trim_matches(['\'', '"']).eq_ignore_ascii_case("Local")
+}
+
 /// The origin of a database's time zone.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Declaration {

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
+pub use crate::declaration::is_local;
 use crate::{Error, Replicas, Zone};
 
 /// The limits of `DB_ROLLBACK_WINDOW`.
@@ -157,11 +158,6 @@ fn zone(text: &str) -> Result<Option<Zone>, String> {
 /// `Local` would confirm whichever zone the process has.
 fn named_zone(text: &str) -> Result<Option<Zone>, String> {
     if is_local(text) { Err(" is `Local`; write the zone's name".to_owned()) } else { zone(text) }
-}
-
-/// Whether a text stands for the zone of the process.
-pub fn is_local(zone: &str) -> bool {
-    zone.trim().trim_matches(['\'', '"']).eq_ignore_ascii_case("Local")
 }
 
 fn sync_mode(text: &str) -> Result<Option<SyncMode>, String> {

@@ -2,8 +2,8 @@
 
 use std::{fmt, path::PathBuf, str::FromStr, time::Duration};
 
+use crate::declaration::is_local;
 use crate::network::{ESCAPING, decode, invalid};
-use crate::settings::is_local;
 use crate::{Declaration, Error, Zone};
 
 /// Connection options. Parse them from a URL, or start from [`Default`].

@@ -183,8 +183,8 @@ async fn started_services(connection: &mut Connection, waits: bool) -> Result<Ve
     column(connection, VERSIONS, &query, waits).await
 }
 
-/// Returns the values of a query on a table that may not exist. Unless it `waits`, a locked table
-/// has none, because a warning must not delay a command.
+/// Returns the values of a query on a table that may not exist. Unless it `waits`, a table that
+/// stays locked for one attempt has none, because a warning must not stop a command.
 async fn column(
     connection: &mut Connection,
     table: &str,

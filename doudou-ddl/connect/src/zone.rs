@@ -93,11 +93,6 @@ impl Zone {
         self.0.following(now).next().is_none().then(|| self.0.to_offset(now))
     }
 
-    /// Whether the offset will change, as it does with summer time.
-    pub fn changes(&self) -> bool {
-        self.lasting_offset().is_none()
-    }
-
     /// Returns a name or an offset that means this zone on every machine, if there is one.
     pub fn name(&self) -> Option<String> {
         let offset = || Some(offset_text(self.lasting_offset()?.seconds()));

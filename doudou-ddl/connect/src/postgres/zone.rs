@@ -8,7 +8,7 @@ use crate::zone::{Zone, offset_text};
 
 /// Returns the rules of a value of `TimeZone`, if they are known. As in POSIX, the server takes
 /// `UTC+8` and `+08:00` for zones west of Greenwich, but the plain number `8` for one in the east.
-pub fn rules(text: &str) -> Option<Zone> {
+pub(super) fn rules(text: &str) -> Option<Zone> {
     let posix = match text.parse::<f64>() {
         Ok(hours) => format!("UTC{}", offset_text((hours * -3600.0) as i32)),
         Err(_) if text.starts_with(['+', '-']) => format!("UTC{text}"),
@@ -18,7 +18,7 @@ pub fn rules(text: &str) -> Option<Zone> {
 }
 
 impl Options {
-    /// Returns the [`rules`] of `TimeZone`.
+    /// Returns the rules of `TimeZone`, if they are known.
     pub fn zone(&self) -> Option<Zone> {
         rules(self.time_zone.as_deref()?)
     }

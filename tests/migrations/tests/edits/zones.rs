@@ -213,14 +213,16 @@ async fn a_plan_names_the_values_that_follow_the_servers_zone() {
 }
 
 #[tokio::test]
-async fn a_conversion_on_postgres_keeps_each_instant_or_is_refused() {
+async fn a_conversion_on_postgres_keeps_each_instant() {
     const LOCAL: &str = "pub at: chrono::NaiveDateTime,";
     // Each half hour around the changes of the clocks. The skipped hour has no way back.
-    const TIMES: &str = "SELECT row_number() OVER (), at FROM unnest(ARRAY['2026-03-28', \
+    const TIMES: &str = "SELECT row_number() OVER (), at FROM unnest(ARRAY['1988-09-10', '2026-03-28', \
         '2026-04-04', '2026-10-24', '2026-10-31']::timestamp[]) AS day, \
         generate_series(day, day + INTERVAL '3 days', INTERVAL '30 minutes') AS at \
         WHERE at::timestamptz::timestamp = at";
-    for zone in ["CET", "EET", "Europe/Dublin", "America/New_York", "Australia/Lord_Howe"] {
+    for zone in
+        ["CET", "EET", "Europe/Dublin", "America/New_York", "Australia/Lord_Howe", "Asia/Shanghai"]
+    {
         for mut project in Project::on("p").await {
             project.url += &format!("?TimeZone={zone}");
             project
@@ -240,10 +242,24 @@ async fn a_conversion_on_postgres_keeps_each_instant_or_is_refused() {
             assert_eq!(read().await, before, "{zone}");
         }
     }
-    for mut project in projects().await.into_iter().filter(|it| it.letter == 'p') {
-        project.begin(LOCAL, "INSERT INTO north_item VALUES (1, '1988-09-11 01:30')").await;
+}
+
+#[tokio::test]
+async fn a_conversion_on_postgres_has_its_released_sql_unless_that_moves_a_row() {
+    const RELEASED: &str = r#"USING ("at"::timestamp AT TIME ZONE 'Europe/Berlin')::timestamp"#;
+    for mut project in Project::on("p").await {
+        project.url += "?TimeZone=Europe/Berlin";
+        let summer = "INSERT INTO north_item VALUES (1, '2026-07-01 12:00')";
+        project.begin("pub at: chrono::NaiveDateTime,", summer).await;
         declare(&project, "pub at: chrono::DateTime<chrono::Utc>,");
-        project.run("sync").ended(1).prints("--allow-data-loss");
+        project.run("plan").ended(0).prints(RELEASED);
+        project.run("plan --out a.plan").ended(0);
+        let script = project.run("plan --format sql").ended(0).out;
+
+        project.sql("INSERT INTO north_item VALUES (2, '2026-10-25 02:30')").await.unwrap();
+        project.run("sync --plan a.plan").ended(1).prints(RELEASED);
+        let error = project.script(&script).await.unwrap_err().to_string();
+        assert!(error.contains("rows"), "{error}");
     }
 }
 

@@ -4,12 +4,13 @@
 //! which needs no knowledge of the two types.
 
 use super::Diff;
+use super::rows::count_where;
 use super::zone::Local;
 use crate::declared::reading::{UUID, is_parsed_text};
 use crate::declared::{Column, Type as Rust};
 use crate::lexer::{self, is_at};
 use crate::postgres::model::{self, Table, Type};
-use crate::postgres::names::string;
+use crate::postgres::names::{identifier, string};
 use crate::postgres::types::{Spelling, rust_type};
 
 pub(super) struct Conversion {
@@ -101,15 +102,15 @@ impl Diff<'_> {
     pub(super) fn conversion(
         &mut self,
         table: &Table,
-        old: &Type,
+        stored: &model::Column,
         column: &model::Column,
     ) -> Conversion {
         let new = &column.ty;
         // Such a field reads an instant in UTC.
         let field = self.options.field(&table.name.name, &column.name);
         let stays_naive = is_instant(new) && field.is_some_and(|field| field.ty == Rust::DateTime);
+        let mut old = stored.ty.clone();
         let wraps = new.is_array() && !old.is_array();
-        let mut old = old.clone();
         if wraps {
             old = Type { sql: old.sql + "[]", base: old.base + "[]", category: 'A', ..old };
         }
@@ -117,7 +118,13 @@ impl Diff<'_> {
             && !new.enumeration.as_ref().is_some_and(|it| self.replaced_enums.contains(it));
         let crosses = is_instant(&old) != is_instant(new);
         let has_local = is_local(&old) || is_local(new);
-        let local = self.declared_zone().filter(|_| crosses && has_local && !stays_naive);
+        let mut local = self.declared_zone().filter(|_| crosses && has_local && !stays_naive);
+        if let Some(zone) = &mut local {
+            // Saved plans have the plain `AT TIME ZONE`, so it stays wherever it moves no row.
+            let repeated = count_where(table, &zone.is_repeated(&identifier(&stored.stored)));
+            zone.takes_first_pass =
+                is_instant(&old) || self.facts.count(&repeated).is_ok_and(|rows| rows > 0);
+        }
         let widens = if stays { Some(true) } else { widens(&old, new).filter(|_| local.is_none()) };
         let zone = (crosses && local.is_none())
             .then(|| self.declared_zone().map(|zone| zone.sql).or_else(|| self.server_zone()))
@@ -291,9 +298,10 @@ impl Conversion {
     /// Returns the condition under which the value of a column changes.
     pub(super) fn changes(&self, column: &str) -> String {
         let mut changes = self.changes_in_utc(column);
-        let local = if is_instant(&self.old) { self.value(column) } else { column.to_owned() };
-        let moves = self.local.as_ref().filter(|_| !self.wraps).and_then(|zone| zone.moves(&local));
-        changes.extend(moves.map(|moves| format!(" OR {moves}")));
+        // A script counts again when it runs, and may then find such a row.
+        if let Some(zone) = self.local.as_ref().filter(|zone| !zone.takes_first_pass) {
+            changes += &format!(" OR {}", zone.is_repeated(column));
+        }
         let Some(zone) = &self.zone else { return changes };
         let instant = if is_instant(&self.old) { column.to_owned() } else { self.value(column) };
         format!("{changes} OR {instant} AT TIME ZONE {zone} <> {instant} AT TIME ZONE 'UTC'")

@@ -2,8 +2,6 @@
 //!
 //! The ORM reads a time in a repeated hour as the first pass, and `AT TIME ZONE` as the second.
 
-use doudou_connect::postgres::zone::rules;
-
 use crate::postgres::names::string;
 
 /// The zones whose names `AT TIME ZONE` takes for abbreviations without summer time, each with the
@@ -19,7 +17,8 @@ const ABBREVIATED: [(&str, &str); 4] = [
 pub(super) struct Local {
     /// The operand of `AT TIME ZONE`.
     pub(super) sql: String,
-    has_summer_time: bool,
+    /// Whether [`instant`](Self::instant) takes the first pass of a repeated hour.
+    pub(super) takes_first_pass: bool,
 }
 
 impl Local {
@@ -31,24 +30,20 @@ impl Local {
         let sql = name
             .parse::<f64>()
             .map_or_else(|_| string(name), |it| format!("INTERVAL '{it} hours'"));
-        Self { sql, has_summer_time: rules(setting).is_some_and(|zone| zone.changes()) }
+        Self { sql, takes_first_pass: false }
     }
 
     pub(super) fn local_time(&self, instant: &str) -> String {
         format!("({instant} AT TIME ZONE {})", self.sql)
     }
 
-    /// Converts a local time. Without summer time, the plain form keeps the SQL of saved plans, and
-    /// [`moves`](Self::moves) finds the rows from a repeated hour of the past.
     pub(super) fn instant(&self, local: &str) -> String {
-        if self.has_summer_time { self.first_pass(local) } else { self.last_pass(local) }
+        if self.takes_first_pass { self.first_pass(local) } else { self.last_pass(local) }
     }
 
-    /// Returns the condition under which [`instant`](Self::instant) differs from the ORM's reading,
-    /// if it can.
-    pub(super) fn moves(&self, local: &str) -> Option<String> {
-        let differs = || format!("{} <> {}", self.last_pass(local), self.first_pass(local));
-        (!self.has_summer_time).then(differs)
+    /// Returns the condition under which a local time lies in a repeated hour.
+    pub(super) fn is_repeated(&self, local: &str) -> String {
+        format!("{} <> {}", self.last_pass(local), self.first_pass(local))
     }
 
     fn last_pass(&self, local: &str) -> String {

@@ -127,7 +127,7 @@ impl Diff<'_> {
         fill: Option<&str>,
         alter: &mut Alter,
     ) {
-        let (name, conversion) = (&new.name, self.conversion(table, &old.ty, new));
+        let (name, conversion) = (&new.name, self.conversion(table, old, new));
         let spell = |it: &Column| format!("{}{}", it.ty.sql, write::collate(it.collation.as_ref()));
         let changed = Change::new(
             Object::Column(name),
@@ -278,7 +278,7 @@ impl Diff<'_> {
         }
         let mut values = format!("{before} AS doudou_before");
         for [old, new] in inputs {
-            let value = self.conversion(table, &old.ty, new).value(&identifier(&old.stored));
+            let value = self.conversion(table, old, new).value(&identifier(&old.stored));
             values += &format!(
                 ", {value}{} AS {}",
                 write::collate(new.collation.as_ref()),

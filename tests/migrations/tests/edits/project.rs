@@ -176,7 +176,9 @@ impl Project {
     pub(super) async fn refusable(&mut self, arguments: &str) -> Result<Run, String> {
         let before = self.dump().await;
         let run = self.run(arguments);
-        match run.code != Some(1) || self.dump().await == before {
+        // Beside a `fill`, a drop that an unmanaged object holds up is postponed, and the rest runs.
+        let is_postponed = run.err.contains("not done:") && run.err.contains("is used by");
+        match run.code != Some(1) || is_postponed || self.dump().await == before {
             true => Ok(run),
             false => Err("a refusal changes nothing".to_owned()),
         }

@@ -183,7 +183,9 @@ impl Trial {
         match self.below(10) {
             0 => return self.grow(Some(1)).await,
             1..=5 => {
-                let sql = self.entries("statements", Some(1))[0].replace('%', &column);
+                // MySQL's `MODIFY` would change the case of the name, which a reverse sync leaves.
+                let spelled = column.replace("upxq", "Upxq");
+                let sql = self.entries("statements", Some(1))[0].replace('%', &spelled);
                 return if self.project.sql(&sql).await.is_ok() {
                     self.reverse(false).await
                 } else {
@@ -357,7 +359,10 @@ fn rename_uses(text: &str, old: &str, new: &str) -> String {
         false => word.to_owned(),
     };
     let index = |name| format!("index(name = \"{name}\"");
-    words.map(rename).collect::<String>().replace(&index(new), &index(old))
+    // An enum's module may be named after its column.
+    let module = |name| format!("super::{name}::");
+    let text: String = words.map(rename).collect();
+    text.replace(&index(new), &index(old)).replace(&module(new), &module(old))
 }
 
 /// Spells a definition with a type that SQLite's `STRICT` tables accept.

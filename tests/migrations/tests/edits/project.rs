@@ -176,9 +176,7 @@ impl Project {
     pub(super) async fn refusable(&mut self, arguments: &str) -> Result<Run, String> {
         let before = self.dump().await;
         let run = self.run(arguments);
-        // Beside a `fill`, a drop that an unmanaged object holds up is postponed, and the rest runs.
-        let is_postponed = run.err.contains("not done:") && run.err.contains("is used by");
-        match run.code != Some(1) || is_postponed || self.dump().await == before {
+        match run.code != Some(1) || is_postponed(&run) || self.dump().await == before {
             true => Ok(run),
             false => Err("a refusal changes nothing".to_owned()),
         }
@@ -289,4 +287,10 @@ impl Project {
         }
         values
     }
+}
+
+/// Whether a sync has postponed a drop that an unmanaged object holds up, and has run the rest. It
+/// does so beside a `fill`.
+pub(super) fn is_postponed(run: &Run) -> bool {
+    run.err.contains("not done:") && run.err.contains("is used by")
 }

@@ -4,7 +4,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use super::costs::{self, storage};
 use super::guesses::all_are_named;
-use super::project::{Project, Values};
+use super::project::{Project, Values, is_postponed};
 use super::unmanaged::{drop_trigger, trigger};
 use crate::cli::Run;
 
@@ -173,6 +173,14 @@ impl Trial {
         }
     }
 
+    async fn has_enum_default(&mut self, column: &str) -> bool {
+        let query = format!(
+            "SELECT column_name FROM information_schema.columns WHERE table_name = 'north_item' \
+             AND column_name = '{column}' AND column_default LIKE '%::north%'"
+        );
+        !self.project.query(&query).await.unwrap().is_empty()
+    }
+
     /// Makes a random edit and syncs in its direction. The server or the sync may refuse an edit.
     pub(super) async fn step(&mut self) -> Outcome {
         let column = self.column().await;
@@ -186,6 +194,10 @@ impl Trial {
                 // MySQL's `MODIFY` would change the case of the name, which a reverse sync leaves.
                 let spelled = column.replace("upxq", "Upxq");
                 let sql = self.entries("statements", Some(1))[0].replace('%', &spelled);
+                // The default would stay a value of an enum with the prefix, which no struct names.
+                if sql.ends_with("TYPE text") && self.has_enum_default(&column).await {
+                    return Ok(());
+                }
                 return if self.project.sql(&sql).await.is_ok() {
                     self.reverse(false).await
                 } else {
@@ -270,7 +282,7 @@ impl Trial {
         if letter != 's' {
             // A sync that postpones a drop keeps all that is undeclared, and succeeds.
             let plain = self.project.refusable("sync").await?;
-            if plain.code == Some(0) {
+            if plain.code == Some(0) || is_postponed(&plain) {
                 let copy = self.project.sql("CREATE INDEX unmanaged ON north_item (id)").await;
                 ensure(copy.is_err(), "an unmanaged index needs a flag")?;
                 earlier = plain.out + "\n";
@@ -299,6 +311,9 @@ impl Trial {
             .unwrap();
         if run.code != Some(0) && ["watch", "shown"].iter().any(|name| run.err.contains(name)) {
             ensure(self.project.values().await == values, "a failure changes no value")?;
+            if is_postponed(&run) {
+                earlier += &(run.out + "\n");
+            }
             run = self.project.run("sync --allow-drop");
         }
         // Beside `fill`, a change that an object holds up is postponed.

@@ -74,12 +74,23 @@ impl OtherPackage {
 
     /// Makes a builder generate what it would in this package's build script.
     pub fn adopt(&self, mut builder: crate::Builder) -> crate::Builder {
-        builder.settings.detached = true;
+        builder.settings.package =
+            Some(std::path::absolute(&self.0.dir).unwrap_or_else(|_| self.0.dir.clone()));
         let features = self.0.default_features().into_iter();
         let features = features.map(|feature| (format!("feature = {feature:?}"), true));
         // The script's own `.cfg(…)` comes later, and wins.
         builder.settings.cfg.splice(..0, features);
-        builder.root(&self.0.dir)
+        let root = self.root(&builder);
+        builder.root(root)
+    }
+
+    /// Returns the folder that a builder's paths are relative to. Cargo runs a build script in the
+    /// folder of its package.
+    pub fn root(&self, builder: &crate::Builder) -> PathBuf {
+        match &builder.settings.root {
+            Some(root) => self.0.dir.join(root),
+            None => self.0.dir.clone(),
+        }
     }
 
     /// Returns the jobs and topics of the library and of the binaries.
@@ -123,6 +134,14 @@ pub fn module_path(modules: &Modules, module: ModuleId) -> &[String] {
 /// Whether a builder generates a server.
 pub fn has_server(builder: &crate::Builder) -> bool {
     builder.settings.products.server
+}
+
+/// Makes a builder generate the client and nothing else, whatever its script has chosen.
+pub fn only_client(builder: crate::Builder) -> crate::Builder {
+    let mut builder = builder.client(true).server(false).mock(false).openapi(false).yaml(false);
+    builder.settings.errors = None;
+    builder.settings.typescript = None;
+    builder
 }
 
 /// Returns the path of a builder's `.proto` file. An adopted builder never writes it.

@@ -1,7 +1,7 @@
 //! Reads the generator's options from build.rs without compiling it.
 //!
 //! This keeps clients and `doudou diff` independent of whether the package or an old revision builds.
-//! An option whose value is only known at run time is an error, never a guess.
+//! An option that shapes the API is an error if its value is only known at run time, never a guess.
 
 use std::collections::HashMap;
 
@@ -11,18 +11,10 @@ use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::{Expr, ExprLit, ExprMethodCall, Item, Lit, Pat, Stmt};
 
-/// Options that change neither the API nor its document.
-const IRRELEVANT: &[&str] = &[
-    "server",
-    "client",
-    "openapi",
-    "yaml",
-    "mock",
-    "out_dir",
-    "name",
-    "errors",
-    "compatible_with",
-];
+/// The options that may have a value which can't be evaluated. They change neither the API nor its
+/// document, so they are then ignored.
+const OPTIONAL: &[&str] =
+    &["server", "client", "openapi", "yaml", "mock", "name", "errors", "compatible_with"];
 
 /// A call of `compile`: the options and the file.
 pub type Invocation = (Builder, String);
@@ -214,18 +206,26 @@ impl Interpreter {
         name: &syn::Ident,
         arguments: &[Value],
     ) -> syn::Result<Value> {
-        use Value::{Text, Type, Variant};
+        use Value::{Flag, Text, Type, Variant};
         let unknown = || syn::Error::new(name.span(), format!("can't evaluate `{name}(…)`"));
         let builder = match (&*name.to_string(), arguments) {
             ("compile" | "try_compile", [Text(file)]) => {
                 self.invocations.push((builder, file.clone()));
                 return Ok(Value::Unknown);
             }
-            // The attribute may be meant for a type that the command doesn't generate.
-            ("type_attribute", _) => builder,
+            // The command has its own folder, and may not generate the type that gets the attribute.
+            ("out_dir" | "type_attribute", _) => builder,
+            ("server", [Flag(yes)]) => builder.server(*yes),
+            ("client", [Flag(yes)]) => builder.client(*yes),
+            ("openapi", [Flag(yes)]) => builder.openapi(*yes),
+            ("yaml", [Flag(yes)]) => builder.yaml(*yes),
+            ("mock", [Flag(yes)]) => builder.mock(*yes),
+            ("errors", [Flag(yes)]) => builder.errors(*yes),
+            ("name", [Text(name)]) => builder.name(name),
             ("compatible_with", [Text(path)]) => builder.compatible_with(path),
-            (name, _) if IRRELEVANT.contains(&name) => builder,
-            ("cfg", [Text(option), Value::Flag(is_set)]) => builder.cfg(option, *is_set),
+            (name, _) if OPTIONAL.contains(&name) => builder,
+            ("root", [Text(path)]) => builder.root(path),
+            ("cfg", [Text(option), Flag(is_set)]) => builder.cfg(option, *is_set),
             ("typescript", [Text(path)]) => builder.typescript(path),
             ("proto", [Text(path)]) => builder.proto(path),
             ("module", [Text(path)]) => builder.module(path),

@@ -86,9 +86,8 @@ impl Client {
         let is_alone = invocations.len() == 1 || matches!(purpose, Purpose::Copy(_));
         let mut all = Vec::new();
         for (builder, file) in invocations {
-            let builder = package.adopt(builder).server(false).openapi(false).out_dir(scratch);
-            let mut builder = if is_alone { builder.errors(true) } else { builder };
-            tooling::take_typescript_path(&mut builder);
+            let builder = tooling::only_client(package.adopt(builder)).out_dir(scratch);
+            let builder = if is_alone { builder.errors(true) } else { builder };
             all.push(self.compile(builder, &file)?);
         }
         all.retain(|it| !matches!(purpose, Purpose::Copy(name) if name != it.service.name));

@@ -54,8 +54,9 @@ impl Output {
 pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Output, Error> {
     settings.check()?;
     let paths = Paths::new(settings, path)?;
-    let script = cargo::BuildScript::current().filter(|_| !settings.detached);
-    let manifest = Manifest::read(script.as_ref().map_or(&paths.root, |script| &script.package));
+    let script = cargo::BuildScript::current().filter(|_| settings.package.is_none());
+    let package = script.as_ref().map(|script| &script.package).or(settings.package.as_ref());
+    let manifest = Manifest::read(package.unwrap_or(&paths.root));
     let locator = Locator {
         manifest: &manifest,
         root: &paths.root,
@@ -207,7 +208,7 @@ impl Run<'_> {
 
     /// Returns the path of `compatible_with`, if this is the package's own build.
     fn baseline(&self) -> Option<&Path> {
-        self.settings.compatible_with.as_deref().filter(|_| !self.settings.detached)
+        self.settings.compatible_with.as_deref().filter(|_| self.settings.package.is_none())
     }
 
     /// Reports the changes that break the clients of the baseline document.

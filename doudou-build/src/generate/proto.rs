@@ -23,7 +23,7 @@ impl Run<'_> {
             .settings
             .proto
             .as_ref()
-            .filter(|_| self.products.server && !self.settings.detached);
+            .filter(|_| self.products.server && self.settings.package.is_none());
         // A service with errors lacks methods, whose numbers must stay.
         let Some(name) = wanted.filter(|_| !has_errors(modules)) else { return Ok(None) };
         let path = self.paths.root.join(name);

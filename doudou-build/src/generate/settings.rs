@@ -31,8 +31,8 @@ pub(crate) struct Settings {
     pub(crate) errors: Option<bool>,
     pub(crate) cfg: Vec<(String, bool)>,
     pub(crate) compatible_with: Option<PathBuf>,
-    /// Whether the service is generated for `root`, even in another package's build script.
-    pub(crate) detached: bool,
+    /// The folder of the service's package, if this is not that package's own build.
+    pub(crate) package: Option<PathBuf>,
 }
 
 impl Settings {
@@ -44,7 +44,7 @@ impl Settings {
         if cfg!(not(feature = "grpc"))
             && self.proto.is_some()
             && self.products.server
-            && !self.detached
+            && self.package.is_none()
         {
             return Err(Error::option(
                 "`.proto(…)` needs a feature; run `cargo add doudou-rt --features grpc`".to_owned(),

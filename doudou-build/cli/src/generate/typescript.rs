@@ -34,7 +34,7 @@ pub(super) fn files(
         package.folder().join(DEFAULT_FILE)
     } else {
         let configured = services.iter().filter_map(|it| Some((it, it.typescript.as_ref()?)));
-        return configured.map(|(it, path)| file(it, package.folder().join(path))).collect();
+        return configured.map(|(it, path)| file(it, path.clone())).collect();
     };
     Ok(vec![file(Declared::only(services)?, path)?])
 }

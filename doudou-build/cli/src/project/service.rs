@@ -22,7 +22,7 @@ pub(crate) struct Declared {
     pub(crate) diagnostics: Diagnostics,
     /// The OpenAPI document as JSON.
     pub(crate) document: String,
-    /// The path of the TypeScript client in build.rs.
+    /// The file of the TypeScript client that build.rs names.
     pub(crate) typescript: Option<PathBuf>,
     /// The document of `compatible_with` in build.rs.
     pub(crate) baseline: Option<PathBuf>,
@@ -85,19 +85,17 @@ impl Declared {
         let mut services = Vec::new();
         for (builder, file) in invocations {
             let has_server = doudou_build::tooling::has_server(&builder);
+            let root = package.root(&builder);
             let proto =
                 doudou_build::tooling::proto_path(&builder).filter(|_| has_server).map(|name| {
-                    ProtoFile {
-                        root: folder.to_owned(),
-                        name: name.to_owned(),
-                        path: folder.join(name),
-                    }
+                    ProtoFile { root: root.clone(), name: name.to_owned(), path: root.join(name) }
                 });
             let builder = cfg.iter().fold(builder, |builder, option| builder.cfg(option, true));
             let mut builder = package.adopt(builder);
             let typescript = doudou_build::tooling::take_typescript_path(&mut builder);
+            let typescript = typescript.map(|path| root.join(path));
             check(&builder, &file)?;
-            let builder = builder.server(false).client(false);
+            let builder = builder.server(false).client(false).mock(false).openapi(true).yaml(false);
             let (output, document) = compile(builder.clone(), &file, "json")?;
             let model = output.service.ok_or_else(|| failure!("{file} declares no service"))?;
             let diagnostics = output.diagnostics;
@@ -106,7 +104,7 @@ impl Declared {
                 diagnostics,
                 document,
                 typescript,
-                baseline: doudou_build::tooling::baseline_path(&builder).map(|it| folder.join(it)),
+                baseline: doudou_build::tooling::baseline_path(&builder).map(|it| root.join(it)),
                 proto,
                 has_server,
                 builder,

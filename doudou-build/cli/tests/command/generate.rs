@@ -287,3 +287,31 @@ fn the_document_replaces_no_other_file() {
     let output = folder.run(0, "doudou svc http --doc=true --handler=false");
     assert_eq!(output, "Wrote shop_openapi3.json\n");
 }
+
+#[test]
+fn the_options_of_the_build_script_apply() {
+    let folder = Folder::project("shop");
+    folder.write(
+        "api/svc.rs",
+        "#[doudou_rt::service]
+        pub trait Accounts {
+            async fn post_login(&self, login: Login) -> doudou_rt::Result<()>;
+        }
+        #[derive(serde::Deserialize)]
+        pub struct Login { pub password: String }",
+    );
+    folder.write("src/lib.rs", "#[path = \"../api/svc.rs\"] pub mod svc;");
+    folder.run(0, "rm -r src/main.rs tests");
+    let script = |options: &str| {
+        let call = format!("doudou_build::configure().root(\"api\"){options}.compile(\"svc.rs\")");
+        folder.write("build.rs", &format!("fn main() {{ {call}; }}"));
+    };
+    script(".client(false).openapi(false).mock(true).name(\"login\").typescript(\"api.ts\")");
+    folder.run(0, "doudou generate --doc doc.json && doudou generate --doc doc.yaml");
+    assert_has(&folder.read("doc.json"), &["/login"]);
+    folder.run(0, "doudou generate -c ts && test -f api/api.ts");
+
+    // A value that isn't known leaves the default.
+    script(".client(std::env::var(\"CLIENT\").is_ok())");
+    folder.expect(2, "doudou generate --doc doc.json", &["the generated client needs `Serialize`"]);
+}

@@ -56,7 +56,7 @@ pub mod syntax {
         Declared, JobParam, JobSyntax, Schedule, is_job_attribute, jobs_name, read_jobs,
     };
     pub use crate::parse::modules::{
-        DeferredFile, ItemId, ModuleId, Modules, Outline, Resolved, encoding, segments_of,
+        DeferredFile, ItemId, ModuleId, Modules, Outline, Resolved, Target, encoding, segments_of,
     };
     pub use crate::project::{
         Lints, check_edition, dependency_features, dependency_names, has_edition, is_edition_key,

@@ -1,12 +1,11 @@
 //! Copies the items that some code needs, directly or indirectly, from a crate.
 //!
-//! Items keep their modules and imports, so their text stays valid. The search goes by names: it
-//! may copy an item that isn't needed.
+//! Items keep their modules and imports, so their text stays valid. The build's resolver says what
+//! each path means. Local names aren't told from others, so an item may be copied without need.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use doudou_build::syntax::{ModuleId, Modules, Resolved, ident_text, segments_of};
-use doudou_build::tooling;
+use doudou_build::syntax::{ModuleId, Modules, Resolved, Target, ident_text, segments_of};
 use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
 use syn::{Attribute, ImplItem, Item, ItemImpl, Type, UseTree};
@@ -19,8 +18,6 @@ const CONVERSIONS: &[&str] = &["from", "try_from", "into"];
 /// Keys of `#[serde(…)]` that name a function, or a module of functions.
 const FUNCTIONS: &[&str] =
     &["default", "with", "serialize_with", "deserialize_with", "skip_serializing_if"];
-/// Limit on the segments of a path. It ends the search through imports that refer to themselves.
-const MAX_SEGMENTS: usize = 32;
 
 type Path = Vec<String>;
 
@@ -35,12 +32,14 @@ enum Kind {
     Item(Vec<Path>),
     /// One name of a `use`, with the imported path.
     Import(Path),
-    Module,
+    /// A `use` of a name of another crate, with that path.
+    Foreign(Path),
+    Module(ModuleId),
 }
 
 /// An `impl`, which is copied when its type is.
 struct Attachment {
-    module: Path,
+    module: ModuleId,
     code: TokenStream,
     /// Conditions that must all be in `Search::facts`.
     requires: Vec<Fact>,
@@ -51,24 +50,25 @@ enum Fact {
     /// Copied code mentions this name.
     Mentioned(String),
     /// The type of this name in this module is copied.
-    Copied(Path, String),
+    Copied(ModuleId, String),
 }
 
 #[derive(Default)]
 struct Source {
     /// The pieces of each module by name. Globs have the name `*`.
-    modules: BTreeMap<Path, BTreeMap<String, Vec<Piece>>>,
+    modules: BTreeMap<ModuleId, BTreeMap<String, Vec<Piece>>>,
     attachments: Vec<Attachment>,
 }
 
-#[derive(Default)]
-struct Search {
-    /// Whether a path in a module leads to a piece.
-    visited: HashMap<(Path, Path), bool>,
-    pending: Vec<(Path, Path)>,
+struct Search<'a> {
+    tree: &'a mut Modules,
+    source: &'a Source,
+    /// The paths that are yet to be traced, each with the module in which it is written.
+    pending: Vec<(ModuleId, Path)>,
+    traced: HashSet<(ModuleId, Path)>,
     facts: BTreeSet<Fact>,
-    /// The copied code of each module, by its text.
-    copied: BTreeMap<Path, BTreeMap<String, TokenStream>>,
+    /// The copied code of each module that a path leads through, by its text.
+    copied: BTreeMap<ModuleId, BTreeMap<String, TokenStream>>,
     crates: BTreeSet<String>,
 }
 
@@ -81,28 +81,38 @@ pub(crate) fn needed_by(
     code: TokenStream,
     skips_fields: bool,
 ) -> (TokenStream, BTreeSet<String>) {
-    let source = Source::new(tree, skips_fields);
-    let mut search = Search::default();
-    // Generated code has absolute paths, so it belongs to no module.
-    search
-        .pending
-        .extend(mentions(code).filter(|path| path.len() > 1).map(|path| (Vec::new(), path)));
+    let Some(root) = tree.ids().next() else { return Default::default() };
+    let source = &Source::new(tree, skips_fields);
+    let mut search = Search {
+        tree,
+        source,
+        pending: Vec::new(),
+        traced: HashSet::new(),
+        facts: BTreeSet::new(),
+        copied: BTreeMap::new(),
+        crates: BTreeSet::new(),
+    };
+    // Generated code has absolute paths.
+    for path in mentions(code).filter(|path| path.len() > 1) {
+        if path[0] == "crate" {
+            search.pending.push((root, path));
+        } else {
+            search.crates.insert(path[0].clone());
+        }
+    }
     let mut waiting: Vec<&Attachment> = source.attachments.iter().collect();
     while !search.pending.is_empty() {
         while let Some((module, path)) = search.pending.pop() {
-            if !module.is_empty() {
-                search.facts.extend(path.iter().cloned().map(Fact::Mentioned));
-            }
-            search.follow(&source, &module, &path);
+            search.trace(module, &path);
         }
         let is_due =
             |it: &mut &Attachment| it.requires.iter().all(|fact| search.facts.contains(fact));
         for Attachment { module, code, .. } in waiting.extract_if(.., is_due).collect::<Vec<_>>() {
-            search.copy(module, code);
-            search.pending.extend(mentions(code.clone()).map(|path| (module.clone(), path)));
+            search.copy(*module, code);
+            mentions(code.clone()).for_each(|path| search.mention(*module, path));
         }
     }
-    (search.render(&source, &["crate".to_owned()]), search.crates)
+    (search.render(root), search.crates)
 }
 
 fn mentions(code: TokenStream) -> impl Iterator<Item = Path> {
@@ -131,14 +141,21 @@ fn serde_mentions(item: &Item) -> Vec<Path> {
 impl Source {
     fn new(tree: &mut Modules, skips_fields: bool) -> Self {
         let mut source = Self::default();
-        for id in tree.ids() {
-            let module = tooling::module_path(tree, id).to_vec();
-            for index in 0..tree.items(id).len() {
-                match strip::for_client(&tree.item((id, index))) {
-                    Item::Use(item) => source.add_use(&module, &item.vis, &quote!(), &item.tree),
-                    Item::Impl(block) => source.add_impl(tree, id, &block),
-                    Item::Mod(it) => {
-                        source.add(&module, &it.ident, it.ident.to_token_stream(), Kind::Module);
+        for module in tree.ids() {
+            for index in 0..tree.items(module).len() {
+                let item =
+                    with_original_derives(tree, module, (*tree.item((module, index))).clone());
+                match strip::for_client(&item) {
+                    Item::Use(item) => {
+                        source.add_use(tree, module, &item.vis, &quote!(), &item.tree);
+                    }
+                    Item::Impl(block) => source.add_impl(tree, module, &block),
+                    Item::Mod(item) => {
+                        let path = ["self".to_owned(), ident_text(&item.ident)];
+                        if let Some(Target::Module(child)) = tree.targets(module, &path).first() {
+                            let code = item.ident.to_token_stream();
+                            source.add(module, &item.ident, code, Kind::Module(*child));
+                        }
                     }
                     item => {
                         let Some(name) = name_of(&item) else { continue };
@@ -149,7 +166,7 @@ impl Source {
                         };
                         let paths =
                             mentions(quote!(#searched)).chain(serde_mentions(&item)).collect();
-                        source.add(&module, name, quote!(#item), Kind::Item(paths));
+                        source.add(module, name, quote!(#item), Kind::Item(paths));
                     }
                 }
             }
@@ -157,24 +174,28 @@ impl Source {
         source
     }
 
-    fn add(&mut self, module: &Path, name: &impl ToString, code: TokenStream, kind: Kind) {
-        let names = self.modules.entry(module.clone()).or_default();
+    fn add(&mut self, module: ModuleId, name: &impl ToString, code: TokenStream, kind: Kind) {
+        let names = self.modules.entry(module).or_default();
         names.entry(ident_text(name)).or_default().push(Piece { code, kind });
     }
 
     fn add_use(
         &mut self,
-        module: &Path,
+        modules: &mut Modules,
+        module: ModuleId,
         vis: &syn::Visibility,
         prefix: &TokenStream,
         tree: &UseTree,
     ) {
         let (last, alias) = match tree {
             UseTree::Path(syn::UsePath { ident, tree, .. }) => {
-                return self.add_use(module, vis, &quote!(#prefix #ident::), tree);
+                return self.add_use(modules, module, vis, &quote!(#prefix #ident::), tree);
             }
             UseTree::Group(group) => {
-                return group.items.iter().for_each(|tree| self.add_use(module, vis, prefix, tree));
+                for tree in &group.items {
+                    self.add_use(modules, module, vis, prefix, tree);
+                }
+                return;
             }
             UseTree::Name(name) => (Some(&name.ident), None),
             UseTree::Rename(name) => (Some(&name.ident), Some(name.rename.to_string())),
@@ -183,22 +204,42 @@ impl Source {
         let last = last.filter(|last| *last != "self");
         let path = mentions(quote!(#prefix #last)).next().unwrap_or_default();
         let name = alias.or_else(|| path.last().cloned()).unwrap_or_default();
-        self.add(module, &name, quote!(#vis use #prefix {#tree};), Kind::Import(path));
+        let code = quote!(#vis use #prefix {#tree};);
+        // An import is of use only if its target can be copied.
+        for target in modules.targets(module, &path) {
+            match target {
+                Target::Extern(_) => continue,
+                Target::Module(_) => {}
+                Target::Item(id) => match &*modules.item(id) {
+                    Item::Enum(item) if name == "*" => {
+                        for variant in &item.variants {
+                            let kind = Kind::Import(path.clone());
+                            self.add(module, &variant.ident, code.clone(), kind);
+                        }
+                        return;
+                    }
+                    item if name_of(item).is_none() => return,
+                    _ => {}
+                },
+            }
+            return self.add(module, &name, code, Kind::Import(path));
+        }
+        // The path may lead through the crate's own imports before it leaves the crate.
+        match modules.targets(module, &path[..path.len().min(1)]).first() {
+            Some(Target::Extern(_)) => self.add(module, &name, code, Kind::Foreign(path)),
+            _ if modules.targets(module, &path).is_empty() => {}
+            _ => self.add(module, &name, code, Kind::Import(path)),
+        }
     }
 
-    fn add_impl(&mut self, tree: &mut Modules, id: ModuleId, block: &ItemImpl) {
-        let module = tooling::module_path(tree, id).to_vec();
+    fn add_impl(&mut self, tree: &mut Modules, module: ModuleId, block: &ItemImpl) {
         let mut own_type = |path: &Path| {
-            let Resolved::Item(found) = tree.resolve(id, path)? else { return None };
-            let (item, home) = (tree.item(found), tooling::module_path(tree, found.0).to_vec());
-            Some((Fact::Copied(home, ident_text(name_of(&item)?)), item))
+            let Resolved::Item(found) = tree.resolve(module, path)? else { return None };
+            let item = tree.item(found);
+            Some((Fact::Copied(found.0, ident_text(name_of(&item)?)), item))
         };
         let mut attach = |block: &ItemImpl, requires| {
-            self.attachments.push(Attachment {
-                module: module.clone(),
-                code: quote!(#block),
-                requires,
-            });
+            self.attachments.push(Attachment { module, code: quote!(#block), requires });
         };
         let Type::Path(ty) = &*block.self_ty else { return };
         match (&block.trait_, own_type(&segments_of(&ty.path))) {
@@ -229,9 +270,32 @@ impl Source {
         }
     }
 
-    fn pieces(&self, module: &[String], name: &str) -> &[Piece] {
-        self.modules.get(module).and_then(|names| names.get(name)).map_or(&[], Vec::as_slice)
+    fn pieces(&self, module: ModuleId, name: &str) -> &[Piece] {
+        self.modules.get(&module).and_then(|names| names.get(name)).map_or(&[], Vec::as_slice)
     }
+}
+
+/// Spells out each derive that an import has renamed, because the copied ones are chosen by name.
+fn with_original_derives(tree: &mut Modules, module: ModuleId, mut item: Item) -> Item {
+    let (Item::Struct(syn::ItemStruct { attrs, .. }) | Item::Enum(syn::ItemEnum { attrs, .. })) =
+        &mut item
+    else {
+        return item;
+    };
+    for attribute in attrs.iter_mut().filter(|attribute| attribute.path().is_ident("derive")) {
+        let mut derives = attributes::arguments(std::slice::from_ref(attribute), "derive");
+        for derive in &mut derives {
+            let written = segments_of(derive.path());
+            if let Some(Resolved::Extern(full)) = tree.resolve(module, &written)
+                && full.last() != written.last()
+                && let Ok(original) = syn::parse_str(&full.join("::"))
+            {
+                *derive = original;
+            }
+        }
+        *attribute = syn::parse_quote!(#[derive(#(#derives),*)]);
+    }
+    item
 }
 
 fn without_field_names(mut item: Item) -> Item {
@@ -267,91 +331,100 @@ fn is_converted_by_serde(item: &Item) -> bool {
     attributes::find(&attributes::arguments(attrs, "serde"), CONVERSIONS).is_some()
 }
 
-impl Search {
-    fn copy(&mut self, module: &[String], code: &TokenStream) {
-        self.copied.entry(module.to_vec()).or_default().insert(code.to_string(), code.clone());
+impl Search<'_> {
+    fn copy(&mut self, module: ModuleId, code: &TokenStream) {
+        self.copied.entry(module).or_default().insert(code.to_string(), code.clone());
     }
 
-    /// Copies the target of a path and the imports that lead to it. Returns whether the target was
-    /// found.
-    fn follow(&mut self, source: &Source, module: &[String], path: &[String]) -> bool {
-        let key = (module.to_vec(), path.to_vec());
-        if let Some(found) = self.visited.get(&key) {
-            return *found;
+    /// Notes a path in copied code.
+    fn mention(&mut self, module: ModuleId, path: Path) {
+        self.facts.extend(path.iter().cloned().map(Fact::Mentioned));
+        // Code has no use for a module alone, so that is a field or a variable of the same name.
+        let targets = self.tree.targets(module, &path);
+        let is_module = matches!(targets.first(), Some(Target::Module(_)));
+        if !is_module || targets.iter().any(|target| matches!(target, Target::Item(_))) {
+            self.pending.push((module, path));
         }
-        self.visited.insert(key.clone(), false);
-        let found = match path.split_first().map(|(first, rest)| (&**first, rest)) {
-            Some(("crate", rest)) => self.follow(source, &path[..1], rest),
-            Some(("self", rest)) => self.follow(source, module, rest),
-            Some(("super", rest)) => {
-                self.follow(source, &module[..module.len().saturating_sub(1)], rest)
-            }
-            Some((name, rest)) if rest.len() < MAX_SEGMENTS => {
-                let found = self.follow_name(source, module, name, rest);
-                if !found && !rest.is_empty() {
-                    self.crates.insert(name.to_owned());
-                }
-                found
-            }
-            _ => false,
-        };
-        self.visited.insert(key, found);
-        found
     }
 
-    fn follow_name(
-        &mut self,
-        source: &Source,
-        module: &[String],
-        name: &str,
-        rest: &[String],
-    ) -> bool {
-        let (pieces, name) = (source.pieces(module, name), [name.to_owned()]);
-        let mut found = false;
-        for piece in if pieces.is_empty() { source.pieces(module, "*") } else { pieces } {
-            let needed = match &piece.kind {
-                Kind::Module => {
-                    found |= self.follow(source, &[module, &name].concat(), rest);
-                    continue;
+    /// Copies the target of a path, and the imports that lead to it.
+    fn trace(&mut self, module: ModuleId, path: &[String]) {
+        if !self.traced.insert((module, path.to_vec())) {
+            return;
+        }
+        let mut scope = module;
+        for (index, name) in path.iter().enumerate() {
+            let targets = self.tree.targets(module, &path[..=index]);
+            if !["crate", "self", "super"].contains(&&**name) {
+                self.copy_binding(scope, name, &targets);
+            }
+            match targets.first() {
+                Some(Target::Module(inner)) => scope = *inner,
+                // A lone name that isn't imported is one of the prelude, or a local one.
+                Some(Target::Extern(full)) if path.len() > 1 || full != path => {
+                    self.crates.extend(full.first().cloned());
+                    return;
                 }
+                _ => return,
+            }
+            self.copied.entry(scope).or_default();
+        }
+    }
+
+    /// Copies the pieces through which a name has these targets in a module.
+    fn copy_binding(&mut self, module: ModuleId, name: &str, targets: &[Target]) {
+        let pieces = self.source.pieces(module, name);
+        for Piece { code, kind } in pieces {
+            match kind {
+                Kind::Module(_) => continue,
                 Kind::Item(paths) => {
-                    self.facts.insert(Fact::Copied(module.to_vec(), name[0].clone()));
-                    self.pending.extend(paths.iter().map(|path| (module.to_vec(), path.clone())));
-                    true
+                    if self.facts.insert(Fact::Copied(module, name.to_owned())) {
+                        paths.iter().for_each(|path| self.mention(module, path.clone()));
+                    }
                 }
-                Kind::Import(path) if pieces.is_empty() => {
-                    !is_external(source, module, path)
-                        && self.follow(source, module, &[path, &name[..], rest].concat())
+                Kind::Import(path) | Kind::Foreign(path) => {
+                    self.pending.push((module, path.clone()));
                 }
-                Kind::Import(path) => {
-                    self.follow(source, module, &[path, rest].concat())
-                        || is_external(source, module, path)
-                }
+            }
+            self.copy(module, code);
+        }
+        let is_unbound =
+            |target: &Target| matches!(target, Target::Extern(path) if path == &[name]);
+        if !pieces.is_empty() || targets.iter().all(is_unbound) {
+            return;
+        }
+        for Piece { code, kind } in self.source.pieces(module, "*") {
+            let (Kind::Import(glob) | Kind::Foreign(glob)) = kind else { continue };
+            let path = [&glob[..], &[name.to_owned()]].concat();
+            let supplies_name = match kind {
+                // The glob and the name's target may spell the path differently, as with a prelude.
+                Kind::Foreign(_) => targets.iter().any(
+                    |target| matches!(target, Target::Extern(full) if full.first() == glob.first()),
+                ),
+                _ => self.tree.targets(module, &path).iter().any(|it| targets.contains(it)),
             };
-            if needed {
-                self.copy(module, &piece.code);
-                found = true;
+            if supplies_name {
+                self.pending.push((module, path));
+                self.copy(module, code);
             }
         }
-        found
     }
 
-    fn render(&mut self, source: &Source, module: &[String]) -> TokenStream {
+    fn render(&mut self, module: ModuleId) -> TokenStream {
+        let has_code = self.copied.get(&module).is_some_and(|own| !own.is_empty());
         let mut children = TokenStream::new();
-        for (name, pieces) in source.modules.get(module).into_iter().flatten() {
+        for (name, pieces) in self.source.modules.get(&module).into_iter().flatten() {
             for Piece { code, kind } in pieces {
                 match kind {
-                    Kind::Module => {
-                        let inner =
-                            self.render(source, &[module, std::slice::from_ref(name)].concat());
-                        children
-                            .extend((!inner.is_empty()).then(|| quote!(pub mod #code { #inner })));
+                    Kind::Module(child) => {
+                        let is_named = self.copied.contains_key(child);
+                        let inner = self.render(*child);
+                        if is_named || !inner.is_empty() {
+                            children.extend(quote!(pub mod #code { #inner }));
+                        }
                     }
                     // Traits and globs are used without being named.
-                    Kind::Import(path)
-                        if self.copied.contains_key(module)
-                            && is_external(source, module, path) =>
-                    {
+                    Kind::Foreign(path) if has_code => {
                         let implicit = ["*", "_"].contains(&&**name)
                             || ["std", "core", "serde"].contains(&&*path[0]);
                         if implicit && !path.iter().take(2).eq(["doudou_rt", "db"]) {
@@ -363,18 +436,8 @@ impl Search {
                 }
             }
         }
-        let mut own: Vec<_> = self.copied.remove(module).into_iter().flatten().collect();
+        let mut own: Vec<_> = self.copied.remove(&module).into_iter().flatten().collect();
         own.sort_by_key(|(text, _)| !text.starts_with("use ") && !text.starts_with("pub use "));
         own.into_iter().map(|(_, code)| code).chain([children]).collect()
     }
-}
-
-/// Whether an imported path starts with the name of another crate.
-fn is_external(source: &Source, module: &[String], path: &[String]) -> bool {
-    path.first().is_some_and(|first| {
-        let is_own_import =
-            |it: &Piece| matches!(&it.kind, Kind::Import(path) if path.first() == Some(first));
-        !["crate", "self", "super"].contains(&&**first)
-            && source.pieces(module, first).iter().all(is_own_import)
-    })
 }

@@ -147,7 +147,9 @@ impl Modules {
         if let Some((name, visibility)) = syntax::declaration(item) {
             let binding = match item {
                 Item::Mod(_) => Binding::Module(index),
-                Item::Const(_) | Item::Fn(_) => Binding::Item(Namespace::Values, index),
+                Item::Const(_) | Item::Static(_) | Item::Fn(_) => {
+                    Binding::Item(Namespace::Values, index)
+                }
                 _ => Binding::Item(Namespace::Types, index),
             };
             self.bind(module, name, binding, syntax::visibility(visibility, depth));

@@ -19,4 +19,4 @@ pub(crate) use crates::{Crates, LocalCrate};
 pub use deferred::{DeferredFile, Outline};
 pub(crate) use load::parse_file;
 pub use syntax::{encoding, segments_of};
-pub use tree::{ItemId, ModuleId, Modules, Resolved};
+pub use tree::{ItemId, ModuleId, Modules, Resolved, Target};

@@ -11,6 +11,7 @@ use syn::Item;
 use super::exports;
 use super::syntax::Visibility;
 use super::tree::{Binding, Module, ModuleId, Modules, Namespace, Resolved, Target};
+use crate::model::ident_text;
 
 /// Maximum length of a chain of re-exports by name. Protects the stack.
 const MAX_DEPTH: usize = 100;
@@ -30,6 +31,12 @@ impl Modules {
     /// Resolves a type path that is written in `module`.
     pub fn resolve(&mut self, module: ModuleId, path: &[String]) -> Option<Resolved> {
         self.resolve_path(module, path, Namespace::Types, 0)?.resolved(path)
+    }
+
+    /// Lists all that a path can mean in `module`: a module or a type, a value, and a variant.
+    pub fn targets(&mut self, module: ModuleId, path: &[String]) -> Vec<Target> {
+        let namespaces = [Namespace::Types, Namespace::Values, Namespace::Variants];
+        namespaces.into_iter().filter_map(|it| self.resolve_path(module, path, it, 0)).collect()
     }
 
     /// Resolves the path of a constant or a function, also in a path dependency.
@@ -59,6 +66,11 @@ impl Modules {
             let namespace = if is_last { namespace } else { Namespace::Types };
             let query = Query { name, namespace, viewer: &viewer, depth };
             target = match (target, &**name) {
+                (Target::Item(id), _) if namespace == Namespace::Variants => {
+                    let Item::Enum(item) = &*self.item(id) else { return None };
+                    item.variants.iter().find(|variant| ident_text(&variant.ident) == *name)?;
+                    Target::Item(id)
+                }
                 (Target::Item(_), _) => return None,
                 (Target::Extern(outer), _) => self.extern_path(module, outer, name),
                 (_, "") => Target::Extern(Vec::new()),

@@ -148,7 +148,6 @@ impl Modules {
             return None;
         }
         let may_supply = |item: &Item| match item {
-            Item::Static(item) => ident_text(&item.ident) == *name,
             Item::Macro(item) => has_ident(item.mac.tokens.clone(), name),
             // An attribute macro may derive another function from this one.
             Item::Fn(item) => {

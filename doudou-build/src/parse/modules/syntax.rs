@@ -38,6 +38,7 @@ pub(super) fn declaration(item: &Item) -> Option<(String, &syn::Visibility)> {
         Item::Trait(item) => (&item.ident, &item.vis),
         Item::Mod(item) => (&item.ident, &item.vis),
         Item::Const(item) => (&item.ident, &item.vis),
+        Item::Static(item) => (&item.ident, &item.vis),
         Item::Fn(item) => (&item.sig.ident, &item.vis),
         _ => return None,
     };

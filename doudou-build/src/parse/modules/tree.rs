@@ -35,9 +35,12 @@ pub enum Resolved {
 
 /// The target of a path during name resolution. Unlike [`Resolved`], it can be a module.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(super) enum Target {
+pub enum Target {
+    /// A module whose source was read.
     Module(ModuleId),
+    /// An item whose source was read.
     Item(ItemId),
+    /// A path that begins with the name of another crate, or a name of the prelude.
     Extern(Vec<String>),
 }
 
@@ -59,8 +62,10 @@ impl Target {
 pub(super) enum Namespace {
     /// Types, traits and modules.
     Types,
-    /// Constants and functions.
+    /// Constants, statics and functions.
     Values,
+    /// The variants of enums. The target of a variant is its enum.
+    Variants,
 }
 
 /// The declaration that brings a name into a module.

@@ -206,8 +206,8 @@ impl Builder {
 
     /// Sets the case of parameter names on the wire. Default: [`Case::LowerCamel`].
     ///
-    /// Field names follow `#[serde(rename_all = "…")]` on their type. A struct whose fields use
-    /// another case than the parameters causes a warning.
+    /// Field names follow `#[serde(rename_all = "…")]` on their type. The build warns once if callers
+    /// meet both lowerCamel parameters and snake-case fields.
     pub fn case(mut self, case: Case) -> Self {
         self.settings.options.case = case;
         self
@@ -281,6 +281,9 @@ impl Builder {
 
     /// Describes the wire format of a type that the generator can't read. Give the full path
     /// without generic arguments, such as `chrono::DateTime`.
+    ///
+    /// For types that a macro declares, give the macro's name instead: `id!` covers `id!(UserId);` and
+    /// every other call. The path of one such type overrides that.
     ///
     /// The description is used even if the type's source can be read. A path that matches no type
     /// causes a warning. [`ExternType::any`] is correct for every type, but tells clients nothing

@@ -131,6 +131,24 @@ pub fn module_path(modules: &Modules, module: ModuleId) -> &[String] {
     modules.path(module)
 }
 
+/// A type that a macro declares, as `extern_type` describes it.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct GeneratedType<'a> {
+    /// The path of its declaration.
+    pub path: &'a str,
+    /// Its JSON type, unless it can have several.
+    pub kind: Option<&'static str>,
+    /// The `format` of its schema.
+    pub format: Option<&'a str>,
+}
+
+/// Lists the types of a service that macros declare.
+pub fn generated_types(service: &Service) -> impl Iterator<Item = GeneratedType<'_>> {
+    let types = service.generated_types.iter();
+    types.map(|(path, ty)| GeneratedType { path, kind: ty.kind, format: ty.format.as_deref() })
+}
+
 /// Whether a builder generates a server.
 pub fn has_server(builder: &crate::Builder) -> bool {
     builder.settings.products.server

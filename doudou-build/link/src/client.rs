@@ -11,7 +11,7 @@ use doudou_build::{Builder, Diagnostics, Error, Severity};
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote};
 
-use crate::{attributes, build_script, extract, mock, paths};
+use crate::{attributes, build_script, extract, mock, paths, stand_in};
 
 /// The kind of crate that the code is for.
 #[derive(Debug, Clone, Copy)]
@@ -97,6 +97,7 @@ impl Client {
 
         let (mut modules, mut needs) = (TokenStream::new(), TokenStream::new());
         for (index, Generated { service, mut file, .. }) in all.into_iter().enumerate() {
+            stand_in::declare(&mut tree, &service, &package.dependencies())?;
             if let Purpose::Link { strict_mocks } = purpose {
                 mock::add(&mut file, &service, &package.runtime(), strict_mocks);
                 let runtime = format_ident!("{}", package.runtime());

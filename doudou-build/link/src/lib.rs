@@ -10,6 +10,7 @@ mod extract;
 mod mock;
 mod paths;
 mod script;
+mod stand_in;
 mod strip;
 
 pub use script::client_of;

@@ -22,6 +22,14 @@ pub(super) fn check(
     let mut in_calls = Vec::new();
     for (roots, direction) in [(&requests, Direction::Request), (&responses, Direction::Response)] {
         for def in reachable(service, roots) {
+            match def.converted_in {
+                Some(only) if only != direction => found.push(one_way_conversion(def, only)),
+                // The client needs the other direction, and reports a missing trait itself.
+                Some(only) if def.missing_derives.is_empty() => {
+                    in_calls.push(one_way_conversion(def, only));
+                }
+                _ => {}
+            }
             let (parts, fields) = (def.kind.parts(), def.kind.fields());
             for ty in parts {
                 let Some(only) = ty.only_in else { continue };
@@ -37,6 +45,9 @@ pub(super) fn check(
             }
         }
     }
+
+    let nested = |roots| reachable(service, roots).flat_map(|def| def.kind.parts());
+    found.extend(borrowed(nested(&requests), nested(&responses), sides));
 
     // A type can be reached in both directions, and a generic one once per instantiation.
     let mut seen = BTreeSet::new();
@@ -104,6 +115,7 @@ fn missing_traits<'a>(
             });
         }
     }
+    found.extend(borrowed(requests.iter().copied(), responses.iter().copied(), sides));
     let events = responses.into_iter().filter(|output| matches!(output.ty, Type::Events(_)));
     let sent: Vec<_> = requests.into_iter().chain(events).collect();
     let nested = nested_types(&sent).into_iter().flat_map(|def| def.kind.parts());
@@ -114,6 +126,30 @@ fn missing_traits<'a>(
     let is_held = |ty: &&TypeRef| sides.mock || (sides.client && matches!(ty.ty, Type::Events(_)));
     let held: Vec<_> = sent.into_iter().filter(is_held).collect();
     found.extend(nested_types(&held).into_iter().filter_map(|def| def.skipped_rc).map(not_send));
+    found
+}
+
+/// Reports each `&'static str` that generated code would have to deserialize.
+fn borrowed<'a>(
+    requests: impl Iterator<Item = &'a TypeRef>,
+    responses: impl Iterator<Item = &'a TypeRef>,
+    sides: Sides,
+) -> Vec<Diagnostic> {
+    // The wrappers cover aliases; the spelling covers map keys.
+    let borrows =
+        |ty: &&TypeRef| ty.wrappers.contains(&Wrapper::Reference) || ty.rust.contains("&'static");
+    let mut found = Vec::new();
+    for ty in requests.filter(borrows) {
+        let error = Diagnostic::error("a request can't be read into a `&'static str`", ty.span, "");
+        found.push(error.with_help("write `String`"));
+    }
+    if sides.client || sides.mock {
+        let message = "the generated client and the mock can't read into a `&'static str`";
+        let help = "write `Cow<'static, str>`, or generate neither: `.client(false)` in build.rs";
+        for ty in responses.filter(borrows) {
+            found.push(Diagnostic::error(message, ty.span, "").with_help(help));
+        }
+    }
     found
 }
 
@@ -170,6 +206,20 @@ fn one_way_format(ty: &TypeRef, only: Direction) -> Diagnostic {
     );
     let help = format!("correct `#[schema]`; if it is right, {help}");
     Diagnostic::error(message, ty.span, "").with_help(help).tolerated()
+}
+
+/// Reports a type that serde converts in one direction, but that is needed in the other too.
+fn one_way_conversion(def: &TypeDef, only: Direction) -> Diagnostic {
+    let (verb, missing) = match only {
+        Direction::Request => ("read", "`into`"),
+        Direction::Response => ("written", "`from` or `try_from`"),
+    };
+    let message =
+        format!("`{}` is converted only when it is {verb}, and may have two formats", def.name);
+    Diagnostic::error(message, def.span, "").with_help(format!(
+        "add {missing} with the same type; if both have the same JSON, name that type in \
+         `#[schema(as = \"…\")]`, with `#[derive(doudou_rt::Schema)]`"
+    ))
 }
 
 fn missing_derive(def: &TypeDef, side: &str, needed: &str) -> Option<Diagnostic> {

@@ -115,8 +115,8 @@ impl Tables<'_> {
     /// variants share one table.
     fn variants(&mut self, item: &Enum) -> Vec<String> {
         let (mut structs, mut values) = (Vec::new(), Vec::new());
-        for variant in &item.variants {
-            let key: &str = match &item.tagging {
+        for (tagging, variant) in self.service.declared_variants(item) {
+            let key: &str = match tagging {
                 Tagging::External => &variant.wire,
                 Tagging::Adjacent { content, .. } => content,
                 Tagging::Internal { .. } | Tagging::Untagged => "",

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{Data, Enum, Reply, Rules, TypeRef};
+use super::{Data, Direction, Enum, Reply, Rules, TypeRef};
 use crate::diagnostics::Span;
 
 /// A type that the user declares.
@@ -34,6 +34,10 @@ pub struct TypeDef {
     pub(crate) skipped_rc: Option<Span>,
     /// Whether serde's traits aren't derived, so that the wire format may differ from `kind`.
     pub(crate) is_opaque: bool,
+    /// Whether the type has no declaration: it is a tuple, or the tagged variants of another enum.
+    pub(crate) is_anonymous: bool,
+    /// The only direction for which `kind` holds, if serde converts the type in just that one.
+    pub(crate) converted_in: Option<Direction>,
     /// Set for a request type that can violate any number of rules.
     pub(crate) openings: Option<Openings>,
 }

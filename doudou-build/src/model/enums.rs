@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 
 use serde_json::Value;
 
-use super::{Fields, Integer, TypeRef, ident_text};
+use super::{Fields, Integer, Service, Type, TypeDef, TypeKind, TypeRef, ident_text};
 use crate::diagnostics::Span;
 
 /// A serialized enum.
@@ -153,4 +153,26 @@ pub enum Data {
     Value(TypeRef),
     /// A struct variant.
     Fields(Fields),
+}
+
+impl Service {
+    /// Lists the variants of an enum as Rust declares them, each with its tagging. The model holds
+    /// the tagged variants in a type of their own if others have `#[serde(untagged)]`.
+    pub(crate) fn declared_variants<'a>(
+        &'a self,
+        item: &'a Enum,
+    ) -> Vec<(&'a Tagging, &'a Variant)> {
+        let mut all = Vec::new();
+        for variant in &item.variants {
+            if let Data::Value(TypeRef { ty: Type::Named(id), .. }) = &variant.data
+                && let TypeDef { is_anonymous: true, kind: TypeKind::Enum(part), .. } =
+                    self.type_def(*id)
+            {
+                all.extend(part.variants.iter().map(|variant| (&part.tagging, variant)));
+            } else {
+                all.push((&item.tagging, variant));
+            }
+        }
+        all
+    }
 }

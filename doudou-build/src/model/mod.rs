@@ -95,6 +95,8 @@ pub struct Service {
     pub(crate) nested_keys: OnceLock<[Vec<Option<usize>>; 2]>,
     /// Whether the server has rules, and must also compile without the runtime's feature `garde`.
     pub(crate) may_lack_garde: bool,
+    /// The used types that macros declare, with their descriptions, by path.
+    pub(crate) generated_types: std::collections::BTreeMap<String, ExternType>,
     /// Whether the server also takes gRPC calls.
     pub(crate) has_rpcs: bool,
     /// Whether the package of the server has the edition.

@@ -74,6 +74,8 @@ pub(crate) enum Wrapper {
     Rc,
     Arc,
     Cow,
+    /// `&'static`, which can be serialized but not deserialized.
+    Reference,
     /// `[T]` behind a pointer.
     Slice,
     /// `str` behind a pointer.

@@ -492,6 +492,8 @@ fn check_type(ty: &Type, findings: &mut Vec<Finding>) {
         Type::Array(array) => check_type(&array.elem, findings),
         Type::Paren(inner) => check_type(&inner.elem, findings),
         Type::Group(inner) => check_type(&inner.elem, findings),
+        // The build script knows whether it must be deserialized.
+        _ if super::inspect::is_static_str(ty) => {}
         Type::Reference(reference) => {
             let owned = match &*reference.elem {
                 Type::Path(path) if path.path.is_ident("str") => "write `String`",
@@ -504,7 +506,13 @@ fn check_type(ty: &Type, findings: &mut Vec<Finding>) {
         Type::TraitObject(_) => refuse("`dyn Trait` has no schema", "use a concrete type"),
         Type::FnPtr(_) => refuse("code can't be sent", "send the data that the code would work on"),
         _ if is_unit(ty) => refuse("`()` carries no data", "remove the parameter"),
-        Type::Tuple(_) => refuse("tuples aren't supported", "write a struct"),
+        Type::Tuple(_) if Habit::of_syntax(ty).is_some() => {
+            refuse("a tuple is sent as a JSON array", "write a struct");
+        }
+        Type::Tuple(tuple) => {
+            let items = tuple.elems.iter().filter(|item| !is_unit(item));
+            items.for_each(|item| check_type(item, findings));
+        }
         Type::Slice(_) => refuse("slices can't be deserialized", "take a `Vec`"),
         Type::Ptr(_) => refuse("pointers are local to a process", "send the value"),
         Type::Never(_) => refuse("`!` has no value", "return `()`"),

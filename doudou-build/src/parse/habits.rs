@@ -154,7 +154,7 @@ const HABITS: &[(&str, &[Habit])] = &[
             problem: "doesn't implement serde's traits",
             cure: "take a struct of `Option` or `doudou_rt::Maybe` fields: an absent field is left unchanged" },
         Habit { theirs: "`tonic::include_proto!`, a type that a macro declares", names: "+generated", problem: "",
-            cure: "declare the type in this crate without a macro, or correct its path: the build script expands no macros" },
+            cure: "correct its path; if a macro declares it, give `.extern_type(…)` in build.rs its full path, because the build script expands no macros" },
         Habit { theirs: "`anyhow!(Error::not_found(…))`, a helper that returns `anyhow::Result`", names: "+wrapped",
             problem: "loses its status in anyhow's error, which is a 500",
             cure: "return it directly, from a function that returns `doudou_rt::Result<T>`" },

@@ -155,3 +155,10 @@ pub(super) fn any_attributes(item: &Item, test: fn(&[Attribute]) -> bool) -> boo
         _ => false,
     }
 }
+
+/// Whether a type is `&'static str`.
+pub(super) fn is_static_str(ty: &syn::Type) -> bool {
+    let syn::Type::Reference(reference) = ty else { return false };
+    reference.lifetime.as_ref().is_some_and(|lifetime| lifetime.ident == "static")
+        && matches!(&*reference.elem, syn::Type::Path(text) if text.path.is_ident("str"))
+}

@@ -81,6 +81,7 @@ pub(crate) fn parse(
         let methods = service::read_methods(&mut types, root, &item, options);
         types.check_requests(&methods);
         types.warn_of_habits(root, &item, &methods);
+        types.warn_of_mixed_case(&methods);
         types.find_openings(id, &methods);
         types.check_extern_paths(root, types.modules.span(root, item.ident.span()));
         let read = Service {
@@ -146,6 +147,8 @@ fn assemble(
         query_keys: OnceLock::new(),
         nested_keys: OnceLock::new(),
         may_lack_garde: false,
+        // The envelope may have added some.
+        generated_types: std::mem::take(&mut types.generated),
     }
 }
 

@@ -11,7 +11,7 @@ use super::attributes::{example, serde};
 use super::finding::Finding;
 use super::modules::{ItemId, ModuleId, Modules};
 use crate::diagnostics::{Diagnostic, Reporter, Span};
-use crate::model::{ErrorDef, Type, TypeDef, TypeId, TypeRef};
+use crate::model::{ErrorDef, ExternType, Type, TypeDef, TypeId, TypeRef};
 
 /// The state of type parsing.
 pub(crate) struct Types<'a> {
@@ -67,6 +67,12 @@ pub(crate) struct Types<'a> {
     pub(super) impls: HashMap<ModuleId, Impls>,
     /// The paths that `extern_type` could give for the types that were read.
     pub(super) seen_paths: BTreeSet<String>,
+    /// The used types that macros declare, with their descriptions, by path.
+    pub(super) generated: BTreeMap<String, ExternType>,
+    /// The item that stands for the declaration of each type that has none, such as a tuple.
+    pub(super) anonymous: Option<ItemId>,
+    /// The first snake-case field of each struct that keeps Rust's names, by its span.
+    pub(super) snake_case: BTreeMap<Span, SnakeCaseField>,
     /// Whether each used type is a reply. Finding that out reads all its fields or variants.
     pub(super) replies: HashMap<ItemId, bool>,
     /// Whether an unknown type has caused all modules to be read.
@@ -99,6 +105,12 @@ pub(crate) struct Origin {
     /// Whether the type has `#[serde(transparent)]`, so a wrapped `Option` may be absent.
     pub(super) transparent: bool,
     pub(super) default: DefaultImpl,
+}
+
+/// A field whose name on the wire is in snake case.
+pub(crate) struct SnakeCaseField {
+    pub(super) name: String,
+    pub(super) owner: String,
 }
 
 /// A type whose body has not been parsed yet.
@@ -170,9 +182,19 @@ impl<'a> Types<'a> {
             dives: HashSet::new(),
             impls: HashMap::new(),
             seen_paths: BTreeSet::new(),
+            generated: BTreeMap::new(),
+            anonymous: None,
+            snake_case: BTreeMap::new(),
             replies: HashMap::new(),
             steps: 0,
             depth: 0,
+        }
+    }
+
+    /// Reads every module of the crate. Only a type that isn't found needs that.
+    pub(super) fn load_crate(&mut self) {
+        if !std::mem::replace(&mut self.is_crate_loaded, true) {
+            self.modules.load_all();
         }
     }
 
@@ -284,4 +306,25 @@ impl<'a> Types<'a> {
     pub(super) fn report(&mut self, span: Span, message: impl Into<String>, help: &str) {
         self.modules.diagnostics.push(Diagnostic::error(message, span, "").with_help(help));
     }
+}
+
+/// Returns the message and the help for a type whose JSON the generator can't derive.
+///
+/// `key` is the argument of `extern_type` for it, and `kind` the function of `ExternType` that
+/// describes it, if that is known.
+pub(super) fn unreadable(
+    name: &str,
+    cause: &str,
+    key: &str,
+    kind: Option<&str>,
+) -> (String, String) {
+    let mut help = format!(
+        "describe its JSON in build.rs: `doudou_build::configure().extern_type(\"{key}\", \
+         doudou_build::ExternType::{}()).compile(…)`",
+        kind.unwrap_or("string")
+    );
+    if kind.is_none() {
+        help += "; unless it is a string, write `integer()`, `object()` or `schema(…)` there";
+    }
+    (format!("`{name}` {cause}: its schema is unknown"), help)
 }

@@ -8,7 +8,7 @@ use syn::{Attribute, Ident, Item};
 use super::cfg;
 use super::inspect::{derive_paths, derives, last_name, types_of, words};
 use super::modules::{ItemId, ModuleId, Resolved, segments_of};
-use super::state::{Impls, Types};
+use super::state::{Impls, Types, unreadable};
 use crate::diagnostics::Diagnostic;
 use crate::model::{Type, TypeId, TypeRef, Wrapper, ident_text};
 
@@ -154,26 +154,28 @@ impl Types<'_> {
             is_manual = is_manual || self.impls(id.0).traits.contains(&(id, missing.to_owned()));
         }
         let (cause, kind) = match derived.iter().find(|derive| !SERDE.contains(&derive.as_str())) {
-            Some(derive) if derive.ends_with("_repr") => (format!("derives `{derive}`"), "integer"),
-            Some(derive) if derive.ends_with("Display") || derive.ends_with("FromStr") => {
-                (format!("derives `{derive}`"), "string")
+            Some(derive) if derive.ends_with("_repr") => {
+                (format!("derives `{derive}`"), Some("integer"))
             }
-            Some(derive) => (format!("derives `{derive}`"), "any"),
-            None if is_manual => ("implements serde's traits by hand".to_owned(), "any"),
+            Some(derive) if derive.ends_with("Display") || derive.ends_with("FromStr") => {
+                (format!("derives `{derive}`"), Some("string"))
+            }
+            Some(derive) => (format!("derives `{derive}`"), None),
+            None if is_manual => ("implements serde's traits by hand".to_owned(), None),
             None if derived.is_empty()
                 && (!has_only_known_derives(attrs)
                     || self.impls(id.0).macro_words.contains(&name)) =>
             {
-                ("doesn't derive serde's traits".to_owned(), "any")
+                ("doesn't derive serde's traits".to_owned(), None)
             }
             None => return true,
         };
-        let path = self.modules.path_to(id.0, &name);
-        let message = format!("`{ident}` {cause}: its schema is unknown");
-        let help = format!(
-            "derive `Serialize` and `Deserialize`, describe it with `#[schema(as = \"…\")]`, or \
-             give its schema in build.rs: `.extern_type(\"{path}\", ExternType::{kind}())`"
-        );
+        let (message, mut help) =
+            unreadable(&name, &cause, &self.modules.path_to(id.0, &name), kind);
+        if derived.is_empty() && !is_manual {
+            help =
+                format!("derive `Serialize` and `Deserialize`; if a macro implements them, {help}");
+        }
         let error = Diagnostic::error(message, self.modules.span(id.0, ident.span()), "");
         self.modules.diagnostics.push(error.with_help(help).tolerated_if(!was_refused));
         false

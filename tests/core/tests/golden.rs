@@ -69,7 +69,7 @@ fn run(name: &str) -> ([Option<String>; 2], String) {
 }
 
 /// The cases whose documents are written in both versions of OpenAPI.
-const IN_BOTH_VERSIONS: [&str; 10] = [
+const IN_BOTH_VERSIONS: [&str; 11] = [
     "constraints",
     "defaults",
     "enums",
@@ -77,6 +77,7 @@ const IN_BOTH_VERSIONS: [&str; 10] = [
     "flatten",
     "generics",
     "kitchen_sink",
+    "ordinary",
     "replies",
     "serde_names",
     "types",

@@ -40,6 +40,10 @@ case!(modules {
     pub mod elsewhere;
 });
 case!(names);
+case!(one_way);
+case!(ordinary {
+    pub mod ids;
+});
 case!(places);
 case!(readme);
 case!(replies);

@@ -9,6 +9,7 @@ pub fn builder(cases: &std::path::Path, name: &str) -> doudou_build::Builder {
         "kitchen_sink",
         "modules",
         "names",
+        "ordinary",
         "places",
         "readme",
         "requests",
@@ -27,6 +28,14 @@ pub fn builder(cases: &std::path::Path, name: &str) -> doudou_build::Builder {
             "crate::cases::external::svc::Color",
             doudou_build::ExternType::string().with_pattern("^#[0-9a-f]{2}$"),
         ),
+        "ordinary" => builder
+            .extern_type("id!", doudou_build::ExternType::string().with_format("uuid"))
+            .extern_type(
+                "crate::cases::ordinary::ids::RoomNumber",
+                doudou_build::ExternType::schema(
+                    r#"{"type": "integer", "format": "int32", "minimum": 0, "maximum": 65535}"#,
+                ),
+            ),
         "bad_examples" => {
             builder.extern_type("elsewhere::Told", doudou_build::ExternType::schema("{\"type\": "))
         }
@@ -35,7 +44,7 @@ pub fn builder(cases: &std::path::Path, name: &str) -> doudou_build::Builder {
             doudou_build::ExternType::string().with_format("ipv4"),
         ),
         // These have one-way fields, which a generated client could not use.
-        "names" | "serde_names" => builder.client(false),
+        "names" | "one_way" | "serde_names" => builder.client(false),
         "yaml" => builder.yaml(true),
         "bad_changes" => builder.compatible_with("bad_changes/before.json"),
         _ => builder,

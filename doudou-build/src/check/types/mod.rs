@@ -2,6 +2,7 @@
 
 mod endless;
 mod examples;
+mod shadowed;
 mod shared_keys;
 
 use std::collections::HashMap;
@@ -24,6 +25,9 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
             }
             TypeKind::Enum(item) => {
                 variant_names(ty, diagnostics);
+                if item.tagging == Tagging::Untagged {
+                    shadowed::check(service, item, diagnostics);
+                }
                 let tag = match &item.tagging {
                     Tagging::Internal { tag } => Some(&**tag),
                     _ => None,

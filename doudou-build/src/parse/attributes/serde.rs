@@ -293,13 +293,7 @@ fn read_one(
         ("content", On::Container) => {
             read.content = text(meta, findings)?.map(|text| (text, span));
         }
-        ("untagged", On::Container) => read.untagged = true,
-        ("untagged", On::Variant) => {
-            findings.push(
-                Finding::new(span, "`#[serde(untagged)]` isn't supported on a single variant", "")
-                    .with_help("put `#[serde(untagged)]` on the whole enum, or give the variant's data an enum of its own"),
-            );
-        }
+        ("untagged", On::Container | On::Variant) => read.untagged = true,
         ("transparent", On::Container) => read.transparent = true,
         ("other", On::Variant) => read.other = true,
         ("with", On::Field) => {

@@ -3,7 +3,9 @@
 use syn::spanned::Spanned;
 
 use crate::diagnostics::Diagnostic;
-use crate::model::{Data, Enum, Fields, Tagging, TypeId, TypeKind, Variant, ident_text};
+use crate::model::{
+    Data, Enum, Fields, Tagging, Type, TypeDef, TypeId, TypeKind, TypeRef, Variant, ident_text,
+};
 use crate::parse::attributes::serde::{On, SerdeAttributes};
 use crate::parse::cfg;
 use crate::parse::inspect;
@@ -20,12 +22,19 @@ impl Types<'_> {
     ) -> Option<TypeKind> {
         let tagging = tagging(container);
         let mut variants = Vec::new();
+        let mut untagged = Vec::new();
         let found = self.modules.diagnostics.len();
         for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)) {
-            variants.extend(self.read_variant(module, variant, container, &tagging, number));
+            let serde = self.read_serde(module, &variant.attrs, On::Variant);
+            let (list, tagging) = if serde.untagged && !container.untagged {
+                (&mut untagged, &Tagging::Untagged)
+            } else {
+                (&mut variants, &tagging)
+            };
+            list.extend(self.read_variant(module, variant, serde, container, tagging, number));
         }
         // All variants were rejected. Do not also report the enum as empty.
-        if variants.is_empty() && self.modules.diagnostics.len() > found {
+        if variants.is_empty() && untagged.is_empty() && self.modules.diagnostics.len() > found {
             return None;
         }
         let closed = container.deny_unknown_fields.is_some();
@@ -38,18 +47,49 @@ impl Types<'_> {
             let help = "put a tag on the enum: `#[serde(tag = \"type\")]`";
             self.report(other.span, message, help);
         }
-        Some(TypeKind::Enum(Enum::new(tagging, variants, closed, None)))
+        let tagged = Enum::new(tagging, variants, closed, None);
+        if untagged.is_empty() {
+            return Some(TypeKind::Enum(tagged));
+        }
+        // serde tries the tagged variants together, and then each untagged one.
+        if !tagged.variants.is_empty() {
+            untagged.insert(0, self.tagged_part(tagged, number));
+        }
+        Some(TypeKind::Enum(Enum::new(Tagging::Untagged, untagged, closed, None)))
+    }
+
+    /// Makes a type of the tagged variants of the enum `whole`, and returns a variant that holds it.
+    fn tagged_part(&mut self, tagged: Enum, whole: TypeId) -> Variant {
+        let TypeDef { rust, span, validates, .. } = self.defs[whole.0].clone();
+        let arguments = vec![Type::Named(whole)];
+        let part =
+            self.add_anonymous("Tagged", arguments, rust.clone(), span, TypeKind::Enum(tagged));
+        // The enum's own `Validate` checks these variants.
+        self.defs[part.0].validates = validates;
+        if validates {
+            self.dives.insert(span);
+        }
+        Variant {
+            ident: "Tagged".to_owned(),
+            wire: "Tagged".to_owned(),
+            aliases: Vec::new(),
+            schema: String::new(),
+            docs: String::new(),
+            span,
+            other: false,
+            data: Data::Value(TypeRef::new(Type::Named(part), rust, span)),
+        }
     }
 
     fn read_variant(
         &mut self,
         module: ModuleId,
         variant: &syn::Variant,
+        serde: SerdeAttributes,
         container: &SerdeAttributes,
         tagging: &Tagging,
         number: TypeId,
     ) -> Option<Variant> {
-        let serde = self.read_serde(module, &variant.attrs, On::Variant);
         self.reject_attributes(module, &variant.attrs, &["schema", "header", "body", "example"]);
         if serde.skips() {
             variant.fields.iter().for_each(|field| self.note_skipped(module, field));

@@ -4,7 +4,6 @@ use syn::spanned::Spanned;
 
 use super::presence::{PATCH_MODULES, Presence};
 use super::schema::{Schema, Wire};
-use crate::diagnostics::Diagnostic;
 use crate::model::{
     Case, Direction, ExternType, Field, Fields, Type, TypeId, TypeKind, TypeRef, ident_text,
     lower_camel,
@@ -15,7 +14,7 @@ use crate::parse::cfg;
 use crate::parse::habits::Habit;
 use crate::parse::inspect::{self, last_name, types_of};
 use crate::parse::modules::{ModuleId, Resolved};
-use crate::parse::state::{DefaultImpl, DefaultSource, Deferred, Types};
+use crate::parse::state::{DefaultImpl, DefaultSource, Deferred, SnakeCaseField, Types};
 use crate::parse::types::externs::{known, scalar};
 
 /// Chrono's types. They are strings, but serde reads only one of their many formats.
@@ -43,7 +42,7 @@ impl Types<'_> {
         match &item.fields {
             syn::Fields::Named(named) => {
                 let named: Vec<_> = named.named.iter().collect();
-                self.warn_of_case(module, item, &named, container);
+                self.note_snake_case(module, item, &named, container);
                 self.warn_of_defaults(module, item);
                 let mut fields = self.read_fields(module, &named, container);
                 fields.tag = self.struct_tag(module, item, container);
@@ -156,8 +155,8 @@ impl Types<'_> {
         }
     }
 
-    /// Warns if a struct's fields are snake case while the service's parameters are lowerCamel.
-    fn warn_of_case(
+    /// Records a struct whose fields are snake case while the service's parameters are lowerCamel.
+    fn note_snake_case(
         &mut self,
         module: ModuleId,
         item: &syn::ItemStruct,
@@ -179,17 +178,8 @@ impl Types<'_> {
             return;
         };
         let span = self.modules.span(module, ident.span());
-        self.modules.diagnostics.push(
-            Diagnostic::warning(
-                format!("`{ident}` is the name on the wire, while parameters are lowerCamel"),
-                span,
-                format!("expected `{}`", lower_camel(&ident_text(ident))),
-            )
-            .with_help(format!(
-                "put `#[serde(rename_all = \"camelCase\")]` on `{}`, or choose snake case for the whole service with `.case(Case::Snake)`",
-                item.ident
-            )),
-        );
+        let field = SnakeCaseField { name: ident_text(ident), owner: ident_text(&item.ident) };
+        self.snake_case.insert(span, field);
     }
 
     /// Parses the fields of a struct or variant. `container` holds its serde attributes.
@@ -444,7 +434,7 @@ impl Types<'_> {
 }
 
 /// Returns the JSON type that serde uses for a well-known type or an `Option` of one.
-fn json_type(ty: &syn::Type) -> Option<&'static str> {
+pub(super) fn json_type(ty: &syn::Type) -> Option<&'static str> {
     let syn::Type::Path(ty) = ty else { return None };
     match &*last_name(&ty.path) {
         "Option" => json_type(types_of(&ty.path).first()?),

@@ -1,5 +1,6 @@
 //! Parses the bodies of declared structs and enums.
 
+mod conversion;
 pub(super) mod enums;
 mod fields;
 mod garde_rules;
@@ -10,13 +11,12 @@ mod schema;
 mod settle;
 mod status;
 
-use syn::{Ident, Item};
+use syn::Item;
 
 use super::attributes::serde;
 use super::inspect::is_reply;
-use super::modules::ModuleId;
 use super::state::{Pending, Types};
-use crate::model::{Rules, Type, TypeId, TypeKind, TypeRef};
+use crate::model::{Rules, Type, TypeKind, TypeRef};
 
 impl Types<'_> {
     /// Parses the body of a pending type.
@@ -66,7 +66,7 @@ impl Types<'_> {
             }
             Item::Enum(item) if !is_derived => self.read_numeric_enum(id.0, item),
             _ if container.from.is_some() || container.into.is_some() => {
-                self.read_conversion(id.0, ident, &container, number)
+                self.read_conversion(id.0, &item, &container, number)
             }
             Item::Struct(item) => self.read_struct(id.0, item, &container, number),
             Item::Enum(item) => self.read_enum(id.0, item, &container, number),
@@ -79,40 +79,5 @@ impl Types<'_> {
         if let Some(kind) = kind {
             self.defs[number.0].kind = kind;
         }
-    }
-
-    /// Parses a type with `#[serde(from, into)]`, which is serialized as the other type.
-    fn read_conversion(
-        &mut self,
-        module: ModuleId,
-        ident: &Ident,
-        container: &serde::SerdeAttributes,
-        number: TypeId,
-    ) -> Option<TypeKind> {
-        let (Some((from, tried)), Some(into)) = (&container.from, &container.into) else {
-            let message = format!("`{ident}` is converted in only one direction");
-            let help = "write both `from` (or `try_from`) and `into`, with one type";
-            return self.refuse(module, ident.span(), message, Some(help.into()));
-        };
-        let (Ok(ty), Ok(other)) = (from.parse::<syn::Type>(), into.parse::<syn::Type>()) else {
-            return None;
-        };
-        if quote::quote!(#ty).to_string() != quote::quote!(#other).to_string() {
-            let message = "`from` and `into` name different types";
-            let help = "write the same type for both directions";
-            return self.refuse(module, into.span(), message, Some(help.into()));
-        }
-        let inner = self.read_part(module, &ty)?;
-        // The fields are not serialized, but their rules still apply to the converted value.
-        let def = &mut self.defs[number.0];
-        def.garde.has_rules |= def.validates;
-        if *tried {
-            let docs = &mut self.defs[number.0].docs;
-            let gap = if docs.is_empty() { "" } else { "\n\n" };
-            docs.push_str(&format!(
-                "{gap}The server may reject some values that match this schema."
-            ));
-        }
-        Some(TypeKind::Newtype(inner, Rules::default()))
     }
 }

@@ -217,7 +217,7 @@ impl Types<'_> {
     }
 
     /// Returns a field without rules, whose name on the wire is `ident`.
-    pub(super) fn plain_field(
+    pub(crate) fn plain_field(
         &mut self,
         module: ModuleId,
         field: &syn::Field,

@@ -40,6 +40,11 @@ impl Modules {
         self.crates.local.get(&self.path(module)[0])
     }
 
+    /// Whether the source of the crate with this name is read.
+    pub(crate) fn is_path_dependency(&self, name: &str) -> bool {
+        self.crates.local.contains_key(name)
+    }
+
     /// Returns the options of the crate that the module at `path` belongs to.
     pub(super) fn cfg_at(&self, path: &[String]) -> Option<&Cfg> {
         self.crates.local.get(&path[0]).map(|local| &local.cfg).or(self.cfg.as_ref())

@@ -4,7 +4,8 @@
 /// Modules that can be imported with `*`, and their types. The first module is the canonical one.
 const EXPORTS: &[(&[&str], &str)] = &[
     (&["bytes"], "Bytes"),
-    (&["chrono", "chrono::prelude"], "DateTime"),
+    (&["chrono", "chrono::prelude"], "DateTime Month Weekday"),
+    (&["chrono"], "TimeDelta"),
     (&["chrono", "chrono::prelude", "chrono::naive"], "NaiveDate NaiveDateTime NaiveTime"),
     (&["chrono", "chrono::prelude", "chrono::offset"], "FixedOffset Local Utc"),
     (
@@ -17,15 +18,17 @@ const EXPORTS: &[(&[&str], &str)] = &[
     (&["std"], "borrow collections net num rc sync time"),
     (&["std::borrow"], "Cow"),
     (&["std::collections"], "BTreeMap BTreeSet BinaryHeap HashMap HashSet LinkedList VecDeque"),
-    (&["std::net", "core::net"], "IpAddr Ipv4Addr Ipv6Addr"),
+    (&["std::net", "core::net"], "IpAddr Ipv4Addr Ipv6Addr SocketAddr"),
     (
         &["std::num", "core::num"],
         "NonZero NonZeroU8 NonZeroU16 NonZeroU32 NonZeroU64 NonZeroU128 NonZeroUsize \
          NonZeroI8 NonZeroI16 NonZeroI32 NonZeroI64 NonZeroI128 NonZeroIsize",
     ),
+    (&["std::path"], "PathBuf"),
     (&["std::rc"], "Rc"),
     (&["std::sync"], "Arc"),
     (&["std::time", "core::time"], "Duration"),
+    (&["std::time"], "SystemTime"),
     (&["url"], "Url"),
     (&["uuid"], "Uuid"),
 ];

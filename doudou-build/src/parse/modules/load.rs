@@ -142,7 +142,7 @@ impl Modules {
     }
 
     /// Binds the names that the next item of a module declares.
-    fn declare(&mut self, module: ModuleId, item: &Item) {
+    pub(super) fn declare(&mut self, module: ModuleId, item: &Item) {
         let (index, depth) = (self.items(module).len(), self.path(module).len());
         if let Some((name, visibility)) = syntax::declaration(item) {
             let binding = match item {
@@ -159,6 +159,7 @@ impl Modules {
                 self.modules[module.0].by_hand.extend(syntax::implements_serde(item));
                 self.modules[module.0].validated_by_hand.extend(syntax::implements_validate(item));
             }
+            Item::Macro(item) => self.add_macro_call(module, item),
             Item::Use(item) => {
                 let path = item.leading_colon.iter().map(|_| String::new()).collect();
                 self.add_use(module, path, &item.tree, syntax::visibility(&item.vis, depth));

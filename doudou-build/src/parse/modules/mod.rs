@@ -6,6 +6,7 @@
 mod crates;
 mod deferred;
 mod exports;
+mod generated;
 mod load;
 mod macros;
 mod reach;

@@ -359,7 +359,7 @@ impl Modules {
     }
 
     /// Returns a stand-in for a module of another crate, with the types that it is known to export.
-    pub(super) fn extern_module(&mut self, path: &[String]) -> ModuleId {
+    pub(crate) fn extern_module(&mut self, path: &[String]) -> ModuleId {
         let key = [&[String::new()], path].concat();
         if let Some(known) = self.by_path.get(&key) {
             return *known;

@@ -12,8 +12,9 @@ use super::tree::{ModuleId, Modules, Namespace, Target};
 use crate::model::ident_text;
 use crate::source::same_file;
 
-/// Macros that are known to declare no modules of the user.
-const PLAIN_MACROS: [&str; 4] = ["include_service", "lazy_static", "macro_rules", "thread_local"];
+/// Macros that are known to declare no modules or types of the user.
+pub(super) const PLAIN_MACROS: [&str; 4] =
+    ["include_service", "lazy_static", "macro_rules", "thread_local"];
 
 impl Modules {
     /// Finds the module whose file is `file`. Unless `exhaustive`, only modules that have a

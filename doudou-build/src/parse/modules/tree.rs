@@ -8,6 +8,7 @@ use proc_macro2::Span as SynSpan;
 use syn::Item;
 
 use super::crates::Crates;
+use super::generated::MacroCalls;
 use super::reexports::Reexports;
 use super::syntax::{Visibility, to_diagnostic};
 use crate::diagnostics::{Diagnostic, Reporter};
@@ -178,6 +179,7 @@ pub struct Modules {
     /// The modules with a glob import that isn't private and may be unresolved.
     pub(super) pending_exporters: BTreeSet<ModuleId>,
     pub(super) reexports: Reexports,
+    pub(super) macro_calls: MacroCalls,
     /// The modules whose files wait to be parsed. `None` if files are parsed at once.
     pub(super) deferred: Option<Vec<ModuleId>>,
     /// Whether the crate includes a generated file, for the files that were searched for.

@@ -69,9 +69,20 @@ impl Types<'_> {
         }
         let def = &self.defs[id.0];
         let mut lost = Vec::new();
+        // The enum that has these variants is reported.
+        if !def.validates && def.is_anonymous && matches!(def.kind, TypeKind::Enum(_)) {
+            return;
+        }
         if !def.validates {
             let message = format!("the rules of `{}` are never checked", def.name);
-            let help = "derive `garde::Validate` for it, with `#[garde(dive)]` on fields whose types have rules";
+            let help = match def.kind {
+                TypeKind::Tuple(_) if def.is_anonymous => {
+                    "write a struct that derives `garde::Validate` in place of the tuple"
+                }
+                _ => {
+                    "derive `garde::Validate` for it, with `#[garde(dive)]` on fields whose types have rules"
+                }
+            };
             let error = Diagnostic::error(message, def.span, "").with_help(help);
             return self.modules.diagnostics.push(error.tolerated_if(!self.field_ruled[id.0]));
         }

@@ -9,7 +9,7 @@ use syn::{Attribute, FnArg, Item, ItemTrait, Pat, TraitItem, TypeParamBound};
 
 use super::implementations::Files;
 use crate::diagnostics::{Diagnostic, Reporter};
-use crate::model::{Method, Place, Type, Verb, is_bytes};
+use crate::model::{Method, Place, Type, Verb, is_bytes, lower_camel};
 use crate::parse::attributes::{Target, is_ours, stray};
 use crate::parse::cfg;
 use crate::parse::habits::Habit;
@@ -52,6 +52,34 @@ impl Types<'_> {
                 self.warn_of_raw_result(method);
             }
         }
+    }
+
+    /// Warns once if a caller meets both lowerCamel parameters and snake-case fields.
+    pub(crate) fn warn_of_mixed_case(&mut self, methods: &[Method]) {
+        let mut params = methods.iter().flat_map(|method| &method.params);
+        // A request has no names of path parameters or bodies, and headers have their own case.
+        let has_camel_case = params.any(|param| {
+            matches!(param.place, Place::Query | Place::Form | Place::Part | Place::Cookie)
+                && param.wire != param.name
+                && param.wire == lower_camel(&param.name)
+        });
+        let Some((span, field)) = self.snake_case.first_key_value().filter(|_| has_camel_case)
+        else {
+            return;
+        };
+        let owners = match self.snake_case.len() {
+            1 => format!("`{}`", field.owner),
+            all => format!("`{}` and {} more", field.owner, all - 1),
+        };
+        let message =
+            format!("`{}` is the name on the wire, while parameters are lowerCamel", field.name);
+        let label = format!("expected `{}`", lower_camel(&field.name));
+        self.modules
+            .diagnostics
+            .push(Diagnostic::warning(message, *span, label).with_help(format!(
+            "put `#[serde(rename_all = \"camelCase\")]` on {owners}, or choose snake case for the \
+             whole service with `.case(Case::Snake)`"
+        )));
     }
 
     /// Warns of each attribute that is neither ours nor rustc's, unless `is_exempt` accepts it.

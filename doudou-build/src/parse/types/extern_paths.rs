@@ -29,8 +29,16 @@ impl Types<'_> {
             if is_valid {
                 continue;
             }
-            let help = match namesake.or_else(|| closest(path, seen())) {
+            let meant = namesake.or_else(|| closest(path, seen())).map(str::to_owned);
+            self.load_crate();
+            if self.modules.names_macro_type(path) {
+                continue;
+            }
+            let help = match meant {
                 Some(meant) => format!("did you mean `{meant}`?"),
+                None if path.ends_with('!') => {
+                    "write the name of a macro that is called, without its path".to_owned()
+                }
                 None => "start the path with `crate::` or the name of a dependency".to_owned(),
             };
             let message =

@@ -23,6 +23,9 @@ pub(crate) fn known(name: &str) -> Option<ExternType> {
             &json!({"type": "string", "pattern": format!("^{pattern}$"), "example": example}),
         ))
     };
+    let names = |all: &str| {
+        Some(of_schema(&json!({"type": "string", "enum": all.split(' ').collect::<Vec<_>>()})))
+    };
     match name {
         "bigdecimal::BigDecimal" => {
             text(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?", "12.50")
@@ -46,7 +49,27 @@ pub(crate) fn known(name: &str) -> Option<ExternType> {
             &json!({"type": "string", "anyOf": [{"format": "ipv4"}, {"format": "ipv6"}]}),
         )),
         "rust_decimal::Decimal" => Some(of_schema(&decimal())),
-        "std::time::Duration" => Some(of_schema(&duration())),
+        "std::time::Duration" => Some(of_schema(&duration("secs", "nanos"))),
+        "std::time::SystemTime" => {
+            // The time must fit the platform's clock, so the largest numbers are no example.
+            let mut schema = duration("secs_since_epoch", "nanos_since_epoch");
+            schema["example"] = json!({"secs_since_epoch": 1_767_603_600, "nanos_since_epoch": 0});
+            Some(of_schema(&schema))
+        }
+        "chrono::TimeDelta" => Some(of_schema(&json!({
+            "type": "array",
+            "description": "Seconds, and nanoseconds to add to them",
+            "items": {"type": "integer", "format": "int64"},
+            "minItems": 2,
+            "maxItems": 2,
+            "example": [90, 0]
+        }))),
+        "chrono::Month" => names(
+            "January February March April May June July August September October November December",
+        ),
+        "chrono::Weekday" => names("Mon Tue Wed Thu Fri Sat Sun"),
+        "std::net::SocketAddr" => text(".+:[0-9]+", "192.0.2.1:8080"),
+        "std::path::PathBuf" => Some(ExternType::string()),
         _ => {
             let name = name.replacen("chrono::naive::", "chrono::", 1);
             let (format, _) = formats::FORMAT_TYPES.iter().find(|it| it.1 == name)?;
@@ -73,15 +96,15 @@ fn decimal() -> Value {
     })
 }
 
-/// The schema of `Duration`.
-fn duration() -> Value {
+/// The schema of a `Duration` whose fields have these names.
+fn duration(secs: &str, nanos: &str) -> Value {
     json!({
         "type": "object",
         "properties": {
-            "secs": {"type": "integer", "format": "uint64", "minimum": 0, "maximum": u64::MAX},
-            "nanos": {"type": "integer", "format": "uint32", "minimum": 0, "maximum": 999_999_999}
+            secs: {"type": "integer", "format": "uint64", "minimum": 0, "maximum": u64::MAX},
+            nanos: {"type": "integer", "format": "uint32", "minimum": 0, "maximum": 999_999_999}
         },
-        "required": ["secs", "nanos"],
+        "required": [secs, nanos],
         "additionalProperties": false
     })
 }
@@ -107,7 +130,10 @@ impl Types<'_> {
                 self.check_serde_format(module, path, &name)?;
             }
             let arguments = self.spell_arguments(module, path)?;
-            let ty = self.extern_type(module, path, &declared, &last)?;
+            // The emitters know a built-in type by its name, and chrono's `Duration` isn't std's.
+            let is_time_delta = declared.built_in && name == "chrono::TimeDelta";
+            let last = if is_time_delta { "TimeDelta" } else { &last };
+            let ty = self.extern_type(module, path, &declared, last)?;
             return made(ty, self.modules.foreign_path(full) + &arguments);
         }
         if let Some(scalar) = scalar(&name) {
@@ -315,7 +341,7 @@ impl Types<'_> {
 
     /// Returns the type arguments of an external type as Rust code. They need no schema: `Utc` in
     /// `DateTime<Utc>` is never serialized itself.
-    fn spell_arguments(&mut self, module: ModuleId, path: &syn::Path) -> Option<String> {
+    pub(super) fn spell_arguments(&mut self, module: ModuleId, path: &syn::Path) -> Option<String> {
         let mut texts = Vec::new();
         for ty in types_of(path) {
             let foreign = match ty {
@@ -387,6 +413,7 @@ fn canonical(full: &[String]) -> String {
             canonical(&Vec::from_iter(full[2..].iter().map(|part| (*part).to_owned())))
         }
         ["sqlx", "types", "chrono" | "time" | "uuid", _] => full[2..].join("::"),
+        ["chrono", "Duration"] => "chrono::TimeDelta".to_owned(),
         ["sqlx", "types", "BigDecimal"] => "bigdecimal::BigDecimal".to_owned(),
         ["sqlx", "types", "Decimal"] => "rust_decimal::Decimal".to_owned(),
         ["sqlx", "types", "JsonValue"] => "serde_json::Value".to_owned(),

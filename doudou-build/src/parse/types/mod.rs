@@ -4,6 +4,7 @@
 //! allows recursive types and keeps the stack shallow.
 
 mod aliases;
+mod anonymous;
 pub(super) mod extern_check;
 mod extern_paths;
 pub(super) mod externs;
@@ -130,6 +131,10 @@ impl Types<'_> {
             syn::Type::Path(path) if path.qself.is_none() => {
                 self.read_path(module, &path.path, span)
             }
+            _ if inspect::is_static_str(ty) => {
+                let text = TypeRef::new(Type::String, "&'static str".to_owned(), span);
+                Some(text.wrapping(Wrapper::Reference, vec![Wrapper::Str]))
+            }
             syn::Type::Reference(reference) => {
                 let help = match &*reference.elem {
                     syn::Type::Slice(_) => "write a `Vec`",
@@ -142,12 +147,7 @@ impl Types<'_> {
             syn::Type::Tuple(tuple) if tuple.elems.is_empty() => {
                 Some(TypeRef::new(Type::unit(), "()".to_owned(), span))
             }
-            syn::Type::Tuple(_) => self.refuse(
-                module,
-                ty.span(),
-                "tuples aren't supported",
-                Some("write a struct with named fields".into()),
-            ),
+            syn::Type::Tuple(tuple) => self.read_tuple_type(module, tuple),
             _ => self.refuse(
                 module,
                 ty.span(),
@@ -174,10 +174,33 @@ impl Types<'_> {
         if let Some(bound) = path.get_ident().and_then(|name| self.bound.get(&ident_text(name))) {
             return Some(TypeRef { span, ..bound.clone() });
         }
-        match self.modules.resolve_across(module, &segments_of(path)) {
+        let segments = segments_of(path);
+        let mut resolved = self.modules.resolve_across(module, &segments);
+        if self.is_undeclared(resolved.as_ref()) {
+            self.load_crate();
+            if self.modules.declare_generated(&last_name(path)) {
+                resolved = self.modules.resolve_across(module, &segments);
+            }
+        }
+        match resolved {
             Some(Resolved::Item(item)) => self.read_item(module, item, path, span),
             Some(Resolved::Extern(full)) => self.read_extern(module, &full, path, span),
             None => self.unknown(module, path),
+        }
+    }
+
+    /// Whether a path leads to nothing in the source that is read, and isn't known otherwise.
+    fn is_undeclared(&self, resolved: Option<&Resolved>) -> bool {
+        match resolved {
+            None => true,
+            Some(Resolved::Item(_)) => false,
+            Some(Resolved::Extern(full)) if self.options.externs.contains_key(&full.join("::")) => {
+                false
+            }
+            Some(Resolved::Extern(full)) => match &full[..] {
+                [name] => !externs::is_builtin(name) && name != "Result",
+                _ => full.first().is_some_and(|name| self.modules.is_path_dependency(name)),
+            },
         }
     }
 
@@ -216,13 +239,23 @@ impl Types<'_> {
                 public.flatten().unwrap_or_else(|| self.modules.path_to(id.0, &ident_text(name)))
             }
         };
-        let rust = rust + &arguments.text();
+        let is_generated = self.modules.is_generated(id);
+        let rust = rust
+            + &if is_generated { self.spell_arguments(module, path)? } else { arguments.text() };
         let declared = self.modules.described_as(id);
         let declared = declared.unwrap_or_else(|| self.modules.path_to(id.0, &ident_text(name)));
         self.seen_paths.insert(declared.clone());
-        if let Some(declared) = self.options.externs.get(&declared).cloned() {
-            let ty = self.extern_type(module, path, &declared, &ident_text(name))?;
+        let call = self.modules.macro_of(id).map(str::to_owned);
+        let externs = &self.options.externs;
+        if let Some(described) = externs.get(&declared).or_else(|| externs.get(call.as_ref()?)) {
+            let ty = self.extern_type(module, path, described, &ident_text(name))?;
+            if is_generated {
+                self.generated.insert(declared, described.clone());
+            }
             return Some(TypeRef::new(ty, rust, span));
+        }
+        if let Some(call) = call {
+            return self.declared_by_macro(module, path, &call);
         }
         if matches!(*item, Item::Type(_)) {
             if self.aliases.contains(&id) {
@@ -293,6 +326,8 @@ impl Types<'_> {
             skipped_rc: None,
             openings: None,
             is_opaque: false,
+            is_anonymous: false,
+            converted_in: None,
             garde,
             validates,
             kind,

@@ -5,7 +5,7 @@ use syn::spanned::Spanned;
 use crate::parse::habits::Habit;
 use crate::parse::inspect::{last_name, types_of};
 use crate::parse::modules::{ItemId, ModuleId};
-use crate::parse::state::Types;
+use crate::parse::state::{Types, unreadable};
 
 /// Supported types that need an import, by module.
 const IMPORTS: [(&str, &[&str]); 13] = [
@@ -25,19 +25,6 @@ const IMPORTS: [(&str, &[&str]); 13] = [
     ("std::time", &["Duration"]),
     ("url", &["Url"]),
     ("uuid", &["Uuid"]),
-];
-
-/// Common types without a built-in schema, and the `ExternType` that matches serde's output.
-const SCHEMAS: [(&[&str], &str); 3] = [
-    (
-        &["std::net::SocketAddr", "std::path::PathBuf", "chrono::Month", "chrono::Weekday"],
-        "string()",
-    ),
-    (&["std::time::SystemTime"], "object()"),
-    (
-        &["chrono::Duration", "chrono::TimeDelta"],
-        r##"schema(r#"{"type": "array", "items": {"type": "integer"}}"#)"##,
-    ),
 ];
 
 impl Types<'_> {
@@ -78,10 +65,7 @@ impl Types<'_> {
 
     /// Returns the paths of the types with this name in the other modules of the crate.
     fn paths_to_types(&mut self, module: ModuleId, name: &str) -> Vec<String> {
-        // Only a failing build gets here, so it may read every file.
-        if !std::mem::replace(&mut self.is_crate_loaded, true) {
-            self.modules.load_all();
-        }
+        self.load_crate();
         let found = self.modules.declarations(name).filter(|id| id.0 != module);
         let found = Vec::from_iter(found.take(3)).into_iter();
         let path =
@@ -141,10 +125,6 @@ impl Types<'_> {
                 "this is prost's path to a standard type",
                 "write its plain name, such as `String`",
             ),
-            "std::net::SocketAddr" if self.in_signature => (
-                "`SocketAddr` has no built-in schema",
-                "the caller's address is in a `Context`; for data, add `.extern_type(\"std::net::SocketAddr\", ExternType::string())` in build.rs",
-            ),
             "str" => ("`str` has no fixed size", "write `String`"),
             _ if name.starts_with("Self::") => (
                 "an associated type has no schema",
@@ -179,36 +159,36 @@ impl Types<'_> {
                 )
             }
             _ => {
-                let message =
-                    format!("`{name}` is declared in another crate: its schema is unknown");
-                return self.refuse(module, path.span(), message, Some(self.advice(name)));
+                let cause = if self.modules.is_path_dependency(name.split("::").next()?) {
+                    "isn't written in its crate's source, or needs a feature that is off"
+                } else {
+                    "is declared in a crate that isn't a path dependency"
+                };
+                let (message, help) = unreadable(name, cause, name, None);
+                let help = format!(
+                    "if it implements serde's traits, {help}. Otherwise send a type of your own, and \
+                     keep state in the implementation"
+                );
+                return self.refuse(module, path.span(), message, Some(help));
             }
         };
         self.refuse(module, path.span(), message, Some(help.to_owned()))
     }
 
-    /// Suggests an `extern_type` that is true of a foreign type.
-    fn advice(&self, name: &str) -> String {
-        let call =
-            |schema| format!("in build.rs, add `.extern_type(\"{name}\", ExternType::{schema})`");
-        if let Some((_, schema)) = SCHEMAS.iter().find(|(names, _)| names.contains(&name)) {
-            return call(*schema);
-        }
-        let reason = match self
-            .modules
-            .crates
-            .local
-            .contains_key(name.split("::").next().unwrap_or(name))
-        {
-            true => {
-                "its source doesn't declare it, unless by a macro or under a feature that is off"
-            }
-            false => "only path dependencies are read",
-        };
-        format!(
-            "{reason}. If it implements serde's traits: {}, or describe its JSON with \
-             `ExternType::schema`. Otherwise send a type of your own, and keep state in the implementation",
-            call("any()")
+    /// Reports a type that a macro declares, and that build.rs doesn't describe. `call` is as in `id!`.
+    pub(super) fn declared_by_macro<T>(
+        &mut self,
+        module: ModuleId,
+        path: &syn::Path,
+        call: &str,
+    ) -> Option<T> {
+        let cause = format!("is declared by the macro `{call}`");
+        let (message, help) = unreadable(&last_name(path), &cause, call, None);
+        self.refuse(
+            module,
+            path.span(),
+            message,
+            Some(format!("{help}. That covers all its types")),
         )
     }
 }

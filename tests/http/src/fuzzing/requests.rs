@@ -56,6 +56,7 @@ services! {
     8 kitchen_sink ShopServer ShopMock Door
     9 requests RequestsServer RequestsMock
     10 responses ResponsesServer ResponsesMock
+    11 ordinary OrdinaryServer OrdinaryMock
 }
 
 thread_local! {

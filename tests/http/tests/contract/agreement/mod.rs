@@ -3,6 +3,7 @@
 mod echo;
 mod errors;
 mod mock;
+mod ordinary;
 mod places;
 mod requests;
 mod responses;

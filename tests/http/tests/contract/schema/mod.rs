@@ -142,8 +142,10 @@ fn every_type_of_the_documents_is_tried() {
     let mut described = BTreeSet::new();
     for entry in std::fs::read_dir(CASES).unwrap() {
         let case = entry.unwrap().file_name().into_string().unwrap();
-        // These cases are about HTTP messages, and `agreement` tests their wire format.
-        if case.starts_with("api_") || ["requests", "responses"].contains(&&*case) {
+        // `agreement` tests the wire format of these cases.
+        if case.starts_with("api_")
+            || ["one_way", "ordinary", "requests", "responses"].contains(&&*case)
+        {
             continue;
         }
         for document in documents(&case) {

@@ -97,17 +97,15 @@ fn an_error_enum_needs_a_crate_that_generates_its_responses() {
 }
 
 #[test]
-fn the_advice_for_an_unread_type_is_true() {
-    let now = json!(std::time::SystemTime::now());
-    let delta = json!(chrono::TimeDelta::seconds(1));
-    for (ty, is_true, advice) in [
-        ("std::time::SystemTime", now.is_object(), "ExternType::object()"),
-        ("chrono::TimeDelta", delta == json!([1, 0]), r#""array", "items": {"type": "integer"}"#),
-        ("chrono::Weekday", json!(chrono::Weekday::Mon).is_string(), "ExternType::string()"),
-        ("units::FromMacro", true, "ExternType::any()"),
-    ] {
-        let error = package("shared-advice", ty, "").builder().try_compile("svc.rs").unwrap_err();
-        assert!(is_true && error.to_string().contains(advice), "{error}");
+fn the_advice_for_a_type_that_a_macro_declares_works() {
+    let library = "mod ids { id!(Gross); } pub use ids::*;";
+    for (ty, import) in [("units::Gross", ""), ("Gross", "use units::*;")] {
+        let package = package("shared-advice", ty, library);
+        package.edit("src/svc.rs", "#[", &format!("{import} #["));
+        let error = package.builder().try_compile("svc.rs").unwrap_err().to_string();
+        assert!(error.contains(r#".extern_type("id!", "#), "{error}");
+        let described = package.builder().extern_type("id!", ExternType::string());
+        assert_eq!(generate(&package, &described).1, "");
     }
 }
 

@@ -1,0 +1,77 @@
+//! Types that serde converts from or into another: `#[serde(from, try_from, into)]`.
+
+use quote::ToTokens;
+use syn::{Fields, Item};
+
+use super::fields::json_type;
+use crate::model::{Direction, Rules, TypeId, TypeKind};
+use crate::parse::attributes::serde::{self, On, SerdeAttributes};
+use crate::parse::modules::ModuleId;
+use crate::parse::state::Types;
+
+impl Types<'_> {
+    /// Parses such a type. It has the JSON of the other one.
+    pub(super) fn read_conversion(
+        &mut self,
+        module: ModuleId,
+        item: &Item,
+        container: &SerdeAttributes,
+        number: TypeId,
+    ) -> Option<TypeKind> {
+        let from = container.from.as_ref().map(|(from, _)| from);
+        let ty: syn::Type = from.or(container.into.as_ref())?.parse().ok()?;
+        let only = match (from, &container.into) {
+            (Some(_), Some(into)) if !is_same(&ty, &into.parse().ok()?) => {
+                let message = "`from` and `into` name different types";
+                let help = "write the same type for both directions";
+                return self.refuse(module, into.span(), message, Some(help.into()));
+            }
+            (Some(_), Some(_)) => None,
+            _ if has_json_of(item, container, &ty) => None,
+            (Some(_), None) => Some(Direction::Request),
+            (None, _) => Some(Direction::Response),
+        };
+        let inner = self.read_part(module, &ty)?;
+        let def = &mut self.defs[number.0];
+        def.converted_in = only;
+        // The fields are not serialized, but their rules still apply to the converted value.
+        def.garde.has_rules |= def.validates;
+        if matches!(container.from, Some((_, true))) {
+            if !def.docs.is_empty() {
+                def.docs += "\n\n";
+            }
+            def.docs += "The server may reject some values that match this schema.";
+        }
+        Some(TypeKind::Newtype(inner, Rules::default()))
+    }
+}
+
+fn is_same(one: &syn::Type, other: &syn::Type) -> bool {
+    one.to_token_stream().to_string() == other.to_token_stream().to_string()
+}
+
+/// Whether serde's derives give an item JSON that the schema of `other` describes.
+fn has_json_of(item: &Item, container: &SerdeAttributes, other: &syn::Type) -> bool {
+    let is_string = matches!(other, syn::Type::Path(path) if path.path.is_ident("String"));
+    match item {
+        Item::Struct(item) => {
+            let [field] = item.fields.iter().collect::<Vec<_>>()[..] else { return false };
+            let is_newtype = field.ident.is_none() || container.transparent;
+            let own = serde::read(&field.attrs, On::Field, &mut Vec::new());
+            let is_text = json_type(&field.ty) == Some("string");
+            let is_optional = field.ty.to_token_stream().to_string().contains("Option");
+            is_newtype
+                && own.custom_format().is_none()
+                && (is_same(&field.ty, other) || is_string && is_text && !is_optional)
+        }
+        Item::Enum(item) => {
+            let is_name = |variant: &syn::Variant| {
+                let own = serde::read(&variant.attrs, On::Variant, &mut Vec::new());
+                matches!(variant.fields, Fields::Unit) && !own.untagged
+            };
+            let has_names = container.tag.is_none() && !container.untagged;
+            is_string && has_names && item.variants.iter().all(is_name)
+        }
+        _ => false,
+    }
+}

@@ -6,15 +6,21 @@ function at(spec, pointer) {
   return keys.reduce((node, key) => node?.[key], spec);
 }
 
-// Puts the properties of a sample, which arrive sorted by name, into the order of their schemas.
-function ordered(spec, value, schemas) {
-  if (value === null || typeof value !== "object") return value;
+// Lists some schemas with all that they refer to or combine.
+function partsOf(spec, schemas) {
   const parts = new Set(schemas);
   for (const part of parts) {
     if (part?.$ref) parts.add(at(spec, part.$ref));
     for (const key of ["allOf", "oneOf", "anyOf"]) part?.[key]?.forEach((inner) => parts.add(inner));
   }
-  const all = (key) => [...parts].flatMap((part) => part?.[key] ?? []);
+  return [...parts];
+}
+
+// Puts the properties of a sample, which arrive sorted by name, into the order of their schemas.
+function ordered(spec, value, schemas) {
+  if (value === null || typeof value !== "object") return value;
+  const parts = partsOf(spec, schemas);
+  const all = (key) => parts.flatMap((part) => part?.[key] ?? []);
   if (Array.isArray(value)) return value.map((item) => ordered(spec, item, all("items")));
   const properties = all("properties");
   const names = [...new Set([...properties, value].flatMap(Object.keys))];
@@ -74,6 +80,39 @@ function markTools(spec) {
   }
 }
 
+// OpenAPI sends a list in a form as one field for each item. Swagger UI joins the items with commas,
+// unless the document spells that default out.
+function explodeLists(spec) {
+  const isList = (schema) => partsOf(spec, [schema]).some((part) => [part?.type].flat().includes("array"));
+  for (const operation of Object.values(spec.paths ?? {}).flatMap(Object.values)) {
+    for (const [type, form] of Object.entries(operation?.requestBody?.content ?? {})) {
+      if (!/^(multipart\/form-data|application\/x-www-form-urlencoded)/i.test(type)) continue;
+      const fields = partsOf(spec, [form.schema]).flatMap((part) => Object.entries(part?.properties ?? {}));
+      for (const [name, schema] of fields) {
+        if (isList(schema)) form.encoding = { [name]: { style: "form", explode: true }, ...form.encoding };
+      }
+    }
+  }
+}
+
+// Swagger UI parses a JSON response to indent it, which rounds integers above 2^53. So a response
+// that may have one is shown as text, indented if the browser can keep its digits.
+function withAllDigits(ResponseBody, { React }) {
+  return (props) => {
+    let { content } = props;
+    if (!/json/i.test(props.contentType) || typeof content !== "string" || !/[:,[\s]-?\d{16}|^-?\d{16}/.test(content)) {
+      return React.createElement(ResponseBody, props);
+    }
+    try {
+      const keep = (key, value, context) => (typeof value === "number" ? JSON.rawJSON(context.source) : value);
+      content = JSON.stringify(JSON.parse(content, keep), null, 2);
+    } catch {
+      // The text is shown as it came.
+    }
+    return React.createElement(ResponseBody, { ...props, content, contentType: "text/plain" });
+  };
+}
+
 // Adds the samples to a document, and makes its server URLs absolute.
 function prepare(text, url, samples) {
   const spec = JSON.parse(text, withoutRoundedLimits);
@@ -88,6 +127,7 @@ function prepare(text, url, samples) {
     spec.servers = [{ url: new URL(spec.servers[0].url, url).href.replace(/\/$/, "") }];
   }
   markTools(spec);
+  explodeLists(spec);
   if (signIn) offerSignIn(spec);
   return JSON.stringify(spec);
 }
@@ -101,6 +141,7 @@ const ui = SwaggerUIBundle({
   ...documents,
   dom_id: "#doc",
   deepLinking: true,
+  plugins: [() => ({ wrapComponents: { responseBody: withAllDigits } })],
   validatorUrl: null,
   oauth2RedirectUrl: new URL("doc/signed-in", location).href,
   requestInterceptor: (request) => {

@@ -1,5 +1,7 @@
 //! Samples of requests and responses for the documentation page.
 
+use std::collections::HashSet;
+
 use serde_json::Value;
 
 use super::random::Random;
@@ -9,7 +11,7 @@ use super::value::{self, Purpose};
 /// parameter, media type or schema.
 #[doc(hidden)]
 pub fn samples(document: &Value) -> Vec<(String, Value)> {
-    let mut samples = Samples { document, all: Vec::new() };
+    let mut samples = Samples { document, all: Vec::new(), shared: HashSet::new() };
     let root = Node { pointer: String::new(), value: document };
     for (_, path) in root.child("paths").members() {
         for (_, operation) in path.members() {
@@ -18,7 +20,6 @@ pub fn samples(document: &Value) -> Vec<(String, Value)> {
             samples.responses(&operation.child("responses"));
         }
     }
-    samples.responses(&root.child("components").child("responses"));
     samples.all
 }
 
@@ -42,6 +43,8 @@ impl<'a> Node<'a> {
 struct Samples<'a> {
     document: &'a Value,
     all: Vec<(String, Value)>,
+    /// The pointers of the shared responses that have their samples.
+    shared: HashSet<&'a str>,
 }
 
 impl<'a> Samples<'a> {
@@ -96,8 +99,18 @@ impl<'a> Samples<'a> {
         }
     }
 
-    fn responses(&mut self, responses: &Node<'_>) {
-        for (status, response) in responses.members() {
+    fn responses(&mut self, responses: &Node<'a>) {
+        for (status, mut response) in responses.members() {
+            // Only its uses tell the status of a shared response.
+            if let Some(pointer) =
+                response.value["$ref"].as_str().and_then(|it| it.strip_prefix('#'))
+                && let Some(value) = self.document.pointer(pointer)
+            {
+                if !self.shared.insert(pointer) {
+                    continue;
+                }
+                response = Node { pointer: pointer.to_owned(), value };
+            }
             let content = response.child("content");
             self.add(&content.child("application/json"), "", Purpose::Response);
             let problem = content.child("application/problem+json");

@@ -259,6 +259,28 @@ fn path_patterns_lists_and_bodies_can_be_tried_out() {
     assert!(answers[0].1.contains("version a/b "), "{seen}");
 }
 
+/// Reads the example of the first operation's 400.
+const BAD_REQUEST: &str =
+    "JSON.parse(document.querySelector('[data-code=\"400\"] pre').innerText).status";
+
+#[test]
+fn the_page_sends_and_shows_what_is_there() {
+    use doudou_http_tests::cases::one_way::{api::OneWayServer, svc::OneWay};
+    struct Echo;
+    impl OneWay for Echo {}
+    let server = Served::start(async { OneWayServer::new(Echo) }, Config::default());
+    let steps = ["post_photo", "post_tags"].map(try_out).concat();
+    let options = [&["--expect", "GET"][..], &texts(&steps), &["--evaluate", BAD_REQUEST]].concat();
+    let seen = server.open("/go-doudou/doc", &options);
+    let answers = answers(&seen);
+    for (_, body) in &answers {
+        assert!(body.contains("\"sea\",") && body.contains("\"sky\""), "{seen}");
+    }
+    assert!(answers.len() == 2 && answers[0].1.contains("1253261109769874438"), "{seen}");
+    assert_eq!(seen["read"][4], 400, "{seen}");
+    assert_eq!(seen["console_errors"], json!([]), "{seen}");
+}
+
 /// The shop's staff and the management pages share credentials. If the browser sent them to the
 /// service, the first attempt would succeed.
 #[test]

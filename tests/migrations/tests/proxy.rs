@@ -67,9 +67,10 @@ fn forward(
 
 /// Rewrites the session setup so that the server appears as MySQL 8.4 with one variable.
 pub(crate) fn as_mysql(query: &str, variable: &str, value: &str) -> String {
-    let Some((start, _)) = query.split_once("SHOW VARIABLES") else { return query.to_owned() };
+    let Some((start, show)) = query.split_once("SHOW VARIABLES") else { return query.to_owned() };
     let start = start.replace("VERSION(), @@version_comment", "'8.4.0', ''");
-    format!("{start}SELECT '{variable}', '{value}'")
+    let rest = show.find(';').map_or("", |end| &show[end..]);
+    format!("{start}SELECT '{variable}', '{value}'{rest}")
 }
 
 /// Makes a query fail with the given error code if it contains `text`.

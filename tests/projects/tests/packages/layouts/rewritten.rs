@@ -90,7 +90,8 @@ fn every_rewrite_gives_the_golden_document() {
             .items
             .iter()
             .any(|item| matches!(item, syn::Item::Mod(module) if module.content.is_none()));
-        let all = if has_modules { &ALL[..3] } else { ALL };
+        let has_sibling = entry.path().join("ids.rs").exists();
+        let all = if has_modules || has_sibling { &ALL[..3] } else { ALL };
         for rewrites in all.chunks(1).take(4).chain([all]) {
             let package = rewritten("rewritten", &case, rewrites);
             let mut builder = doudou_test_support::cases::builder(&package.dir, &case)

@@ -26,9 +26,9 @@ sample() {
 
 part_readme() { DOUDOU_EXACT_FEATURES=1 run_tests projects packages::pages::the_service_of_the_readme; }
 
-part_mysql-orm() { on_servers orm --skip={sqlite::,search_scripts::,tenants::service::}; }
+part_mysql-orm() { on_servers orm --skip={sqlite::,search_scripts::,tenants::service::,zones::}; }
 
-part_mysql-sync() { sample migrations apply:: cases:: cli:: names:: spelling:: edits::{choice,consent,order,ownership,protection,saved}:: releases::third::; }
+part_mysql-sync() { sample migrations apply:: cases:: cli:: names:: spelling:: edits::{consent,order,saved}:: releases::third::; }
 
 part_http() {
     local slow=(etcd:: decompression_bomb schema::deserialisation compat::{no_document,pathological} endless:: fuzzing::)

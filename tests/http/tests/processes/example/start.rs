@@ -19,7 +19,9 @@ fn refusal(variables: &[(&str, &str)]) -> String {
 
 fn is_of_database(line: &str) -> bool {
     line.contains("Z  INFO doudou_db::")
-        && (line.contains(r#" table=""#) || line.contains(": the database is "))
+        && (line.contains(r#" table=""#)
+            || line.contains(": the database is ")
+            || line.contains(": the time zone is "))
 }
 
 /// Returns the cells of the table in the log, without the header row.

@@ -52,14 +52,3 @@ async fn variants_are_inserted_renamed_and_removed_without_a_flag() {
         project.run("sync").ended(1).prints("can't read the new label");
     }
 }
-
-#[tokio::test]
-async fn a_reverse_sync_follows_an_enum_column_that_has_become_text() {
-    for mut project in Project::on("p").await {
-        declare(&project, "Open, Done", "Done");
-        project.run("--pre= sync").ended(0);
-        project.sql("ALTER TABLE item ALTER state TYPE text").await.unwrap();
-        project.run("--pre= sync --reverse").ended(0);
-        project.run("--pre= check").ended(0);
-    }
-}

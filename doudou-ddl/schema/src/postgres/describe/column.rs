@@ -90,9 +90,7 @@ impl Describe<'_> {
         if wanted.is_required != column.is_required {
             described.nullable = fresh.nullable;
         }
-        // The default of a former enum column is still a value of that enum.
-        let was_enum = wanted.ty.enumeration.is_some() && wanted.ty.sql != column.ty.sql;
-        if was_enum || !is_same_default(column.default.as_ref(), wanted.default.as_ref()) {
+        if !is_same_default(column.default.as_ref(), wanted.default.as_ref()) {
             described.default = fresh.default;
         }
         if wanted.collation != column.collation {

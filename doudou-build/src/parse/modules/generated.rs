@@ -28,7 +28,7 @@ pub(super) struct MacroCalls {
 #[derive(Clone)]
 struct Origin {
     module: ModuleId,
-    /// The macro, as in `id!`. It is unknown if only an `extern_type` tells of the type.
+    /// The name of the macro, as in `id!`. `None` if `extern_type` gives the path of the type.
     call: Option<String>,
 }
 

@@ -246,20 +246,27 @@ async fn a_conversion_on_postgres_keeps_each_instant() {
 
 #[tokio::test]
 async fn a_conversion_on_postgres_has_its_released_sql_unless_that_moves_a_row() {
-    const RELEASED: &str = r#"USING ("at"::timestamp AT TIME ZONE 'Europe/Berlin')::timestamp"#;
-    for mut project in Project::on("p").await {
-        project.url += "?TimeZone=Europe/Berlin";
-        let summer = "INSERT INTO north_item VALUES (1, '2026-07-01 12:00')";
-        project.begin("pub at: chrono::NaiveDateTime,", summer).await;
-        declare(&project, "pub at: chrono::DateTime<chrono::Utc>,");
-        project.run("plan").ended(0).prints(RELEASED);
-        project.run("plan --out a.plan").ended(0);
-        let script = project.run("plan --format sql").ended(0).out;
+    // The zone, a time that the plain conversion keeps, and one that it moves.
+    let cases = [
+        ("Europe/Berlin", "2026-07-01 12:00", "2026-10-25 02:30"),
+        ("CET", "2026-01-01 12:00", "2026-07-01 12:00"),
+    ];
+    for (zone, kept, moved) in cases {
+        let released = format!(r#"USING ("at"::timestamp AT TIME ZONE '{zone}')::timestamp"#);
+        for mut project in Project::on("p").await {
+            project.url += &format!("?TimeZone={zone}");
+            let row = format!("INSERT INTO north_item VALUES (1, '{kept}')");
+            project.begin("pub at: chrono::NaiveDateTime,", &row).await;
+            declare(&project, "pub at: chrono::DateTime<chrono::Utc>,");
+            project.run("plan").ended(0).prints(&released);
+            project.run("plan --out a.plan").ended(0);
+            let script = project.run("plan --format sql").ended(0).out;
 
-        project.sql("INSERT INTO north_item VALUES (2, '2026-10-25 02:30')").await.unwrap();
-        project.run("sync --plan a.plan").ended(1).prints(RELEASED);
-        let error = project.script(&script).await.unwrap_err().to_string();
-        assert!(error.contains("rows"), "{error}");
+            project.sql(&format!("INSERT INTO north_item VALUES (2, '{moved}')")).await.unwrap();
+            project.run("sync --plan a.plan").ended(1).prints(&released);
+            let error = project.script(&script).await.unwrap_err().to_string();
+            assert!(error.contains("rows"), "{error}");
+        }
     }
 }
 

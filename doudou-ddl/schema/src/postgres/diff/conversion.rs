@@ -5,7 +5,7 @@
 
 use super::Diff;
 use super::rows::count_where;
-use super::zone::Local;
+use super::zone::{Direction, Local};
 use crate::declared::reading::{UUID, is_parsed_text};
 use crate::declared::{Column, Type as Rust};
 use crate::lexer::{self, is_at};
@@ -24,6 +24,8 @@ pub(super) struct Conversion {
     pub(super) zone: Option<String>,
     /// The declared time zone, if a local time becomes an instant or the reverse.
     local: Option<Local>,
+    /// Whether the [plain](Local::plain) conversion in that zone is right for every row.
+    is_plain: bool,
     /// Whether every value stays as it is.
     pub(super) is_exact: bool,
     pub(super) rewrites: bool,
@@ -98,6 +100,11 @@ fn widens(old: &Type, new: &Type) -> Option<bool> {
     Some(in_place && (!old.is_array() || old.base == new.base))
 }
 
+/// Returns what a conversion in a zone makes of a value of a type.
+fn direction(from: &Type) -> Direction {
+    if is_instant(from) { Direction::ToLocalTime } else { Direction::ToInstant }
+}
+
 impl Diff<'_> {
     pub(super) fn conversion(
         &mut self,
@@ -118,13 +125,13 @@ impl Diff<'_> {
             && !new.enumeration.as_ref().is_some_and(|it| self.replaced_enums.contains(it));
         let crosses = is_instant(&old) != is_instant(new);
         let has_local = is_local(&old) || is_local(new);
-        let mut local = self.declared_zone().filter(|_| crosses && has_local && !stays_naive);
-        if let Some(zone) = &mut local {
-            // Saved plans have the plain `AT TIME ZONE`, so it stays wherever it moves no row.
-            let repeated = count_where(table, &zone.is_repeated(&identifier(&stored.stored)));
-            zone.takes_first_pass =
-                is_instant(&old) || self.facts.count(&repeated).is_ok_and(|rows| rows > 0);
-        }
+        let local = self.declared_zone().filter(|_| crosses && has_local && !stays_naive);
+        // Saved plans have the plain `AT TIME ZONE`, so it stays wherever it moves no row.
+        let source = identifier(&stored.stored);
+        let moved = local.as_ref().and_then(|zone| zone.is_plain_off(&source, direction(&old)));
+        let is_plain = !moved.is_some_and(|moved| {
+            self.facts.count(&count_where(table, &moved)).is_ok_and(|rows| rows > 0)
+        });
         let widens = if stays { Some(true) } else { widens(&old, new).filter(|_| local.is_none()) };
         let zone = (crosses && local.is_none())
             .then(|| self.declared_zone().map(|zone| zone.sql).or_else(|| self.server_zone()))
@@ -134,6 +141,7 @@ impl Diff<'_> {
             is_exact: widens.is_some() && zone.is_none(),
             zone,
             local,
+            is_plain,
             rewrites: wraps || widens != Some(true),
             wraps,
             new: new.clone(),
@@ -229,16 +237,23 @@ impl Conversion {
 
     /// Returns the converted value of a column.
     pub(super) fn value(&self, column: &str) -> String {
-        self.shifted(self.source(column), &self.old) + &self.casts[0]
+        let source = self.source(column);
+        let shifted = match &self.local {
+            None => source,
+            Some(zone) if self.is_plain => zone.plain(&source, direction(&self.old)),
+            Some(zone) => zone.exact(&source, direction(&self.old)),
+        };
+        shifted + &self.casts[0]
     }
 
-    /// Turns a local time of the type `ty` into an instant, or the reverse.
-    fn shifted(&self, value: String, ty: &Type) -> String {
-        match &self.local {
+    /// Returns the converted value of a column, converted back.
+    fn restored(&self, column: &str) -> String {
+        let value = self.value(column);
+        let shifted = match &self.local {
             None => value,
-            Some(zone) if is_instant(ty) => zone.local_time(&value),
-            Some(zone) => zone.instant(&value),
-        }
+            Some(zone) => zone.exact(&value, direction(&self.new)),
+        };
+        shifted + &self.casts[1]
     }
 
     /// Returns the value of a column as an array of labels.
@@ -299,8 +314,11 @@ impl Conversion {
     pub(super) fn changes(&self, column: &str) -> String {
         let mut changes = self.changes_in_utc(column);
         // A script counts again when it runs, and may then find such a row.
-        if let Some(zone) = self.local.as_ref().filter(|zone| !zone.takes_first_pass) {
-            changes += &format!(" OR {}", zone.is_repeated(column));
+        if let Some(zone) = &self.local
+            && self.is_plain
+            && let Some(moved) = zone.is_plain_off(column, direction(&self.old))
+        {
+            changes += &format!(" OR {moved}");
         }
         let Some(zone) = &self.zone else { return changes };
         let instant = if is_instant(&self.old) { column.to_owned() } else { self.value(column) };
@@ -310,7 +328,7 @@ impl Conversion {
     fn changes_in_utc(&self, column: &str) -> String {
         use Family::{Bool, Bytes, Json, Moment, Number, Text};
         let (source, value) = (self.source(column), self.value(column));
-        let back = self.shifted(value.clone(), &self.new) + &self.casts[1];
+        let back = self.restored(column);
         let differ = |other: &str| format!("concat({source}) COLLATE \"C\" <> concat({other})");
         let array = if self.new.is_array() { "[]" } else { "" };
         let types = [&self.old, &self.new].map(|ty| rust_type(&ty.base));

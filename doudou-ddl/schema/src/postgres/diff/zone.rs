@@ -15,35 +15,51 @@ const ABBREVIATED: [(&str, &str); 4] = [
 
 /// The declared time zone.
 pub(super) struct Local {
-    /// The operand of `AT TIME ZONE`.
+    /// The operand of `AT TIME ZONE` that has the zone's rules.
     pub(super) sql: String,
-    /// Whether [`instant`](Self::instant) takes the first pass of a repeated hour.
-    pub(super) takes_first_pass: bool,
+    /// The operand that has the zone's name as it is declared.
+    declared: String,
+}
+
+/// What a conversion makes of a value.
+#[derive(Clone, Copy)]
+pub(super) enum Direction {
+    ToInstant,
+    ToLocalTime,
 }
 
 impl Local {
     /// Takes a value of `TimeZone`.
     pub(super) fn new(setting: &str) -> Self {
         let linked = ABBREVIATED.iter().find(|it| it.0.eq_ignore_ascii_case(setting));
-        let name = linked.map_or(setting, |it| it.1);
-        // As an operand, a number would count westward.
-        let sql = name
-            .parse::<f64>()
-            .map_or_else(|_| string(name), |it| format!("INTERVAL '{it} hours'"));
-        Self { sql, takes_first_pass: false }
+        Self { sql: operand(linked.map_or(setting, |it| it.1)), declared: operand(setting) }
     }
 
-    pub(super) fn local_time(&self, instant: &str) -> String {
+    /// Converts a value as the ORM does.
+    pub(super) fn exact(&self, value: &str, direction: Direction) -> String {
+        match direction {
+            Direction::ToInstant => self.first_pass(value),
+            Direction::ToLocalTime => self.local_time(value),
+        }
+    }
+
+    /// Converts a value with one `AT TIME ZONE`, which is an hour off for some values.
+    pub(super) fn plain(&self, value: &str, direction: Direction) -> String {
+        match direction {
+            Direction::ToInstant => format!("({value}::timestamp AT TIME ZONE {})", self.declared),
+            Direction::ToLocalTime => format!("({value} AT TIME ZONE {})", self.declared),
+        }
+    }
+
+    /// Returns the condition under which the plain conversion of a value is off, if it can be.
+    pub(super) fn is_plain_off(&self, value: &str, direction: Direction) -> Option<String> {
+        let plain = self.plain(value, direction);
+        let exact = self.exact(value, direction);
+        (plain != exact).then(|| format!("{plain} <> {exact}"))
+    }
+
+    fn local_time(&self, instant: &str) -> String {
         format!("({instant} AT TIME ZONE {})", self.sql)
-    }
-
-    pub(super) fn instant(&self, local: &str) -> String {
-        if self.takes_first_pass { self.first_pass(local) } else { self.last_pass(local) }
-    }
-
-    /// Returns the condition under which a local time lies in a repeated hour.
-    pub(super) fn is_repeated(&self, local: &str) -> String {
-        format!("{} <> {}", self.last_pass(local), self.first_pass(local))
     }
 
     fn last_pass(&self, local: &str) -> String {
@@ -61,5 +77,13 @@ impl Local {
             self.local_time(&earlier),
             self.last_pass(local)
         )
+    }
+}
+
+fn operand(zone: &str) -> String {
+    match zone.parse::<f64>() {
+        // As an operand, a number would count westward.
+        Ok(hours) => format!("INTERVAL '{hours} hours'"),
+        Err(_) => string(zone),
     }
 }

@@ -174,11 +174,22 @@ impl Project {
 
     /// Runs a sync. Fails if it is refused, but has changed a definition, a row or a record.
     pub(super) async fn refusable(&mut self, arguments: &str) -> Result<Run, String> {
+        self.refusable_unless(arguments, |_| false).await
+    }
+
+    /// Like [`refusable`](Self::refusable), but a sync may fail and change things if `may_change`
+    /// accepts it.
+    pub(super) async fn refusable_unless(
+        &mut self,
+        arguments: &str,
+        may_change: fn(&Run) -> bool,
+    ) -> Result<Run, String> {
         let before = self.dump().await;
         let run = self.run(arguments);
-        match run.code != Some(1) || is_postponed(&run) || self.dump().await == before {
-            true => Ok(run),
-            false => Err("a refusal changes nothing".to_owned()),
+        if run.code != Some(1) || may_change(&run) || self.dump().await == before {
+            Ok(run)
+        } else {
+            Err("a refusal changes nothing".to_owned())
         }
     }
 

@@ -281,7 +281,7 @@ impl Trial {
         let mut earlier = String::new();
         if letter != 's' {
             // A sync that postpones a drop keeps all that is undeclared, and succeeds.
-            let plain = self.project.refusable("sync").await?;
+            let plain = self.project.refusable_unless("sync", is_postponed).await?;
             if plain.code == Some(0) || is_postponed(&plain) {
                 let copy = self.project.sql("CREATE INDEX unmanaged ON north_item (id)").await;
                 ensure(copy.is_err(), "an unmanaged index needs a flag")?;
@@ -292,7 +292,7 @@ impl Trial {
             "DROP INDEX unmanaged{}",
             if "ma".contains(letter) { " ON north_item" } else { "" }
         );
-        let mut run = self.project.refusable("sync --allow-drop").await?;
+        let mut run = self.project.refusable_unless("sync --allow-drop", is_postponed).await?;
         let has_index = self.project.sql(&drop_index).await.is_ok();
         ensure(
             has_index || letter != 's' && run.out.contains("`unmanaged`"),

@@ -28,10 +28,31 @@ function ordered(spec, value, schemas) {
   return Object.fromEntries(names.filter((name) => Object.hasOwn(value, name)).map(member));
 }
 
-// JavaScript rounds the limits of 64-bit integers to numbers outside their range.
-function withoutRoundedLimits(key, value) {
-  const isLimit = (key === "minimum" || key === "maximum") && /int/.test(this.type);
-  return isLimit && Math.abs(value) >= 2 ** 63 ? undefined : value;
+// The integers of the documents that JavaScript would round. The page holds them as strings.
+const longIntegers = new Set();
+
+// Reads a value of a document or a sample.
+function withoutRounding(key, value, context) {
+  if (!Number.isInteger(value) || Number.isSafeInteger(value)) return value;
+  // Rounded, the limits of 64-bit integers would lie outside their range.
+  if (key === "minimum" || key === "maximum") {
+    return /int/.test(this.type) && Math.abs(value) >= 2 ** 63 ? undefined : value;
+  }
+  // Older browsers don't tell the digits.
+  if (!/^-?\d+$/.test(context?.source)) return value;
+  longIntegers.add(context.source);
+  return context.source;
+}
+
+// Shows those integers as numbers in the sample of a body.
+function withLongIntegers({ fn }) {
+  const sample = fn.getSampleSchema;
+  fn.getSampleSchema = (schema, type, options, example = schema?.example) => {
+    if (longIntegers.has(example)) return example;
+    const made = sample(schema, type, options, example);
+    if (typeof made !== "string") return made;
+    return made.replace(/"(-?\d+)"/g, (quoted, digits) => (longIntegers.has(digits) ? digits : quoted));
+  };
 }
 
 // The provider's endpoints, if the service offers a sign-in.
@@ -115,8 +136,8 @@ function withAllDigits(ResponseBody, { React }) {
 
 // Adds the samples to a document, and makes its server URLs absolute.
 function prepare(text, url, samples) {
-  const spec = JSON.parse(text, withoutRoundedLimits);
-  for (const [pointer, sample] of samples) {
+  const spec = JSON.parse(text, withoutRounding);
+  for (const [pointer, sample] of JSON.parse(samples, withoutRounding)) {
     const node = at(spec, pointer);
     // The siblings of a `$ref` are ignored.
     if (node.$ref) node.allOf = [{ $ref: node.$ref }, ...(node.allOf ?? [])];
@@ -141,7 +162,7 @@ const ui = SwaggerUIBundle({
   ...documents,
   dom_id: "#doc",
   deepLinking: true,
-  plugins: [() => ({ wrapComponents: { responseBody: withAllDigits } })],
+  plugins: [() => ({ wrapComponents: { responseBody: withAllDigits }, afterLoad: withLongIntegers })],
   validatorUrl: null,
   oauth2RedirectUrl: new URL("doc/signed-in", location).href,
   requestInterceptor: (request) => {

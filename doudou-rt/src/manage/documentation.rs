@@ -111,7 +111,8 @@ fn start(documents: &[Document], try_out: &TryOut) -> String {
     let methods = if try_out.enabled { "" } else { "documents.supportedSubmitMethods = [];\n" };
     let samples = documents.iter().map(|it| {
         let path = if documents.len() > 1 { it.path("json") } else { "openapi.json".to_owned() };
-        format!("{}: {}", json!(path), it.samples())
+        // As text, because JavaScript would round large integers.
+        format!("{}: {}", json!(path), json!(it.samples()))
     });
     let samples = samples.collect::<Vec<_>>().join(", ");
     format!(

@@ -1,6 +1,6 @@
 //! Types that only a server can use, because they cross the wire in one direction.
 
-use doudou_rt::{Result, Upload};
+use doudou_rt::{Result, Schema, Upload};
 use serde::{Deserialize, Serialize};
 
 #[doudou_rt::service]
@@ -25,6 +25,22 @@ pub trait OneWay {
     async fn post_tags(&self, #[example(["sea", "sky"])] tags: Vec<String>) -> Result<Vec<String>> {
         Ok(tags)
     }
+
+    #[put("/posts/{id}")]
+    async fn put_post(
+        &self,
+        #[example(1_253_261_109_769_874_438)] id: u64,
+        #[query] #[default(1_253_261_109_769_874_439)] after: u64,
+        post: Post,
+    ) -> Result<String> {
+        Ok(format!("{id} {after} {}", post.author))
+    }
+}
+
+#[derive(Debug, Deserialize, Schema)]
+pub struct Post {
+    #[example(1_253_261_109_769_874_441)]
+    pub author: u64,
 }
 
 #[derive(Debug, Deserialize)]

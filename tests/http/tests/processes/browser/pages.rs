@@ -269,15 +269,17 @@ fn the_page_sends_and_shows_what_is_there() {
     struct Echo;
     impl OneWay for Echo {}
     let server = Served::start(async { OneWayServer::new(Echo) }, Config::default());
-    let steps = ["post_photo", "post_tags"].map(try_out).concat();
+    let steps = ["post_photo", "post_tags", "put_post"].map(try_out).concat();
     let options = [&["--expect", "GET"][..], &texts(&steps), &["--evaluate", BAD_REQUEST]].concat();
     let seen = server.open("/go-doudou/doc", &options);
     let answers = answers(&seen);
-    for (_, body) in &answers {
+    let [(_, photo), (_, tags), (_, post)] = answers[..] else { panic!("{seen}") };
+    for body in [photo, tags] {
         assert!(body.contains("\"sea\",") && body.contains("\"sky\""), "{seen}");
     }
-    assert!(answers.len() == 2 && answers[0].1.contains("1253261109769874438"), "{seen}");
-    assert_eq!(seen["read"][4], 400, "{seen}");
+    assert!(photo.contains("1253261109769874438"), "{seen}");
+    assert!(post.contains("1253261109769874438 1253261109769874439 1253261109769874441"), "{seen}");
+    assert_eq!(seen["read"][6], 400, "{seen}");
     assert_eq!(seen["console_errors"], json!([]), "{seen}");
 }
 

@@ -285,6 +285,9 @@ impl Builder {
     /// For types that a macro declares, give the macro's name instead: `id!` covers `id!(UserId);` and
     /// every other call. The path of one such type overrides that.
     ///
+    /// `path` may also name the module, function or adapter of a field's custom format, as in
+    /// `#[serde(with = "…")]` or `#[serde_as]`. The description then covers all such fields.
+    ///
     /// The description is used even if the type's source can be read. A path that matches no type
     /// causes a warning. [`ExternType::any`] is correct for every type, but tells clients nothing
     /// about the value. [`configure`](crate::configure) has an example.

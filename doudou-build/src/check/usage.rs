@@ -46,7 +46,7 @@ pub(super) fn check(
         }
     }
 
-    let nested = |roots| reachable(service, roots).flat_map(|def| def.kind.parts());
+    let nested = |roots| reachable(service, roots).flat_map(deserialized_parts);
     found.extend(borrowed(nested(&requests), nested(&responses), sides));
 
     // A type can be reached in both directions, and a generic one once per instantiation.
@@ -127,6 +127,13 @@ fn missing_traits<'a>(
     let held: Vec<_> = sent.into_iter().filter(is_held).collect();
     found.extend(nested_types(&held).into_iter().filter_map(|def| def.skipped_rc).map(not_send));
     found
+}
+
+/// Lists the parts of a type, except for the fields with `skip_deserializing`.
+fn deserialized_parts(def: &TypeDef) -> Vec<&TypeRef> {
+    let skipped = def.kind.fields().into_iter().filter(|field| field.read_only);
+    let skipped: BTreeSet<Span> = skipped.map(|field| field.ty.span).collect();
+    def.kind.parts().into_iter().filter(|part| !skipped.contains(&part.span)).collect()
 }
 
 /// Reports each `&'static str` that generated code would have to deserialize.

@@ -123,18 +123,30 @@ impl Tables<'_> {
             };
             match &variant.data {
                 Data::Fields(fields) => structs.push((key, fields)),
+                data if let Some(TypeKind::Tuple(items)) = self.service.enum_part(data) => {
+                    structs.push((key, items));
+                }
                 Data::Value(value) if self.service.has_rules(&value.ty) => {
                     values.push((key, &value.ty));
                 }
                 Data::Value(_) | Data::None => {}
             }
         }
+        let mut fields = structs.iter().flat_map(|(_, fields)| &fields.fields);
+        let is_checked = |field: &Field| !field.rules.all.is_empty() || field.rules.dive;
+        let shares_first_item = fields.any(|field| field.name == "0" && is_checked(field));
         let mut entries = self.fields(&structs);
-        entries.extend(match values[..] {
+        let of_values = match values[..] {
             [] => None,
+            // Garde calls both a value and the first item of a tuple variant `0`. The first entry wins.
+            _ if shares_first_item => {
+                entries.insert(0, entry("0", "", &[], Some(END.to_owned())));
+                None
+            }
             [(key, ty)] => Some(entry("0", key, &[], self.reference(ty))),
             _ => Some(entry("0", "", &[], self.merged(&values).or_else(|| Some(END.to_owned())))),
-        });
+        };
+        entries.extend(of_values);
         entries
     }
 

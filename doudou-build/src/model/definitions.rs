@@ -5,6 +5,17 @@ use serde_json::Value;
 use super::{Data, Direction, Enum, Reply, Rules, TypeRef};
 use crate::diagnostics::Span;
 
+/// The way in which a type is written in Rust.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Form {
+    /// A struct or an enum.
+    Declared,
+    /// A tuple, such as `(String, u8)`.
+    Tuple,
+    /// The fields of a tuple variant, or the tagged variants of an enum that has untagged ones too.
+    PartOfEnum,
+}
+
 /// A type that the user declares.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -34,8 +45,7 @@ pub struct TypeDef {
     pub(crate) skipped_rc: Option<Span>,
     /// Whether serde's traits aren't derived, so that the wire format may differ from `kind`.
     pub(crate) is_opaque: bool,
-    /// Whether the type has no declaration: it is a tuple, or the tagged variants of another enum.
-    pub(crate) is_anonymous: bool,
+    pub(crate) form: Form,
     /// The only direction for which `kind` holds, if serde converts the type in just that one.
     pub(crate) converted_in: Option<Direction>,
     /// Set for a request type that can violate any number of rules.

@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 
 use serde_json::Value;
 
-use super::{Fields, Integer, Service, Type, TypeDef, TypeKind, TypeRef, ident_text};
+use super::{Fields, Form, Integer, Service, Type, TypeKind, TypeRef, ident_text};
 use crate::diagnostics::Span;
 
 /// A serialized enum.
@@ -164,15 +164,19 @@ impl Service {
     ) -> Vec<(&'a Tagging, &'a Variant)> {
         let mut all = Vec::new();
         for variant in &item.variants {
-            if let Data::Value(TypeRef { ty: Type::Named(id), .. }) = &variant.data
-                && let TypeDef { is_anonymous: true, kind: TypeKind::Enum(part), .. } =
-                    self.type_def(*id)
-            {
+            if let Some(TypeKind::Enum(part)) = self.enum_part(&variant.data) {
                 all.extend(part.variants.iter().map(|variant| (&part.tagging, variant)));
             } else {
                 all.push((&item.tagging, variant));
             }
         }
         all
+    }
+
+    /// Returns the type that a variant holds, if that is [a part of its enum](Form::PartOfEnum).
+    pub(crate) fn enum_part(&self, data: &Data) -> Option<&TypeKind> {
+        let Data::Value(TypeRef { ty: Type::Named(id), .. }) = data else { return None };
+        let def = self.type_def(*id);
+        (def.form == Form::PartOfEnum).then_some(&def.kind)
     }
 }

@@ -26,7 +26,7 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 pub use definitions::{Field, Fields, TypeDef, TypeKind};
-pub(crate) use definitions::{GardeOptions, OpenField, Openings};
+pub(crate) use definitions::{Form, GardeOptions, OpenField, Openings};
 pub use enums::{Data, Enum, Tagging, Variant};
 pub(crate) use exposure::Exposure;
 pub use externs::ExternType;
@@ -39,9 +39,10 @@ pub use replies::Reply;
 pub(crate) use replies::{BodyFormat, ReplyVariant, Response, Statuses};
 pub(crate) use request::{
     FORM, MULTIPART, body_type, flat_fields, has_essence, is_bytes, is_form, is_scalar_union,
+    is_string_union,
 };
 pub use rules::{LengthUnit, Rule, RuleKind, Rules};
-pub(crate) use types::{Direction, Wrapper};
+pub(crate) use types::{Direction, Family, Wrapper};
 pub use types::{Integer, Type, TypeId, TypeRef};
 
 use crate::diagnostics::Span;

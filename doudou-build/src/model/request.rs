@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::types::is_text;
+use super::types::{is_string, is_text};
 use super::{
     Data, Field, Param, Place, Service, Tagging, Type, TypeDef, TypeKind, TypeRef, Wrapper,
 };
@@ -105,6 +105,14 @@ pub(crate) fn is_scalar_union(ty: &Type, defs: &[TypeDef]) -> bool {
     let TypeKind::Enum(item) = &defs[id.0].kind else { return false };
     let is_scalar = |data: &Data| matches!(data, Data::Value(value) if is_text(&value.ty, defs));
     item.tagging == Tagging::Untagged && item.variants.iter().all(|it| is_scalar(&it.data))
+}
+
+/// Whether the type is an untagged enum with a string in each variant. Unlike other unions, serde
+/// reads it from text without help.
+pub(crate) fn is_string_union(ty: &Type, defs: &[TypeDef]) -> bool {
+    let Type::Named(id) = ty else { return false };
+    let parts = defs[id.0].kind.parts();
+    is_scalar_union(ty, defs) && parts.iter().all(|part| is_string(&part.ty, defs))
 }
 
 /// Returns the type and the wrappers of a body, without the `Option` that makes it optional.

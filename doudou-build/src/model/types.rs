@@ -66,10 +66,10 @@ pub(crate) enum Wrapper {
     Maybe,
     Vec,
     /// A set, queue or linked list.
-    Collection(Comparable),
+    Collection(Family),
     Array,
     /// A map; the following wrappers are those of its values.
-    Map(Comparable),
+    Map(Family),
     Box,
     Rc,
     Arc,
@@ -84,12 +84,28 @@ pub(crate) enum Wrapper {
     Events(String),
 }
 
-/// Whether a collection implements `Hash` and `Ord` when its items do.
-pub(crate) type Comparable = bool;
+/// The traits that a collection has when its items do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Family {
+    /// `Hash`, `Ord` and garde's traits.
+    Comparable,
+    /// Only garde's traits.
+    Incomparable,
+    /// None of them, as for `IndexMap` and `IndexSet`.
+    Indexed,
+}
 
 impl Wrapper {
     pub(crate) fn is_pointer(&self) -> bool {
         matches!(self, Self::Box | Self::Rc | Self::Arc | Self::Cow)
+    }
+
+    /// Returns the family of a set, queue or map.
+    pub(crate) fn family(&self) -> Option<Family> {
+        match self {
+            Self::Collection(family) | Self::Map(family) => Some(*family),
+            _ => None,
+        }
     }
 }
 
@@ -192,6 +208,20 @@ pub(crate) fn is_text(ty: &Type, defs: &[TypeDef]) -> bool {
             TypeKind::Enum(item) => item.is_text(),
             TypeKind::Newtype(inner, _) => is_text(&inner.ty, defs),
             TypeKind::Struct(_) | TypeKind::Tuple(_) | TypeKind::Reply(_) => false,
+        },
+        _ => false,
+    }
+}
+
+/// Whether every value of the type is a string in JSON. It is `false` for untagged enums.
+pub(crate) fn is_string(ty: &Type, defs: &[TypeDef]) -> bool {
+    match ty {
+        Type::Char | Type::String => true,
+        Type::Extern(ty) => ty.kind == Some("string"),
+        Type::Named(id) => match &defs[id.0].kind {
+            TypeKind::Enum(item) => item.is_text() && item.repr.is_none(),
+            TypeKind::Newtype(inner, _) => is_string(&inner.ty, defs),
+            _ => false,
         },
         _ => false,
     }

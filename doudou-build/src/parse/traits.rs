@@ -10,7 +10,7 @@ use super::inspect::{derive_paths, derives, last_name, types_of, words};
 use super::modules::{ItemId, ModuleId, Resolved, segments_of};
 use super::state::{Impls, Types, unreadable};
 use crate::diagnostics::Diagnostic;
-use crate::model::{Type, TypeId, TypeRef, Wrapper, ident_text};
+use crate::model::{Family, Type, TypeId, TypeRef, Wrapper, ident_text};
 
 const SERDE: [&str; 2] = ["Serialize", "Deserialize"];
 
@@ -185,7 +185,9 @@ impl Types<'_> {
     pub(super) fn check_element(&mut self, collection: &str, element: &TypeRef) -> Option<()> {
         let name = collection.rsplit("::").next().unwrap_or_default();
         let (needed, derive): (&[&str], _) = match name {
-            "HashSet" | "HashMap" => (&["Hash", "Eq"], "PartialEq, Eq, Hash"),
+            "HashSet" | "HashMap" | "IndexSet" | "IndexMap" => {
+                (&["Hash", "Eq"], "PartialEq, Eq, Hash")
+            }
             "BTreeSet" | "BTreeMap" | "BinaryHeap" => (&["Ord"], "PartialEq, Eq, PartialOrd, Ord"),
             _ => return Some(()),
         };
@@ -195,7 +197,7 @@ impl Types<'_> {
         }
         let is_unordered = |name: &str| ["Value", "Number", "Map"].contains(&name);
         let is_incomparable =
-            |it: &Wrapper| matches!(it, Wrapper::Collection(false) | Wrapper::Map(false));
+            |it: &Wrapper| it.family().is_some_and(|family| family != Family::Comparable);
         let help = match ty {
             _ if element.wrappers.iter().any(is_incomparable) && self.modules.compiles_output() => {
                 "use a `BTreeSet`, `BTreeMap` or `Vec` inside it".to_owned()
@@ -209,7 +211,9 @@ impl Types<'_> {
             }
             _ => return Some(()),
         };
-        let message = format!("a `{name}` needs `{}` for this type", needed.join("` and `"));
+        let article = if name.starts_with("Index") { "an" } else { "a" };
+        let message =
+            format!("{article} `{name}` needs `{}` for this type", needed.join("` and `"));
         // Only deserializing needs the traits, and a server alone doesn't do that with a result.
         let may_compile = self.is_adapted || self.in_result && !self.options.client;
         let error = Diagnostic::error(message, element.span, "").with_help(help);

@@ -3,7 +3,7 @@
 
 use std::mem;
 
-use serde::ser::{self, Impossible, Serialize, Serializer};
+use serde::ser::{self, Serialize, Serializer};
 
 use super::encode::{Slot, Written, close, discard, open};
 use super::error::{Error, Result};
@@ -77,7 +77,7 @@ impl<'a> Slot<'a> {
             _ => return self.mismatch("a list"),
         };
         let start = has_length.then(|| open(self.out, field));
-        Ok(List { slot: self, items, start })
+        Ok(List { slot: self, items, start, enum_start: None })
     }
 
     #[inline]
@@ -123,7 +123,7 @@ impl<'a> Serializer for Slot<'a> {
     type SerializeSeq = List<'a>;
     type SerializeTuple = List<'a>;
     type SerializeTupleStruct = List<'a>;
-    type SerializeTupleVariant = Impossible<Written, Error>;
+    type SerializeTupleVariant = List<'a>;
     type SerializeMap = Object<'a>;
     type SerializeStruct = Object<'a>;
     type SerializeStructVariant = Object<'a>;
@@ -208,14 +208,11 @@ impl<'a> Serializer for Slot<'a> {
         self.list()
     }
 
-    fn serialize_tuple_variant(
-        self,
-        _: Name,
-        _: u32,
-        _: Name,
-        _: usize,
-    ) -> Result<Self::SerializeTupleVariant> {
-        self.mismatch("a tuple variant")
+    fn serialize_tuple_variant(self, _: Name, _: u32, variant: Name, _: usize) -> Result<List<'a>> {
+        let object = self.object()?;
+        let (_, field) = object.message.find(variant)?;
+        let items = Slot::new(object.out, field).at(object.depth).list()?;
+        Ok(List { enum_start: Some(object.start), ..items })
     }
 
     fn serialize_map(self, _: Option<usize>) -> Result<Object<'a>> {
@@ -246,6 +243,8 @@ pub(super) struct List<'a> {
     /// The offset at which the content of the list's length-delimited field begins. It is `None` if
     /// each item is written with its own key and length.
     start: Option<usize>,
+    /// For a tuple variant, the offset at which the content of its enum's message begins.
+    enum_start: Option<usize>,
 }
 
 enum Items {
@@ -267,7 +266,7 @@ impl List<'_> {
 
     #[expect(clippy::unnecessary_wraps, reason = "`compound!` needs the signature of `Object`")]
     fn finish(self) -> Result<Written> {
-        let Self { slot, items, start } = self;
+        let Self { slot, items, start, enum_start } = self;
         let omits_empty = slot.is_collection()
             || slot.field.label == Label::Plain && matches!(items, Items::Of(_));
         match start {
@@ -276,6 +275,9 @@ impl List<'_> {
             }
             Some(start) => close(slot.out, start),
             None => {}
+        }
+        if let Some(start) = enum_start {
+            close(slot.out, start);
         }
         Ok(Written::Value)
     }
@@ -406,6 +408,7 @@ compound! {
     List: SerializeSeq::serialize_element(),
     List: SerializeTuple::serialize_element(),
     List: SerializeTupleStruct::serialize_field(),
+    List: SerializeTupleVariant::serialize_field(),
     Object: SerializeStruct::serialize_field(key),
     Object: SerializeStructVariant::serialize_field(key),
 }

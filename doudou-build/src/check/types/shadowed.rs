@@ -1,6 +1,7 @@
 //! Finds the untagged variants that serde reads as an earlier one.
 
 use crate::diagnostics::Diagnostic;
+use crate::model::types::is_string;
 use crate::model::{Data, Enum, Field, Fields, Service, Type, TypeKind, TypeRef};
 
 /// Warns of each variant all of whose values an earlier one accepts. serde takes the first that fits.
@@ -10,8 +11,9 @@ pub(super) fn check(service: &Service, item: &Enum, diagnostics: &mut Vec<Diagno
         let Some(first) = earlier.find(|it| accepts_all(service, &it.data, &variant.data)) else {
             continue;
         };
-        let message = format!("serde reads every `{}` as a `{}`", variant.ident, first.ident);
-        let warning = Diagnostic::warning(message, variant.span, "never read");
+        let message =
+            format!("serde reads every `{}` as the variant `{}`", variant.ident, first.ident);
+        let warning = Diagnostic::warning(message, variant.span, "never read").unless_meant();
         diagnostics.push(warning.with_secondary(first.span, "tried first").with_help(
             "an untagged variant is told by its JSON alone: give the variants a tag, or put the \
              more specific one first",
@@ -26,7 +28,7 @@ fn accepts_all(service: &Service, first: &Data, later: &Data) -> bool {
         (Data::Value(first), _) if first.is_declared => false,
         (Data::Value(first), Data::Value(later)) if first.ty == later.ty => true,
         (Data::Value(first), Data::Value(later)) if first.ty == Type::String => {
-            is_string(service, &later.ty)
+            is_string(&later.ty, &service.types)
         }
         _ => match (fields_of(service, first), fields_of(service, later)) {
             (Some(first), Some(later)) => {
@@ -36,18 +38,6 @@ fn accepts_all(service: &Service, first: &Data, later: &Data) -> bool {
             }
             _ => false,
         },
-    }
-}
-
-fn is_string(service: &Service, ty: &Type) -> bool {
-    match ty {
-        Type::Char => true,
-        Type::Extern(ty) => ty.kind == Some("string"),
-        Type::Named(id) => match &service.type_def(*id).kind {
-            TypeKind::Enum(item) => item.is_text() && item.repr.is_none(),
-            _ => false,
-        },
-        _ => false,
     }
 }
 

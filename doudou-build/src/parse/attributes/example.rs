@@ -29,7 +29,29 @@ pub(crate) fn options(attribute: &Attribute) -> Vec<Vec<TokenTree>> {
     let tokens = Vec::from_iter(
         attribute.meta.require_list().into_iter().flat_map(|list| list.tokens.clone()),
     );
-    parts(&tokens).filter(|option| !option.is_empty()).map(<[_]>::to_vec).collect()
+    let mut options: Vec<Vec<TokenTree>> = vec![Vec::new()];
+    // The commas between type arguments, as in `value_type = BTreeMap<String, u8>`, end no option.
+    let mut open_brackets = 0_usize;
+    for token in tokens {
+        let follows_name =
+            matches!(options.last().and_then(|it| it.last()), Some(TokenTree::Ident(_)));
+        match &token {
+            TokenTree::Punct(punct) if punct.as_char() == '<' && follows_name => open_brackets += 1,
+            TokenTree::Punct(punct) if punct.as_char() == '>' => {
+                open_brackets = open_brackets.saturating_sub(1);
+            }
+            TokenTree::Punct(punct) if punct.as_char() == ',' && open_brackets == 0 => {
+                options.push(Vec::new());
+                continue;
+            }
+            _ => {}
+        }
+        if let Some(option) = options.last_mut() {
+            option.push(token);
+        }
+    }
+    options.retain(|option| !option.is_empty());
+    options
 }
 
 /// Returns the value of utoipa's option `example = 7` or `example = json!([7])`.

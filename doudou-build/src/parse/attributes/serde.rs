@@ -39,6 +39,8 @@ pub(crate) struct SerdeAttributes {
     pub(crate) other: bool,
     /// The module path in `with`.
     pub(crate) with: Option<String>,
+    /// The module, function or adapter that replaces the serializer, or else the deserializer.
+    pub(crate) format: Option<String>,
     /// Span of the attribute that replaces the serializer.
     pub(crate) serializer: Option<Span>,
     /// Span of the attribute that replaces the deserializer.
@@ -228,7 +230,10 @@ fn read_extension(
                     return Ok(());
                 }
                 read.has_adapter = true;
-                if !meta.path.is_ident("deserialize_as") {
+                if meta.path.is_ident("deserialize_as") {
+                    read.format.get_or_insert_with(|| adapter.clone());
+                } else {
+                    read.format = Some(adapter.clone());
                     read.serializer = Some(span);
                 }
                 if !meta.path.is_ident("serialize_as") {
@@ -298,15 +303,16 @@ fn read_one(
         ("other", On::Variant) => read.other = true,
         ("with", On::Field) => {
             read.with = text(meta, findings)?;
+            read.format.clone_from(&read.with);
             (read.serializer, read.deserializer) = (Some(span), Some(span));
         }
         ("serialize_with", On::Field) => {
             read.serializer = Some(span);
-            skip_value(meta)?;
+            read.format = text(meta, findings)?;
         }
         ("deserialize_with", On::Field) => {
             read.deserializer = Some(span);
-            skip_value(meta)?;
+            read.format = read.format.take().or(text(meta, findings)?);
         }
         ("from" | "try_from", On::Container) => {
             read.from = Some((meta.value()?.parse()?, name == "try_from"));

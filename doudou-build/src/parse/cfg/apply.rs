@@ -6,7 +6,7 @@
 use proc_macro2::{TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use syn::spanned::Spanned;
-use syn::{Attribute, Fields, FnArg, Item, Meta, TraitItem};
+use syn::{Attribute, Fields, FnArg, GenericParam, Generics, Item, Meta, TraitItem};
 
 use super::{Cfg, Features, attributes_of, hold, split, variable};
 use crate::diagnostics::Diagnostic;
@@ -39,8 +39,13 @@ impl Cfg {
         pass.marks = matches!(item, Item::Struct(_) | Item::Enum(_) | Item::Trait(_));
         all_attributes(item).into_iter().for_each(|list| pass.expand(list));
         match item {
-            Item::Struct(item) => drop_disabled(&mut item.fields),
+            Item::Struct(item) => {
+                pass.drop_disabled_parameters(&mut item.generics);
+                drop_disabled(&mut item.fields);
+            }
+            Item::Type(item) => pass.drop_disabled_parameters(&mut item.generics),
             Item::Enum(item) => {
+                pass.drop_disabled_parameters(&mut item.generics);
                 item.variants.iter_mut().for_each(|variant| drop_disabled(&mut variant.fields));
             }
             // These rarely affect the API.
@@ -114,6 +119,19 @@ impl<'a> Pass<'a> {
     fn expand(&mut self, list: &mut Vec<Attribute>) {
         if has(list, "cfg") || has(list, "cfg_attr") {
             std::mem::take(list).into_iter().for_each(|attribute| self.push(attribute, list));
+        }
+    }
+
+    /// Removes the type parameters whose `cfg` is false.
+    fn drop_disabled_parameters(&mut self, generics: &mut Generics) {
+        for mut parameter in std::mem::take(&mut generics.params) {
+            if let GenericParam::Type(own) = &mut parameter {
+                self.expand(&mut own.attrs);
+                if !hold(&own.attrs) {
+                    continue;
+                }
+            }
+            generics.params.push(parameter);
         }
     }
 

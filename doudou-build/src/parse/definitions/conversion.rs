@@ -7,7 +7,7 @@ use super::fields::json_type;
 use crate::model::{Direction, Rules, TypeId, TypeKind};
 use crate::parse::attributes::serde::{self, On, SerdeAttributes};
 use crate::parse::modules::ModuleId;
-use crate::parse::state::Types;
+use crate::parse::state::{Types, unreadable};
 
 impl Types<'_> {
     /// Parses such a type. It has the JSON of the other one.
@@ -22,9 +22,13 @@ impl Types<'_> {
         let ty: syn::Type = from.or(container.into.as_ref())?.parse().ok()?;
         let only = match (from, &container.into) {
             (Some(_), Some(into)) if !is_same(&ty, &into.parse().ok()?) => {
-                let message = "`from` and `into` name different types";
-                let help = "write the same type for both directions";
-                return self.refuse(module, into.span(), message, Some(help.into()));
+                let name = &self.origins[number.0].name;
+                let cause = "has different types in `from` and `into`";
+                let (message, help) =
+                    unreadable(name, cause, &self.modules.path_to(module, name), None);
+                let help =
+                    format!("write the same type for both; or, if their JSON is the same, {help}");
+                return self.refuse(module, into.span(), message, Some(help));
             }
             (Some(_), Some(_)) => None,
             _ if has_json_of(item, container, &ty) => None,

@@ -2,9 +2,11 @@
 
 use syn::spanned::Spanned;
 
-use crate::diagnostics::Diagnostic;
+use super::formats::move_format_to_field;
+use crate::diagnostics::{Diagnostic, Span};
 use crate::model::{
-    Data, Enum, Fields, Tagging, Type, TypeDef, TypeId, TypeKind, TypeRef, Variant, ident_text,
+    Data, Enum, Fields, Form, Tagging, Type, TypeDef, TypeId, TypeKind, TypeRef, Variant,
+    ident_text,
 };
 use crate::parse::attributes::serde::{On, SerdeAttributes};
 use crate::parse::cfg;
@@ -25,13 +27,15 @@ impl Types<'_> {
         let mut untagged = Vec::new();
         let found = self.modules.diagnostics.len();
         for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)) {
+            let mut variant = variant.clone();
+            move_format_to_field(&mut variant);
             let serde = self.read_serde(module, &variant.attrs, On::Variant);
             let (list, tagging) = if serde.untagged && !container.untagged {
                 (&mut untagged, &Tagging::Untagged)
             } else {
                 (&mut variants, &tagging)
             };
-            list.extend(self.read_variant(module, variant, serde, container, tagging, number));
+            list.extend(self.read_variant(module, &variant, serde, container, tagging, number));
         }
         // All variants were rejected. Do not also report the enum as empty.
         if variants.is_empty() && untagged.is_empty() && self.modules.diagnostics.len() > found {
@@ -60,15 +64,8 @@ impl Types<'_> {
 
     /// Makes a type of the tagged variants of the enum `whole`, and returns a variant that holds it.
     fn tagged_part(&mut self, tagged: Enum, whole: TypeId) -> Variant {
-        let TypeDef { rust, span, validates, .. } = self.defs[whole.0].clone();
-        let arguments = vec![Type::Named(whole)];
-        let part =
-            self.add_anonymous("Tagged", arguments, rust.clone(), span, TypeKind::Enum(tagged));
-        // The enum's own `Validate` checks these variants.
-        self.defs[part.0].validates = validates;
-        if validates {
-            self.dives.insert(span);
-        }
+        let span = self.defs[whole.0].span;
+        let data = self.add_part("Tagged", TypeKind::Enum(tagged), whole, span);
         Variant {
             ident: "Tagged".to_owned(),
             wire: "Tagged".to_owned(),
@@ -77,8 +74,21 @@ impl Types<'_> {
             docs: String::new(),
             span,
             other: false,
-            data: Data::Value(TypeRef::new(Type::Named(part), rust, span)),
+            data,
         }
+    }
+
+    /// Makes a type of a part of the enum `whole`, and returns it as the data of a variant.
+    fn add_part(&mut self, name: &str, kind: TypeKind, whole: TypeId, span: Span) -> Data {
+        let TypeDef { rust, validates, .. } = self.defs[whole.0].clone();
+        let part = self.add_anonymous(name, vec![Type::Named(whole)], rust.clone(), span, kind);
+        self.defs[part.0].form = Form::PartOfEnum;
+        // The enum's own `Validate` checks the part.
+        self.defs[part.0].validates = validates;
+        if validates {
+            self.dives.insert(span);
+        }
+        Data::Value(TypeRef::new(Type::Named(part), rust, span))
     }
 
     fn read_variant(
@@ -90,7 +100,8 @@ impl Types<'_> {
         tagging: &Tagging,
         number: TypeId,
     ) -> Option<Variant> {
-        self.reject_attributes(module, &variant.attrs, &["schema", "header", "body", "example"]);
+        let attrs = self.without_utoipa(module, &variant.attrs);
+        self.reject_attributes(module, &attrs, &["schema", "header", "body", "example"]);
         if serde.skips() {
             variant.fields.iter().for_each(|field| self.note_skipped(module, field));
             return None;
@@ -109,10 +120,23 @@ impl Types<'_> {
             syn::Fields::Unnamed(unnamed) if unnamed.unnamed.len() == 1 => {
                 self.read_variant_value(module, &unnamed.unnamed[0], tagging)?
             }
-            syn::Fields::Unnamed(unnamed) => {
-                let message = format!("the fields of `{}` have no names", variant.ident);
-                let help = "name them: `Variant { a: …, b: … }`";
+            syn::Fields::Unnamed(unnamed) if unnamed.unnamed.is_empty() => {
+                let message = format!("`{}` has no fields", variant.ident);
+                let help = "remove the parentheses";
                 return self.refuse(module, unnamed.span(), message, Some(help.into()));
+            }
+            syn::Fields::Unnamed(unnamed) if matches!(tagging, Tagging::Internal { .. }) => {
+                let message = format!("the fields of `{}` have no names", variant.ident);
+                let help =
+                    "name them, `Variant { a: …, b: … }`, or add `content = \"…\"` to the tag";
+                return self.refuse(module, unnamed.span(), message, Some(help.into()));
+            }
+            syn::Fields::Unnamed(unnamed) => {
+                let items =
+                    self.read_tuple(module, &variant.fields, &SerdeAttributes::default())?;
+                let name = format!("{}Of", ident_text(&variant.ident));
+                let span = self.modules.span(module, unnamed.span());
+                self.add_part(&name, items, number, span)
             }
         };
         Some(Variant {

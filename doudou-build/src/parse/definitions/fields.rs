@@ -15,7 +15,8 @@ use crate::parse::habits::Habit;
 use crate::parse::inspect::{self, last_name, types_of};
 use crate::parse::modules::{ModuleId, Resolved};
 use crate::parse::state::{DefaultImpl, DefaultSource, Deferred, SnakeCaseField, Types};
-use crate::parse::types::externs::{known, scalar};
+use crate::parse::types::built_in::known;
+use crate::parse::types::externs::scalar;
 
 /// Chrono's types. They are strings, but serde reads only one of their many formats.
 const TIMES: [&str; 4] = ["DateTime", "NaiveDate", "NaiveDateTime", "NaiveTime"];
@@ -70,7 +71,7 @@ impl Types<'_> {
     }
 
     /// Parses a struct that is serialized as an array of its fields.
-    fn read_tuple(
+    pub(super) fn read_tuple(
         &mut self,
         module: ModuleId,
         fields: &syn::Fields,
@@ -90,12 +91,11 @@ impl Types<'_> {
                 || serde.default.is_some()
                 || container.default.is_some()
             {
-                let help =
-                    "remove `default`, `flatten` and `skip`, or write a struct with named fields";
+                let help = "remove `default`, `flatten` and `skip`, or give the fields names";
                 return self.refuse(
                     module,
                     field.ty.span(),
-                    "an array must have all fields of its struct",
+                    "an array must have all fields of its type",
                     Some(help.into()),
                 );
             }
@@ -354,7 +354,7 @@ impl Types<'_> {
     }
 
     /// Returns a field's wire type: its own type, or the one that `#[schema]` declares.
-    fn read_wire(
+    pub(super) fn read_wire(
         &mut self,
         module: ModuleId,
         field: &syn::Field,
@@ -403,22 +403,7 @@ impl Types<'_> {
                     Some(TypeRef { is_declared: false, ..read })
                 }
                 Some(path) if PATCH_MODULES.contains(&path) => self.read_patch(module, ty),
-                _ => {
-                    let message = "the schema of a field with a custom serializer is unknown";
-                    let mut help = "on the field, name a type with the same JSON, such as `#[schema(as = \"String\")]` for a string, with `#[derive(doudou_rt::Schema)]` on the type".to_owned();
-                    if self.optional_layers(module, ty).len() == 2 {
-                        help = format!("{}; or {help}", super::presence::PATCH);
-                    }
-                    if !serde.has_adapter {
-                        return self.refuse(module, span, message, Some(help));
-                    }
-                    // The document then shows the Rust type, but requests aren't held to it.
-                    self.tolerate(module, span, message, help);
-                    let previous = std::mem::replace(&mut self.is_adapted, true);
-                    let read = self.read_field_type(module, ty);
-                    self.is_adapted = previous;
-                    Some(TypeRef { is_declared: true, ..read? })
-                }
+                _ => self.read_custom_format(module, field, serde, schema, span),
             },
         }
     }
@@ -438,8 +423,8 @@ pub(super) fn json_type(ty: &syn::Type) -> Option<&'static str> {
     let syn::Type::Path(ty) = ty else { return None };
     match &*last_name(&ty.path) {
         "Option" => json_type(types_of(&ty.path).first()?),
-        "Vec" | "VecDeque" | "HashSet" | "BTreeSet" => Some("array"),
-        "HashMap" | "BTreeMap" | "Duration" => Some("object"),
+        "Vec" | "VecDeque" | "HashSet" | "BTreeSet" | "IndexSet" => Some("array"),
+        "HashMap" | "BTreeMap" | "IndexMap" | "Duration" => Some("object"),
         "Uuid" | "Url" => Some("string"),
         name if TIMES.contains(&name) => Some("string"),
         name => scalar(name).map(|ty| match ty {

@@ -3,6 +3,7 @@
 mod conversion;
 pub(super) mod enums;
 mod fields;
+mod formats;
 mod garde_rules;
 mod numeric;
 mod presence;

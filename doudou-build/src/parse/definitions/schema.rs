@@ -41,11 +41,21 @@ pub(crate) enum Wire {
 impl Types<'_> {
     /// Parses the `#[schema]` attributes of a named field. Returns `None` after reporting an error.
     pub(crate) fn read_schema(&mut self, module: ModuleId, attrs: &[Attribute]) -> Option<Schema> {
+        let own = self.without_utoipa(module, attrs);
+        read(&own).map_err(|finding| self.modules.found(module, finding, Reporter::Build)).ok()
+    }
+
+    /// Returns attributes without the options of utoipa's `#[schema]`, and warns of those.
+    pub(super) fn without_utoipa(
+        &mut self,
+        module: ModuleId,
+        attrs: &[Attribute],
+    ) -> Vec<Attribute> {
         let mut own = Vec::new();
-        for attribute in attrs.iter().filter(|attribute| attribute.path().is_ident("schema")) {
-            let mut attribute = attribute.clone();
+        for mut attribute in attrs.iter().cloned() {
             let mut options = example::options(&attribute);
             if let Meta::List(list) = &mut attribute.meta
+                && list.path.is_ident("schema")
                 && !options.is_empty()
             {
                 options.retain(|option| !self.is_utoipa(module, option));
@@ -56,7 +66,7 @@ impl Types<'_> {
             }
             own.push(attribute);
         }
-        read(&own).map_err(|finding| self.modules.found(module, finding, Reporter::Build)).ok()
+        own
     }
 
     /// Whether an option belongs to utoipa's attribute of the same name. Warns if it has no effect.

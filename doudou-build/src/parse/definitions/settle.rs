@@ -483,8 +483,8 @@ impl Types<'_> {
         for span in wrong {
             self.report(
                 span,
-                "serde can't read 128-bit integers or non-string map keys in this position",
-                "use `u64` or `String`; or don't flatten, and put `content = \"…\"` beside the tag of an enum",
+                "serde can't read 128-bit integers, non-string map keys or a `RawValue` in this position",
+                "use `u64`, `String` or `serde_json::Value`; or don't flatten, and put `content = \"…\"` beside the tag of an enum",
             );
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::diagnostics::Diagnostic;
 use crate::model::types::reachable;
-use crate::model::{Data, Field, Method, Type, TypeId, TypeKind, TypeRef};
+use crate::model::{Data, Field, Form, Method, Type, TypeId, TypeKind, TypeRef};
 use crate::parse::state::Types;
 
 impl Types<'_> {
@@ -69,14 +69,14 @@ impl Types<'_> {
         }
         let def = &self.defs[id.0];
         let mut lost = Vec::new();
-        // The enum that has these variants is reported.
-        if !def.validates && def.is_anonymous && matches!(def.kind, TypeKind::Enum(_)) {
+        // The enum that has this part is reported.
+        if !def.validates && def.form == Form::PartOfEnum {
             return;
         }
         if !def.validates {
             let message = format!("the rules of `{}` are never checked", def.name);
-            let help = match def.kind {
-                TypeKind::Tuple(_) if def.is_anonymous => {
+            let help = match def.form {
+                Form::Tuple => {
                     "write a struct that derives `garde::Validate` in place of the tuple"
                 }
                 _ => {

@@ -9,7 +9,7 @@ use syn::{Item, Visibility};
 
 use crate::diagnostics::Diagnostic;
 use crate::model::{
-    LengthUnit, Rule, RuleKind, Rules, Type, TypeRef, Wrapper, closest, ident_text, pascal,
+    Family, LengthUnit, Rule, RuleKind, Rules, Type, TypeRef, Wrapper, closest, ident_text, pascal,
 };
 use crate::parse::attributes::pattern::to_ecma;
 use crate::parse::modules::segments_of;
@@ -30,6 +30,10 @@ const LENGTH_TRAITS: [&str; 8] = [
     "Graphemes",
     "Utf16CodeUnits",
 ];
+
+/// The message and the help for rules on or in a collection of the crate indexmap.
+const INDEXED: (&str, &str) =
+    ("garde can't check an `IndexMap` or an `IndexSet`", "take a `BTreeMap` or a `Vec`");
 
 impl Types<'_> {
     /// Returns the first reason why generated code could not apply the parameter's own rules.
@@ -80,6 +84,11 @@ impl Types<'_> {
         wrappers: &[Wrapper],
     ) -> Option<Diagnostic> {
         rules.iter().find_map(|rule| {
+            let outermost = wrappers.iter().find_map(Wrapper::family);
+            if outermost == Some(Family::Indexed) && ["inner", "length"].contains(&&*rule.name) {
+                let (message, help) = INDEXED;
+                return Some(Diagnostic::error(message, rule.span, "").with_help(help));
+            }
             if let (RuleKind::Inner(rules), Type::Option(item) | Type::List(item, _)) =
                 (&rule.kind, ty)
             {
@@ -237,6 +246,10 @@ impl Types<'_> {
     fn unreachable_rules(&mut self, param: &TypeRef) -> Option<(&'static str, &'static str)> {
         if self.has_rules(&param.ty) && param.wrappers.contains(&Wrapper::Slice) {
             return Some(("garde can't check the items of a boxed slice", "take a `Vec`"));
+        }
+        let is_indexed = |wrapper: &Wrapper| wrapper.family() == Some(Family::Indexed);
+        if self.has_rules(&param.ty) && param.wrappers.iter().any(is_indexed) {
+            return Some(INDEXED);
         }
         let mut ty = &param.ty;
         while let Type::Option(inner) | Type::List(inner, _) | Type::Map(_, inner) = ty {

@@ -7,7 +7,8 @@ use crate::model::names::unique;
 use crate::model::types::{is_decimal, is_json_number, is_text};
 use crate::model::{
     MULTIPART, Param, PathTemplate, Place, Type, TypeDef, TypeKind, TypeRef, Verb, Wrapper,
-    body_type, flat_fields, has_essence, ident_text, is_bytes, is_scalar_union, kebab,
+    body_type, flat_fields, has_essence, ident_text, is_bytes, is_scalar_union, is_string_union,
+    kebab,
 };
 use crate::parse::Options;
 use crate::parse::contract::ParamSyntax;
@@ -320,6 +321,16 @@ fn misplaced(
     if let Some(help) = help.or_else(|| unsupported_wrapper(place, ty, encoding)) {
         return refuse(format!("the type of `{name}` isn't supported in this location"), help);
     }
+    let needs_text = matches!(
+        place,
+        Place::Path | Place::Cookie | Place::Header | Place::Form | Place::QueryFields
+    );
+    if let Some(described) = described_as_any(ty.ty.item(), defs).filter(|_| needs_text) {
+        return refuse(
+            format!("`{name}` must be a scalar, but build.rs allows any JSON for `{described}`"),
+            "give its `extern_type` the kind of the value, such as `ExternType::string()`",
+        );
+    }
     match place {
         Place::Form | Place::Body | Place::Text | Place::Bytes | Place::Part
             if !verb.has_body() && verb != Verb::Delete =>
@@ -375,6 +386,20 @@ fn misplaced(
     }
 }
 
+/// Returns the name of a type whose `extern_type` has no kind, also inside a newtype.
+fn described_as_any<'a>(ty: &'a Type, defs: &'a [TypeDef]) -> Option<&'a str> {
+    match ty {
+        // `#[schema]` gives a type no name, and `RawValue` needs no `extern_type`.
+        Type::Extern(ty) if ty.built_in || ["", "RawValue"].contains(&&*ty.name) => None,
+        Type::Extern(ty) => ty.kind.is_none().then_some(&ty.name),
+        Type::Named(id) => match &defs[id.0].kind {
+            TypeKind::Newtype(inner, _) => described_as_any(&inner.ty, defs),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
 /// Rejects a type that cannot be split into query parameters.
 fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic> {
     let refuse =
@@ -388,6 +413,7 @@ fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic
     let data = flat_fields(&ty.ty, defs).into_iter().find(|field| {
         field.ty.is_maybe()
             || !is_json_number(field.ty.ty.item(), defs)
+                && !is_string_union(field.ty.ty.item(), defs)
                 && !is_optional_list(&field.ty.ty, defs)
                 && ![Encoding::Text, Encoding::OptionalText, Encoding::Texts]
                     .contains(&encoding(&field.ty.ty, defs))

@@ -1,10 +1,10 @@
-//! Types that have a schema, but no declaration: tuples, and the tagged part of an enum.
+//! Types that have a schema, but no declaration: tuples, and the parts of enums.
 
 use syn::spanned::Spanned;
 
 use super::generics::Arguments;
 use crate::diagnostics::Span;
-use crate::model::{Field, Fields, GardeOptions, Type, TypeDef, TypeId, TypeKind, TypeRef};
+use crate::model::{Field, Fields, Form, GardeOptions, Type, TypeDef, TypeId, TypeKind, TypeRef};
 use crate::parse::modules::{ItemId, ModuleId};
 use crate::parse::state::{DefaultImpl, Origin, Types};
 
@@ -72,7 +72,7 @@ impl Types<'_> {
             missing_derives: Vec::new(),
             skipped_rc: None,
             is_opaque: false,
-            is_anonymous: true,
+            form: Form::Tuple,
             converted_in: None,
             openings: None,
         });

@@ -21,6 +21,8 @@ impl Types<'_> {
                 || self.options.dependencies.contains(&segments[0]);
             let is_valid = match self.modules.resolve(module, &segments) {
                 Some(Resolved::Item(id)) => self.modules.path_to(id.0, name(path)) == *path,
+                // A module or a function of this crate may be the format of a field.
+                None if !self.modules.targets(module, &segments).is_empty() => true,
                 _ => {
                     is_crate
                         && namesake.is_none_or(|it| it.split("::").next() != Some(&segments[0]))

@@ -1,113 +1,15 @@
 //! Types from the standard library, the runtime and other crates.
 
-use serde_json::{Value, json};
 use syn::spanned::Spanned;
 use syn::{GenericArgument, PathArguments};
 
+use super::built_in::{self, known};
 use crate::diagnostics::{Reporter, Span};
-use crate::model::{ExternType, Integer, Type, TypeRef, Wrapper, formats};
+use crate::model::{ExternType, Family, Integer, Type, TypeRef, Wrapper};
 use crate::parse::finding::Finding;
 use crate::parse::inspect::types_of;
 use crate::parse::modules::{ModuleId, Resolved, segments_of};
 use crate::parse::state::{Deferred, Types};
-
-/// Returns the built-in schema of a well-known external type.
-///
-/// The schemas match the serde implementations of chrono 0.4, uuid 1, url 2, `rust_decimal` 1,
-/// bigdecimal 0.4, time 0.3 and `serde_json` 1.
-pub(crate) fn known(name: &str) -> Option<ExternType> {
-    const DATE: &str = "[0-9]{4}-[0-9]{2}-[0-9]{2}";
-    const TIME: &str = "[0-9]{2}:[0-9]{2}:[0-9]{2}";
-    let text = |pattern: &str, example: &str| {
-        Some(of_schema(
-            &json!({"type": "string", "pattern": format!("^{pattern}$"), "example": example}),
-        ))
-    };
-    let names = |all: &str| {
-        Some(of_schema(&json!({"type": "string", "enum": all.split(' ').collect::<Vec<_>>()})))
-    };
-    match name {
-        "bigdecimal::BigDecimal" => {
-            text(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?", "12.50")
-        }
-        "doudou_rt::HttpDate" => text(
-            &format!("[A-Za-z]{{3}}, [0-9]{{2}} [A-Za-z]{{3}} [0-9]{{4}} {TIME} GMT"),
-            "Mon, 05 Jan 2026 09:00:00 GMT",
-        ),
-        "time::Date" => known("chrono::NaiveDate"),
-        "time::Time" => text(&format!(r"{TIME}\.[0-9]+"), "09:00:00.0"),
-        "time::PlainDateTime" | "time::PrimitiveDateTime" => {
-            text(&format!(r"{DATE} {TIME}\.[0-9]+"), "2026-01-05 09:00:00.0")
-        }
-        "time::OffsetDateTime" => {
-            text(&format!(r"{DATE} {TIME}\.[0-9]+ [+-]{TIME}"), "2026-01-05 09:00:00.0 +00:00:00")
-        }
-        "serde_json::Value" | "serde_json::value::Value" => Some(ExternType::any()),
-        "serde_json::Number" | "serde_json::value::Number" => Some(ExternType::number()),
-        "serde_json::Map" | "serde_json::map::Map" => Some(ExternType::object()),
-        "std::net::IpAddr" => Some(of_schema(
-            &json!({"type": "string", "anyOf": [{"format": "ipv4"}, {"format": "ipv6"}]}),
-        )),
-        "rust_decimal::Decimal" => Some(of_schema(&decimal())),
-        "std::time::Duration" => Some(of_schema(&duration("secs", "nanos"))),
-        "std::time::SystemTime" => {
-            // The time must fit the platform's clock, so the largest numbers are no example.
-            let mut schema = duration("secs_since_epoch", "nanos_since_epoch");
-            schema["example"] = json!({"secs_since_epoch": 1_767_603_600, "nanos_since_epoch": 0});
-            Some(of_schema(&schema))
-        }
-        "chrono::TimeDelta" => Some(of_schema(&json!({
-            "type": "array",
-            "description": "Seconds, and nanoseconds to add to them",
-            "items": {"type": "integer", "format": "int64"},
-            "minItems": 2,
-            "maxItems": 2,
-            "example": [90, 0]
-        }))),
-        "chrono::Month" => names(
-            "January February March April May June July August September October November December",
-        ),
-        "chrono::Weekday" => names("Mon Tue Wed Thu Fri Sat Sun"),
-        "std::net::SocketAddr" => text(".+:[0-9]+", "192.0.2.1:8080"),
-        "std::path::PathBuf" => Some(ExternType::string()),
-        _ => {
-            let name = name.replacen("chrono::naive::", "chrono::", 1);
-            let (format, _) = formats::FORMAT_TYPES.iter().find(|it| it.1 == name)?;
-            let pattern = formats::pattern(format);
-            Some(ExternType { pattern, ..ExternType::string().with_format(*format) })
-        }
-    }
-}
-
-fn of_schema(schema: &Value) -> ExternType {
-    ExternType::schema(&schema.to_string())
-}
-
-/// The schema of `Decimal`. Crate features decide whether it is written as a string or a number;
-/// both are accepted up to 96 bits.
-fn decimal() -> Value {
-    // `Decimal::MAX`, rounded towards zero.
-    const MAX: f64 = 7.922_816_251_426_433e28;
-    json!({
-        "anyOf": [
-            {"type": "string", "format": "decimal", "pattern": formats::pattern("decimal")},
-            {"type": "number", "minimum": -MAX, "maximum": MAX}
-        ]
-    })
-}
-
-/// The schema of a `Duration` whose fields have these names.
-fn duration(secs: &str, nanos: &str) -> Value {
-    json!({
-        "type": "object",
-        "properties": {
-            secs: {"type": "integer", "format": "uint64", "minimum": 0, "maximum": u64::MAX},
-            nanos: {"type": "integer", "format": "uint32", "minimum": 0, "maximum": 999_999_999}
-        },
-        "required": [secs, nanos],
-        "additionalProperties": false
-    })
-}
 
 impl Types<'_> {
     pub(crate) fn read_extern(
@@ -130,10 +32,8 @@ impl Types<'_> {
                 self.check_serde_format(module, path, &name)?;
             }
             let arguments = self.spell_arguments(module, path)?;
-            // The emitters know a built-in type by its name, and chrono's `Duration` isn't std's.
-            let is_time_delta = declared.built_in && name == "chrono::TimeDelta";
-            let last = if is_time_delta { "TimeDelta" } else { &last };
-            let ty = self.extern_type(module, path, &declared, last)?;
+            let last = if declared.built_in { built_in::name_of(&name, &last) } else { &last };
+            let ty = self.extern_type(module, path.span(), &declared, last)?;
             return made(ty, self.modules.foreign_path(full) + &arguments);
         }
         if let Some(scalar) = scalar(&name) {
@@ -156,17 +56,18 @@ impl Types<'_> {
             "Vec" | "std::vec::Vec" => Wrapper::Vec,
             "std::collections::VecDeque"
             | "std::collections::LinkedList"
-            | "std::collections::BTreeSet" => Wrapper::Collection(true),
+            | "std::collections::BTreeSet" => Wrapper::Collection(Family::Comparable),
             "std::collections::HashSet" | "std::collections::BinaryHeap" => {
-                Wrapper::Collection(false)
+                Wrapper::Collection(Family::Incomparable)
             }
+            "indexmap::IndexSet" => Wrapper::Collection(Family::Indexed),
             "Box" | "std::boxed::Box" => Wrapper::Box,
             "std::rc::Rc" => Wrapper::Rc,
             "std::sync::Arc" => Wrapper::Arc,
             "std::borrow::Cow" => Wrapper::Cow,
-            "std::collections::HashMap" | "std::collections::BTreeMap" => {
-                return self.read_map(module, path, span, &rust);
-            }
+            "std::collections::BTreeMap" => Wrapper::Map(Family::Comparable),
+            "std::collections::HashMap" => Wrapper::Map(Family::Incomparable),
+            "indexmap::IndexMap" => Wrapper::Map(Family::Indexed),
             "std::num::NonZero" => return self.read_nonzero(module, path, span, &rust),
             "doudou_rt::EventStream" => {
                 let [event] = types_of(path)[..] else {
@@ -179,7 +80,10 @@ impl Types<'_> {
             }
             _ => return self.unsupported(module, path, &name),
         };
-        self.read_held(module, path, span, holder, &rust)
+        match holder {
+            Wrapper::Map(_) => self.read_map(module, path, span, holder, &rust),
+            _ => self.read_held(module, path, span, holder, &rust),
+        }
     }
 
     /// Reports a known type whose crate doesn't write it as a client expects.
@@ -276,6 +180,7 @@ impl Types<'_> {
         module: ModuleId,
         path: &syn::Path,
         span: Span,
+        wrapper: Wrapper,
         rust: &str,
     ) -> Option<TypeRef> {
         let [key, value] = types_of(path)[..] else {
@@ -292,7 +197,6 @@ impl Types<'_> {
         let (key, value) = (key?, value?);
         self.deferred.push(Deferred::Key(key.ty.clone(), self.modules.span(module, path.span())));
         self.check_element(rust, &key)?;
-        let wrapper = Wrapper::Map(rust.ends_with("BTreeMap"));
         let rust = format!("{rust}<{}, {}>", key.rust, value.rust);
         let ty = Type::Map(Box::new(key.ty), Box::new(value.ty));
         self.nested(module, path.span(), ty)
@@ -322,7 +226,7 @@ impl Types<'_> {
     pub(crate) fn extern_type(
         &mut self,
         module: ModuleId,
-        path: &syn::Path,
+        span: proc_macro2::Span,
         declared: &ExternType,
         name: &str,
     ) -> Option<Type> {
@@ -331,10 +235,10 @@ impl Types<'_> {
                 format!("the schema that build.rs gives for `{name}` isn't one: {problem}");
             let help =
                 "write it as a JSON object: `ExternType::schema(r#\"{\"type\": \"string\"}\"#)`";
-            return self.refuse(module, path.span(), message, Some(help.into()));
+            return self.refuse(module, span, message, Some(help.into()));
         }
         if let Some((message, help)) = super::extern_check::problem(declared, name) {
-            self.tolerate(module, path.span(), message, help);
+            self.tolerate(module, span, message, help);
         }
         Some(Type::Extern(ExternType { name: name.to_owned(), ..declared.clone() }))
     }
@@ -405,7 +309,7 @@ fn canonical(full: &[String]) -> String {
     {
         full.remove(2);
     }
-    if let ["chrono" | "rust_decimal", "prelude", _] = full[..] {
+    if let ["chrono" | "rust_decimal", "prelude", _] | ["indexmap", "map" | "set", _] = full[..] {
         full.remove(1);
     }
     match full[..] {
@@ -414,6 +318,8 @@ fn canonical(full: &[String]) -> String {
         }
         ["sqlx", "types", "chrono" | "time" | "uuid", _] => full[2..].join("::"),
         ["chrono", "Duration"] => "chrono::TimeDelta".to_owned(),
+        // Its name before jiff 1.
+        ["jiff", "Zoned"] => "jiff::ZonedDateTime".to_owned(),
         ["sqlx", "types", "BigDecimal"] => "bigdecimal::BigDecimal".to_owned(),
         ["sqlx", "types", "Decimal"] => "rust_decimal::Decimal".to_owned(),
         ["sqlx", "types", "JsonValue"] => "serde_json::Value".to_owned(),

@@ -5,6 +5,7 @@
 
 mod aliases;
 mod anonymous;
+pub(super) mod built_in;
 pub(super) mod extern_check;
 mod extern_paths;
 pub(super) mod externs;
@@ -20,7 +21,7 @@ use super::modules::{ItemId, ModuleId, Resolved, segments_of};
 use super::state::{Origin, Pending, Types};
 use super::{cfg, defaults};
 use crate::diagnostics::Span;
-use crate::model::{Fields, Type, TypeDef, TypeId, TypeKind, TypeRef, Wrapper, ident_text};
+use crate::model::{Fields, Form, Type, TypeDef, TypeId, TypeKind, TypeRef, Wrapper, ident_text};
 use generics::Arguments;
 
 /// Work limit for parsing all types. A thousand methods take about ten thousand steps, but nested
@@ -248,7 +249,7 @@ impl Types<'_> {
         let call = self.modules.macro_of(id).map(str::to_owned);
         let externs = &self.options.externs;
         if let Some(described) = externs.get(&declared).or_else(|| externs.get(call.as_ref()?)) {
-            let ty = self.extern_type(module, path, described, &ident_text(name))?;
+            let ty = self.extern_type(module, path.span(), described, &ident_text(name))?;
             if is_generated {
                 self.generated.insert(declared, described.clone());
             }
@@ -326,7 +327,7 @@ impl Types<'_> {
             skipped_rc: None,
             openings: None,
             is_opaque: false,
-            is_anonymous: false,
+            form: Form::Declared,
             converted_in: None,
             garde,
             validates,

@@ -8,13 +8,14 @@ use crate::parse::modules::{ItemId, ModuleId};
 use crate::parse::state::{Types, unreadable};
 
 /// Supported types that need an import, by module.
-const IMPORTS: [(&str, &[&str]); 13] = [
+const IMPORTS: [(&str, &[&str]); 15] = [
     ("bytes", &["Bytes"]),
     ("chrono", &["DateTime", "NaiveDate", "NaiveDateTime", "NaiveTime", "Utc"]),
     (
         "doudou_rt",
         &["Base64", "Context", "Download", "Error", "EventStream", "HttpDate", "Maybe", "Upload"],
     ),
+    ("indexmap", &["IndexMap", "IndexSet"]),
     ("rust_decimal", &["Decimal"]),
     ("serde_json", &["Value"]),
     ("std::borrow", &["Cow"]),
@@ -23,6 +24,7 @@ const IMPORTS: [(&str, &[&str]); 13] = [
     ("std::num", &["NonZero"]),
     ("std::sync", &["Arc"]),
     ("std::time", &["Duration"]),
+    ("ulid", &["Ulid"]),
     ("url", &["Url"]),
     ("uuid", &["Uuid"]),
 ];
@@ -56,7 +58,7 @@ impl Types<'_> {
             (None, Some(similar)) => format!("did you mean `{similar}`?"),
             _ if self.modules.has_globs(module) => format!(
                 "declare it, or import it by name (`use …::{name};`): the build script can't \
-                 see what `*` imports from another crate"
+                 see what `*` imports from another crate, unless `.extern_type(…)` has its full path"
             ),
             _ => "declare it in this crate, or import it with `use`".to_owned(),
         };

@@ -44,6 +44,14 @@ pub trait Mirror {
     #[tool]
     async fn tagged(&self, value: Payment) -> Result<Seen<Payment>>;
 
+    /// Has tuples and tuple variants.
+    #[tool]
+    async fn tuples(&self, value: Tuples) -> Result<Seen<Tuples>>;
+
+    /// Has an untagged variant, and other types that were written for serde alone.
+    #[tool]
+    async fn ordinary(&self, value: Ordinary) -> Result<Seen<Ordinary>>;
+
     /// Has each kind of parameter in the query.
     #[tool]
     #[get("/query")]
@@ -326,6 +334,39 @@ pub enum Payment {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
+pub struct Tuples {
+    pub pairs: Vec<(String, u32)>,
+    pub moves: Vec<Move>,
+    pub steps: Vec<Step>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub enum Move {
+    To(u32, String),
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(tag = "type", content = "data")]
+pub enum Step {
+    To(u32, String),
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Ordinary {
+    pub topic: Topic,
+    pub month: chrono::Month,
+    pub device: std::net::SocketAddr,
+    pub length: chrono::TimeDelta,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub enum Topic {
+    News,
+    #[serde(untagged)]
+    Other(String),
+}
+
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Batch {
     pub ids: Vec<u32>,
     pub marks: Vec<Mark>,
@@ -372,6 +413,14 @@ impl Mirror for App {
     }
 
     async fn tagged(&self, value: Payment) -> Result<Seen<Payment>> {
+        Ok(seen(value))
+    }
+
+    async fn tuples(&self, value: Tuples) -> Result<Seen<Tuples>> {
+        Ok(seen(value))
+    }
+
+    async fn ordinary(&self, value: Ordinary) -> Result<Seen<Ordinary>> {
         Ok(seen(value))
     }
 

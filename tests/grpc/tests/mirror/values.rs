@@ -85,6 +85,33 @@ fn payment(price: Sample) -> Sample {
     price.within(r#"{"type":"Cash","price":$}"#, r#"{"cash":{"price":$}}"#)
 }
 
+fn tuple(first: &Sample, second: &Sample) -> Sample {
+    both(
+        format!("[{},{}]", first.route, second.route),
+        format!(r#"{{"item0":{},"item1":{}}}"#, first.proto, second.proto),
+    )
+}
+
+fn tuples(rng: &mut StdRng) -> Sample {
+    let external: Make = |rng| tuple(&uint(rng), &text(rng)).within(r#"{"To":$}"#, r#"{"to":$}"#);
+    let adjacent: Make =
+        |rng| tuple(&uint(rng), &text(rng)).within(r#"{"type":"To","data":$}"#, r#"{"to":$}"#);
+    object(&[
+        ("pairs", list(rng, |rng| tuple(&text(rng), &uint(rng)))),
+        ("moves", list(rng, external)),
+        ("steps", list(rng, adjacent)),
+    ])
+}
+
+fn ordinary(rng: &mut StdRng) -> Sample {
+    object(&[
+        ("topic", json_text(pick(rng, &[r#""News""#, r#""豆""#]))),
+        ("month", same(r#""May""#)),
+        ("device", same(r#""[::1]:80""#)),
+        ("length", json_text("[-2,500]")),
+    ])
+}
+
 fn scalar(rng: &mut StdRng) -> Sample {
     let all = [bits(rng, 64).to_string(), json!("a \"b\"/豆").to_string()];
     json_text(&pick(rng, &all))
@@ -162,13 +189,15 @@ fn pairs(json: &str) -> String {
 #[tokio::test]
 async fn random_values_are_the_same_on_every_protocol() {
     let site = Site::start(Server::new(mirror()), &[]).await;
-    let methods: [(&str, Make); 9] = [
+    let methods: [(&str, Make); 11] = [
         ("derived", derived),
         ("adapted", adapted),
         ("handwritten", |rng| list(rng, |rng| same(format!("\"{:x}\"", rng.random::<u32>())))),
         ("untagged", |rng| list(rng, either)),
         ("flattened", |rng| object(&[("price", price(rng))])),
         ("tagged", |rng| payment(price(rng))),
+        ("tuples", tuples),
+        ("ordinary", ordinary),
         ("query", parameters),
         ("form", parameters),
         ("path", segments),

@@ -20,7 +20,8 @@ pub struct All {
 
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Tuple {
-    Two(u8, u8),
+    Two(u8, #[serde(default)] u8),
+    Fine(u8),
     None(),
     Skipped(#[serde(skip)] u8),
 }
@@ -54,10 +55,9 @@ pub enum Directions {
 #[serde(tag = "type")]
 pub enum Mixed {
     Tagged { a: u8 },
-    #[serde(untagged)]
-    Free { b: u8 },
+    Pair(u8, u8),
     #[serde(with = "hex")]
-    With(Tagged),
+    With { tagged: Tagged },
 }
 
 #[derive(Debug, Serialize, Deserialize)]

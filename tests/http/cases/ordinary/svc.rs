@@ -13,8 +13,24 @@ use super::ids::{DoctorId as Doctor, PatientId, RoomNumber};
 #[doudou_rt::service]
 pub trait Ordinary {
     #[put("/patients/{id}/visit")]
-    async fn put_visit(&self, id: PatientId, visit: Visit) -> Result<(PatientId, Visit)>;
-    async fn get_specialty(&self, specialty: Specialty) -> Result<Specialty>;
+    async fn put_visit(&self, id: PatientId, visit: Visit) -> Result<(PatientId, Visit)> {
+        Ok((id, visit))
+    }
+
+    async fn get_specialty(&self, specialty: Specialty) -> Result<Specialty> {
+        Ok(specialty)
+    }
+
+    async fn get_filter(&self, filter: Filter) -> Result<Filter> {
+        Ok(filter)
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Filter {
+    pub first: Option<Specialty>,
+    #[serde(default)]
+    pub others: Vec<Specialty>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, Validate)]
@@ -25,6 +41,8 @@ pub struct Visit {
     pub specialties: Vec<Specialty>,
     #[garde(dive)]
     pub notes: Vec<Note>,
+    #[garde(dive)]
+    pub readings: Vec<Reading>,
     pub email: Email,
     pub doses: Vec<(String, u8)>,
     pub nested: Option<((bool,), Specialty)>,
@@ -56,6 +74,12 @@ pub enum Note {
     Fasting,
     #[serde(untagged)]
     Free(#[garde(skip)] String),
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, Validate)]
+pub enum Reading {
+    Pressure(#[garde(skip)] u16, #[garde(range(max = 200))] u16),
+    Weight(#[garde(skip)] u16),
 }
 
 /// Checked when it is read.

@@ -3,9 +3,8 @@
 use doudou_http_tests::cases::one_way::svc::OneWay;
 use doudou_http_tests::cases::ordinary::api::{OrdinaryClient, OrdinaryMock, OrdinaryServer};
 use doudou_http_tests::cases::ordinary::ids::PatientId;
-use doudou_http_tests::cases::ordinary::svc::{Ordinary, Specialty, Visit};
+use doudou_http_tests::cases::ordinary::svc::{Filter, Ordinary, Specialty, Visit};
 use doudou_http_tests::cases::{one_way, ordinary};
-use doudou_rt::Result;
 use serde_json::{Value, json};
 
 use super::Running;
@@ -15,16 +14,7 @@ const ID: &str = "67e55044-10b1-426f-9247-bb680e5fe0c8";
 
 struct Echo;
 
-impl Ordinary for Echo {
-    async fn put_visit(&self, id: PatientId, visit: Visit) -> Result<(PatientId, Visit)> {
-        Ok((id, visit))
-    }
-
-    async fn get_specialty(&self, specialty: Specialty) -> Result<Specialty> {
-        Ok(specialty)
-    }
-}
-
+impl Ordinary for Echo {}
 impl OneWay for Echo {}
 
 fn visit() -> Value {
@@ -33,6 +23,7 @@ fn visit() -> Value {
         "room": 7,
         "specialties": ["surgery", "cardiology", "dentistry"],
         "notes": [{"kind": "Pulse", "data": {"perMinute": 60}}, {"kind": "Fasting"}, "pale"],
+        "readings": [{"Pressure": [120, 80]}, {"Weight": 70}],
         "email": "a@example.com",
         "doses": [["aspirin", 2]],
         "nested": [[true], "surgery"],
@@ -68,6 +59,9 @@ async fn the_server_the_client_and_the_document_agree() {
     assert_eq!(client.put_visit(sent.0.clone(), sent.1.clone()).await.unwrap(), sent);
     for specialty in [Specialty::Cardiology, Specialty::Other("dentistry".into())] {
         assert_eq!(client.get_specialty(specialty.clone()).await.unwrap(), specialty);
+        let others = vec![Specialty::Other("7".into()), Specialty::Surgery];
+        let filter = Filter { first: Some(specialty), others };
+        assert_eq!(client.get_filter(filter.clone()).await.unwrap(), filter);
     }
 }
 
@@ -78,6 +72,8 @@ async fn the_server_and_the_document_refuse_the_same_values() {
     for (field, value, pointer) in [
         ("notes", too_fast, "/notes/0/data/perMinute"),
         ("notes", json!([{"kind": "Other"}]), "/notes/0"),
+        ("readings", json!([{"Pressure": [1, 201]}]), "/readings/0/Pressure/1"),
+        ("readings", json!([{"Pressure": [1]}]), "/readings/0/Pressure"),
         ("specialties", json!([1]), "/specialties/0"),
         ("doses", json!([["aspirin"]]), "/doses/0"),
         ("weekday", json!("Someday"), "/weekday"),

@@ -4,6 +4,8 @@
 //! `operations.json` lists changes to paths. Each case names the expected kinds of change,
 //! with a `!` before the breaking ones. `*_spellings.yaml` list equivalent spellings.
 
+mod ordinary;
+
 use std::collections::BTreeSet;
 use std::panic::catch_unwind;
 use std::path::{Path, PathBuf};

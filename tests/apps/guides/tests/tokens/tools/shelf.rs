@@ -115,7 +115,7 @@ pub enum Scope {
     Address { address: std::net::IpAddr },
     Initial { initial: char },
     Author { author: Option<String> },
-    Year { year: u16 },
+    Year { year: u16 }, // doudou: keep
 }
 
 #[derive(Serialize, Deserialize)]

@@ -5,11 +5,12 @@ import { ShopClient, attempt } from "./clients/kitchen_sink.ts";
 import { SiteClient } from "./clients/site.ts";
 import * as wrapped from "./clients/wrapped.ts";
 import { callExample } from "./example.ts";
+import { callOrdinary } from "./ordinary.ts";
 import { callProbe } from "./probe.ts";
 import { callShop } from "./shop.ts";
 
 export async function run(baseUrl: string) {
-  for (const test of [callExample, callShop, callProbe, options, redirects, proxies, streams, bookmarks]) {
+  for (const test of [callExample, callShop, callProbe, callOrdinary, options, redirects, proxies, streams, bookmarks]) {
     await test(baseUrl);
   }
 }

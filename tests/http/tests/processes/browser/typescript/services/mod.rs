@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use doudou_http_tests::cases::kitchen_sink::api::ShopServer;
+use doudou_http_tests::cases::ordinary::{api::OrdinaryServer, svc::Ordinary};
 use doudou_http_tests::shop::{Door, Memory};
 use doudou_rt::db::Db;
 use doudou_rt::{
@@ -43,6 +44,7 @@ impl Served {
             ShopServer::new(Memory::new(), Door),
             probe_api::ProbeServer::new(app.clone(), app.clone()),
             wrapped_api::WrappedServer::new(app.clone()),
+            OrdinaryServer::new(app.clone()),
         );
         let bind = move |address: String| {
             Server::new(services.clone()).config(Config::default()).listen(address).bind()
@@ -160,6 +162,8 @@ impl probe::Probe for App {
         Ok(())
     }
 }
+
+impl Ordinary for App {}
 
 impl wrapped::Wrapped for App {
     async fn get_byte(&self, value: u8) -> Result<u8> {

@@ -1,5 +1,6 @@
 //! The generator in real packages: layouts, error reporting and rebuilds.
 
+mod advice;
 mod builds;
 mod imports;
 mod layouts;

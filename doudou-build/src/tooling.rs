@@ -9,6 +9,7 @@ pub use crate::document::{
     CORRECTIONS, DocumentError, read_document, read_value, schema_name, to_openapi, yaml_documents,
     yaml_events,
 };
+use crate::model::MacroType;
 use crate::model::Service;
 pub use crate::model::formats::{FORMAT_ALIASES, FORMAT_TYPES};
 use crate::parse::modules::{ItemId, ModuleId, Modules};
@@ -141,12 +142,19 @@ pub struct GeneratedType<'a> {
     pub kind: Option<&'static str>,
     /// The `format` of its schema.
     pub format: Option<&'a str>,
+    /// Whether it has type parameters.
+    pub is_generic: bool,
 }
 
 /// Lists the types of a service that macros declare.
 pub fn generated_types(service: &Service) -> impl Iterator<Item = GeneratedType<'_>> {
     let types = service.generated_types.iter();
-    types.map(|(path, ty)| GeneratedType { path, kind: ty.kind, format: ty.format.as_deref() })
+    types.map(|(path, MacroType { json, is_generic })| GeneratedType {
+        path,
+        kind: json.kind,
+        format: json.format.as_deref(),
+        is_generic: *is_generic,
+    })
 }
 
 /// Whether a builder generates a server.

@@ -95,9 +95,10 @@ impl Client {
         let mut tree = self.tree_of(package, first)?;
         let shares_claims = package.has_feature("identity");
 
+        let mut stand_ins = BTreeSet::new();
         let (mut modules, mut needs) = (TokenStream::new(), TokenStream::new());
         for (index, Generated { service, mut file, .. }) in all.into_iter().enumerate() {
-            stand_in::declare(&mut tree, &service, &package.dependencies())?;
+            stand_ins.extend(stand_in::declare(&mut tree, &service, &package.dependencies())?);
             if let Purpose::Link { strict_mocks } = purpose {
                 mock::add(&mut file, &service, &package.runtime(), strict_mocks);
                 let runtime = format_ident!("{}", package.runtime());
@@ -113,7 +114,7 @@ impl Client {
             modules.extend(quote!(pub use #module::*; mod #module { #(#items)* }));
             self.services.push(service.name);
         }
-        let (types, mut used) = extract::needed_by(&mut tree, needs, shares_claims);
+        let (types, mut used) = extract::needed_by(&mut tree, needs, &stand_ins, shares_claims);
         used.insert(package.runtime());
         self.dependencies.extend(package.dependencies().into_iter().filter(|it| used.contains(it)));
         self.code = quote!(#types #modules);

@@ -5,11 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use doudou_build::syntax::{ModuleId, Modules, Resolved, Target, ident_text, segments_of};
+use doudou_build::syntax::{ItemId, ModuleId, Modules, Resolved, Target, ident_text, segments_of};
 use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
-use syn::{Attribute, ImplItem, Item, ItemImpl, Type, UseTree};
+use syn::{Attribute, ImplItem, Item, ItemImpl, Type};
 
+use crate::imports::{self, Import};
 use crate::strip::{self, TRAITS};
 use crate::{attributes, paths};
 
@@ -32,8 +33,8 @@ enum Kind {
     Item(Vec<Path>),
     /// One name of a `use`, with the imported path.
     Import(Path),
-    /// A `use` of a name of another crate, with that path.
-    Foreign(Path),
+    /// A `use` that leads to another crate, with the imported path and that crate.
+    Foreign(Path, String),
     Module(ModuleId),
 }
 
@@ -57,6 +58,8 @@ enum Fact {
 struct Source {
     /// The pieces of each module by name. Globs have the name `*`.
     modules: BTreeMap<ModuleId, BTreeMap<String, Vec<Piece>>>,
+    /// The imports of traits and globs of other crates, which code uses without naming them.
+    implicit: BTreeMap<ModuleId, Vec<(Import, String)>>,
     attachments: Vec<Attachment>,
 }
 
@@ -76,13 +79,16 @@ struct Search<'a> {
 ///
 /// Without `skips_fields`, a field also brings the methods of its name, which callers may have come
 /// to use. The methods of a principal often need the server's tables, and wouldn't compile.
+///
+/// `stand_ins` are the items that replace the types of macros. They get no other `impl`.
 pub(crate) fn needed_by(
     tree: &mut Modules,
     code: TokenStream,
+    stand_ins: &BTreeSet<ItemId>,
     skips_fields: bool,
 ) -> (TokenStream, BTreeSet<String>) {
     let Some(root) = tree.ids().next() else { return Default::default() };
-    let source = &Source::new(tree, skips_fields);
+    let source = &Source::new(tree, stand_ins, skips_fields);
     let mut search = Search {
         tree,
         source,
@@ -119,14 +125,20 @@ fn mentions(code: TokenStream) -> impl Iterator<Item = Path> {
     paths::find(code).into_iter().map(|path| path.segments)
 }
 
-/// Returns the paths in the strings of a type's serde attributes.
+/// Returns the paths in the strings of a type's attributes `serde` and `serde_as`.
 fn serde_mentions(item: &Item) -> Vec<Path> {
     let (own, fields): (&[Attribute], Vec<_>) = match item {
         Item::Struct(item) => (&item.attrs, item.fields.iter().collect()),
         Item::Enum(item) => (&item.attrs, item.variants.iter().flat_map(|it| &it.fields).collect()),
         _ => return Vec::new(),
     };
-    let lists = fields.iter().map(|field| &field.attrs[..]).chain([own]);
+    let variants = match item {
+        Item::Enum(item) => item.variants.iter().map(|variant| &variant.attrs[..]).collect(),
+        _ => Vec::new(),
+    };
+    let lists = fields.iter().map(|field| &field.attrs[..]).chain(variants).chain([own]);
+    let adapters = lists.clone().flat_map(|list| attributes::arguments(list, "serde_as"));
+    let adapters = adapters.filter_map(|argument| attributes::string(&argument)?.parse().ok());
     let arguments = lists.flat_map(|list| attributes::arguments(list, "serde"));
     let code = arguments.filter_map(|argument| {
         let (key, text) =
@@ -135,21 +147,27 @@ fn serde_mentions(item: &Item) -> Vec<Path> {
             if key == "with" { format!("{text}::serialize, {text}::deserialize") } else { text };
         (FUNCTIONS.contains(&&*key) || CONVERSIONS.contains(&&*key)).then(|| text.parse().ok())?
     });
-    code.flat_map(mentions).collect()
+    code.chain(adapters).flat_map(mentions).collect()
 }
 
 impl Source {
-    fn new(tree: &mut Modules, skips_fields: bool) -> Self {
+    fn new(tree: &mut Modules, stand_ins: &BTreeSet<ItemId>, skips_fields: bool) -> Self {
         let mut source = Self::default();
+        let mut imports = Vec::new();
         for module in tree.ids() {
             for index in 0..tree.items(module).len() {
                 let item =
                     with_original_derives(tree, module, (*tree.item((module, index))).clone());
                 match strip::for_client(&item) {
-                    Item::Use(item) => {
-                        source.add_use(tree, module, &item.vis, &quote!(), &item.tree);
+                    Item::Use(item) => imports.extend(imports::split(module, &item)),
+                    Item::Impl(block) => {
+                        let owner = implemented_type(tree, module, &block);
+                        let is_for_original = owner.is_some_and(|id| stand_ins.contains(&id))
+                            && !stand_ins.contains(&(module, index));
+                        if !is_for_original {
+                            source.add_impl(tree, module, &block);
+                        }
                     }
-                    Item::Impl(block) => source.add_impl(tree, module, &block),
                     Item::Mod(item) => {
                         let path = ["self".to_owned(), ident_text(&item.ident)];
                         if let Some(Target::Module(child)) = tree.targets(module, &path).first() {
@@ -171,6 +189,15 @@ impl Source {
                 }
             }
         }
+        for import in &imports {
+            for variant in import.bind_variants(tree) {
+                let kind = Kind::Import(import.path.clone());
+                source.add(import.module, &variant, import.code.clone(), kind);
+            }
+        }
+        for import in imports {
+            source.add_import(tree, import);
+        }
         source
     }
 
@@ -179,56 +206,27 @@ impl Source {
         names.entry(ident_text(name)).or_default().push(Piece { code, kind });
     }
 
-    fn add_use(
-        &mut self,
-        modules: &mut Modules,
-        module: ModuleId,
-        vis: &syn::Visibility,
-        prefix: &TokenStream,
-        tree: &UseTree,
-    ) {
-        let (last, alias) = match tree {
-            UseTree::Path(syn::UsePath { ident, tree, .. }) => {
-                return self.add_use(modules, module, vis, &quote!(#prefix #ident::), tree);
+    /// Adds an import if its target can be copied, or is in another crate.
+    fn add_import(&mut self, tree: &mut Modules, import: Import) {
+        let Import { module, name, path, code, .. } = &import;
+        let targets = tree.targets(*module, path);
+        // A name of the crate may also be that of a dependency, in another namespace.
+        let own = targets.iter().find(|target| !matches!(target, Target::Extern(_)));
+        match own.or(targets.first()) {
+            None => {}
+            Some(Target::Item(id)) if name == "*" || name_of(&tree.item(*id)).is_none() => {}
+            Some(Target::Item(_) | Target::Module(_)) => {
+                self.add(*module, name, code.clone(), Kind::Import(path.clone()));
             }
-            UseTree::Group(group) => {
-                for tree in &group.items {
-                    self.add_use(modules, module, vis, prefix, tree);
+            Some(Target::Extern(full)) => {
+                let origin = full.first().cloned().unwrap_or_default();
+                self.add(*module, name, code.clone(), Kind::Foreign(path.clone(), origin.clone()));
+                let is_implicit =
+                    ["*", "_"].contains(&&**name) || ["std", "core", "serde"].contains(&&*origin);
+                if is_implicit && !full.iter().take(2).eq(["doudou_rt", "db"]) {
+                    self.implicit.entry(*module).or_default().push((import, origin));
                 }
-                return;
             }
-            UseTree::Name(name) => (Some(&name.ident), None),
-            UseTree::Rename(name) => (Some(&name.ident), Some(name.rename.to_string())),
-            UseTree::Glob(_) => (None, Some("*".to_owned())),
-        };
-        let last = last.filter(|last| *last != "self");
-        let path = mentions(quote!(#prefix #last)).next().unwrap_or_default();
-        let name = alias.or_else(|| path.last().cloned()).unwrap_or_default();
-        let code = quote!(#vis use #prefix {#tree};);
-        // An import is of use only if its target can be copied.
-        for target in modules.targets(module, &path) {
-            match target {
-                Target::Extern(_) => continue,
-                Target::Module(_) => {}
-                Target::Item(id) => match &*modules.item(id) {
-                    Item::Enum(item) if name == "*" => {
-                        for variant in &item.variants {
-                            let kind = Kind::Import(path.clone());
-                            self.add(module, &variant.ident, code.clone(), kind);
-                        }
-                        return;
-                    }
-                    item if name_of(item).is_none() => return,
-                    _ => {}
-                },
-            }
-            return self.add(module, &name, code, Kind::Import(path));
-        }
-        // The path may lead through the crate's own imports before it leaves the crate.
-        match modules.targets(module, &path[..path.len().min(1)]).first() {
-            Some(Target::Extern(_)) => self.add(module, &name, code, Kind::Foreign(path)),
-            _ if modules.targets(module, &path).is_empty() => {}
-            _ => self.add(module, &name, code, Kind::Import(path)),
         }
     }
 
@@ -272,6 +270,15 @@ impl Source {
 
     fn pieces(&self, module: ModuleId, name: &str) -> &[Piece] {
         self.modules.get(&module).and_then(|names| names.get(name)).map_or(&[], Vec::as_slice)
+    }
+}
+
+/// Returns the type of the crate that an `impl` is for.
+fn implemented_type(tree: &mut Modules, module: ModuleId, block: &ItemImpl) -> Option<ItemId> {
+    let Type::Path(ty) = &*block.self_ty else { return None };
+    match tree.resolve(module, &segments_of(&ty.path))? {
+        Resolved::Item(id) => Some(id),
+        Resolved::Extern(_) => None,
     }
 }
 
@@ -333,7 +340,16 @@ fn is_converted_by_serde(item: &Item) -> bool {
 
 impl Search<'_> {
     fn copy(&mut self, module: ModuleId, code: &TokenStream) {
-        self.copied.entry(module).or_default().insert(code.to_string(), code.clone());
+        let own = self.copied.entry(module).or_default();
+        let is_first = own.is_empty();
+        own.insert(code.to_string(), code.clone());
+        if is_first {
+            for (import, origin) in self.source.implicit.get(&module).into_iter().flatten() {
+                own.insert(import.code.to_string(), import.code.clone());
+                self.crates.insert(origin.clone());
+                self.pending.push((module, import.path.clone()));
+            }
+        }
     }
 
     /// Notes a path in copied code.
@@ -382,7 +398,7 @@ impl Search<'_> {
                         paths.iter().for_each(|path| self.mention(module, path.clone()));
                     }
                 }
-                Kind::Import(path) | Kind::Foreign(path) => {
+                Kind::Import(path) | Kind::Foreign(path, _) => {
                     self.pending.push((module, path.clone()));
                 }
             }
@@ -394,12 +410,12 @@ impl Search<'_> {
             return;
         }
         for Piece { code, kind } in self.source.pieces(module, "*") {
-            let (Kind::Import(glob) | Kind::Foreign(glob)) = kind else { continue };
+            let (Kind::Import(glob) | Kind::Foreign(glob, _)) = kind else { continue };
             let path = [&glob[..], &[name.to_owned()]].concat();
             let supplies_name = match kind {
                 // The glob and the name's target may spell the path differently, as with a prelude.
-                Kind::Foreign(_) => targets.iter().any(
-                    |target| matches!(target, Target::Extern(full) if full.first() == glob.first()),
+                Kind::Foreign(_, origin) => targets.iter().any(
+                    |target| matches!(target, Target::Extern(full) if full.first() == Some(origin)),
                 ),
                 _ => self.tree.targets(module, &path).iter().any(|it| targets.contains(it)),
             };
@@ -411,29 +427,14 @@ impl Search<'_> {
     }
 
     fn render(&mut self, module: ModuleId) -> TokenStream {
-        let has_code = self.copied.get(&module).is_some_and(|own| !own.is_empty());
         let mut children = TokenStream::new();
-        for (name, pieces) in self.source.modules.get(&module).into_iter().flatten() {
-            for Piece { code, kind } in pieces {
-                match kind {
-                    Kind::Module(child) => {
-                        let is_named = self.copied.contains_key(child);
-                        let inner = self.render(*child);
-                        if is_named || !inner.is_empty() {
-                            children.extend(quote!(pub mod #code { #inner }));
-                        }
-                    }
-                    // Traits and globs are used without being named.
-                    Kind::Foreign(path) if has_code => {
-                        let implicit = ["*", "_"].contains(&&**name)
-                            || ["std", "core", "serde"].contains(&&*path[0]);
-                        if implicit && !path.iter().take(2).eq(["doudou_rt", "db"]) {
-                            self.crates.insert(path[0].clone());
-                            self.copy(module, code);
-                        }
-                    }
-                    _ => {}
-                }
+        let pieces = self.source.modules.get(&module).into_iter().flat_map(BTreeMap::values);
+        for Piece { code, kind } in pieces.flatten() {
+            let Kind::Module(child) = kind else { continue };
+            let is_named = self.copied.contains_key(child);
+            let inner = self.render(*child);
+            if is_named || !inner.is_empty() {
+                children.extend(quote!(pub mod #code { #inner }));
             }
         }
         let mut own: Vec<_> = self.copied.remove(&module).into_iter().flatten().collect();

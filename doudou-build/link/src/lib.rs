@@ -7,6 +7,7 @@ mod attributes;
 mod build_script;
 mod client;
 mod extract;
+mod imports;
 mod mock;
 mod paths;
 mod script;

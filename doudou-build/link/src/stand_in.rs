@@ -3,7 +3,7 @@
 //! The macro isn't copied, because it usually implements the server's traits too.
 
 use doudou_build::model::Service;
-use doudou_build::syntax::{Modules, Target};
+use doudou_build::syntax::{ItemId, Modules, Target};
 use doudou_build::tooling::{self, GeneratedType};
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote};
@@ -11,16 +11,17 @@ use syn::parse_quote;
 
 use crate::paths;
 
-/// Declares the newtypes in `tree`. `dependencies` are those of the service's package.
+/// Declares the newtypes in `tree`, and returns their items. `dependencies` are those of the service's package.
 ///
 /// # Errors
-/// A type needs a crate that the package lacks.
+/// A type is generic, or needs a crate that the package lacks.
 pub(crate) fn declare(
     tree: &mut Modules,
     service: &Service,
     dependencies: &[String],
-) -> Result<(), String> {
-    let Some(root) = tree.ids().next() else { return Ok(()) };
+) -> Result<Vec<ItemId>, String> {
+    let mut items = Vec::new();
+    let Some(root) = tree.ids().next() else { return Ok(items) };
     for ty in tooling::generated_types(service) {
         let path = paths::split(ty.path);
         let Some((name, home)) = path.split_last() else { continue };
@@ -31,6 +32,13 @@ pub(crate) fn declare(
         // Another service of the package may use it too.
         if !tree.targets(root, &path).is_empty() {
             continue;
+        }
+        if ty.is_generic {
+            return Err(format!(
+                "a client can't replace `{}`, because a macro declares it with type parameters\n\
+                 declare it without the macro, or in a crate that the service and its callers share",
+                ty.path
+            ));
         }
         let (inner, derives) = representation(&ty, dependencies)?;
         let name = format_ident!("{name}");
@@ -47,10 +55,10 @@ pub(crate) fn declare(
                 }
             }
         };
-        tree.add_item(module, item);
-        tree.add_item(module, display);
+        items.push(tree.add_item(module, item));
+        items.push(tree.add_item(module, display));
     }
-    Ok(())
+    Ok(items)
 }
 
 /// Returns the type inside a newtype, and the further traits that it can derive.

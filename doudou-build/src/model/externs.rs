@@ -20,6 +20,14 @@ pub struct ExternType {
     pub(crate) built_in: bool,
 }
 
+/// A type that a macro declares.
+#[derive(Debug, Clone)]
+pub(crate) struct MacroType {
+    /// Its description in build.rs.
+    pub(crate) json: ExternType,
+    pub(crate) is_generic: bool,
+}
+
 impl ExternType {
     /// The JSON Schema type names.
     pub(crate) const KINDS: [&'static str; 6] =

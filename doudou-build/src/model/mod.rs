@@ -30,6 +30,7 @@ pub(crate) use definitions::{Form, GardeOptions, OpenField, Openings};
 pub use enums::{Data, Enum, Tagging, Variant};
 pub(crate) use exposure::Exposure;
 pub use externs::ExternType;
+pub(crate) use externs::MacroType;
 pub(crate) use idempotency::IdempotencyKey;
 pub use names::{Case, lower_camel};
 pub(crate) use names::{closest, ident_text, kebab, pascal};
@@ -97,7 +98,7 @@ pub struct Service {
     /// Whether the server has rules, and must also compile without the runtime's feature `garde`.
     pub(crate) may_lack_garde: bool,
     /// The used types that macros declare, with their descriptions, by path.
-    pub(crate) generated_types: std::collections::BTreeMap<String, ExternType>,
+    pub(crate) generated_types: std::collections::BTreeMap<String, MacroType>,
     /// Whether the server also takes gRPC calls.
     pub(crate) has_rpcs: bool,
     /// Whether the package of the server has the edition.

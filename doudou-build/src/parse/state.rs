@@ -11,7 +11,7 @@ use super::attributes::{example, serde};
 use super::finding::Finding;
 use super::modules::{ItemId, ModuleId, Modules};
 use crate::diagnostics::{Diagnostic, Reporter, Span};
-use crate::model::{ErrorDef, ExternType, Type, TypeDef, TypeId, TypeRef};
+use crate::model::{ErrorDef, MacroType, Type, TypeDef, TypeId, TypeRef};
 
 /// The state of type parsing.
 pub(crate) struct Types<'a> {
@@ -68,7 +68,7 @@ pub(crate) struct Types<'a> {
     /// The paths that `extern_type` could give for the types that were read.
     pub(super) seen_paths: BTreeSet<String>,
     /// The used types that macros declare, with their descriptions, by path.
-    pub(super) generated: BTreeMap<String, ExternType>,
+    pub(super) generated: BTreeMap<String, MacroType>,
     /// The item that stands for the declaration of each type that has none, such as a tuple.
     pub(super) anonymous: Option<ItemId>,
     /// The first snake-case field of each struct that keeps Rust's names, by its span.

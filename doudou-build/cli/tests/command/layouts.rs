@@ -145,11 +145,19 @@ pub mod ids {
     }
     id!(ThingId, OwnerId);
 
+    impl std::fmt::Display for OwnerId {
+        fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+            formatter.write_str(&self.0)
+        }
+    }
+
     use super::sizes::{self, Size};
 
     #[derive(serde::Serialize, serde::Deserialize)]
     pub struct Thing {
         pub owner: OwnerId,
+        #[serde(default = "super::chains::least")]
+        pub least: Size,
         #[serde(default = "sizes::usual")]
         pub size: Size,
     }
@@ -168,6 +176,20 @@ pub mod sizes {
     fn use_first(all: [Size; 2]) -> Size {
         if IS_TINY { tiny() } else { all[0] }
     }
+}
+mod chains {
+    use std::cmp::Ordering;
+    use Ordering::*;
+    use super::outer::{Tiny, mem::*};
+    use super::sizes::Size;
+
+    pub fn least() -> Size {
+        if size_of_val(&Less) > 0 { Tiny } else { replace(&mut Size::Small, Tiny) }
+    }
+}
+mod outer {
+    pub use super::sizes::Size::*;
+    pub use std::mem;
 }
 mod names {
     pub use super::sizes::Size::Small;

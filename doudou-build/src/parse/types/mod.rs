@@ -21,7 +21,9 @@ use super::modules::{ItemId, ModuleId, Resolved, segments_of};
 use super::state::{Origin, Pending, Types};
 use super::{cfg, defaults};
 use crate::diagnostics::Span;
-use crate::model::{Fields, Form, Type, TypeDef, TypeId, TypeKind, TypeRef, Wrapper, ident_text};
+use crate::model::{
+    Fields, Form, MacroType, Type, TypeDef, TypeId, TypeKind, TypeRef, Wrapper, ident_text,
+};
 use generics::Arguments;
 
 /// Work limit for parsing all types. A thousand methods take about ten thousand steps, but nested
@@ -251,7 +253,8 @@ impl Types<'_> {
         if let Some(described) = externs.get(&declared).or_else(|| externs.get(call.as_ref()?)) {
             let ty = self.extern_type(module, path.span(), described, &ident_text(name))?;
             if is_generated {
-                self.generated.insert(declared, described.clone());
+                let is_generic = !inspect::types_of(path).is_empty();
+                self.generated.insert(declared, MacroType { json: described.clone(), is_generic });
             }
             return Some(TypeRef::new(ty, rust, span));
         }

@@ -140,7 +140,8 @@ pub enum MockError {
     /// The result type of a method doesn't match the document.
     #[error(
         "the fake data for `{method}` doesn't match its result type at `{place}`: {reason}; \
-         describe the type's JSON with `extern_type` in build.rs, or implement the trait yourself"
+         describe the type's JSON with `extern_type` in build.rs, give it a pattern or an \
+         `#[example]`, or implement the trait yourself"
     )]
     Unreadable {
         /// The name of the method.

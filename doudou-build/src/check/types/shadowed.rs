@@ -55,7 +55,7 @@ fn fields_of<'a>(service: &'a Service, data: &'a Data) -> Option<&'a Fields> {
 
 /// Whether every object with the fields `sent` has a value for `field`, or needs none.
 fn is_satisfied(field: &Field, sent: &Fields) -> bool {
-    if field.flatten || field.ty.is_declared {
+    if field.flatten || field.ty.is_declared || !field.aliases.is_empty() {
         return false;
     }
     match sent.fields.iter().find(|other| other.wire == field.wire) {

@@ -167,7 +167,9 @@ impl Schemas<'_> {
         match key {
             Type::Bool => Some(vec!["false".into(), "true".into()]),
             Type::Named(id) => match &self.service.type_def(*id).kind {
-                TypeKind::Enum(item) if !item.variants.iter().any(|variant| variant.other) => {
+                TypeKind::Enum(item)
+                    if item.is_text() && !item.variants.iter().any(|variant| variant.other) =>
+                {
                     Some(item.variants.iter().map(|variant| variant.wire.clone()).collect())
                 }
                 TypeKind::Newtype(inner, _) => self.key_names(&inner.ty),
@@ -179,17 +181,22 @@ impl Schemas<'_> {
 
     /// Returns the constraint on a map's keys as a schema and as prose.
     fn key_schema(self, key: &Type) -> Option<(Node, String)> {
+        const SIGNED: &str = "^(0|-?[1-9][0-9]*)$";
         let text = |node: Node| object().with("type", "string").merged(node);
         match key {
             Type::Integer(integer) => {
                 let (pattern, words) = match integer.signed {
-                    true => ("^(0|-?[1-9][0-9]*)$", "Keys are integers"),
+                    true => (SIGNED, "Keys are integers"),
                     false => ("^(0|[1-9][0-9]*)$", "Keys are unsigned integers"),
                 };
                 let words = format!("{words}, of {} bits.", integer.bits);
                 Some((text(object().with("pattern", pattern)), words))
             }
             Type::Char => Some((self.schema(key), "Keys are single characters.".into())),
+            Type::Extern(ty) if ty.kind == Some("integer") => {
+                let names = text(object().with("pattern", SIGNED));
+                Some((names, format!("Keys are integers of the type `{}`.", ty.name)))
+            }
             Type::Extern(ty) => {
                 let schema = self.extern_schema(ty);
                 let words = match &ty.format {

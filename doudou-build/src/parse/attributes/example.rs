@@ -33,10 +33,11 @@ pub(crate) fn options(attribute: &Attribute) -> Vec<Vec<TokenTree>> {
     // The commas between type arguments, as in `value_type = BTreeMap<String, u8>`, end no option.
     let mut open_brackets = 0_usize;
     for token in tokens {
-        let follows_name =
-            matches!(options.last().and_then(|it| it.last()), Some(TokenTree::Ident(_)));
+        let key = options.last().and_then(|option| option.first());
+        let is_type =
+            matches!(key, Some(TokenTree::Ident(key)) if key == "value_type" || key == "as");
         match &token {
-            TokenTree::Punct(punct) if punct.as_char() == '<' && follows_name => open_brackets += 1,
+            TokenTree::Punct(punct) if punct.as_char() == '<' && is_type => open_brackets += 1,
             TokenTree::Punct(punct) if punct.as_char() == '>' => {
                 open_brackets = open_brackets.saturating_sub(1);
             }

@@ -6,7 +6,8 @@ use syn::{Fields, Item};
 use super::fields::json_type;
 use crate::model::{Direction, Rules, TypeId, TypeKind};
 use crate::parse::attributes::serde::{self, On, SerdeAttributes};
-use crate::parse::modules::ModuleId;
+use crate::parse::inspect::last_name;
+use crate::parse::modules::{ModuleId, Resolved, segments_of};
 use crate::parse::state::{Types, unreadable};
 
 impl Types<'_> {
@@ -31,7 +32,9 @@ impl Types<'_> {
                 return self.refuse(module, into.span(), message, Some(help));
             }
             (Some(_), Some(_)) => None,
-            _ if has_json_of(item, container, &ty) => None,
+            _ if has_json_of(item, container, &ty, |field| self.is_known_string(module, field)) => {
+                None
+            }
             (Some(_), None) => Some(Direction::Request),
             (None, _) => Some(Direction::Response),
         };
@@ -48,6 +51,15 @@ impl Types<'_> {
         }
         Some(TypeKind::Newtype(inner, Rules::default()))
     }
+
+    /// Whether a type is a well-known one that is always a string, such as `Uuid`.
+    fn is_known_string(&mut self, module: ModuleId, ty: &syn::Type) -> bool {
+        let syn::Type::Path(syn::TypePath { path, .. }) = ty else { return false };
+        let resolved = self.modules.resolve_across(module, &segments_of(path));
+        matches!(resolved, Some(Resolved::Extern(_)))
+            && last_name(path) != "Option"
+            && json_type(ty) == Some("string")
+    }
 }
 
 fn is_same(one: &syn::Type, other: &syn::Type) -> bool {
@@ -55,18 +67,21 @@ fn is_same(one: &syn::Type, other: &syn::Type) -> bool {
 }
 
 /// Whether serde's derives give an item JSON that the schema of `other` describes.
-fn has_json_of(item: &Item, container: &SerdeAttributes, other: &syn::Type) -> bool {
+fn has_json_of(
+    item: &Item,
+    container: &SerdeAttributes,
+    other: &syn::Type,
+    is_text: impl FnOnce(&syn::Type) -> bool,
+) -> bool {
     let is_string = matches!(other, syn::Type::Path(path) if path.path.is_ident("String"));
     match item {
         Item::Struct(item) => {
             let [field] = item.fields.iter().collect::<Vec<_>>()[..] else { return false };
             let is_newtype = field.ident.is_none() || container.transparent;
             let own = serde::read(&field.attrs, On::Field, &mut Vec::new());
-            let is_text = json_type(&field.ty) == Some("string");
-            let is_optional = field.ty.to_token_stream().to_string().contains("Option");
             is_newtype
                 && own.custom_format().is_none()
-                && (is_same(&field.ty, other) || is_string && is_text && !is_optional)
+                && (is_same(&field.ty, other) || is_string && is_text(&field.ty))
         }
         Item::Enum(item) => {
             let is_name = |variant: &syn::Variant| {

@@ -24,7 +24,14 @@ impl Types<'_> {
     ) -> Option<TypeRef> {
         let path = self.format_path(module, serde.format.as_deref().unwrap_or_default());
         self.seen_paths.insert(path.clone());
-        if let Some(described) = self.options.externs.get(&path) {
+        // The fields of an error are sent without their formats, which has been reported.
+        if self.current.is_none() {
+            return self.read_field_type(module, &field.ty);
+        }
+        // An adapter may also be a type that `any()` describes, which says nothing about the field.
+        let described = self.options.externs.get(&path);
+        let described = described.filter(|it| !serde.has_adapter || **it != ExternType::any());
+        if let Some(described) = described {
             let Type::Extern(checked) = self.extern_type(module, span, described, &path)? else {
                 return None;
             };
@@ -37,7 +44,8 @@ impl Types<'_> {
         let mut help = format!(
             "on the field, name a type with the same JSON, such as `#[schema(as = \"String\")]` for \
              a string, with `#[derive(doudou_rt::Schema)]` on the type; or describe all such fields \
-             in build.rs, as in `.extern_type(\"{path}\", doudou_build::ExternType::string())`"
+             in build.rs: `.extern_type(\"{path}\", doudou_build::ExternType::string())`. Unless it \
+             writes a string, put `integer()`, `object()` or `schema(…)` there"
         );
         if self.optional_layers(module, &field.ty).len() == 2 {
             help = format!("{PATCH}; or {help}");

@@ -4,7 +4,9 @@ use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::types::{is_json_number, is_text};
-use crate::model::{Data, Fields, Tagging, Type, TypeDef, TypeId, TypeKind, TypeRef, graph};
+use crate::model::{
+    Data, Fields, Tagging, Type, TypeDef, TypeId, TypeKind, TypeRef, graph, is_string_union,
+};
 use crate::parse::modules::ModuleId;
 use crate::parse::state::{Deferred, Types};
 
@@ -287,7 +289,7 @@ impl Types<'_> {
                     let error = Diagnostic::error(message, *span, "");
                     let error = error.with_help("use an `f64`, an integer or a `Decimal`");
                     self.modules.diagnostics.push(error.tolerated());
-                } else if !is_text(ty, &self.defs) {
+                } else if !is_text(ty, &self.defs) && !is_string_union(ty, &self.defs) {
                     self.report(
                         *span,
                         "a response header must be a scalar",
@@ -302,9 +304,9 @@ impl Types<'_> {
     fn is_key(&self, ty: &Type) -> bool {
         match ty {
             Type::String | Type::Char | Type::Integer(_) | Type::Bool => true,
-            Type::Extern(ty) => ty.kind == Some("string"),
+            Type::Extern(ty) => matches!(ty.kind, Some("string" | "integer")),
             Type::Named(id) => match &self.defs[id.0].kind {
-                TypeKind::Enum(item) => item.is_text(),
+                TypeKind::Enum(item) => item.is_text() || is_string_union(ty, &self.defs),
                 TypeKind::Newtype(inner, _) => self.is_key(&inner.ty),
                 TypeKind::Struct(_) | TypeKind::Tuple(_) | TypeKind::Reply(_) => false,
             },
@@ -436,6 +438,7 @@ impl Types<'_> {
     fn is_number_key(&self, ty: &Type) -> bool {
         match ty {
             Type::Integer(_) | Type::Bool => true,
+            Type::Extern(ty) => ty.kind == Some("integer"),
             Type::Named(id) => match &self.defs[id.0].kind {
                 TypeKind::Newtype(inner, _) => self.is_number_key(&inner.ty),
                 TypeKind::Enum(item) => item.repr.is_some(),

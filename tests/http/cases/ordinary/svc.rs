@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
-use doudou_rt::Result;
+use doudou_rt::{Result, Schema};
 use garde::Validate;
 use serde::{Deserialize, Serialize};
 
@@ -21,9 +21,16 @@ pub trait Ordinary {
         Ok(specialty)
     }
 
-    async fn get_filter(&self, filter: Filter) -> Result<Filter> {
-        Ok(filter)
+    async fn get_filter(&self, filter: Filter) -> Result<Filtered> {
+        Ok(Filtered { x_first: filter.first.clone(), filter })
     }
+}
+
+#[derive(Debug, Clone, PartialEq, Schema)]
+pub struct Filtered {
+    #[header]
+    pub x_first: Option<Specialty>,
+    pub filter: Filter,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -61,7 +61,8 @@ async fn the_server_the_client_and_the_document_agree() {
         assert_eq!(client.get_specialty(specialty.clone()).await.unwrap(), specialty);
         let others = vec![Specialty::Other("7".into()), Specialty::Surgery];
         let filter = Filter { first: Some(specialty), others };
-        assert_eq!(client.get_filter(filter.clone()).await.unwrap(), filter);
+        let answer = client.get_filter(filter.clone()).await.unwrap();
+        assert_eq!((&answer.x_first, &answer.filter), (&filter.first, &filter));
     }
 }
 

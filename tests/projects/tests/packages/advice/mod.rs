@@ -7,10 +7,11 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::{Package, cargo, root};
+use super::{Package, root};
 use case::{Case, Stage};
 
 const TOPICS: [&str; 6] = ["types", "serde", "parameters", "results", "rules", "methods"];
@@ -100,7 +101,8 @@ fn check(package: &Package, dependencies: &str, cases: &[Case]) {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     assert!(build.success, "{}", build.rendered());
 
-    let run = cargo(&package.dir, &["run", "--quiet"]);
+    let program = build.messages.iter().find_map(|message| message["executable"].as_str());
+    let run = Command::new(program.unwrap()).output().unwrap();
     assert!(run.status.success(), "{}", String::from_utf8_lossy(&run.stderr));
     let printed = String::from_utf8(run.stdout).unwrap();
     for case in cases.iter().filter(|case| !case.sends.is_empty()) {

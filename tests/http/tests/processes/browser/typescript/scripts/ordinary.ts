@@ -26,6 +26,7 @@ export async function callOrdinary(baseUrl: string) {
   for (const specialty of ["cardiology", "dentistry"]) {
     equal(await api.getSpecialty({ specialty }), specialty);
     const filter = { first: specialty, others: ["7", "surgery"] };
-    equal(await api.getFilter({ filter }), filter);
+    const answer = await api.getFilter({ filter });
+    equal([answer.xFirst, answer.filter], [specialty, filter]);
   }
 }

@@ -137,8 +137,7 @@ fn serde_mentions(item: &Item) -> Vec<Path> {
         _ => Vec::new(),
     };
     let lists = fields.iter().map(|field| &field.attrs[..]).chain(variants).chain([own]);
-    let adapters = lists.clone().flat_map(|list| attributes::arguments(list, "serde_as"));
-    let adapters = adapters.filter_map(|argument| attributes::string(&argument)?.parse().ok());
+    let adapters = lists.clone().flatten().flat_map(adapters_of);
     let arguments = lists.flat_map(|list| attributes::arguments(list, "serde"));
     let code = arguments.filter_map(|argument| {
         let (key, text) =
@@ -148,6 +147,18 @@ fn serde_mentions(item: &Item) -> Vec<Path> {
         (FUNCTIONS.contains(&&*key) || CONVERSIONS.contains(&&*key)).then(|| text.parse().ok())?
     });
     code.chain(adapters).flat_map(mentions).collect()
+}
+
+/// Returns the types in the strings of `#[serde_as(…)]`, or none for another attribute. Its key `as`
+/// is a keyword, so syn can't parse its arguments.
+fn adapters_of(attribute: &Attribute) -> Vec<TokenStream> {
+    let syn::Meta::List(list) = &attribute.meta else { return Vec::new() };
+    if !list.path.is_ident("serde_as") {
+        return Vec::new();
+    }
+    let tokens = list.tokens.clone().into_iter();
+    let strings = tokens.filter_map(|token| syn::parse2::<syn::LitStr>(token.into()).ok());
+    strings.filter_map(|adapter| adapter.value().parse().ok()).collect()
 }
 
 impl Source {

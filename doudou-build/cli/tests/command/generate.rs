@@ -315,3 +315,24 @@ fn the_options_of_the_build_script_apply() {
     script(".client(std::env::var(\"CLIENT\").is_ok())");
     folder.expect(2, "doudou generate --doc doc.json", &["the generated client needs `Serialize`"]);
 }
+
+#[test]
+fn a_client_crate_imports_the_adapters_of_its_fields() {
+    let folder = Folder::project("shop");
+    folder.write(
+        "src/svc.rs",
+        "use serde_with::{DisplayFromStr, DurationSeconds, serde_as};
+        #[doudou_rt::service]
+        pub trait Shop {
+            async fn get_item(&self) -> doudou_rt::Result<Item>;
+        }
+        #[serde_as]
+        #[derive(serde::Serialize, serde::Deserialize)]
+        pub struct Item { #[serde_as(as = \"Vec<DisplayFromStr>\")] pub ids: Vec<u64> }",
+    );
+    folder.replace("Cargo.toml", "[dependencies]", "[dependencies]\nserde_with = \"3\"");
+    folder.run(0, "doudou generate -c sdk");
+    let code = folder.read("sdk/src/lib.rs");
+    assert!(code.contains("use serde_with::DisplayFromStr;"), "{code}");
+    assert!(!code.contains("DurationSeconds"), "{code}");
+}

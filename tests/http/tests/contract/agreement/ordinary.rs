@@ -73,7 +73,6 @@ async fn the_server_and_the_document_refuse_the_same_values() {
     for (field, value, pointer) in [
         ("notes", too_fast, "/notes/0/data/perMinute"),
         ("notes", json!([{"kind": "Other"}]), "/notes/0"),
-        ("readings", json!([{"Pressure": [1, 201]}]), "/readings/0/Pressure/1"),
         ("readings", json!([{"Pressure": [1]}]), "/readings/0/Pressure"),
         ("specialties", json!([1]), "/specialties/0"),
         ("doses", json!([["aspirin"]]), "/doses/0"),
@@ -87,6 +86,16 @@ async fn the_server_and_the_document_refuse_the_same_values() {
         assert!(status == 400 && found.trim_start_matches('#').starts_with(pointer), "{problem}");
         assert_ne!(differences(ordinary::api::OPENAPI, "Visit", &visit), [""; 0], "{visit}");
     }
+}
+
+/// OpenAPI 3.0 can't say which item has a rule, so only the server refuses this.
+#[tokio::test]
+async fn a_rule_in_a_tuple_variant_names_its_item() {
+    let running = Running::start(OrdinaryServer::new(Echo)).await;
+    let mut visit = visit();
+    visit["readings"] = json!([{"Pressure": [1, 201]}]);
+    let (_, problem) = send(&running, "PUT", &format!("/patients/{ID}/visit"), &visit).await;
+    assert_eq!(problem["errors"][0]["pointer"], "/readings/0/Pressure/1", "{problem}");
 }
 
 #[tokio::test]

@@ -50,8 +50,8 @@ pub(crate) fn split(module: ModuleId, item: &ItemUse) -> Vec<Import> {
 impl Import {
     /// Returns the variants that a glob takes from an enum of the crate, or none for another import.
     ///
-    /// The resolver follows only the globs of modules. So this also tells it of each variant, as if
-    /// that were imported by name.
+    /// Also adds an import of each variant to `tree`, because the resolver follows only the globs
+    /// of modules.
     pub(crate) fn bind_variants(&self, tree: &mut Modules) -> Vec<String> {
         let targets = tree.targets(self.module, &self.path);
         let Some(Target::Item(id)) = targets.first().filter(|_| self.name == "*") else {

@@ -1,16 +1,46 @@
 //! Finds the untagged variants that serde reads as an earlier one.
 
+use std::collections::HashMap;
+
 use crate::diagnostics::Diagnostic;
 use crate::model::types::is_string;
 use crate::model::{Data, Enum, Field, Fields, Service, Type, TypeKind, TypeRef};
 
+/// Something that the values of a variant have. A type is given by its `Debug` text.
+#[derive(PartialEq, Eq, Hash)]
+enum Feature {
+    Null,
+    Type(String),
+    Object,
+    Field { key: String, ty: String },
+}
+
+impl Feature {
+    fn of_type(ty: &Type) -> Self {
+        Self::Type(format!("{ty:?}"))
+    }
+
+    fn of_field(field: &Field) -> Self {
+        Self::Field { key: field.wire.clone(), ty: format!("{:?}", field.ty.ty) }
+    }
+}
+
 /// Warns of each variant all of whose values an earlier one accepts. serde takes the first that fits.
 pub(super) fn check(service: &Service, item: &Enum, diagnostics: &mut Vec<Diagnostic>) {
+    // Each variant is filed under one thing that it needs, so that not all pairs are compared.
+    let mut earlier: HashMap<Feature, Vec<usize>> = HashMap::new();
     for (position, variant) in item.variants.iter().enumerate() {
-        let mut earlier = item.variants[..position].iter();
-        let Some(first) = earlier.find(|it| accepts_all(service, &it.data, &variant.data)) else {
+        let accepts =
+            |other: &&usize| accepts_all(service, &item.variants[**other].data, &variant.data);
+        let features = features_of(service, &variant.data);
+        let candidates = features.iter().filter_map(|feature| earlier.get(feature));
+        let Some(first) = candidates.filter_map(|others| others.iter().find(accepts)).min() else {
+            for need in needs_of(service, &variant.data, &earlier) {
+                earlier.entry(need).or_default().push(position);
+            }
             continue;
         };
+        let first = &item.variants[*first];
         let message =
             format!("serde reads every `{}` as the variant `{}`", variant.ident, first.ident);
         let warning = Diagnostic::warning(message, variant.span, "never read").unless_meant();
@@ -19,6 +49,45 @@ pub(super) fn check(service: &Service, item: &Enum, diagnostics: &mut Vec<Diagno
              more specific one first",
         ));
     }
+}
+
+fn features_of(service: &Service, data: &Data) -> Vec<Feature> {
+    let mut features = Vec::new();
+    match data {
+        Data::None => features.push(Feature::Null),
+        Data::Value(value) => {
+            features.push(Feature::of_type(&value.ty));
+            if is_string(&value.ty, &service.types) {
+                features.push(Feature::of_type(&Type::String));
+            }
+        }
+        Data::Fields(_) => {}
+    }
+    if let Some(fields) = fields_of(service, data) {
+        features.push(Feature::Object);
+        features.extend(fields.fields.iter().map(Feature::of_field));
+    }
+    features
+}
+
+/// Lists features of which a later variant must have one to be read as this one.
+fn needs_of(
+    service: &Service,
+    data: &Data,
+    earlier: &HashMap<Feature, Vec<usize>>,
+) -> Vec<Feature> {
+    let mut needs = Vec::new();
+    match data {
+        Data::None => needs.push(Feature::Null),
+        Data::Value(value) => needs.push(Feature::of_type(&value.ty)),
+        Data::Fields(_) => {}
+    }
+    if let Some(fields) = fields_of(service, data).filter(|fields| !fields.closed) {
+        let required = fields.fields.iter().filter(|field| field.required).map(Feature::of_field);
+        let rarest = required.min_by_key(|field| earlier.get(field).map_or(0, Vec::len));
+        needs.push(rarest.unwrap_or(Feature::Object));
+    }
+    needs
 }
 
 fn accepts_all(service: &Service, first: &Data, later: &Data) -> bool {

@@ -91,7 +91,9 @@ class Build:
         manifest = tomllib.loads((package / "Cargo.toml").read_text())
         self.compile(f"{name}/build.rs", "script", manifest["build-dependencies"])
         printed = run("../script", cwd=package, env=env)
-        assert "cargo::error" not in printed and "cargo::warning" not in printed, printed
+        # The alternatives of a document may overlap, and the build is right to say so.
+        messages = re.findall("cargo::(?:error|warning)=(.*)", printed)
+        assert all("serde reads every" in it for it in messages), printed
         self.library(name, emit, env | dict(re.findall("rustc-env=(.*?)=(.*)", printed)))
         return package / "out/svc.openapi.json"
 

@@ -73,7 +73,7 @@ const MISTAKES: &[(&str, &str, &str, Severity, &str)] = &[
     ("", "async fn m(&self, #[query(default = 3)] a: u8) -> Result<()>", "", Error, "`#[default(…)]`"),
     ("", "async fn m(&self, #[form(\"a\", explode = false)] a: Vec<u8>) -> Result<()>", "", Error, "`#[form(separator"),
     ("", "async fn m(&self, #[form] s: S) -> Result<()>", "pub struct S {}", Error, "one `#[form]` parameter per field"),
-    ("", "async fn m(&self, a: semver::Version) -> Result<()>", "", Error, "ExternType::string()"),
+    ("", "async fn m(&self, a: mime::Mime) -> Result<()>", "", Error, "ExternType::string()"),
     ("", "async fn m(&self, #[schema(as = \"String\")] a: u8) -> Result<()>", "", Error, "in a newtype"),
     ("", "#[get(\"/{a=**}\")] async fn m(&self, a: String) -> Result<()>", "", Error, "`{*name}`"),
     ("", "#[get(\"/{a*}\")] async fn m(&self, a: String) -> Result<()>", "", Error, "`{*name}`"),

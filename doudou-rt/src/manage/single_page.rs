@@ -9,9 +9,11 @@ use crate::mock;
 /// Returns a page with Swagger UI and an OpenAPI document. "Try it out" calls the page's origin.
 #[must_use]
 pub fn documentation_page(document: &str) -> String {
+    let samples = mock::samples(&serde_json::from_str(document).unwrap_or_default());
     let parts = json!({
         "text": document,
-        "samples": mock::samples(&serde_json::from_str(document).unwrap_or_default()),
+        // As text, because JavaScript would round large integers.
+        "samples": json!(samples).to_string(),
         "script": BASE64_STANDARD.encode(swagger::SCRIPT.as_slice()),
         "style": BASE64_STANDARD.encode(swagger::STYLE.as_slice()),
     });

@@ -21,7 +21,7 @@ pub(super) struct Local {
     declared: String,
 }
 
-/// What a conversion makes of a value.
+/// The direction of a conversion between local times and instants.
 #[derive(Clone, Copy)]
 pub(super) enum Direction {
     ToInstant,

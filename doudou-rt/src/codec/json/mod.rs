@@ -41,10 +41,12 @@ impl fmt::Write for Writer {
     }
 
     fn write_char(&mut self, letter: char) -> fmt::Result {
-        if letter.is_ascii() {
+        // A time arrives letter by letter. With room in the buffer, this path calls no function,
+        // and so needs no stack frame.
+        if letter.is_ascii() && self.buffer.len() != self.buffer.capacity() {
             self.buffer.push(letter as u8);
         } else {
-            self.push(letter.encode_utf8(&mut [0; 4]));
+            self.push_char(letter);
         }
         Ok(())
     }
@@ -72,6 +74,12 @@ impl Writer {
     #[inline]
     fn push(&mut self, text: &str) {
         self.buffer.extend_from_slice(text.as_bytes());
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn push_char(&mut self, letter: char) {
+        self.push(letter.encode_utf8(&mut [0; 4]));
     }
 
     #[inline(never)]

@@ -115,6 +115,9 @@ impl Fetch {
     ) -> Result<Vec<Option<V>>> {
         let most = if self.yields == Yield::Parent { 1 } else { self.lift_limit(db) };
         let keys = keys.chunks(self.path[0].columns.len());
+        if self.is_needless(db) {
+            return Ok(keys.map(|_| Some(V::default())).collect());
+        }
         let found = self.find(db, distinct(keys.clone()), R::WIDTH).await?;
         let mut values = Vec::with_capacity(keys.len());
         for key in keys {
@@ -152,9 +155,6 @@ impl Fetch {
             self.select.sorts = self.select.total_order();
         }
         let mut found = Found::default();
-        if self.is_needless(db) {
-            return Ok(found);
-        }
 
         // Other keys can be equal for the database although they are spelled differently.
         let is_exact = keys
@@ -229,7 +229,8 @@ impl Fetch {
             }
             found.batches.push(rows);
         }
-        found.places.sort_unstable();
+        // The sort is stable, so the rows of each owner keep their order.
+        found.places.sort_by(|one, other| one.0.cmp(&other.0));
         Ok(())
     }
 }

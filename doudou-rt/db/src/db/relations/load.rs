@@ -87,10 +87,14 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
         if let Source::Statement(fetch, keys) = &mut self.source {
             fetch.keep_tenants_apart(db);
             let columns = fetch.path[0].columns;
-            let of_row = |row| columns.iter().map(move |column| key_of(row, *column));
-            match (0..rows).flat_map(of_row).collect() {
-                Ok(all) => *keys = all,
-                Err(error) => return Box::pin(async { Err(error) }),
+            keys.reserve(rows * columns.len());
+            for row in 0..rows {
+                for &column in columns {
+                    match key_of(row, column) {
+                        Ok(key) => keys.push(key),
+                        Err(error) => return Box::pin(async { Err(error) }),
+                    }
+                }
             }
         }
         (self.read)(db.clone(), self.source)

@@ -66,6 +66,7 @@ macro_rules! on_each_url {
 mod basics;
 mod cancellation;
 mod credentials;
+mod dates;
 mod differential;
 mod faults;
 mod foreign;

@@ -127,7 +127,8 @@ impl<T, R> Query<T, R> {
     /// Returns the statement that `Db::list` runs, without a table prefix or the tenant's
     /// condition.
     ///
-    /// A full-text search is written for MySQL, and does not work with MariaDB's `ngram` index.
+    /// A full-text search is written for MySQL, and does not work with MariaDB's `ngram` index. On
+    /// both, `Db::list` also converts the dates and floats of the result, which this text doesn't.
     ///
     /// ```
     /// # use doudou_db::*;

@@ -13,7 +13,7 @@ use sea_query::{
 use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::cache::Texts;
-use super::dialect::{Capabilities, Dialect, Form};
+use super::dialect::{Capabilities, Conversion, Dialect, Form};
 use super::shortcut::Shortcut;
 use super::tenant::{Settings, TenantTables, View};
 use crate::error::{Index, Result};
@@ -223,7 +223,13 @@ impl Writer<'_> {
     /// Makes an insert or update return the whole row.
     pub(super) fn returning(self, layout: &Layout) -> Self {
         let read = |(column, form): (&Column, &Form)| {
-            form.read.unwrap_or("?").replace('?', &self.dialect.quote(&column.name))
+            let value = form.read.unwrap_or("?").replace('?', &self.dialect.quote(&column.name));
+            match self.dialect.conversion(column) {
+                Some(Conversion { template, alias }) => {
+                    format!("{} AS {}", template.replace('?', &value), self.dialect.quote(&alias))
+                }
+                None => value,
+            }
         };
         let values: Vec<_> = layout.columns.iter().zip(&layout.forms).map(read).collect();
         if layout.shape.table().distributes_tenants

@@ -158,6 +158,14 @@ impl Form {
     }
 }
 
+/// A conversion of a column in a final result, which the driver undoes. Unlike [`Form::read`], it is
+/// never a part of another expression.
+pub(crate) struct Conversion {
+    /// SQL in which `?` stands for the value.
+    pub(crate) template: &'static str,
+    pub(crate) alias: String,
+}
+
 /// The test for whether a column equals a value.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Equality {
@@ -196,6 +204,11 @@ pub(crate) trait Dialect: Send + Sync {
     /// Returns the form of a value that the ORM's own SQL has computed.
     fn own_form(&self, column: &Column) -> Form {
         self.form("", column)
+    }
+
+    /// Returns the conversion of a table's column for its way to the driver, if it has one.
+    fn conversion(&self, _column: &Column) -> Option<Conversion> {
+        None
     }
 
     /// Returns the zone in which a column of this type holds an instant. `None` is UTC.

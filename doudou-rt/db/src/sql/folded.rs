@@ -60,7 +60,8 @@ impl Builder {
             clauses.join_as(JoinType::InnerJoin, self.table_ref(shape), ROW, on);
             own = whole;
         }
-        columns.exprs(select.plain_columns().into_iter().flatten().map(|column| own.read(column)));
+        columns
+            .exprs(select.plain_columns().into_iter().flatten().map(|column| own.output(column)));
         // The related column is on the left, where SQLite looks first for a collation.
         for (at, fold) in folds.iter().enumerate() {
             match fold {
@@ -74,9 +75,9 @@ impl Builder {
                     let on =
                         parent.visible_beside(&own, *with_deleted)?.into_iter().fold(on, Expr::and);
                     clauses.join_as(JoinType::LeftJoin, self.table_ref(relation.target), alias, on);
-                    columns.exprs(wanted.iter().map(|&column| parent.read(column)));
+                    columns.exprs(wanted.iter().map(|&column| parent.output(column)));
                 }
-                Fold::Key(column) => _ = columns.expr(own.read(*column)),
+                Fold::Key(column) => _ = columns.expr(own.output(*column)),
                 Fold::Count(relation, rows) => {
                     let (key, mut count) = own.related(*relation, rows)?;
                     count

@@ -35,7 +35,9 @@ pub(crate) use builder::{Builder, Effect, Layout, Statement};
 pub(crate) use coerce::{Purpose, clock_text, coerce, coerce_now, date_text};
 pub(crate) use condition::{json_path, like, wildcards};
 pub(crate) use confine::OTHER_TENANT;
-pub(crate) use dialect::{Capabilities, Dialect, Equality, Form, fill, write_query, write_window};
+pub(crate) use dialect::{
+    Capabilities, Conversion, Dialect, Equality, Form, fill, write_query, write_window,
+};
 pub(crate) use formula::{Formula, Input, Source};
 pub(crate) use search::{Found, Lookup, Search, Template};
 pub(crate) use tenant::{Reach, Settings, TenantTables, Use, View};

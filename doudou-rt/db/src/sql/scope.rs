@@ -6,7 +6,7 @@ use sea_query::{DynIden, Expr, Func, Value};
 
 use super::builder::{Builder, Layout};
 use super::coerce::{Purpose, coerce};
-use super::dialect::{Dialect, fill};
+use super::dialect::{Conversion, Dialect, fill};
 use super::tree::{Change, Function, Term};
 use crate::error::{Error, Result};
 use crate::table::{Column, Shape, Type};
@@ -99,7 +99,7 @@ impl Scope<'_> {
     }
 
     /// Returns a value of a column in the form that a result needs.
-    pub(super) fn readable(&self, column: usize, value: Expr) -> Expr {
+    fn readable(&self, column: usize, value: Expr) -> Expr {
         self.layout.forms[column].read.into_iter().fold(value, |value, it| fill(it, value))
     }
 
@@ -107,8 +107,24 @@ impl Scope<'_> {
         self.readable(column, self.column(column))
     }
 
+    /// Returns a value of a column as an item of a final result. It may have an alias.
+    pub(super) fn output_of(&self, column: usize, value: Expr) -> Expr {
+        let value = self.readable(column, value);
+        let of_table = &self.layout.columns[..self.shape.columns().len()];
+        match of_table.get(column).and_then(|column| self.dialect.conversion(column)) {
+            Some(Conversion { template, alias }) => {
+                Expr::cust_with_exprs("? AS ?", [fill(template, value), Expr::col(alias)])
+            }
+            None => value,
+        }
+    }
+
+    pub(super) fn output(&self, column: usize) -> Expr {
+        self.output_of(column, self.column(column))
+    }
+
     pub(super) fn row(&self) -> impl Iterator<Item = Expr> {
-        (0..self.shape.columns().len()).map(|column| self.read(column))
+        (0..self.shape.columns().len()).map(|column| self.output(column))
     }
 
     /// Returns a column as its field reads it.

@@ -289,9 +289,9 @@ impl Builder {
             (_, Projection::Terms(terms)) => {
                 for &term in terms {
                     query.expr(match term {
-                        Term { column, function: None } if groups.is_none() => scope.read(column),
+                        Term { column, function: None } if groups.is_none() => scope.output(column),
                         Term { column, function: None | Some(Function::Min | Function::Max) } => {
-                            scope.readable(column, scope.term(term)?)
+                            scope.output_of(column, scope.term(term)?)
                         }
                         _ => scope.term(term)?,
                     });
@@ -302,7 +302,7 @@ impl Builder {
                 query.exprs(scope.row()).expr(scope.cases(nodes.iter().zip(numbers), None)?);
             }
             (_, Projection::Extended) => {
-                query.exprs((0..scope.layout.columns.len()).map(|column| scope.read(column)));
+                query.exprs((0..scope.layout.columns.len()).map(|column| scope.output(column)));
             }
             _ => _ = query.exprs(scope.row()),
         }

@@ -13,14 +13,14 @@ use sea_query::{
     SqlWriterValues, Value,
 };
 
-use super::raw_sql;
 use super::search::Tokenizer;
+use super::{conversions, raw_sql};
 use crate::backend::lowered;
 use crate::error::Result;
 use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
-    Capabilities, Dialect, Equality, Form, Found, Lookup, Purpose, Search, clock_text, coerce_now,
-    date_text, decimal, fill, json_path, like, wildcards, write_query, write_window,
+    Capabilities, Conversion, Dialect, Equality, Form, Found, Lookup, Purpose, Search, clock_text,
+    coerce_now, date_text, decimal, fill, json_path, like, wildcards, write_query, write_window,
 };
 use crate::table::{Column, Definition, Type};
 use crate::value::{Bound, FieldKind};
@@ -32,6 +32,8 @@ pub(super) struct MySqlDialect {
     json_equality: Equality,
     pub(super) tokenizer: Tokenizer,
     clock: Option<Clock>,
+    /// Whether its SQL is only for `to_sql`, whose callers need the columns' own names and types.
+    is_offline: bool,
 }
 
 impl MySqlDialect {
@@ -86,6 +88,7 @@ impl MySqlDialect {
             json_equality,
             tokenizer: Tokenizer::default(),
             clock,
+            is_offline: server.is_none(),
         }
     }
 }
@@ -220,6 +223,10 @@ impl Dialect for MySqlDialect {
             _ if column.is_bits => Form { order: Some("(? + 0)"), ..plain },
             _ => plain,
         }
+    }
+
+    fn conversion(&self, column: &Column) -> Option<Conversion> {
+        if self.is_offline { None } else { conversions::of(column, self.clock.as_ref()) }
     }
 
     fn zone(&self, ty: Option<&Type>) -> Option<&Zone> {

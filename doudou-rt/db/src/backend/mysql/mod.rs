@@ -2,11 +2,13 @@
 
 mod admin;
 mod clock;
+mod conversions;
 mod dialect;
 mod errors;
 mod fence;
 mod hosts;
 mod identity;
+mod literals;
 mod physical;
 mod position;
 mod raw_sql;
@@ -15,7 +17,9 @@ mod search;
 mod server;
 mod session;
 mod state;
+mod statements;
 mod stored;
+mod temporal;
 
 use std::sync::Arc;
 

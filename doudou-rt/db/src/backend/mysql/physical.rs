@@ -11,24 +11,21 @@ use std::time::Duration;
 use doudou_model::lexer::Syntax;
 use futures_util::future::BoxFuture;
 use sea_query::Value;
-use sqlx::mysql::MySqlArguments;
-use sqlx::{
-    Arguments as _, AssertSqlSafe, Connection as _, Execute, Executor as _, MySql, MySqlConnection,
-    SqlSafeStr, SqlStr,
-};
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, MySqlConnection, SqlSafeStr, SqlStr};
 
 use super::fence::Fence;
 use super::identity::{self, Identity};
 use super::server::Server;
 use super::session::{self, Variables};
-use super::{errors, position, raw_sql, rows, state};
+use super::{errors, position, raw_sql, state};
 use crate::driver::remote::{self, Activity, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
 use crate::driver::{
-    Attempt, Cancel, Failure, Keep, Outcome, PhysicalConnection, Prepared, Script, Step, kill,
+    Attempt, Cancel, Failure, Outcome, PhysicalConnection, Prepared, Script, Step,
+    kill,
 };
-use crate::error::{BoxError, Error};
+use crate::error::Error;
 use crate::options::Isolation;
 use crate::sql::Statement;
 use crate::table::Shape;
@@ -40,7 +37,7 @@ pub(super) struct MySqlPhysical {
     pub(super) identity: Option<Identity>,
     canceller: Option<Arc<dyn Cancel>>,
     pub(super) tenure: Tenure,
-    prepared: Prepared,
+    pub(super) prepared: Prepared,
     /// The isolation level of the open transaction: `Some(None)` for the session's.
     transaction: Option<Option<Isolation>>,
     writes_latest: bool,
@@ -99,71 +96,15 @@ impl MySqlPhysical {
         failure
     }
 
-    /// Returns whether a statement is to stay prepared, and makes room for it.
-    pub(super) async fn admit(&mut self, text: &str, arguments: usize) -> sqlx::Result<bool> {
-        let keep = self.prepared.admit(text, arguments);
-        if keep == Keep::Alone {
-            Box::pin(self.inner.clear_cached_statements()).await?;
-        }
-        Ok(keep != Keep::No)
-    }
-
-    /// Runs a statement as a prepared one.
-    pub(super) async fn run_prepared(
-        &mut self,
-        (text, values): (SqlStr, &[Value]),
-        is_kept: bool,
-        fetch: bool,
-    ) -> sqlx::Result<Outcome> {
-        let arguments = bind(values).map_err(sqlx::Error::Encode)?;
-        self.collect(sqlx::query_with(text, arguments).persistent(is_kept), fetch).await
-    }
-
-    /// Runs a statement of the builder. It can meet the limit of [`Self::prepare`] only before it
-    /// has any effect, so it is repeated then.
-    async fn run_built(&mut self, statement: &Statement, fetch: bool) -> sqlx::Result<Outcome> {
-        let Statement { text, values, .. } = statement;
+    /// Returns a text of the builder, in which `now()` gives the time of the declared zone.
+    pub(super) fn with_right_clock(&self, text: &SqlStr) -> SqlStr {
         let corrected = self.server.corrected(text.as_str());
-        let text = corrected.map_or_else(|| text.clone(), |sql| AssertSqlSafe(sql).into_sql_str());
-        let is_kept = self.admit(text.as_str(), values.len()).await?;
-        loop {
-            match self.run_prepared((text.clone(), values), is_kept, fetch).await {
-                Err(error)
-                    if errors::number(&error) == Some(errors::TOO_MANY_PREPARED)
-                        && self.inner.cached_statements_size() > 0 =>
-                {
-                    Box::pin(self.inner.clear_cached_statements()).await?;
-                }
-                result => return result,
-            }
-        }
-    }
-
-    /// Prepares a statement unless it is kept already. The server limits the number of prepared
-    /// statements of all sessions together, so at that limit this one gives up its own.
-    pub(super) async fn prepare(&mut self, text: SqlStr) -> sqlx::Result<()> {
-        match self.inner.prepare(text.clone()).await {
-            Err(error) if errors::number(&error) == Some(errors::TOO_MANY_PREPARED) => {
-                Box::pin(self.inner.clear_cached_statements()).await?;
-                self.inner.prepare(text).await.map(drop)
-            }
-            result => result.map(drop),
-        }
-    }
-
-    /// Runs a query. It moves into sqlx's stream at once, which keeps the future small.
-    pub(super) fn collect<'q>(
-        &'q mut self,
-        query: impl Execute<'q, MySql> + 'q,
-        fetch: bool,
-    ) -> impl Future<Output = sqlx::Result<Outcome>> {
-        // `execute` would wrap this stream in two more.
-        rows::receive(self.inner.fetch_many(query), fetch, self.server.clock.as_ref())
+        corrected.map_or_else(|| text.clone(), |sql| AssertSqlSafe(sql).into_sql_str())
     }
 
     /// Runs a statement that has neither arguments nor rows.
     pub(super) async fn send(&mut self, sql: impl SqlSafeStr) -> Result<(), Failure> {
-        let sent = self.collect(sql.into_sql_str(), false).await;
+        let sent = self.run_text(sql.into_sql_str(), false).await;
         sent.map(drop).map_err(|error| self.failure(error, None))
     }
 
@@ -233,26 +174,11 @@ impl MySqlPhysical {
     }
 }
 
-pub(super) fn bind(values: &[Value]) -> Result<MySqlArguments, BoxError> {
-    let mut arguments = MySqlArguments::default();
-    arguments.reserve(values.len(), values.len() * 16);
-    for value in values {
-        match value {
-            Value::BigInt(Some(number)) => arguments.add(*number),
-            Value::BigUnsigned(Some(number)) => arguments.add(*number),
-            Value::Double(Some(number)) => arguments.add(*number),
-            Value::String(text) => arguments.add(text.as_deref()),
-            Value::Bytes(bytes) => arguments.add(bytes.as_deref()),
-            _ => arguments.add(None::<i64>),
-        }?;
-    }
-    Ok(arguments)
-}
-
 impl PhysicalConnection for MySqlPhysical {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
         Box::pin(async move {
-            let result = self.run_built(&statement, fetch).await;
+            let text = self.with_right_clock(&statement.text);
+            let result = self.run_plain(text, &statement.values, fetch).await;
             result.map_err(|error| self.failure_of(&statement, error))
         })
     }

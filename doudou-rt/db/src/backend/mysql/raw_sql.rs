@@ -4,10 +4,11 @@
 //! Any statement but a plain query is also tested afterwards, with a savepoint.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use doudou_connect::Zone;
 use sea_query::{Expr, Value};
-use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _, SqlSafeStr as _};
+use sqlx::{AssertSqlSafe, Executor as _, SqlSafeStr as _};
 
 use super::dialect::encode;
 use super::physical::MySqlPhysical;
@@ -16,7 +17,7 @@ use crate::driver::{Damage, Failure, Outcome, PhysicalConnection as _, Script, S
 use crate::error::{Error, Result};
 use crate::sql::tokens::{self, Kind, Marks, Syntax, Token, is_at};
 use crate::sql::{Purpose, coerce};
-use crate::value::Bound;
+use crate::value::{Bound, Cell};
 
 pub(super) const SYNTAX: Syntax = Syntax {
     backslash_escapes: true,
@@ -98,7 +99,12 @@ pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<
     // A definition keeps its clock, because it outlasts the present offset.
     let computes = is_query || is_at(&tokens, 0, "CALL SET") && !is_at(&tokens, 1, "STATEMENT");
     let corrected = if computes { physical.server.corrected(sql) } else { None };
-    let result = send(physical, corrected.as_deref().unwrap_or(sql), values, fetch, is_query).await;
+    let sent = AssertSqlSafe(Arc::<str>::from(corrected.as_deref().unwrap_or(sql))).into_sql_str();
+    let result = if is_query {
+        physical.run_plain(sent, &values, fetch).await
+    } else {
+        Box::pin(physical.run_command(sent, &values, fetch)).await
+    };
     let result = result.map_err(|error| physical.failure(error, None));
     let is_testable = result.as_ref().err().is_none_or(|failure| match failure.damage {
         Damage::Statement => true,
@@ -118,30 +124,6 @@ pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<
         }
     }
     Ok(result?.of_script(&tokens))
-}
-
-async fn send(
-    physical: &mut MySqlPhysical,
-    sql: &str,
-    values: Vec<Value>,
-    fetch: bool,
-    is_query: bool,
-) -> sqlx::Result<Outcome> {
-    let text = AssertSqlSafe(sql.to_owned()).into_sql_str();
-    if !is_query && values.is_empty() {
-        // The attempt also proves that the text is a single statement.
-        match physical.prepare(text.clone()).await {
-            Err(error) if errors::number(&error) == Some(errors::NOT_PREPARABLE) => {
-                return physical.collect(text, fetch).await;
-            }
-            result => result?,
-        }
-    }
-    let is_kept = physical.admit(sql, values.len()).await?;
-    if is_kept && physical.inner.cached_statements_size() > 0 {
-        physical.prepare(text.clone()).await?;
-    }
-    physical.run_prepared((text, &values), is_kept, fetch).await
 }
 
 /// Returns whether a transaction is open or `autocommit` is off. Otherwise a savepoint ends at once.
@@ -226,9 +208,12 @@ async fn calls_commit(physical: &mut MySqlPhysical, tokens: &[Token<'_>]) -> Res
         let sql = "SELECT routine_definition FROM information_schema.routines \
                    WHERE routine_type = 'PROCEDURE' AND routine_name = ? \
                    AND lower(routine_schema) = coalesce(?, lower(DATABASE()))";
-        let found = physical.inner.fetch_all(sqlx::query(sql).bind(name).bind(&schema)).await;
-        for row in found.map_err(|error| physical.failure(error, None))? {
-            let body = tokens::split(row.try_get_unchecked(0).unwrap_or_default(), SYNTAX);
+        let values = [name.into(), schema.clone().into()];
+        let found = physical.run_plain(sql.into_sql_str(), &values, true).await;
+        let found = found.map_err(|error| physical.failure(error, None))?.rows;
+        for row in 0..found.len() {
+            let definition = found.0.cell(row, 0).and_then(Cell::text).unwrap_or_default();
+            let body = tokens::split(definition, SYNTAX);
             if commits(&body) {
                 return Ok(true);
             }

@@ -1,0 +1,40 @@
+//! Tables with each kind of key, and with each kind of time.
+
+use chrono::{DateTime, NaiveDate, NaiveDateTime, TimeDelta, Utc};
+use doudou_rt::Table;
+use uuid::Uuid;
+
+#[derive(Debug, Table)]
+#[dd(unique(columns(site, slug)), unique(columns("site", "token")))]
+pub struct Page {
+    #[dd(pk(across_tenants))]
+    pub id: u64,
+    #[dd(tenant, collation = "utf8mb4_bin")]
+    pub site: String,
+    pub slug: String,
+    pub token: Uuid,
+    pub version: u32,
+    /// The column can hold a value that the field can't read.
+    #[dd(type = "int")]
+    pub level: u8,
+    #[dd(deleted)]
+    pub gone: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Table)]
+#[dd(shared)]
+pub struct Visit {
+    #[dd(pk)]
+    pub id: u32,
+    #[dd(index, type = "datetime(6)")]
+    pub began: NaiveDateTime,
+    pub day: Option<NaiveDate>,
+    #[dd(type = "timestamp(3)")]
+    pub stamped: Option<DateTime<Utc>>,
+    #[dd(type = "time(6)")]
+    pub length: TimeDelta,
+    pub remark: Option<String>,
+    #[dd(index, references(Visit.id))]
+    pub parent_id: Option<u32>,
+    pub a_name_as_long_as_the_server_allows_which_is_sixty_four_letters_: Option<NaiveDate>,
+}

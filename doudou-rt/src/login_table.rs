@@ -85,6 +85,15 @@ pub(crate) struct Row {
     pub(crate) remaining: Duration,
 }
 
+/// The fields of a [`Row`] in order, as [`Table::select_sql`] selects them.
+type Selected = (String, String, String, String, i64, i64);
+
+impl Row {
+    fn new((id, parent, account, detail, age, remaining): Selected) -> Self {
+        Self { id, parent, account, detail, age: duration(age), remaining: duration(remaining) }
+    }
+}
+
 #[derive(Clone)]
 pub(crate) struct Table(pub(crate) Db);
 
@@ -110,7 +119,7 @@ impl Table {
     }
 
     pub(crate) async fn find(&self, id: &str) -> db::Result<Option<Row>> {
-        Ok(self.find_all(&[id]).await?.pop())
+        Ok(self.0.query_by_key(&self.select_sql("own.id = ?"), id).await?.map(Row::new))
     }
 
     pub(crate) async fn find_all(&self, ids: &[&str]) -> db::Result<Vec<Row>> {
@@ -131,22 +140,19 @@ impl Table {
     }
 
     async fn select(&self, condition: &str, values: &[&str]) -> db::Result<Vec<Row>> {
+        let values: Vec<db::Bound> = values.iter().copied().map(Into::into).collect();
+        let rows = self.0.internal().query(&self.select_sql(condition), values).await?;
+        Ok(rows.into_iter().map(Row::new).collect())
+    }
+
+    /// Returns the query for the valid rows that meet a condition.
+    fn select_sql(&self, condition: &str) -> String {
         let (table, now) = self.sql();
-        let sql = format!(
+        format!(
             "SELECT own.id, own.parent, own.account, own.detail, {now} - own.created_at, \
              own.expires_at - {now} FROM {table} own LEFT JOIN {table} up ON up.id = own.parent \
              WHERE {condition} AND own.expires_at > {now} AND (own.parent = '' OR up.id IS NOT NULL)"
-        );
-        let values: Vec<db::Bound> = values.iter().copied().map(Into::into).collect();
-        let row = |(id, parent, account, detail, age, remaining)| Row {
-            id,
-            parent,
-            account,
-            detail,
-            age: duration(age),
-            remaining: duration(remaining),
-        };
-        Ok(self.0.internal().query(&sql, values).await?.into_iter().map(row).collect())
+        )
     }
 
     /// Replaces the detail and the lifetime of a row, if its detail is `old`.

@@ -121,6 +121,8 @@ settings! {
         "whether the pool sends TCP keepalives"),
     ("DB_PIPELINE", SWITCH, if cfg!(feature = "pipeline") { "true" } else { "false" }, PIPELINE: bool = switch,
         "whether statements to PostgreSQL share round trips"),
+    ("DB_BATCH_READS", SWITCH, "true", BATCH_READS: bool = switch,
+        "whether a busy pool batches the reads of several requests"),
     ("DB_SHARE_READS", SWITCH, "false", SHARE_READS: bool = switch,
         "whether a busy pool also batches the reads whose cost is not bounded"),
 }

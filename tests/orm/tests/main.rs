@@ -64,6 +64,7 @@ macro_rules! on_each_url {
 }
 
 mod basics;
+mod batches;
 mod cancellation;
 mod credentials;
 mod dates;
@@ -98,6 +99,7 @@ mod sync_log;
 mod tenants;
 mod triggers;
 mod trips;
+mod unprepared;
 mod upserts;
 mod views;
 mod warnings;

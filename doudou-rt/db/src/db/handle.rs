@@ -16,7 +16,7 @@ use super::accounts::Accounts;
 use super::checkout::{Checkout, Slot};
 use super::given_key::KeyTriggers;
 use super::session::Session;
-#[cfg(feature = "pipeline")]
+#[cfg(any(feature = "mysql", feature = "pipeline"))]
 use super::sharing::Lanes;
 use super::sync::running::Started;
 use super::table_set::TableSet;
@@ -68,7 +68,7 @@ pub(super) struct Shared {
     pub(super) options: Options,
     pub(super) uses_returning: bool,
     pub(super) assumes_edition: AtomicBool,
-    #[cfg(feature = "pipeline")]
+    #[cfg(any(feature = "mysql", feature = "pipeline"))]
     pub(super) lanes: Lanes,
     /// The tables whose upsert in one statement was refused, as for a rule or a missing right.
     pub(super) unmergeable: TableSet,
@@ -140,7 +140,7 @@ impl Db {
             options,
             uses_returning: true,
             assumes_edition: false.into(),
-            #[cfg(feature = "pipeline")]
+            #[cfg(any(feature = "mysql", feature = "pipeline"))]
             lanes: Lanes::default(),
             unmergeable: TableSet::default(),
             append_only: TableSet::default(),

@@ -26,7 +26,7 @@ mod row_source;
 mod scratch;
 mod session;
 mod shards;
-#[cfg(feature = "pipeline")]
+#[cfg(any(feature = "mysql", feature = "pipeline"))]
 mod sharing;
 mod sync;
 mod table_set;

@@ -6,7 +6,7 @@ use std::time::Instant;
 use super::checkout::Checkout;
 use super::handle::Db;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
-use super::replica::routing::Reading;
+use super::read::Reading;
 use super::session::Session;
 use crate::driver::{Access, Outcome, Script, Search, StoredCode};
 use crate::error::{Error, Result};
@@ -55,6 +55,21 @@ impl Db {
             rows => return rows,
         };
         Err(Box::pin(self.after_query(sql, error)).await)
+    }
+
+    /// Like [`query`](Self::query), for a read of doudou's own tables that a busy pool may batch.
+    ///
+    /// The SQL must be `SELECT … WHERE …`, with one `?` for a unique key in its condition.
+    #[doc(hidden)]
+    pub async fn query_by_key<R: Read>(&self, sql: &str, key: &str) -> Result<Option<R>> {
+        let db = self.internal();
+        #[cfg(feature = "mysql")]
+        if let Some(waiting) = db.join_lane_by_key(sql, key) {
+            let arguments = [key.into()];
+            let reading = Reading::Raw(sql, &arguments);
+            return Box::pin(db.read_in_lane("query", reading, waiting)).await?.first();
+        }
+        Ok(db.query(sql, (key,)).await?.pop())
     }
 
     /// Converts the failure to read the rows of a query, if it calls a function that may write.

@@ -3,21 +3,37 @@
 use std::sync::atomic::Ordering;
 
 use super::handle::Db;
-#[cfg(any(feature = "mysql", feature = "postgres"))]
-use super::replica::routing::Reading;
+use super::session::Session;
 use super::shards::ambiguous;
 use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
 use super::unintended::warn_if_long;
+use crate::driver::Outcome;
 use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
 use crate::sql::tree::{Rows, Select};
 use crate::sql::{Builder, Statement};
 use crate::table::{Keyed, Table as _};
-use crate::value::Fetched;
+use crate::value::{Bound, Fetched};
 
 pub(super) type Build<'a> = &'a (dyn Fn(&Builder) -> Result<Statement> + Sync);
+
+/// A query that can run on any connection.
+#[derive(Clone, Copy)]
+pub(super) enum Reading<'a> {
+    Typed(Build<'a>),
+    Raw(&'a str, &'a [Bound]),
+}
+
+impl Reading<'_> {
+    pub(super) async fn run(self, session: &mut Session<'_>) -> Result<Outcome> {
+        match self {
+            Self::Typed(build) => session.run(build(&session.builder)?, true).await,
+            Self::Raw(sql, values) => session.run_script(sql, values.to_vec(), true).await,
+        }
+    }
+}
 
 fn first_only(select: Select) -> Select {
     Select { limit: Some(select.limit.unwrap_or(1).min(1)), ..select }
@@ -169,7 +185,10 @@ impl Db {
 
     /// Runs a query that costs as much as `select`. If it would wait for a connection, it may share
     /// a round trip with others.
-    #[cfg_attr(not(feature = "pipeline"), expect(unused_variables, reason = "nothing is shared"))]
+    #[cfg_attr(
+        not(any(feature = "mysql", feature = "pipeline")),
+        expect(unused_variables, reason = "nothing is shared")
+    )]
     pub(super) async fn read_like(
         &self,
         select: Option<&Select>,
@@ -182,9 +201,9 @@ impl Db {
                 .await?
                 .rows);
         }
-        #[cfg(feature = "pipeline")]
+        #[cfg(any(feature = "mysql", feature = "pipeline"))]
         if let Some(waiting) = self.join_lane(select, build)? {
-            return Box::pin(self.read_in_lane(operation, build, waiting)).await;
+            return Box::pin(self.read_in_lane(operation, Reading::Typed(build), waiting)).await;
         }
         let mut session = self.session(operation).await?;
         let query = build(&session.builder)?;

@@ -1,6 +1,7 @@
 //! Batches concurrent reads of a busy connection pool into shared round trips.
 //!
-//! Only reads with a bounded cost are batched, unless `DB_SHARE_READS` is set.
+//! A pipeline batches the reads with a bounded cost, or all if `DB_SHARE_READS` is set. A connection
+//! that must merge its batch into one statement takes only reads by key.
 //!
 //! Reads with the same SQL text wait in one queue, a *lane*. A background task, a *trip*, gets a
 //! connection and runs a batch of them in one round trip, each with its own arguments and rows. The
@@ -27,18 +28,19 @@ use std::time::{Duration, Instant};
 
 use doudou_context::overload::{Flow, Resource, harmless};
 use doudou_context::recording;
-use sqlx::SqlStr;
+use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::checkout::Checkout;
 use super::handle::{Db, record_wait, record_wait_until};
-use super::read::Build;
+use super::read::{Build, Reading};
 use super::session::Session;
-use crate::driver::{Place, Pool};
+use crate::driver::{BatchedRead, Batching, Place, Pool};
 use crate::error::Result;
 use crate::sql::tree::Select;
 use crate::sql::{Builder, Effect, Statement};
+use crate::table::Shape;
 use crate::value::Fetched;
 
 /// The time after which a read in a slow batch also asks for a connection of its own, to run alone.
@@ -54,7 +56,8 @@ const QUICK: Duration = Duration::from_millis(5);
 /// The maximum number of times that a batch's task yields to the scheduler, so that more reads can
 /// join.
 const YIELDS: usize = 3;
-const MAX_READS: usize = 64;
+/// The value to which a quick batch refills [`Lanes::credit`].
+const CREDIT: usize = 64;
 /// All lanes are dropped when there are more than `MAX_LANES`. A read whose SQL is longer than
 /// `MAX_TEXT` bytes isn't batched.
 const MAX_LANES: usize = 256;
@@ -70,6 +73,7 @@ pub(super) struct Lanes {
 
 struct Lane {
     pool: Arc<Pool>,
+    max_reads: usize,
     credit: Arc<AtomicUsize>,
     queue: Mutex<Queue>,
 }
@@ -92,7 +96,7 @@ struct Queue {
 struct Read {
     number: u64,
     flow: Flow,
-    statement: Statement,
+    statement: BatchedRead,
     answer: oneshot::Sender<Answer>,
 }
 
@@ -155,7 +159,7 @@ impl Lane {
     fn note(&self, reads: usize, time: Duration) {
         let mut queue = lock(&self.queue);
         queue.seats = if time < PATIENCE / 2 {
-            queue.seats.max((reads * 2).min(MAX_READS) - 1)
+            queue.seats.max((reads * 2).min(self.max_reads) - 1)
         } else if time < PATIENCE {
             (reads - 1) / 2
         } else {
@@ -163,7 +167,7 @@ impl Lane {
         };
         queue.is_quick = time < QUICK;
         if queue.is_quick && reads > 1 {
-            self.credit.store(MAX_READS, Ordering::Relaxed);
+            self.credit.store(CREDIT, Ordering::Relaxed);
         }
     }
 
@@ -189,10 +193,10 @@ impl Lane {
                 break;
             }
         }
-        let outcomes = result.ok().and_then(Result::ok).unwrap_or_default();
-        self.note(answers.len(), if outcomes.is_empty() { MAX_TIME } else { start.elapsed() });
-        for (answer, outcome) in answers.into_iter().zip(outcomes) {
-            let _ = answer.send(Answer::Rows(outcome.rows, start));
+        let results = result.ok().and_then(Result::ok).flatten().unwrap_or_default();
+        self.note(answers.len(), if results.is_empty() { MAX_TIME } else { start.elapsed() });
+        for (answer, rows) in answers.into_iter().zip(results) {
+            let _ = answer.send(Answer::Rows(rows, start));
         }
     }
 }
@@ -288,19 +292,23 @@ impl Drop for Waiting {
 }
 
 impl Lanes {
-    fn spend_credit(&self) -> bool {
-        let spend = |credit: usize| credit.checked_sub(1);
-        self.credit.fetch_update(Ordering::Relaxed, Ordering::Relaxed, spend).is_ok()
+    fn has_credit(&self) -> bool {
+        self.credit.load(Ordering::Relaxed) > 0
     }
 
-    fn get(&self, text: &SqlStr, pool: &Arc<Pool>) -> Arc<Lane> {
+    fn spend_credit(&self) {
+        let spend = |credit: usize| credit.checked_sub(1);
+        let _ = self.credit.fetch_update(Ordering::Relaxed, Ordering::Relaxed, spend);
+    }
+
+    fn get(&self, text: &SqlStr, pool: &Arc<Pool>, max_reads: usize) -> Arc<Lane> {
         let mut lanes = lock(&self.by_text);
         if lanes.len() > MAX_LANES {
             lanes.clear();
         }
         Arc::clone(lanes.entry(text.clone()).or_insert_with(|| {
             let credit = Arc::clone(&self.credit);
-            Arc::new(Lane { pool: Arc::clone(pool), credit, queue: Mutex::default() })
+            Arc::new(Lane { pool: Arc::clone(pool), max_reads, credit, queue: Mutex::default() })
         }))
     }
 }
@@ -314,44 +322,76 @@ impl Db {
         build: Build<'_>,
     ) -> Result<Option<Waiting>> {
         let shared = &*self.0.shared;
-        if !shared.pool.source.shares_reads() {
-            return Ok(None);
-        }
-        let flow = Flow::current(self.tenant_id());
-        let is_bounded =
-            |select: &Select| select.is_bounded(self.tenant_id().and(select.rows.shape.tenant()));
-        // The pool's queue keeps a request that may write from overtaking an abandoned one.
-        if !shared.options.share_reads && (flow.writes() || !select.is_some_and(is_bounded)) {
-            return Ok(None);
-        }
-        let view = self.0.view.as_ref();
-        if !(shared.lanes.spend_credit() || shared.pool.is_exhausted())
-            || Pool::serves_background()
-            || !self.is_open_pool()
-            || view.is_some_and(|view| !view.settings.is_empty())
-        {
+        let Some((batching, flow)) = self.batching() else { return Ok(None) };
+        let tenant = |select: &Select| self.tenant_id().and(select.rows.shape.tenant());
+        let fits = if batching.merges {
+            select.is_some_and(|select| select.is_by_key(tenant(select)))
+        } else {
+            shared.options.share_reads
+                || select.is_some_and(|select| select.is_bounded(tenant(select)))
+        };
+        if !fits {
             return Ok(None);
         }
         let mut builder = shared.pool.source.builder();
-        builder.assume(view, &shared.tenant_tables);
-        let statement = build(&builder)?;
-        let text = statement.text.clone();
-        builder.can.check_size(text.as_str(), &statement.values)?;
+        builder.assume(self.0.view.as_ref(), &shared.tenant_tables);
+        let Statement { text, values, shape, effect, .. } = build(&builder)?;
+        builder.can.check_size(text.as_str(), &values)?;
         // Don't batch a query with a raw SQL subquery, which may have to run as the role of
         // `DB_TENANT_ROLE`.
-        if statement.effect != Effect::None
-            || builder.has_raw_query.load(Ordering::Relaxed)
-            || text.as_str().len() > MAX_TEXT
-        {
+        if effect != Effect::None || builder.has_raw_query.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        let lane = shared.lanes.get(&text, &shared.pool);
-        let table = statement.shape.name();
+        let statement = BatchedRead { text, values, shape: Some(shape) };
+        Ok(self.enter_lane(statement, builder, batching, flow))
+    }
+
+    /// Like [`Self::join_lane`], for [`Db::query_by_key`]. A pipeline takes no raw SQL.
+    pub(super) fn join_lane_by_key(&self, sql: &str, key: &str) -> Option<Waiting> {
+        let (batching, flow) = self.batching().filter(|(batching, _)| batching.merges)?;
+        let text = AssertSqlSafe(Arc::<str>::from(sql)).into_sql_str();
+        let statement = BatchedRead { text, values: vec![key.into()], shape: None };
+        self.enter_lane(statement, self.0.shared.pool.source.builder(), batching, flow)
+    }
+
+    /// Returns the limits of a batch and the caller's flow, if the caller's reads may join one now.
+    fn batching(&self) -> Option<(Batching, Flow)> {
+        let shared = &*self.0.shared;
+        let batching = shared.pool.source.batching().filter(|_| shared.options.batch_reads)?;
+        let is_busy = shared.lanes.has_credit() || shared.pool.is_exhausted();
+        let has_settings = self.0.view.as_ref().is_some_and(|view| !view.settings.is_empty());
+        if !is_busy || has_settings || Pool::serves_background() || !self.is_open_pool() {
+            return None;
+        }
+        let flow = Flow::current(self.tenant_id());
+        // The pool's queue keeps a request that may write from overtaking an abandoned one.
+        let includes_writers = shared.options.share_reads && !batching.merges;
+        if flow.writes() && !includes_writers {
+            return None;
+        }
+        Some((batching, flow))
+    }
+
+    fn enter_lane(
+        &self,
+        statement: BatchedRead,
+        builder: Builder,
+        batching: Batching,
+        flow: Flow,
+    ) -> Option<Waiting> {
+        let shared = &*self.0.shared;
+        shared.lanes.spend_credit();
+        let text = statement.text.clone();
+        if text.as_str().len() > MAX_TEXT {
+            return None;
+        }
+        let lane = shared.lanes.get(&text, &shared.pool, batching.max_reads);
+        let table = statement.shape.map_or("", Shape::name);
         let (sender, answer) = oneshot::channel();
         let mut queue = lock(&lane.queue);
         queue.closed_at.take_if(|time| time.elapsed() >= PAUSE);
         if queue.closed_at.is_some() || !queue.is_quick && !shared.pool.is_exhausted() {
-            return Ok(None);
+            return None;
         }
         queue.last_number += 1;
         let number = queue.last_number;
@@ -360,7 +400,7 @@ impl Db {
             queue.reads.push_back(Read { number, flow, statement, answer: sender });
         }
         lane.dispatch(queue);
-        Ok(Some(Waiting { lane, number, flow, answer, builder, table, text }))
+        Some(Waiting { lane, number, flow, answer, builder, table, text })
     }
 
     /// Reserves a connection for a read that has left its lane, with or without a pool slot.
@@ -384,7 +424,7 @@ impl Db {
     pub(super) async fn read_in_lane(
         &self,
         operation: &'static str,
-        build: Build<'_>,
+        reading: Reading<'_>,
         mut waiting: Waiting,
     ) -> Result<Fetched> {
         let shared = &*self.0.shared;
@@ -402,8 +442,7 @@ impl Db {
             Turn::Alone(session) => session,
         };
         let sent = Instant::now();
-        let query = build(&session.builder)?;
-        let rows = Box::pin(session.run(query, true)).await?.rows;
+        let rows = Box::pin(reading.run(&mut session)).await?.rows;
         waiting.lane.note(1, sent.elapsed());
         Ok(rows)
     }

@@ -262,8 +262,11 @@ impl Connection {
     }
 
     /// See [`PhysicalConnection::run_together`].
-    #[cfg(feature = "pipeline")]
-    pub(crate) async fn run_together(&mut self, reads: Vec<Statement>) -> Result<Vec<Outcome>> {
+    #[cfg(any(feature = "mysql", feature = "pipeline"))]
+    pub(crate) async fn run_together(
+        &mut self,
+        reads: Vec<super::BatchedRead>,
+    ) -> Result<Option<Vec<crate::value::Fetched>>> {
         self.attempt_keeping(false, true, |physical| physical.run_together(reads)).await
     }
 

@@ -19,10 +19,10 @@ mod running;
 
 pub(crate) use connection::{Connection, FollowUp};
 pub(crate) use physical::{
-    Access, Attempt, Cancel, Damage, Event, Failure, Outcome, PhysicalConnection, Script, Search,
-    Source, Step, StoredCode,
+    Access, Attempt, BatchedRead, Batching, Cancel, Damage, Event, Failure, Outcome,
+    PhysicalConnection, Script, Search, Source, Step, StoredCode,
 };
-#[cfg(feature = "pipeline")]
+#[cfg(any(feature = "mysql", feature = "pipeline"))]
 pub(crate) use pool::Place;
 pub(crate) use pool::Pool;
 pub use pool::in_background;

@@ -7,12 +7,15 @@ use std::time::Duration;
 use doudou_model::declared::TableName;
 use doudou_model::lexer::Syntax;
 use futures_util::future::BoxFuture;
+use sea_query::Value;
+use sqlx::SqlStr;
 use tokio::sync::Notify;
 
 use crate::error::{Error, Result};
 use crate::options::Isolation;
 use crate::sql::tokens::{self, Token};
 use crate::sql::{Builder, Statement};
+use crate::table::Shape;
 use crate::value::{Bound, Fetched};
 
 /// A database that connections can be opened to.
@@ -48,10 +51,9 @@ pub(crate) trait Source: Any + Send + Sync {
     /// Ends the source after its connections were closed.
     fn close(&self) -> BoxFuture<'_, ()>;
 
-    /// Returns whether its connections implement [`PhysicalConnection::run_together`].
-    #[cfg(feature = "pipeline")]
-    fn shares_reads(&self) -> bool {
-        false
+    /// Returns the limits of [`PhysicalConnection::run_together`], if its connections implement it.
+    fn batching(&self) -> Option<Batching> {
+        None
     }
 
     /// Returns whether the writers of a pool take turns, because the database has one write lock.
@@ -72,6 +74,22 @@ pub(crate) trait Source: Any + Send + Sync {
 
     /// Returns a query of the catalogue that finds such code, unless there can be none.
     fn search(&self, code: StoredCode<'_>) -> Option<Search>;
+}
+
+/// The reads that a connection can run in one round trip.
+#[derive(Clone, Copy)]
+pub(crate) struct Batching {
+    pub(crate) max_reads: usize,
+    /// Whether they become one statement. Each must then find at most one row, by a unique key.
+    pub(crate) merges: bool,
+}
+
+/// One read of a batch.
+pub(crate) struct BatchedRead {
+    pub(crate) text: SqlStr,
+    pub(crate) values: Vec<Value>,
+    /// The table, unless it is one of doudou's own.
+    pub(crate) shape: Option<&'static Shape>,
 }
 
 /// Code in the database through which a statement may write more than it reports.
@@ -115,10 +133,9 @@ pub(crate) trait PhysicalConnection: Any + Send {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome>;
 
     /// Runs reads with one text and without settings in one round trip, outside a transaction.
-    /// Returns an outcome for each, or none if they must run separately.
-    #[cfg(feature = "pipeline")]
-    fn run_together(&mut self, _reads: Vec<Statement>) -> Attempt<'_, Vec<Outcome>> {
-        Box::pin(async { Ok(Vec::new()) })
+    /// Returns the rows of each, or `None` if they must run separately.
+    fn run_together(&mut self, _reads: Vec<BatchedRead>) -> Attempt<'_, Option<Vec<Fetched>>> {
+        Box::pin(async { Ok(None) })
     }
 
     /// Runs raw SQL. It fails if the SQL would end a transaction or leaves one open.

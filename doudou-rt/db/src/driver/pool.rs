@@ -220,7 +220,7 @@ impl Pool {
     }
 
     /// Returns whether the caller is background work.
-    #[cfg(feature = "pipeline")]
+    #[cfg(any(feature = "mysql", feature = "pipeline"))]
     pub(crate) fn serves_background() -> bool {
         BACKGROUND.try_with(|()| ()).is_ok()
     }

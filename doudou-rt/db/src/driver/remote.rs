@@ -10,7 +10,7 @@ use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
-use super::physical::{Failure, PhysicalConnection, Search, Source, StoredCode};
+use super::physical::{Batching, Failure, PhysicalConnection, Search, Source, StoredCode};
 use super::pool::SLOW_LOGIN;
 use crate::error::{Error, Result};
 use crate::sql::Builder;
@@ -34,10 +34,9 @@ pub(crate) trait Server: Send + Sync + 'static {
     /// Identifies a session, also among those of other servers.
     type Identity: Clone + Send + Sync;
 
-    /// See [`Source::shares_reads`].
-    #[cfg(feature = "pipeline")]
-    fn shares_reads(&self) -> bool {
-        false
+    /// See [`Source::batching`].
+    fn batching(&self) -> Option<Batching> {
+        None
     }
 
     fn remote(&self) -> &Remote;
@@ -298,9 +297,8 @@ impl<S: Server> Source for Arc<S> {
         S::search(code)
     }
 
-    #[cfg(feature = "pipeline")]
-    fn shares_reads(&self) -> bool {
-        S::shares_reads(self)
+    fn batching(&self) -> Option<Batching> {
+        S::batching(self)
     }
 
     fn forget_statements(&self) {

@@ -81,6 +81,9 @@ pub struct Options {
     /// `DB_PIPELINE`: whether statements to PostgreSQL share round trips. It needs the feature
     /// `db-pipeline`. Default: `true` with that, unless the process has `DB_PIPELINE=false`.
     pub pipeline: bool,
+    /// `DB_BATCH_READS`: whether the reads of several requests share round trips while the pool is
+    /// busy. Default: `true`.
+    pub batch_reads: bool,
     /// `DB_SHARE_READS`: whether a pipeline batches all typed reads while the pool is busy, and not
     /// only those with a bounded cost. A slow read may then run twice. Default: `false`.
     pub share_reads: bool,
@@ -175,6 +178,7 @@ impl Options {
                 .filter(|time| !time.is_zero()),
             keepalives: declared::KEEPALIVES.read(values)?,
             pipeline,
+            batch_reads: declared::BATCH_READS.read(values)?,
             share_reads: declared::SHARE_READS.read(values)?,
             slow: millis(declared::SLOW_MS.read(values)?),
             sync: match declared::SYNC.read(values)? {

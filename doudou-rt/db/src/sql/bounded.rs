@@ -26,30 +26,55 @@ impl Select {
     /// Returns whether it reads one row by a unique key, or a short page straight from an index.
     /// `tenant` is the column that its handle compares.
     pub(crate) fn is_bounded(&self, tenant: Option<usize>) -> bool {
+        let is_bounded_by = |index| self.fixes_key(index, tenant) || self.is_page_of(index, tenant);
+        self.is_simple() && self.plain_indexes().any(is_bounded_by)
+    }
+
+    /// Returns whether it reads one row by a unique key, and only its condition decides which.
+    pub(crate) fn is_by_key(&self, tenant: Option<usize>) -> bool {
+        self.is_simple()
+            && self.offset == 0
+            && self.limit != Some(0)
+            && self.plain_indexes().any(|index| self.fixes_key(index, tenant))
+    }
+
+    /// Returns whether it reads the rows of one table, and only compares their columns with values.
+    fn is_simple(&self) -> bool {
         !self.rows.shape.table().is_view
             && matches!(self.projection, Projection::Row | Projection::Terms(_))
             && self.groups().is_none()
             && self.owners.is_none()
             && self.sorts.iter().all(|sort| sort.path.is_empty())
             && self.rows.node.only_compares(&|_, _| true)
-            && self.rows.shape.indexes().any(|index| self.is_bounded_by(index, tenant))
     }
 
-    fn is_bounded_by(&self, index: &Index, tenant: Option<usize>) -> bool {
-        let (shape, node) = (self.rows.shape, &self.rows.node);
-        let columns = || index.columns().filter_map(|name| shape.position(name));
-        if index.condition.is_some() || index.columns().count() < index.parts.len() {
-            return false;
-        }
+    /// Returns the table's indexes that cover all rows, and have no expression.
+    fn plain_indexes(&self) -> impl Iterator<Item = &Index> {
+        let indexes = self.rows.shape.indexes();
+        indexes.filter(|index| {
+            index.condition.is_none() && index.columns().count() == index.parts.len()
+        })
+    }
+
+    /// Returns the number of leading columns of an index that must each equal a value.
+    fn fixed_columns(&self, index: &Index, tenant: Option<usize>) -> usize {
         let is_fixed = |column: &usize| {
-            tenant == Some(*column)
-                || !node
-                    .only_compares(&|own, operator| (own, operator) != (*column, BinOper::Equal))
+            let is_other = |own, operator| (own, operator) != (*column, BinOper::Equal);
+            tenant == Some(*column) || !self.rows.node.only_compares(&is_other)
         };
-        let fixed = columns().take_while(is_fixed).count();
-        if fixed == index.parts.len() && index.kind <= IndexKind::Unique {
-            return true;
-        }
+        let columns = index.columns().filter_map(|name| self.rows.shape.position(name));
+        columns.take_while(is_fixed).count()
+    }
+
+    fn fixes_key(&self, index: &Index, tenant: Option<usize>) -> bool {
+        index.kind <= IndexKind::Unique && self.fixed_columns(index, tenant) == index.parts.len()
+    }
+
+    fn is_page_of(&self, index: &Index, tenant: Option<usize>) -> bool {
+        let shape = self.rows.shape;
+        let node = &self.rows.node;
+        let columns = || index.columns().filter_map(|name| shape.position(name));
+        let fixed = self.fixed_columns(index, tenant);
         let Some(first) = self.sorts.first() else { return false };
         let mut rest = columns().zip(&index.parts).skip(fixed);
         let is_next = |sort: &Sort| {

@@ -1,7 +1,7 @@
 //! Turns untyped queries into SQL with bound values, using sea-query and a database's [`Dialect`].
 
 mod arithmetic;
-#[cfg(feature = "pipeline")]
+#[cfg(any(feature = "mysql", feature = "pipeline"))]
 mod bounded;
 mod builder;
 mod cache;

@@ -68,12 +68,14 @@ impl Process {
         }
     }
 
-    /// Runs a load on 32 connections.
+    /// Runs a load on 32 connections, or as many as `DOUDOU_CLIENTS` says.
     pub fn measure(&self, load: &str, seconds: u32) -> Result<Sample> {
         let used = || cpu::of_process(self.child.id()).unwrap_or_default().as_secs_f64();
+        let clients = std::env::var("DOUDOU_CLIENTS").unwrap_or_else(|_| "32".to_owned());
         let before = used();
         let output = Command::new("wrk")
-            .args(["-t1", "-c32", &format!("-d{seconds}s"), "--timeout", "30s", "-s", SCRIPT])
+            .args(["-t1", "-c", &clients, &format!("-d{seconds}s")])
+            .args(["--timeout", "30s", "-s", SCRIPT])
             .args([&format!("http://127.0.0.1:{}", self.port), "--", load])
             .output()
             .map_err(|error| format!("cannot run wrk (on Debian: apt-get install wrk): {error}"))?;

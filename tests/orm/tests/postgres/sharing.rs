@@ -16,6 +16,7 @@ use doudou_test_tables::tenants::{dao as desk, desk::Ticket};
 use futures_util::future::join_all;
 
 use super::{entrances, until_waiting};
+use crate::batches::{ROUNDS, read_many, until_shared};
 use crate::recording::recorded;
 use crate::start;
 
@@ -28,8 +29,6 @@ const SMALL: &[(&str, &str)] = &[
 ];
 const FAILING: u32 = 98;
 const SLOW: u32 = 99;
-/// Only fast reads are shared, so a loaded machine may need many rounds.
-const ROUNDS: usize = 500;
 
 /// A table whose reads are counted. One row fails, and one waits for a lock.
 const TEAMS: &str = "
@@ -42,20 +41,6 @@ const TEAMS: &str = "
     END $$;
     CREATE VIEW team AS SELECT id, name_of(id) AS name, NULL::int8 AS parent_id
     FROM generate_series(1, 99::int8) AS id";
-
-async fn read_many(db: &Db) {
-    let read = async |id| assert_eq!(db.get::<Team>(id).await.unwrap().name, id.to_string());
-    join_all((1..=20).map(read)).await;
-}
-
-async fn until_shared(counter: &Counter, twenty_reads: impl AsyncFn()) {
-    for _ in 0..ROUNDS {
-        if counter.during(twenty_reads()).await < 10 {
-            return;
-        }
-    }
-    panic!("no round trip was shared");
-}
 
 async fn reads(database: &Database) -> u64 {
     database.column("SELECT last_value::text FROM reads").await[0].parse().unwrap()
@@ -289,6 +274,17 @@ async fn by_default_only_reads_of_a_bounded_cost_are_shared() {
     }
     until_shared(&counter, async || read_many(&db).await).await;
     assert!(counter.during(is_shed(true, read_many(&db))).await >= 20);
+}
+
+#[tokio::test]
+async fn one_setting_turns_batches_off() {
+    needs!(Postgres);
+    let database = servers()[0].database("off").await;
+    let (_, counter) = with_defaults(&database).await;
+    let db = start(&counter.url, &[SMALL, &[("DB_BATCH_READS", "false")]].concat()).await.unwrap();
+    for _ in 0..8 {
+        assert!(counter.during(read_many(&db)).await >= 20);
+    }
 }
 
 #[tokio::test]

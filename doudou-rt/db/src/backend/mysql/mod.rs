@@ -1,6 +1,7 @@
 //! MySQL and MariaDB.
 
 mod admin;
+mod batch;
 mod clock;
 mod conversions;
 mod dialect;
@@ -104,6 +105,7 @@ pub(super) async fn open(target: &ConnectOptions, options: &Options) -> Result<A
         allows_unsafe_topology: options.allow_unsafe_topology,
         clock: clock.map(Arc::new),
         stamps,
+        is_vitess: variables.is_vitess,
     });
     Ok(Pool::new(Box::new(server), options.pool_size, options))
 }

@@ -17,18 +17,19 @@ use super::fence::Fence;
 use super::identity::{self, Identity};
 use super::server::Server;
 use super::session::{self, Variables};
-use super::{errors, position, raw_sql, state};
+use super::{batch, errors, position, raw_sql, state};
 use crate::driver::remote::{self, Activity, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
 use crate::driver::{
-    Attempt, Cancel, Failure, Outcome, PhysicalConnection, Prepared, Script, Step,
+    Attempt, BatchedRead, Cancel, Failure, Outcome, PhysicalConnection, Prepared, Script, Step,
     kill,
 };
 use crate::error::Error;
 use crate::options::Isolation;
 use crate::sql::Statement;
 use crate::table::Shape;
+use crate::value::Fetched;
 
 pub(super) struct MySqlPhysical {
     pub(super) inner: MySqlConnection,
@@ -180,6 +181,12 @@ impl PhysicalConnection for MySqlPhysical {
             let text = self.with_right_clock(&statement.text);
             let result = self.run_plain(text, &statement.values, fetch).await;
             result.map_err(|error| self.failure_of(&statement, error))
+        })
+    }
+
+    fn run_together(&mut self, reads: Vec<BatchedRead>) -> Attempt<'_, Option<Vec<Fetched>>> {
+        Box::pin(async move {
+            batch::run(self, &reads).await.map_err(|error| self.failure(error, reads[0].shape))
         })
     }
 

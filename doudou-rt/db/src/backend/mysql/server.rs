@@ -12,10 +12,10 @@ use super::fence::Fence;
 use super::hosts::{self, Address, Host};
 use super::identity::Identity;
 use super::physical::MySqlPhysical;
-use super::session;
+use super::{batch, session};
 use crate::driver::remote::{self, Kill, Refusal, Remote, Sighting, Tenure};
 use crate::driver::role::Role;
-use crate::driver::{Search, StoredCode};
+use crate::driver::{Batching, Search, StoredCode};
 
 pub(super) struct Server {
     pub(super) remote: Remote,
@@ -26,6 +26,7 @@ pub(super) struct Server {
     pub(super) clock: Option<Arc<Clock>>,
     /// `None` unless the clock is wrong.
     pub(super) stamps: Option<Stamps>,
+    pub(super) is_vitess: bool,
 }
 
 impl Server {
@@ -38,6 +39,11 @@ impl Server {
 impl remote::Server for Server {
     type PhysicalConnection = MySqlPhysical;
     type Identity = Identity;
+
+    fn batching(&self) -> Option<Batching> {
+        // Vitess sends a read by key to one shard, but might send a merged one to all.
+        (!self.is_vitess).then_some(Batching { max_reads: batch::MAX_READS, merges: true })
+    }
 
     fn remote(&self) -> &Remote {
         &self.remote

@@ -45,6 +45,8 @@ use crate::error::{Error, Index};
 use crate::options::Isolation;
 use crate::sql::{Effect, Statement};
 use crate::table::Shape;
+#[cfg(feature = "pipeline")]
+use crate::{driver::BatchedRead, value::Fetched};
 
 const SET_GUARD: &str = "SAVEPOINT doudou_0";
 const RELEASE_GUARD: &str = "RELEASE doudou_0";
@@ -411,14 +413,16 @@ impl PhysicalConnection for PostgresPhysical {
     }
 
     #[cfg(feature = "pipeline")]
-    fn run_together(&mut self, reads: Vec<Statement>) -> Attempt<'_, Vec<Outcome>> {
+    fn run_together(&mut self, reads: Vec<BatchedRead>) -> Attempt<'_, Option<Vec<Fetched>>> {
         Box::pin(async move {
             if self.prelude.is_some() {
-                return Ok(Vec::new());
+                return Ok(None);
             }
-            let requests = Vec::from_iter(reads.into_iter().map(|read| Request::new(read, true)));
+            let requests: Vec<_> = reads.into_iter().map(Request::from).collect();
             self.wants_identity = true;
-            self.execute_all(&requests).await.map_err(|error| self.failure(error, None))
+            let outcomes =
+                self.execute_all(&requests).await.map_err(|error| self.failure(error, None))?;
+            Ok(Some(outcomes.into_iter().map(|outcome| outcome.rows).collect()))
         })
     }
 

@@ -3,6 +3,7 @@
 use sea_query::Value;
 use sqlx::SqlStr;
 
+use crate::driver::BatchedRead;
 use crate::error::Index;
 use crate::sql::{Effect, Settings, Statement};
 use crate::table::Shape;
@@ -21,6 +22,21 @@ pub(super) struct Request {
     /// affected.
     pub(super) conflict: Option<Index>,
     pub(super) settings: Settings,
+}
+
+impl From<BatchedRead> for Request {
+    fn from(BatchedRead { text, values, shape }: BatchedRead) -> Self {
+        Self {
+            text,
+            values,
+            fetch: true,
+            is_simple: false,
+            effect: Effect::None,
+            shape,
+            conflict: None,
+            settings: Settings::new(),
+        }
+    }
 }
 
 impl Request {

@@ -16,6 +16,8 @@ use sqlx::{AssertSqlSafe, Executor as _, PgConnection, Row as _};
 use super::physical::PostgresPhysical;
 use super::rows::RawRows;
 use super::{settings, stored};
+#[cfg(feature = "pipeline")]
+use crate::driver::Batching;
 use crate::driver::remote::{self, Activity, Kill, Refusal, Remote, SessionId, Sighting, Tenure};
 use crate::driver::role::Role;
 use crate::driver::{Search, StoredCode};
@@ -169,8 +171,10 @@ impl remote::Server for Server {
     type Identity = Identity;
 
     #[cfg(feature = "pipeline")]
-    fn shares_reads(&self) -> bool {
-        self.target.wants_shared_socket && !self.has_prelude.load(Ordering::Relaxed)
+    fn batching(&self) -> Option<Batching> {
+        let can_batch =
+            self.target.wants_shared_socket && !self.has_prelude.load(Ordering::Relaxed);
+        can_batch.then_some(Batching { max_reads: 64, merges: false })
     }
 
     fn remote(&self) -> &Remote {

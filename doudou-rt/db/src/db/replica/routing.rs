@@ -11,7 +11,7 @@ use futures_util::future::BoxFuture;
 use crate::backend;
 use crate::db::checkout::Checkout;
 use crate::db::handle::{Db, record_wait};
-use crate::db::read::Build;
+use crate::db::read::Reading;
 use crate::db::session::Session;
 use crate::driver::Outcome;
 use crate::driver::errors::warn_once;
@@ -20,20 +20,12 @@ use crate::error::{Error, Result};
 use crate::metrics::METRICS;
 use crate::options::Options;
 use crate::sql::{Effect, Use, View};
-use crate::value::Bound;
 
 /// The longest wait of a read for a replica that has nearly caught up.
 const PATIENCE: Duration = Duration::from_millis(25);
 /// The same for a job that has not written. It needs all commits before its start, so it would
 /// rarely find a replica otherwise.
 const JOB_PATIENCE: Duration = Duration::from_secs(1);
-
-/// A read that can run on any server.
-#[derive(Clone, Copy)]
-pub(in crate::db) enum Reading<'a> {
-    Typed(Build<'a>),
-    Raw(&'a str, &'a [Bound]),
-}
 
 impl Db {
     /// Starts to use the servers of `DB_REPLICAS`. The box keeps it from being compiled with every
@@ -119,10 +111,7 @@ impl Db {
             }
         }
         let mut session = self.session(operation).await?;
-        let outcome = match reading {
-            Reading::Typed(build) => session.run(build(&session.builder)?, true).await?,
-            Reading::Raw(sql, values) => session.run_script(sql, values.to_vec(), true).await?,
-        };
+        let outcome = reading.run(&mut session).await?;
         history.add(self.identity());
         METRICS.replicas.count_read("primary");
         if let Some((name, error @ (Error::Schema(_) | Error::Other(_)))) = failure {

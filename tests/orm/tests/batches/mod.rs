@@ -1,0 +1,159 @@
+//! Reads by key that share one statement on MySQL and MariaDB.
+
+mod history;
+
+use std::time::Duration;
+
+use doudou_context::recording::Kind;
+use doudou_db::{Db, Error};
+use doudou_rt::logins::Sessions;
+use doudou_test_support::counter::Counter;
+use doudou_test_support::fails;
+use doudou_test_support::mysql_server::{Database, TestServer, servers};
+use doudou_test_tables::dao::{self, team};
+use doudou_test_tables::domain::Team;
+use futures_util::future::join_all;
+
+use crate::recording::recorded;
+use crate::start;
+
+/// Batches grow only while reads are fast, so a loaded machine may need many rounds.
+pub(crate) const ROUNDS: usize = 500;
+
+/// Reads the teams 1 to 20 at once. The name of each must be its id.
+pub(crate) async fn read_many(db: &Db) {
+    let read = async |id| assert_eq!(db.get::<Team>(id).await.unwrap().name, id.to_string());
+    join_all((1..=20).map(read)).await;
+}
+
+pub(crate) async fn until_shared(counter: &Counter, twenty_reads: impl AsyncFn()) {
+    for _ in 0..ROUNDS {
+        if counter.during(twenty_reads()).await < 10 {
+            return;
+        }
+    }
+    panic!("no round trip was shared");
+}
+
+/// Twenty teams, and a pool of one connection whose round trips are counted.
+pub(crate) struct Teams {
+    pub(crate) db: Db,
+    pub(crate) counter: Counter,
+    database: Database,
+}
+
+impl Teams {
+    pub(crate) async fn on(server: &'static TestServer) -> Self {
+        let database = server.database("batches").await;
+        let counter = Counter::new(&database.url).await;
+        let db = start(&counter.url, &[("DB_POOL_SIZE", "1")]).await.unwrap();
+        db.insert_many((1..=20).map(|id| team::New { name: id.to_string() })).await.unwrap();
+        Self { db, counter, database }
+    }
+}
+
+#[tokio::test]
+async fn only_reads_of_one_row_by_a_key_are_merged() {
+    for server in servers() {
+        let Teams { db, counter, .. } = &Teams::on(server).await;
+        for (query, expected, is_merged) in [
+            (team::ID.eq(7).limit(5), &[7][..], true),
+            (team::NAME.eq("7").and(team::ID.gt(7)).limit(5), &[], true),
+            (team::ID.eq(7).limit(0), &[], false),
+            (team::ID.eq(7).limit(5).offset(1), &[], false),
+            (team::ID.gt(18).limit(5), &[19, 20], false),
+        ] {
+            let query = query.select(team::ID);
+            let list = async |_| assert_eq!(db.list(query.clone()).await.unwrap(), expected);
+            let twenty = async || _ = join_all((0..20).map(&list)).await;
+            if is_merged {
+                until_shared(counter, twenty).await;
+                continue;
+            }
+            for _ in 0..8 {
+                assert!(counter.during(twenty()).await >= 20, "{query:?}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_key_that_fails_or_has_several_rows_harms_no_other_read() {
+    for server in servers() {
+        let Teams { db, counter, database } = &Teams::on(server).await;
+        let index = "SELECT index_name FROM information_schema.statistics \
+                     WHERE table_schema = DATABASE() AND table_name = 'team' AND column_name = 'name'";
+        let index = database.column(index).await.remove(0);
+        let drift = format!(
+            "ALTER TABLE team DROP INDEX {index}, MODIFY name varchar(9) CHARACTER SET latin1; \
+             INSERT INTO team (id, name) VALUES (21, 'twin'), (22, 'twin')"
+        );
+        database.run(&drift).await.unwrap();
+        let id_of = async |name: &str| db.one(team::NAME.eq(name).select(team::ID)).await;
+        let read = async |id: u32| assert_eq!(id_of(&id.to_string()).await.unwrap(), id);
+        let twenty = async || _ = join_all((1..=20).map(&read)).await;
+
+        until_shared(counter, twenty).await;
+        let ((), twin, ()) = tokio::join!(twenty(), id_of("twin"), twenty());
+        assert_eq!(twin.unwrap(), 21);
+
+        until_shared(counter, twenty).await;
+        let refused = async { fails!(id_of("🙂"), Error::Invalid { .. }) };
+        tokio::join!(twenty(), refused, twenty());
+    }
+}
+
+#[tokio::test]
+async fn batches_of_any_size_need_four_prepared_statements() {
+    for server in servers() {
+        let Teams { db, counter, .. } = &Teams::on(server).await;
+        let prepared = async || {
+            let sql =
+                "SHOW STATUS WHERE Variable_name IN ('Com_stmt_prepare', 'Com_stmt_reprepare')";
+            let counts = db.query::<(String, u64)>(sql, ()).await.unwrap();
+            // The server prepares a statement again once it knows the signs of its arguments.
+            counts[0].1 - counts[1].1
+        };
+        db.get::<Team>(1).await.unwrap();
+        let before = prepared().await;
+        until_shared(counter, async || read_many(db).await).await;
+        for reads in 2..80 {
+            join_all((0..reads).map(async |_| db.get::<Team>(1).await.unwrap())).await;
+        }
+        assert!(prepared().await <= before + 4);
+    }
+}
+
+#[tokio::test]
+async fn each_merged_read_is_recorded_with_its_own_sql() {
+    for server in servers() {
+        let Teams { db, counter, .. } = &Teams::on(server).await;
+        until_shared(counter, async || {
+            let entry = recorded(read_many(db)).await;
+            let statements = entry.spans.iter().filter(|span| span.kind == Kind::Statement);
+            let own = statements.filter(|span| entry.text(span.text).ends_with("WHERE `id` = ?"));
+            // A read that leaves a slow batch has two.
+            assert!(own.count() >= 20);
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn tokens_are_looked_up_together() {
+    for server in servers() {
+        let Teams { db, counter, .. } = &Teams::on(server).await;
+        db.sync(dao::TABLES.with_logins()).await.unwrap();
+        let sessions = Sessions::from_values(db, "shop", |team: &Team| (team.id, ""), []).unwrap();
+        let issue = async |id, lifetime| sessions.single_use(id, "reset", lifetime).await.unwrap();
+        let valid = join_all((1..=20).map(|id| issue(id, Duration::from_hours(1)))).await;
+        let expired = issue(1, Duration::ZERO).await;
+
+        let refuse = async |_| {
+            assert_eq!(sessions.redeem(&expired, "reset").await.unwrap_err().status(), 401);
+        };
+        until_shared(counter, async || _ = join_all((0..20).map(&refuse)).await).await;
+        let accounts = join_all(valid.iter().map(|token| sessions.redeem(token, "reset"))).await;
+        assert!(accounts.into_iter().map(|account| account.unwrap().id).eq(1..=20));
+    }
+}

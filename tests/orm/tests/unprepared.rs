@@ -1,0 +1,73 @@
+//! A new instance on a MySQL or MariaDB server that has no prepared statement left.
+
+use doudou_db::{Db, Error};
+use doudou_test_support::mysql_server::{self, TestServer};
+use doudou_test_support::numbers::Numbers;
+use doudou_test_support::{fails, needs};
+use doudou_test_tables::dao::{self, sample};
+use doudou_test_tables::domain::Sample;
+
+use crate::batches::{Teams, read_many, until_shared};
+use crate::start;
+
+const FULL: &[&str] = &["--max-prepared-stmt-count=0"];
+
+#[tokio::test]
+async fn a_full_mysql_still_serves() {
+    needs!(MySql);
+    check(Box::leak(Box::new(mysql_server::private_mysql("-full-mysql", FULL)))).await;
+}
+
+#[tokio::test]
+async fn a_full_mariadb_still_serves() {
+    needs!(MariaDb);
+    check(Box::leak(Box::new(mysql_server::private("-full-mariadb", FULL, &[])))).await;
+}
+
+async fn check(server: &'static TestServer) {
+    let database = server.database("full").await;
+    let db = start(&database.url, &[("DB_POOL_SIZE", "1")]).await.unwrap();
+    db.sync(dao::TABLES.with_logins()).await.unwrap();
+    crate::basics::operations::writes(db.clone()).await;
+    crate::dates::check_values(server).await;
+    let teams = Teams::on(server).await;
+    until_shared(&teams.counter, async || read_many(&teams.db).await).await;
+
+    floats_keep_their_digits(&db).await;
+    for mode in ["NO_BACKSLASH_ESCAPES,ANSI_QUOTES", ""] {
+        let session = db.connection().await.unwrap();
+        session.execute("SET sql_mode = ?", (mode,)).await.unwrap();
+        arguments_stay_values(&session).await;
+    }
+    fails!(db.execute("DO 1; DELETE FROM sample", ()), Error::Other(_), "max_prepared_stmt_count");
+    assert_eq!(db.count(sample::all()).await.unwrap(), 1);
+    database.run("CREATE PROCEDURE twice(n int) SELECT 2 * n").await.unwrap();
+    let call = db.transaction(async |db| db.query::<i64>("CALL twice(?)", (4,)).await);
+    assert_eq!(call.await.unwrap(), [8]);
+
+    database.run("SET GLOBAL max_prepared_stmt_count = 100").await.unwrap();
+    assert_eq!(db.query::<f32>("SELECT single FROM sample", ()).await.unwrap(), [1.234_567_8]);
+}
+
+async fn floats_keep_their_digits(db: &Db) {
+    let sample = Sample { single: 1.234_567_8, double: 0.1 + 0.2, ..Sample::default() };
+    let stored = db.insert(&sample).await.unwrap();
+    assert_eq!((stored.single, stored.double), (sample.single, sample.double));
+    let rounded = db.query::<f32>("SELECT single FROM sample", ());
+    fails!(rounded, Error::Decode { .. }, "max_prepared_stmt_count");
+}
+
+async fn arguments_stay_values(db: &Db) {
+    const PIECES: [&str; 12] = ["'", "\"", "\\", "?", ";", "-- ", "/*", "\0", "\n", "🙂", "é", "7"];
+    let mut random = Numbers(0);
+    for _ in 0..100 {
+        let length = random.next(6);
+        let text: String = (0..length).map(|_| PIECES[random.next(PIECES.len())]).collect();
+        let bytes = random.bytes(length);
+        let number = random.next(9) as i64 - 4;
+        let sql = "SELECT?, ?, 0--?, '?' /* ? */ LIMIT?";
+        let echo = db.query(sql, (&text, bytes.clone(), number, 1));
+        let echo: Vec<(String, Vec<u8>, i64, char)> = echo.await.unwrap();
+        assert_eq!(echo, [(text, bytes, number, '?')]);
+    }
+}

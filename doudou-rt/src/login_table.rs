@@ -119,7 +119,7 @@ impl Table {
     }
 
     pub(crate) async fn find(&self, id: &str) -> db::Result<Option<Row>> {
-        Ok(self.0.query_by_key(&self.select_sql("own.id = ?"), id).await?.map(Row::new))
+        Ok(self.0.query_by_id(&self.select_sql("own.id = ?"), id).await?.map(Row::new))
     }
 
     pub(crate) async fn find_all(&self, ids: &[&str]) -> db::Result<Vec<Row>> {

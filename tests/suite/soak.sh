@@ -92,7 +92,7 @@ soak() {
     pooler) DOUDOU_PRODUCTION=1 DOUDOU_CURRENT_POOLER=1 with_orm run_tests ;;
     mysql-*)
         [[ -x $cache/$1/bin/mysqld ]] || conda_install "$cache/$1" "mysql-server=$database"
-        DOUDOU_MYSQLD=$cache/$1/bin/mysqld run_tests orm read_back:: single_statements::
+        DOUDOU_MYSQLD=$cache/$1/bin/mysqld run_tests orm batches:: dates:: read_back:: single_statements:: unprepared::
         ;;
     # The skipped tests use MERGE, which came with version 15.
     postgres-14) on_postgres 14 --skip tenants::service:: ;;

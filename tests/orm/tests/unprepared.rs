@@ -1,6 +1,6 @@
 //! A new instance on a MySQL or MariaDB server that has no prepared statement left.
 
-use doudou_db::{Db, Error};
+use doudou_db::{Db, Error, Filter};
 use doudou_test_support::mysql_server::{self, TestServer};
 use doudou_test_support::numbers::Numbers;
 use doudou_test_support::{fails, needs};
@@ -34,6 +34,7 @@ async fn check(server: &'static TestServer) {
     until_shared(&teams.counter, async || read_many(&teams.db).await).await;
 
     floats_keep_their_digits(&db).await;
+    decimals_are_exact_or_refused(&db).await;
     for mode in ["NO_BACKSLASH_ESCAPES,ANSI_QUOTES", ""] {
         let session = db.connection().await.unwrap();
         session.execute("SET sql_mode = ?", (mode,)).await.unwrap();
@@ -47,6 +48,11 @@ async fn check(server: &'static TestServer) {
 
     database.run("SET GLOBAL max_prepared_stmt_count = 100").await.unwrap();
     assert_eq!(db.query::<f32>("SELECT single FROM sample", ()).await.unwrap(), [1.234_567_8]);
+
+    // The conversion of floats must not turn an enum into its position.
+    let drift = "UPDATE sample SET single = 1; ALTER TABLE sample MODIFY single enum('7.5')";
+    database.run(drift).await.unwrap();
+    assert_eq!(db.list(sample::all().select(sample::SINGLE)).await.unwrap(), [7.5]);
 }
 
 async fn floats_keep_their_digits(db: &Db) {
@@ -55,6 +61,16 @@ async fn floats_keep_their_digits(db: &Db) {
     assert_eq!((stored.single, stored.double), (sample.single, sample.double));
     let rounded = db.query::<f32>("SELECT single FROM sample", ());
     fails!(rounded, Error::Decode { .. }, "max_prepared_stmt_count");
+}
+
+async fn decimals_are_exact_or_refused(db: &Db) {
+    let cent = rust_decimal::Decimal::new(1, 2);
+    db.update_where(sample::PRICE.lt(cent), sample::PRICE.increase(cent)).await.unwrap();
+    assert_eq!(db.count(sample::PRICE.eq(cent)).await.unwrap(), 1);
+    let write = db.execute("UPDATE sample SET price = price + ?", (cent,));
+    fails!(write, Error::Other(_), "max_prepared_stmt_count");
+    let filter = Filter::<Sample>::raw("price * ? > 0", (cent,));
+    fails!(db.count(filter), Error::Other(_), "max_prepared_stmt_count");
 }
 
 async fn arguments_stay_values(db: &Db) {

@@ -59,17 +59,17 @@ impl Db {
 
     /// Like [`query`](Self::query), for a read of doudou's own tables that a busy pool may batch.
     ///
-    /// The SQL must be `SELECT … WHERE …`, with one `?` for a unique key in its condition.
+    /// The SQL must be `SELECT … WHERE …`, with a condition that requires `id = ?` of a primary key.
     #[doc(hidden)]
-    pub async fn query_by_key<R: Read>(&self, sql: &str, key: &str) -> Result<Option<R>> {
+    pub async fn query_by_id<R: Read>(&self, sql: &str, id: &str) -> Result<Option<R>> {
         let db = self.internal();
         #[cfg(feature = "mysql")]
-        if let Some(waiting) = db.join_lane_by_key(sql, key) {
-            let arguments = [key.into()];
+        if let Some(waiting) = db.join_lane_by_id(sql, id) {
+            let arguments = [id.into()];
             let reading = Reading::Raw(sql, &arguments);
             return Box::pin(db.read_in_lane("query", reading, waiting)).await?.first();
         }
-        Ok(db.query(sql, (key,)).await?.pop())
+        Ok(db.query(sql, (id,)).await?.pop())
     }
 
     /// Converts the failure to read the rows of a query, if it calls a function that may write.

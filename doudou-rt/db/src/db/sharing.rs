@@ -324,8 +324,11 @@ impl Db {
         let shared = &*self.0.shared;
         let Some((batching, flow)) = self.batching() else { return Ok(None) };
         let tenant = |select: &Select| self.tenant_id().and(select.rows.shape.tenant());
+        let mut builder = shared.pool.source.builder();
+        let mut key = None;
         let fits = if batching.merges {
-            select.is_some_and(|select| select.is_by_key(tenant(select)))
+            key = select.and_then(|select| select.unique_key(tenant(select), &builder));
+            key.is_some()
         } else {
             shared.options.share_reads
                 || select.is_some_and(|select| select.is_bounded(tenant(select)))
@@ -333,7 +336,6 @@ impl Db {
         if !fits {
             return Ok(None);
         }
-        let mut builder = shared.pool.source.builder();
         builder.assume(self.0.view.as_ref(), &shared.tenant_tables);
         let Statement { text, values, shape, effect, .. } = build(&builder)?;
         builder.can.check_size(text.as_str(), &values)?;
@@ -342,15 +344,16 @@ impl Db {
         if effect != Effect::None || builder.has_raw_query.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        let statement = BatchedRead { text, values, shape: Some(shape) };
+        let statement =
+            BatchedRead { text, values, shape: Some(shape), key: key.unwrap_or_default() };
         Ok(self.enter_lane(statement, builder, batching, flow))
     }
 
-    /// Like [`Self::join_lane`], for [`Db::query_by_key`]. A pipeline takes no raw SQL.
-    pub(super) fn join_lane_by_key(&self, sql: &str, key: &str) -> Option<Waiting> {
+    /// Like [`Self::join_lane`], for [`Db::query_by_id`]. A pipeline takes no raw SQL.
+    pub(super) fn join_lane_by_id(&self, sql: &str, id: &str) -> Option<Waiting> {
         let (batching, flow) = self.batching().filter(|(batching, _)| batching.merges)?;
         let text = AssertSqlSafe(Arc::<str>::from(sql)).into_sql_str();
-        let statement = BatchedRead { text, values: vec![key.into()], shape: None };
+        let statement = BatchedRead { text, values: vec![id.into()], shape: None, key: vec!["id"] };
         self.enter_lane(statement, self.0.shared.pool.source.builder(), batching, flow)
     }
 

@@ -90,6 +90,8 @@ pub(crate) struct BatchedRead {
     pub(crate) values: Vec<Value>,
     /// The table, unless it is one of doudou's own.
     pub(crate) shape: Option<&'static Shape>,
+    /// If the batch is merged, the columns of a unique key. The condition requires `column = ?` of each.
+    pub(crate) key: Vec<&'static str>,
 }
 
 /// Code in the database through which a statement may write more than it reports.

@@ -3,7 +3,9 @@
 use doudou_model::declared::{Index, IndexKind};
 use sea_query::BinOper;
 
+use super::builder::Builder;
 use super::tree::{Node, Projection, Right, Select, Sort, Term};
+use crate::table::Type;
 
 /// The largest bounded page. A cursor's page of 100 rows reads one more.
 const MAX_ROWS: u64 = 101;
@@ -30,12 +32,27 @@ impl Select {
         self.is_simple() && self.plain_indexes().any(is_bounded_by)
     }
 
-    /// Returns whether it reads one row by a unique key, and only its condition decides which.
-    pub(crate) fn is_by_key(&self, tenant: Option<usize>) -> bool {
-        self.is_simple()
-            && self.offset == 0
-            && self.limit != Some(0)
-            && self.plain_indexes().any(|index| self.fixes_key(index, tenant))
+    /// Returns the columns of the unique key by which it reads one row, if each is compared with a
+    /// bare argument, and only the condition decides whether the row is returned.
+    pub(crate) fn unique_key(
+        &self,
+        tenant: Option<usize>,
+        builder: &Builder,
+    ) -> Option<Vec<&'static str>> {
+        if !self.is_simple() || self.offset > 0 || self.limit == Some(0) {
+            return None;
+        }
+        let shape = self.rows.shape;
+        let index = self.plain_indexes().find(|index| self.fixes_key(index, tenant))?;
+        let layout = builder.layout(shape);
+        let is_converted = |column: usize| {
+            let form = &layout.forms[column];
+            form.view.is_some() || matches!(form.compared, Type::Decimal { .. })
+        };
+        if index.columns().filter_map(|name| shape.position(name)).any(is_converted) {
+            return None;
+        }
+        Some(index.columns().collect())
     }
 
     /// Returns whether it reads the rows of one table, and only compares their columns with values.
@@ -49,7 +66,7 @@ impl Select {
     }
 
     /// Returns the table's indexes that cover all rows, and have no expression.
-    fn plain_indexes(&self) -> impl Iterator<Item = &Index> {
+    fn plain_indexes(&self) -> impl Iterator<Item = &'static Index> {
         let indexes = self.rows.shape.indexes();
         indexes.filter(|index| {
             index.condition.is_none() && index.columns().count() == index.parts.len()

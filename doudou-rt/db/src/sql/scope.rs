@@ -108,7 +108,7 @@ impl Scope<'_> {
     }
 
     /// Returns a value of a column as an item of a final result. It may have an alias.
-    pub(super) fn output_of(&self, column: usize, value: Expr) -> Expr {
+    fn output_of(&self, column: usize, value: Expr) -> Expr {
         let value = self.readable(column, value);
         let of_table = &self.layout.columns[..self.shape.columns().len()];
         match of_table.get(column).and_then(|column| self.dialect.conversion(column)) {
@@ -121,6 +121,16 @@ impl Scope<'_> {
 
     pub(super) fn output(&self, column: usize) -> Expr {
         self.output_of(column, self.column(column))
+    }
+
+    /// Like [`Self::output`], for the value of a group or its extreme.
+    pub(super) fn grouped_output(&self, term: Term) -> Result<Expr> {
+        let value = self.term(term)?;
+        // A view has another type than the column, for which the conversion is made.
+        if self.layout.forms[term.column].view.is_some() {
+            return Ok(self.readable(term.column, value));
+        }
+        Ok(self.output_of(term.column, value))
     }
 
     pub(super) fn row(&self) -> impl Iterator<Item = Expr> {

@@ -290,8 +290,8 @@ impl Builder {
                 for &term in terms {
                     query.expr(match term {
                         Term { column, function: None } if groups.is_none() => scope.output(column),
-                        Term { column, function: None | Some(Function::Min | Function::Max) } => {
-                            scope.output_of(column, scope.term(term)?)
+                        Term { function: None | Some(Function::Min | Function::Max), .. } => {
+                            scope.grouped_output(term)?
                         }
                         _ => scope.term(term)?,
                     });

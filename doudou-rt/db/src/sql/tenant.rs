@@ -395,6 +395,9 @@ impl Scope<'_> {
         }
         let mut values = values.to_vec();
         let sql = self.builder.bind_tenant(sql, &mut values, &tables, Some(self.shape))?;
+        if values.iter().any(|value| matches!(value, Bound::Decimal(_))) {
+            self.builder.has_raw_decimal.store(true, Ordering::Relaxed);
+        }
         self.dialect.condition(&sql, &values, &self.builder.table(self.shape))
     }
 }

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use doudou_context::recording::Kind;
 use doudou_db::{Db, Error};
+use doudou_orm_tests::keyed::Page;
+use doudou_orm_tests::keyed_dao;
 use doudou_rt::logins::Sessions;
 use doudou_test_support::counter::Counter;
 use doudou_test_support::fails;
@@ -100,6 +102,37 @@ async fn a_key_that_fails_or_has_several_rows_harms_no_other_read() {
         until_shared(counter, twenty).await;
         let refused = async { fails!(id_of("🙂"), Error::Invalid { .. }) };
         tokio::join!(twenty(), refused, twenty());
+    }
+}
+
+#[tokio::test]
+async fn a_batch_scans_no_index_of_a_large_tenant() {
+    for server in servers() {
+        let Teams { db, counter, database } = &Teams::on(server).await;
+        db.sync(keyed_dao::TABLES).await.unwrap();
+        let fill = "ALTER TABLE page ADD INDEX (site), ADD INDEX (gone); \
+                    INSERT INTO page (id, site, slug, token, version, level, gone) \
+                    SELECT n, if(n % 2, 'large', n % 100), n, unhex(lpad(n, 32, '0')), 0, 0, false \
+                    FROM (SELECT row_number() OVER () AS n FROM team a, team b, team c) AS numbers; \
+                    ANALYZE TABLE page";
+        database.run(fill).await.unwrap();
+        let examined = async || {
+            let sql =
+                "SHOW STATUS WHERE Variable_name IN ('Handler_read_next', 'Handler_icp_attempts')";
+            let counts = db.query::<(String, u64)>(sql, ()).await.unwrap();
+            counts.iter().map(|(_, count)| count).sum::<u64>()
+        };
+        let large = db.tenant("large".to_owned());
+        let by_id = async |id: u64| large.get::<Page>(id).await.unwrap();
+        let by_slug =
+            async |id: u64| large.one(keyed_dao::page::SLUG.eq(id.to_string())).await.unwrap();
+        until_shared(counter, async || {
+            let before = examined().await;
+            join_all((1..20).step_by(2).map(&by_id)).await;
+            join_all((1..20).step_by(2).map(&by_slug)).await;
+            assert!(examined().await < before + 200, "{}", server.name);
+        })
+        .await;
     }
 }
 

@@ -4,12 +4,15 @@
 //!
 //! ```sql
 //! SELECT CONCAT((id = ? AND org = ?) IS TRUE, (id = ? AND org = ?) IS TRUE), title
-//! FROM book WHERE (id = ? AND org = ?) OR (id = ? AND org = ?) LIMIT 3
+//! FROM book WHERE (id = ?) OR (id = ?) LIMIT 3
 //! ```
 //!
 //! The first column has a digit for each read, so a row with `01` belongs to the second one alone.
 //! The server thus tests each read's whole condition, with its tenant and its soft delete, and under
-//! the collations of its columns. This module compares no keys.
+//! the collations of its columns.
+//!
+//! The `WHERE` has only the keys. With the whole conditions, MariaDB may choose the index of the
+//! tenant, and scan all its rows.
 
 use std::sync::Arc;
 
@@ -19,9 +22,10 @@ use sqlx::{AssertSqlSafe, SqlSafeStr as _, SqlStr};
 
 use super::physical::MySqlPhysical;
 use super::raw_sql::SYNTAX;
+use super::statements::Request;
 use crate::driver::BatchedRead;
 use crate::error::BoxError;
-use crate::sql::tokens::Kind;
+use crate::sql::tokens::{Kind, Token};
 use crate::value::{Cell, Fetched, ResultRows};
 
 /// The numbers of reads in a statement. Each needs a prepared statement of its own, so a batch is
@@ -35,81 +39,126 @@ pub(super) async fn run(
     physical: &mut MySqlPhysical,
     reads: &[BatchedRead],
 ) -> sqlx::Result<Option<Vec<Fetched>>> {
-    let Some(Merged { text, values }) = merge(reads) else { return Ok(None) };
+    let Some(query) = KeyQuery::of(&reads[0]) else { return Ok(None) };
+    let Some(size) = SIZES.into_iter().find(|size| *size >= reads.len()) else { return Ok(None) };
+    let text = physical.with_right_clock(&query.merged_text(size));
+    let values = query.merged_values(reads, size);
     if physical.check_size(text.as_str(), &values).is_err() {
         return Ok(None);
     }
-    let text = physical.with_right_clock(&text);
-    physical.make_room(&text, &values).await?;
-    let outcome = physical.run_plain(text, &values, true).await?;
-    Ok(distribute(outcome.rows, reads.len()))
+    let request = Request::query(text, &values);
+    physical.make_room(&request).await?;
+    let outcome = physical.run_plain(&request).await?;
+    Ok(query.distribute(outcome.rows, reads))
 }
 
 /// The parts of `SELECT {source} WHERE {condition}`. An order or a limit may follow, but neither
 /// matters for a single row.
-struct Clauses<'a> {
+struct KeyQuery<'a> {
     source: &'a str,
     condition: &'a str,
+    /// The number of placeholders in `condition`.
+    arguments: usize,
+    key: Vec<KeyTest<'a>>,
 }
 
-impl<'a> Clauses<'a> {
-    fn of(sql: &'a str) -> Option<Self> {
-        let sql = sql.strip_prefix("SELECT ")?;
-        let mut tokens = lexer::outermost(sql, SYNTAX);
-        let keyword = tokens.find(|token| token.is("WHERE"))?.range();
-        let end = tokens.find(|token| token.is("ORDER LIMIT")).map_or(sql.len(), |next| next.start);
-        Some(Self { source: sql[..keyword.start].trim(), condition: sql[keyword.end..end].trim() })
+/// The part of a condition that compares one column of the key, such as `own.id = ?`.
+struct KeyTest<'a> {
+    sql: &'a str,
+    /// The position of its value among those of a read.
+    argument: usize,
+}
+
+impl<'a> KeyTest<'a> {
+    fn find(column: &str, condition: &'a str, tokens: &[Token<'_>]) -> Option<Self> {
+        let is_column =
+            |token: &Token<'_>| token.name().is_some_and(|name| name.eq_ignore_ascii_case(column));
+        let at = tokens.array_windows().position(|[name, operator, value]| {
+            operator.is("=") && value.kind == Kind::Mark && is_column(name)
+        })?;
+        let start = match &tokens[..at] {
+            [.., table, dot] if dot.is(".") => table.start,
+            _ => tokens[at].start,
+        };
+        let sql = &condition[start..tokens[at + 2].range().end];
+        Some(Self { sql, argument: count_marks(&tokens[..at]) })
     }
 }
 
-struct Merged {
-    text: SqlStr,
-    values: Vec<Value>,
+fn count_marks(tokens: &[Token<'_>]) -> usize {
+    tokens.iter().filter(|token| token.kind == Kind::Mark).count()
 }
 
-fn merge(reads: &[BatchedRead]) -> Option<Merged> {
-    let size = SIZES.into_iter().find(|size| *size >= reads.len())?;
-    let Clauses { source, condition } = Clauses::of(reads.first()?.text.as_str())?;
-    if source.contains('?') {
-        return None;
-    }
-    let conditions = vec![condition; size];
-    // The limit bounds the result if the table lacks its unique index. It cuts off no result that
-    // `distribute` accepts.
-    let sql = format!(
-        "SELECT CONCAT(({matches}) IS TRUE) AS doudou_reads, {source} WHERE ({any}) LIMIT {limit}",
-        matches = conditions.join(") IS TRUE, ("),
-        any = conditions.join(") OR ("),
-        limit = size + 1,
-    );
-
-    let arguments = lexer::code(condition, SYNTAX).filter(|token| token.kind == Kind::Mark).count();
-    let mut values = Vec::with_capacity(2 * size * arguments);
-    for read in reads.iter().cycle().take(size) {
-        values.extend_from_slice(read.values.get(..arguments)?);
-    }
-    values.extend_from_within(..);
-    Some(Merged { text: AssertSqlSafe(Arc::<str>::from(sql)).into_sql_str(), values })
-}
-
-/// Returns the result of each read. Returns `None` if a read has several rows, because then their
-/// order and its limit matter, or if a row belongs to no read.
-fn distribute(batch: Fetched, reads: usize) -> Option<Vec<Fetched>> {
-    let mut row_of_read = vec![None; reads];
-    for row in 0..batch.len() {
-        let digits = batch.0.cell(row, 0).and_then(Cell::bytes).ok()?.get(..reads)?;
-        if !digits.contains(&b'1') {
+impl<'a> KeyQuery<'a> {
+    fn of(read: &'a BatchedRead) -> Option<Self> {
+        let sql = read.text.as_str().strip_prefix("SELECT ")?;
+        let mut outermost = lexer::outermost(sql, SYNTAX);
+        let keyword = outermost.find(|token| token.is("WHERE"))?.range();
+        let next_clause = outermost.find(|token| token.is("ORDER LIMIT"));
+        let source = sql[..keyword.start].trim();
+        let condition = sql[keyword.end..next_clause.map_or(sql.len(), |next| next.start)].trim();
+        if source.contains('?') {
             return None;
         }
-        for (own_row, digit) in row_of_read.iter_mut().zip(digits) {
-            if *digit == b'1' && own_row.replace(row).is_some() {
-                return None;
+        let tokens: Vec<_> = lexer::code(condition, SYNTAX).collect();
+        let key = read.key.iter().map(|column| KeyTest::find(column, condition, &tokens));
+        Some(Self {
+            source,
+            condition,
+            arguments: count_marks(&tokens),
+            key: key.collect::<Option<_>>()?,
+        })
+    }
+
+    fn merged_text(&self, size: usize) -> SqlStr {
+        let key = self.key.iter().map(|test| test.sql).collect::<Vec<_>>().join(" AND ");
+        // The limit bounds the result if the table lacks its unique index. It cuts off no result
+        // that `distribute` accepts.
+        let sql = format!(
+            "SELECT CONCAT(({conditions}) IS TRUE) AS doudou_reads, {source} WHERE ({keys}) LIMIT {limit}",
+            conditions = vec![self.condition; size].join(") IS TRUE, ("),
+            source = self.source,
+            keys = vec![key.as_str(); size].join(") OR ("),
+            limit = size + 1,
+        );
+        AssertSqlSafe(Arc::<str>::from(sql)).into_sql_str()
+    }
+
+    fn merged_values(&self, reads: &[BatchedRead], size: usize) -> Vec<Value> {
+        let padded = || reads.iter().cycle().take(size);
+        let of_conditions = padded().flat_map(|read| read.values.iter().take(self.arguments));
+        let of_keys = padded().flat_map(|read| self.key_of(read));
+        of_conditions.chain(of_keys).cloned().collect()
+    }
+
+    fn key_of<'r>(&self, read: &'r BatchedRead) -> impl Iterator<Item = &'r Value> {
+        self.key.iter().map(|test| &read.values[test.argument])
+    }
+
+    /// Returns the result of each read, or `None` unless rows and keys match one to one.
+    ///
+    /// With several rows for a key, the read's order and limit matter. Several keys for a row can be
+    /// right, as with `Ada` and `ada`, but MySQL also takes two long numbers in texts for equal.
+    fn distribute(&self, batch: Fetched, reads: &[BatchedRead]) -> Option<Vec<Fetched>> {
+        if batch.len() > reads.len() {
+            return None;
+        }
+        let mut row_of_read = vec![None; reads.len()];
+        for row in 0..batch.len() {
+            let digits = batch.0.cell(row, 0).and_then(Cell::bytes).ok()?.get(..reads.len())?;
+            let mut first_match = None;
+            for (at, read) in reads.iter().enumerate().filter(|(at, _)| digits[*at] == b'1') {
+                let first = *first_match.get_or_insert(read);
+                if row_of_read[at].is_some() || self.key_of(read).ne(self.key_of(first)) {
+                    return None;
+                }
+                row_of_read[at] = Some(row);
             }
         }
+        let batch = Arc::<dyn ResultRows>::from(batch.0);
+        let result = |row| Fetched(Box::new(OwnRow { batch: Arc::clone(&batch), row }));
+        Some(row_of_read.into_iter().map(result).collect())
     }
-    let batch = Arc::<dyn ResultRows>::from(batch.0);
-    let result = |row| Fetched(Box::new(OwnRow { batch: Arc::clone(&batch), row }));
-    Some(row_of_read.into_iter().map(result).collect())
 }
 
 /// The result of one read: at most one row of its batch, without the first column.

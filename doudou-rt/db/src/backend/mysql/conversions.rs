@@ -27,7 +27,8 @@ pub(super) fn of(column: &Column, clock: Option<&Clock>) -> Option<Conversion> {
         (FieldKind::Date, Type::Date) | (FieldKind::Time, Type::Time(_)) => AS_TEXT,
         (FieldKind::DateTime, Type::DateTime { .. }) if has_one_zone => AS_TEXT,
         // The result of an unprepared statement has six digits of a `float`, but all of a `double`.
-        (FieldKind::Single | FieldKind::Double, Type::Float { is_single: true }) => "(? * 1e0)",
+        // Unlike arithmetic, this keeps the value if a view really has a text in the column.
+        (_, Type::Float { is_single: true }) => "IF(TRUE, ?, 0e0)",
         _ => return None,
     };
     Some(Conversion { template, alias: format!("{ALIAS_PREFIX}{}", column.name) })

@@ -53,7 +53,7 @@ fn write_literal(text: &mut String, value: &Value) -> std::fmt::Result {
 
 fn write_string(text: &mut String, charset: &str, bytes: &[u8]) -> std::fmt::Result {
     if bytes.is_empty() {
-        return write!(text, "_{charset} ''");
+        return write!(text, "_{charset} X''");
     }
     write!(text, "_{charset} 0x")?;
     bytes.iter().try_for_each(|byte| write!(text, "{byte:02x}"))

@@ -17,6 +17,7 @@ use super::fence::Fence;
 use super::identity::{self, Identity};
 use super::server::Server;
 use super::session::{self, Variables};
+use super::statements::Request;
 use super::{batch, errors, position, raw_sql, state};
 use crate::driver::remote::{self, Activity, Tenure};
 use crate::driver::replicas::Position;
@@ -178,8 +179,13 @@ impl MySqlPhysical {
 impl PhysicalConnection for MySqlPhysical {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome> {
         Box::pin(async move {
-            let text = self.with_right_clock(&statement.text);
-            let result = self.run_plain(text, &statement.values, fetch).await;
+            let request = Request {
+                text: self.with_right_clock(&statement.text),
+                values: &statement.values,
+                fetch,
+                has_raw_decimal: statement.has_raw_decimal,
+            };
+            let result = self.run_plain(&request).await;
             result.map_err(|error| self.failure_of(&statement, error))
         })
     }

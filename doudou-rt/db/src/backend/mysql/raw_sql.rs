@@ -12,6 +12,7 @@ use sqlx::{AssertSqlSafe, Executor as _, SqlSafeStr as _};
 
 use super::dialect::encode;
 use super::physical::MySqlPhysical;
+use super::statements::Request;
 use super::{errors, state};
 use crate::driver::{Damage, Failure, Outcome, PhysicalConnection as _, Script, Step};
 use crate::error::{Error, Result};
@@ -100,10 +101,12 @@ pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<
     let computes = is_query || is_at(&tokens, 0, "CALL SET") && !is_at(&tokens, 1, "STATEMENT");
     let corrected = if computes { physical.server.corrected(sql) } else { None };
     let sent = AssertSqlSafe(Arc::<str>::from(corrected.as_deref().unwrap_or(sql))).into_sql_str();
+    let has_raw_decimal = arguments.iter().any(|value| matches!(value, Bound::Decimal(_)));
+    let request = Request { text: sent, values: &values, fetch, has_raw_decimal };
     let result = if is_query {
-        physical.run_plain(sent, &values, fetch).await
+        physical.run_plain(&request).await
     } else {
-        Box::pin(physical.run_command(sent, &values, fetch)).await
+        Box::pin(physical.run_command(&request)).await
     };
     let result = result.map_err(|error| physical.failure(error, None));
     let is_testable = result.as_ref().err().is_none_or(|failure| match failure.damage {
@@ -209,7 +212,7 @@ async fn calls_commit(physical: &mut MySqlPhysical, tokens: &[Token<'_>]) -> Res
                    WHERE routine_type = 'PROCEDURE' AND routine_name = ? \
                    AND lower(routine_schema) = coalesce(?, lower(DATABASE()))";
         let values = [name.into(), schema.clone().into()];
-        let found = physical.run_plain(sql.into_sql_str(), &values, true).await;
+        let found = physical.run_plain(&Request::query(sql.into_sql_str(), &values)).await;
         let found = found.map_err(|error| physical.failure(error, None))?.rows;
         for row in 0..found.len() {
             let definition = found.0.cell(row, 0).and_then(Cell::text).unwrap_or_default();

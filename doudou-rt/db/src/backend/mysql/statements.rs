@@ -17,26 +17,39 @@ use crate::driver::errors::warn_once;
 use crate::driver::{Keep, Outcome};
 use crate::error::BoxError;
 
+/// A statement with its arguments.
+pub(super) struct Request<'a> {
+    pub(super) text: SqlStr,
+    pub(super) values: &'a [Value],
+    /// Whether its rows are wanted.
+    pub(super) fetch: bool,
+    /// Whether raw SQL has a decimal argument, which is bound as a text. MySQL reads that as a
+    /// decimal or as a text, depending on its place. No literal does both, so it must be prepared.
+    pub(super) has_raw_decimal: bool,
+}
+
+impl<'a> Request<'a> {
+    /// Returns a query without any SQL of the user.
+    pub(super) fn query(text: SqlStr, values: &'a [Value]) -> Self {
+        Self { text, values, fetch: true, has_raw_decimal: false }
+    }
+}
+
 impl MySqlPhysical {
     /// Runs a query or a write. Neither can prepare a statement itself, so it has had no effect if
     /// it meets the limit, and can be repeated.
-    pub(super) async fn run_plain(
-        &mut self,
-        text: SqlStr,
-        values: &[Value],
-        fetch: bool,
-    ) -> sqlx::Result<Outcome> {
-        let keep = self.prepared.admit(text.as_str(), values.len());
+    pub(super) async fn run_plain(&mut self, request: &Request<'_>) -> sqlx::Result<Outcome> {
+        let keep = self.prepared.admit(request.text.as_str(), request.values.len());
         if keep == Keep::Alone {
             self.close_statements().await?;
         }
         loop {
-            let refusal = match self.run_prepared(text.clone(), values, keep, fetch).await {
+            let refusal = match self.run_prepared(request, keep).await {
                 Err(error) if is_at_limit(&error) => error,
                 result => return result,
             };
             if self.inner.cached_statements_size() == 0 {
-                return Box::pin(self.run_unprepared(&text, values, fetch, refusal)).await;
+                return Box::pin(self.run_unprepared(request, refusal)).await;
             }
             self.close_statements().await?;
         }
@@ -44,34 +57,27 @@ impl MySqlPhysical {
 
     /// Runs any other statement. It is prepared in a step of its own, because a procedure can also
     /// meet the limit halfway through, and must not be repeated then.
-    pub(super) async fn run_command(
-        &mut self,
-        text: SqlStr,
-        values: &[Value],
-        fetch: bool,
-    ) -> sqlx::Result<Outcome> {
-        self.make_room(&text, values).await?;
-        let mut prepared = self.inner.prepare(text.clone()).await;
+    pub(super) async fn run_command(&mut self, request: &Request<'_>) -> sqlx::Result<Outcome> {
+        self.make_room(request).await?;
+        let mut prepared = self.inner.prepare(request.text.clone()).await;
         if prepared.as_ref().is_err_and(is_at_limit) && self.inner.cached_statements_size() > 0 {
             self.close_statements().await?;
-            prepared = self.inner.prepare(text.clone()).await;
+            prepared = self.inner.prepare(request.text.clone()).await;
         }
-        let Err(error) = prepared else {
-            return self.run_prepared(text, values, Keep::Yes, fetch).await;
-        };
+        let Err(error) = prepared else { return self.run_prepared(request, Keep::Yes).await };
         match errors::number(&error) {
             // The attempt has proved that the text is a single statement.
-            Some(errors::NOT_PREPARABLE) if values.is_empty() => self.run_text(text, fetch).await,
-            Some(errors::TOO_MANY_PREPARED) => {
-                self.run_unprepared(&text, values, fetch, error).await
+            Some(errors::NOT_PREPARABLE) if request.values.is_empty() => {
+                self.run_text(request.text.clone(), request.fetch).await
             }
+            Some(errors::TOO_MANY_PREPARED) => self.run_unprepared(request, error).await,
             _ => Err(error),
         }
     }
 
     /// Lets a statement stay prepared even if it is large.
-    pub(super) async fn make_room(&mut self, text: &SqlStr, values: &[Value]) -> sqlx::Result<()> {
-        if self.prepared.make_room(text.as_str(), values.len()) {
+    pub(super) async fn make_room(&mut self, request: &Request<'_>) -> sqlx::Result<()> {
+        if self.prepared.make_room(request.text.as_str(), request.values.len()) {
             self.close_statements().await?;
         }
         Ok(())
@@ -83,27 +89,19 @@ impl MySqlPhysical {
         rows::receive(results, Protocol::Text, fetch, self.server.clock.as_ref()).await
     }
 
-    async fn run_prepared(
-        &mut self,
-        text: SqlStr,
-        values: &[Value],
-        keep: Keep,
-        fetch: bool,
-    ) -> sqlx::Result<Outcome> {
-        let arguments = bind(values).map_err(sqlx::Error::Encode)?;
+    async fn run_prepared(&mut self, request: &Request<'_>, keep: Keep) -> sqlx::Result<Outcome> {
+        let arguments = bind(request.values).map_err(sqlx::Error::Encode)?;
+        let query = sqlx::query_with(request.text.clone(), arguments).persistent(keep != Keep::No);
         // `execute` would wrap this stream in two more.
-        let results =
-            self.inner.fetch_many(sqlx::query_with(text, arguments).persistent(keep != Keep::No));
-        rows::receive(results, Protocol::Binary, fetch, self.server.clock.as_ref()).await
+        let results = self.inner.fetch_many(query);
+        rows::receive(results, Protocol::Binary, request.fetch, self.server.clock.as_ref()).await
     }
 
     /// Runs a statement that the server refused to prepare. Returns that `refusal` if the statement
     /// can't be sent as text either.
     async fn run_unprepared(
         &mut self,
-        text: &SqlStr,
-        values: &[Value],
-        fetch: bool,
+        request: &Request<'_>,
         refusal: sqlx::Error,
     ) -> sqlx::Result<Outcome> {
         warn_once(
@@ -111,10 +109,13 @@ impl MySqlPhysical {
              is slower and can show their values in the server's logs; raise it to 100 for each \
              connection of all instances",
         );
-        let sql = literals::interpolate(text.as_str(), values)
+        if request.has_raw_decimal {
+            return Err(refusal);
+        }
+        let sql = literals::interpolate(request.text.as_str(), request.values)
             .filter(|sql| self.check_size(sql, &[]).is_ok())
             .ok_or(refusal)?;
-        self.run_text(AssertSqlSafe(sql).into_sql_str(), fetch).await
+        self.run_text(AssertSqlSafe(sql).into_sql_str(), request.fetch).await
     }
 
     async fn close_statements(&mut self) -> sqlx::Result<()> {

@@ -25,7 +25,7 @@ pub(super) struct Request {
 }
 
 impl From<BatchedRead> for Request {
-    fn from(BatchedRead { text, values, shape }: BatchedRead) -> Self {
+    fn from(BatchedRead { text, values, shape, .. }: BatchedRead) -> Self {
         Self {
             text,
             values,

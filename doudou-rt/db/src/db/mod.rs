@@ -2,6 +2,8 @@
 
 mod accounts;
 mod any_row;
+#[cfg(any(feature = "mysql", feature = "pipeline"))]
+mod batchable;
 mod checkout;
 mod foreign_keys;
 mod given_key;

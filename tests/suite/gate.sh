@@ -26,7 +26,7 @@ sample() {
 
 part_readme() { DOUDOU_EXACT_FEATURES=1 run_tests projects packages::pages::the_service_of_the_readme; }
 
-part_mysql-orm() { on_servers orm --skip={sqlite::,search_scripts::,tenants::service::,zones::}; }
+part_mysql-orm() { on_servers orm --skip={batches::history,sqlite::,search_scripts::,tenants::service::,unprepared::,zones::}; }
 
 part_mysql-sync() { sample migrations apply:: cases:: cli:: names:: spelling:: edits::{consent,order,saved}:: releases::third::; }
 

@@ -191,10 +191,12 @@ impl Lane {
                 break;
             }
         }
-        let results = result.ok().and_then(Result::ok).flatten().unwrap_or_default();
+        let results = result.ok().and_then(Result::ok).unwrap_or_default();
         self.note(answers.len(), if results.is_empty() { MAX_TIME } else { start.elapsed() });
         for (answer, rows) in answers.into_iter().zip(results) {
-            let _ = answer.send(Answer::Rows(rows, start));
+            if let Some(rows) = rows {
+                let _ = answer.send(Answer::Rows(rows, start));
+            }
         }
     }
 }

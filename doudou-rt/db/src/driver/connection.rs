@@ -266,7 +266,7 @@ impl Connection {
     pub(crate) async fn run_together(
         &mut self,
         reads: Vec<super::BatchedRead>,
-    ) -> Result<Option<Vec<crate::value::Fetched>>> {
+    ) -> Result<Vec<Option<crate::value::Fetched>>> {
         self.attempt_keeping(false, true, |physical| physical.run_together(reads)).await
     }
 

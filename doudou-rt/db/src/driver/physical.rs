@@ -135,9 +135,9 @@ pub(crate) trait PhysicalConnection: Any + Send {
     fn run(&mut self, statement: Statement, fetch: bool) -> Attempt<'_, Outcome>;
 
     /// Runs reads with one text and without settings in one round trip, outside a transaction.
-    /// Returns the rows of each, or `None` if they must run separately.
-    fn run_together(&mut self, _reads: Vec<BatchedRead>) -> Attempt<'_, Option<Vec<Fetched>>> {
-        Box::pin(async { Ok(None) })
+    /// Returns the rows of each, or `None` for one that must run alone. The list is empty if all must.
+    fn run_together(&mut self, _reads: Vec<BatchedRead>) -> Attempt<'_, Vec<Option<Fetched>>> {
+        Box::pin(async { Ok(Vec::new()) })
     }
 
     /// Runs raw SQL. It fails if the SQL would end a transaction or leaves one open.

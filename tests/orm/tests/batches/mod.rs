@@ -13,11 +13,11 @@ use doudou_test_support::counter::Counter;
 use doudou_test_support::fails;
 use doudou_test_support::mysql_server::{Database, TestServer, servers};
 use doudou_test_tables::dao::{self, team};
-use doudou_test_tables::domain::Team;
+use doudou_test_tables::domain::{Team, User};
 use futures_util::future::join_all;
 
 use crate::recording::recorded;
-use crate::start;
+use crate::{named, start};
 
 /// Batches grow only while reads are fast, so a loaded machine may need many rounds.
 pub(crate) const ROUNDS: usize = 500;
@@ -60,7 +60,8 @@ async fn only_reads_of_one_row_by_a_key_are_merged() {
         let Teams { db, counter, .. } = &Teams::on(server).await;
         for (query, expected, is_merged) in [
             (team::ID.eq(7).limit(5), &[7][..], true),
-            (team::NAME.eq("7").and(team::ID.gt(7)).limit(5), &[], true),
+            (team::NAME.eq("7").and(team::ID.gt(6)).limit(5), &[7], true),
+            (team::NAME.eq("7").and(team::ID.gt(7)).limit(5), &[], false),
             (team::ID.eq(7).limit(0), &[], false),
             (team::ID.eq(7).limit(5).offset(1), &[], false),
             (team::ID.gt(18).limit(5), &[19, 20], false),
@@ -102,6 +103,20 @@ async fn a_key_that_fails_or_has_several_rows_harms_no_other_read() {
         until_shared(counter, twenty).await;
         let refused = async { fails!(id_of("🙂"), Error::Invalid { .. }) };
         tokio::join!(twenty(), refused, twenty());
+    }
+}
+
+/// Some ORMs mark a live row with a zero date, which `IS NULL` matches only in a `WHERE`.
+#[tokio::test]
+async fn a_zero_date_is_no_soft_delete() {
+    for server in servers() {
+        let Teams { db, counter, database } = &Teams::on(server).await;
+        db.insert(named("ada")).await.unwrap();
+        let legacy = "SET sql_mode = ''; ALTER TABLE user MODIFY deleted_at datetime NOT NULL";
+        database.run(legacy).await.unwrap();
+        let missing = async |_| fails!(db.get::<User>(2), Error::NotFound { .. });
+        until_shared(counter, async || _ = join_all((0..20).map(&missing)).await).await;
+        join_all((0..20).map(async |_| db.get::<User>(1).await.unwrap())).await;
     }
 }
 
@@ -182,10 +197,11 @@ async fn tokens_are_looked_up_together() {
         let valid = join_all((1..=20).map(|id| issue(id, Duration::from_hours(1)))).await;
         let expired = issue(1, Duration::ZERO).await;
 
-        let refuse = async |_| {
-            assert_eq!(sessions.redeem(&expired, "reset").await.unwrap_err().status(), 401);
+        let refuse = async |token: &str| {
+            assert_eq!(sessions.redeem(token, "reset").await.unwrap_err().status(), 401);
         };
-        until_shared(counter, async || _ = join_all((0..20).map(&refuse)).await).await;
+        until_shared(counter, async || _ = join_all(["unknown"; 20].map(&refuse)).await).await;
+        join_all([expired.as_str(); 20].map(&refuse)).await;
         let accounts = join_all(valid.iter().map(|token| sessions.redeem(token, "reset"))).await;
         assert!(accounts.into_iter().map(|account| account.unwrap().id).eq(1..=20));
     }

@@ -38,18 +38,25 @@ pub(super) const MAX_READS: usize = 32;
 pub(super) async fn run(
     physical: &mut MySqlPhysical,
     reads: &[BatchedRead],
-) -> sqlx::Result<Option<Vec<Fetched>>> {
-    let Some(query) = KeyQuery::of(&reads[0]) else { return Ok(None) };
-    let Some(size) = SIZES.into_iter().find(|size| *size >= reads.len()) else { return Ok(None) };
+) -> sqlx::Result<Vec<Option<Fetched>>> {
+    let Some(query) = KeyQuery::of(&reads[0]) else { return Ok(Vec::new()) };
+    let Some(size) = SIZES.into_iter().find(|size| *size >= reads.len()) else {
+        return Ok(Vec::new());
+    };
     let text = physical.with_right_clock(&query.merged_text(size));
     let values = query.merged_values(reads, size);
     if physical.check_size(text.as_str(), &values).is_err() {
-        return Ok(None);
+        return Ok(Vec::new());
     }
     let request = Request::query(text, &values);
     physical.make_room(&request).await?;
     let outcome = physical.run_plain(&request).await?;
-    Ok(query.distribute(outcome.rows, reads))
+    if outcome.rows.len() > size {
+        return Ok(Vec::new());
+    }
+    let matches = query.match_rows(&outcome.rows, reads).map_err(sqlx::Error::Decode)?;
+    let batch = Arc::<dyn ResultRows>::from(outcome.rows.0);
+    Ok(matches.into_iter().map(|found| found.result(&batch)).collect())
 }
 
 /// The parts of `SELECT {source} WHERE {condition}`. An order or a limit may follow, but neither
@@ -112,8 +119,8 @@ impl<'a> KeyQuery<'a> {
 
     fn merged_text(&self, size: usize) -> SqlStr {
         let key = self.key.iter().map(|test| test.sql).collect::<Vec<_>>().join(" AND ");
-        // The limit bounds the result if the table lacks its unique index. It cuts off no result
-        // that `distribute` accepts.
+        // The limit bounds the result if the table lacks its unique index. A result that reaches
+        // it may be incomplete, and is discarded.
         let sql = format!(
             "SELECT CONCAT(({conditions}) IS TRUE) AS doudou_reads, {source} WHERE ({keys}) LIMIT {limit}",
             conditions = vec![self.condition; size].join(") IS TRUE, ("),
@@ -135,29 +142,55 @@ impl<'a> KeyQuery<'a> {
         self.key.iter().map(|test| &read.values[test.argument])
     }
 
-    /// Returns the result of each read, or `None` unless rows and keys match one to one.
-    ///
-    /// With several rows for a key, the read's order and limit matter. Several keys for a row can be
-    /// right, as with `Ada` and `ada`, but MySQL also takes two long numbers in texts for equal.
-    fn distribute(&self, batch: Fetched, reads: &[BatchedRead]) -> Option<Vec<Fetched>> {
-        if batch.len() > reads.len() {
-            return None;
-        }
-        let mut row_of_read = vec![None; reads.len()];
+    /// Finds the row of each read.
+    fn match_rows(&self, batch: &Fetched, reads: &[BatchedRead]) -> Result<Vec<Match>, BoxError> {
+        let mut matches = vec![Match::NoRow; reads.len()];
+        let mut has_unmatched_row = false;
         for row in 0..batch.len() {
-            let digits = batch.0.cell(row, 0).and_then(Cell::bytes).ok()?.get(..reads.len())?;
-            let mut first_match = None;
-            for (at, read) in reads.iter().enumerate().filter(|(at, _)| digits[*at] == b'1') {
-                let first = *first_match.get_or_insert(read);
-                if row_of_read[at].is_some() || self.key_of(read).ne(self.key_of(first)) {
-                    return None;
-                }
-                row_of_read[at] = Some(row);
+            let digits = batch.0.cell(row, 0)?.bytes()?;
+            let matching = || (0..reads.len()).filter(|&read| digits.get(read) == Some(&b'1'));
+            let Some(first) = matching().next() else {
+                has_unmatched_row = true;
+                continue;
+            };
+            // Several keys for a row can be right, as with `Ada` and `ada`. But outside an index,
+            // MySQL can also take two long numbers in texts for equal.
+            let has_one_key =
+                matching().all(|read| self.key_of(&reads[read]).eq(self.key_of(&reads[first])));
+            for read in matching() {
+                // With several rows, the read's order and limit matter.
+                let is_only_row = matches[read] == Match::NoRow;
+                matches[read] =
+                    if has_one_key && is_only_row { Match::Row(row) } else { Match::Uncertain };
             }
         }
-        let batch = Arc::<dyn ResultRows>::from(batch.0);
-        let result = |row| Fetched(Box::new(OwnRow { batch: Arc::clone(&batch), row }));
-        Some(row_of_read.into_iter().map(result).collect())
+        // A `WHERE` might accept that row: only there does `deleted_at IS NULL` match a zero date.
+        if has_unmatched_row {
+            for found in matches.iter_mut().filter(|found| **found == Match::NoRow) {
+                *found = Match::Uncertain;
+            }
+        }
+        Ok(matches)
+    }
+}
+
+/// The outcome of a batch for one read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Match {
+    NoRow,
+    Row(usize),
+    /// The read must run alone.
+    Uncertain,
+}
+
+impl Match {
+    fn result(self, batch: &Arc<dyn ResultRows>) -> Option<Fetched> {
+        let row = match self {
+            Self::NoRow => None,
+            Self::Row(row) => Some(row),
+            Self::Uncertain => return None,
+        };
+        Some(Fetched(Box::new(OwnRow { batch: Arc::clone(batch), row })))
     }
 }
 

@@ -190,7 +190,7 @@ impl PhysicalConnection for MySqlPhysical {
         })
     }
 
-    fn run_together(&mut self, reads: Vec<BatchedRead>) -> Attempt<'_, Option<Vec<Fetched>>> {
+    fn run_together(&mut self, reads: Vec<BatchedRead>) -> Attempt<'_, Vec<Option<Fetched>>> {
         Box::pin(async move {
             batch::run(self, &reads).await.map_err(|error| self.failure(error, reads[0].shape))
         })

@@ -8,8 +8,7 @@ use futures_util::stream::BoxStream;
 use sqlx::mysql::{MySqlColumn, MySqlQueryResult, MySqlRow, MySqlValueRef};
 use sqlx::{Column as _, Decode, Either, MySql, Row as _, Type, TypeInfo as _, ValueRef as _};
 
-use super::conversions::ALIAS_PREFIX;
-use super::temporal;
+use super::{conversions, temporal};
 use crate::driver::Outcome;
 use crate::error::BoxError;
 use crate::value::{Cell, Content, Fetched, ResultRows, UnexpectedNull};
@@ -102,7 +101,7 @@ impl ResultColumn {
             "DATE" => Encoding::Date,
             "DATETIME" | "TIMESTAMP" => Encoding::DateTime,
             "TIME" => Encoding::Time,
-            _ if column.name().starts_with(ALIAS_PREFIX) => Encoding::TemporalText,
+            _ if column.name().starts_with(conversions::TIME_PREFIX) => Encoding::TemporalText,
             _ => Encoding::Bytes,
         };
         Self { encoding, is_timestamp: name == "TIMESTAMP" }
@@ -157,7 +156,7 @@ impl ResultRows for Rows {
 
     fn names(&self, row: usize) -> Vec<String> {
         let names = self.rows[row].values.columns().iter().map(MySqlColumn::name);
-        names.map(|name| name.strip_prefix(ALIAS_PREFIX).unwrap_or(name).to_owned()).collect()
+        names.map(|name| conversions::own_name(name).to_owned()).collect()
     }
 
     fn starts_result(&self, row: usize) -> bool {

@@ -413,16 +413,16 @@ impl PhysicalConnection for PostgresPhysical {
     }
 
     #[cfg(feature = "pipeline")]
-    fn run_together(&mut self, reads: Vec<BatchedRead>) -> Attempt<'_, Option<Vec<Fetched>>> {
+    fn run_together(&mut self, reads: Vec<BatchedRead>) -> Attempt<'_, Vec<Option<Fetched>>> {
         Box::pin(async move {
             if self.prelude.is_some() {
-                return Ok(None);
+                return Ok(Vec::new());
             }
             let requests: Vec<_> = reads.into_iter().map(Request::from).collect();
             self.wants_identity = true;
             let outcomes =
                 self.execute_all(&requests).await.map_err(|error| self.failure(error, None))?;
-            Ok(Some(outcomes.into_iter().map(|outcome| outcome.rows).collect()))
+            Ok(outcomes.into_iter().map(|outcome| Some(outcome.rows)).collect())
         })
     }
 

@@ -1,6 +1,6 @@
 //! A new instance on a MySQL or MariaDB server that has no prepared statement left.
 
-use doudou_db::{Db, Error, Filter};
+use doudou_db::{Bound, Db, Error, Filter};
 use doudou_test_support::mysql_server::{self, TestServer};
 use doudou_test_support::numbers::Numbers;
 use doudou_test_support::{fails, needs};
@@ -35,6 +35,7 @@ async fn check(server: &'static TestServer) {
 
     floats_keep_their_digits(&db).await;
     decimals_are_exact_or_refused(&db).await;
+    arguments_keep_their_meaning_or_are_refused(&db).await;
     for mode in ["NO_BACKSLASH_ESCAPES,ANSI_QUOTES", ""] {
         let session = db.connection().await.unwrap();
         session.execute("SET sql_mode = ?", (mode,)).await.unwrap();
@@ -73,6 +74,30 @@ async fn decimals_are_exact_or_refused(db: &Db) {
     fails!(db.count(filter), Error::Other(_), "max_prepared_stmt_count");
 }
 
+async fn arguments_keep_their_meaning_or_are_refused(db: &Db) {
+    let day = chrono::NaiveDate::from_ymd_opt(2026, 1, 31).unwrap();
+    for (sql, argument) in [
+        ("SELECT price + ? FROM sample", Bound::from("0.1")),
+        ("SELECT price = ? * 3 FROM sample", "0.1".into()),
+        ("SELECT GREATEST(price, ?) FROM sample", "10".into()),
+        ("SELECT 1 IN (2, COALESCE(price, ?)) FROM sample", "10".into()),
+        ("SELECT CURDATE() - ?", day.into()),
+        ("SELECT 1, price FROM sample ORDER BY ?", 2.into()),
+        ("SELECT 1, price FROM sample GROUP BY price, (?)", 1.into()),
+    ] {
+        fails!(db.execute(sql, vec![argument]), Error::Other(_), "max_prepared_stmt_count");
+    }
+    let filter = Filter::<Sample>::raw("price + ? > 0", ("0.1",));
+    fails!(db.count(filter), Error::Other(_), "max_prepared_stmt_count");
+
+    let ordinary = "SELECT CAST(? AS decimal(3, 2)) + price * ? FROM sample \
+                    WHERE price BETWEEN ? AND ? AND (price, 1) IN ((?, 1), (?, 1)) \
+                    AND 'ab' LIKE CONCAT(?, '%') ORDER BY price = ?, price LIMIT ?, ?";
+    let arguments = ("0.1", 2, "0", "1", "0.01", "0.02", "a", 1, 0, 1);
+    let sums: Vec<rust_decimal::Decimal> = db.query(ordinary, arguments).await.unwrap();
+    assert_eq!(sums, [rust_decimal::Decimal::new(12, 2)]);
+}
+
 async fn arguments_stay_values(db: &Db) {
     const PIECES: [&str; 12] = ["'", "\"", "\\", "?", ";", "-- ", "/*", "\0", "\n", "🙂", "é", "7"];
     let mut random = Numbers(0);
@@ -81,7 +106,7 @@ async fn arguments_stay_values(db: &Db) {
         let text: String = (0..length).map(|_| PIECES[random.next(PIECES.len())]).collect();
         let bytes = random.bytes(length);
         let number = random.next(9) as i64 - 4;
-        let sql = "SELECT?, ?, 0--?, '?' /* ? */ LIMIT?";
+        let sql = "SELECT CONCAT(?), CAST(? AS BINARY), 0--?, '?' /* ? */ LIMIT?";
         let echo = db.query(sql, (&text, bytes.clone(), number, 1));
         let echo: Vec<(String, Vec<u8>, i64, char)> = echo.await.unwrap();
         assert_eq!(echo, [(text, bytes, number, '?')]);

@@ -10,6 +10,7 @@ use super::read::Reading;
 use super::session::Session;
 use crate::driver::{Access, Outcome, Script, Search, StoredCode};
 use crate::error::{Error, Result};
+use crate::sql::Use;
 use crate::value::{Arguments, Bound, Read};
 
 /// Whether SQL is a single write, which has no effect if it fails. A procedure or a script may
@@ -155,7 +156,7 @@ impl Session<'_> {
     /// Returns the first name that a query of the catalogue finds.
     pub(super) async fn find_name(&mut self, (text, arguments): Search) -> Result<Option<String>> {
         let settings = self.settings(false)?;
-        let script = Script { text, arguments, fetch: true, is_pinned: false, settings };
+        let script = Script { settings, ..Script::new(text, arguments, true) };
         self.checkout.connection()?.run_script(script).await?.rows.first()
     }
 
@@ -164,13 +165,7 @@ impl Session<'_> {
         let known = &self.shared.tenant_tables;
         known.reports.has_new_name.store(false, Ordering::Relaxed);
         let text = self.builder.views().to_owned();
-        let script = Script {
-            text,
-            arguments: Vec::new(),
-            fetch: true,
-            is_pinned: false,
-            settings: Vec::new(),
-        };
+        let script = Script::new(text, Vec::new(), true);
         let outcome = self.checkout.connection()?.run_script(script).await;
         match outcome.and_then(|outcome| outcome.rows.all::<(String, String)>()) {
             Ok(views) => known.reports.warn_of_views(&self.builder, &views, &known.all()),
@@ -199,7 +194,10 @@ impl Session<'_> {
         {
             Box::pin(self.report_views()).await?;
         }
-        let script = Script { text, arguments, fetch, is_pinned, settings: self.settings(true)? };
+        let view = self.builder.view.as_deref();
+        let is_own = view.is_some_and(|view| matches!(view.usage, Use::OwnTables));
+        let settings = self.settings(true)?;
+        let script = Script { text, arguments, fetch, is_pinned, is_own, settings };
         let start = Instant::now();
         doudou_context::recording::begin_statement(self.builder.can.name, sql, start);
         let result = self.checkout.connection()?.run_script(script).await;

@@ -336,12 +336,14 @@ pub(crate) struct Script {
     pub(crate) fetch: bool,
     /// Whether the caller keeps the connection afterwards.
     pub(crate) is_pinned: bool,
+    /// Whether doudou wrote the SQL, and not the user.
+    pub(crate) is_own: bool,
 }
 
 impl Script {
     /// Creates a statement of doudou's own, which needs no settings.
     pub(crate) fn new(text: String, arguments: Vec<Bound>, fetch: bool) -> Self {
-        Self { text, arguments, fetch, is_pinned: false, settings: Vec::new() }
+        Self { text, arguments, fetch, is_pinned: false, is_own: true, settings: Vec::new() }
     }
 }
 

@@ -183,7 +183,7 @@ impl PhysicalConnection for MySqlPhysical {
                 text: self.with_right_clock(&statement.text),
                 values: &statement.values,
                 fetch,
-                has_raw_decimal: statement.has_raw_decimal,
+                must_prepare: statement.must_prepare,
             };
             let result = self.run_plain(&request).await;
             result.map_err(|error| self.failure_of(&statement, error))

@@ -23,15 +23,14 @@ pub(super) struct Request<'a> {
     pub(super) values: &'a [Value],
     /// Whether its rows are wanted.
     pub(super) fetch: bool,
-    /// Whether raw SQL has a decimal argument, which is bound as a text. MySQL reads that as a
-    /// decimal or as a text, depending on its place. No literal does both, so it must be prepared.
-    pub(super) has_raw_decimal: bool,
+    /// Whether it has raw SQL whose arguments literals [can't replace](literals::can_replace).
+    pub(super) must_prepare: bool,
 }
 
 impl<'a> Request<'a> {
     /// Returns a query without any SQL of the user.
     pub(super) fn query(text: SqlStr, values: &'a [Value]) -> Self {
-        Self { text, values, fetch: true, has_raw_decimal: false }
+        Self { text, values, fetch: true, must_prepare: false }
     }
 }
 
@@ -109,7 +108,7 @@ impl MySqlPhysical {
              is slower and can show their values in the server's logs; raise it to 100 for each \
              connection of all instances",
         );
-        if request.has_raw_decimal {
+        if request.must_prepare {
             return Err(refusal);
         }
         let sql = literals::interpolate(request.text.as_str(), request.values)

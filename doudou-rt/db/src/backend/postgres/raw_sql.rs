@@ -177,7 +177,7 @@ pub(super) async fn run(
     physical: &mut PostgresPhysical,
     script: Script,
 ) -> Result<Outcome, Failure> {
-    let Script { text, arguments, fetch, is_pinned, settings } = script;
+    let Script { text, arguments, fetch, is_pinned, settings, .. } = script;
     let (syntax, values) = bind(&text, &arguments).map_err(Failure::refused)?;
     CAPABILITIES.check_size(&text, &values).map_err(Failure::refused)?;
     let mut tokens = tokens::split(&text, syntax);

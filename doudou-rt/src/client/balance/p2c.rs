@@ -127,13 +127,16 @@ fn better<'a, E: Environment>(
         (f64::from(same) + f64::from(other) * OTHER_ROUTE) * entry.request_cost + 1.0
     };
     let loads = (load(first), load(second));
-    let is_busier = loads.1 < loads.0 * MARGIN;
+    // A lighter node must be better by the ratio of the weights, or a canary that is a little
+    // faster would take the calls of the other nodes.
+    let margin = MARGIN * (second.weight / first.weight).min(1.0);
+    let is_busier = loads.1 < loads.0 * margin;
     let latencies = (estimates.0.latency(), estimates.1.latency());
     let loses = if latencies.0 == 0.0 || latencies.1 == 0.0 {
         is_busier
     } else {
         // A busier node gets no probe, because its pending requests will update the estimate.
-        let is_slower = latencies.1 * loads.1 < latencies.0 * loads.0 * MARGIN;
+        let is_slower = latencies.1 * loads.1 < latencies.0 * loads.0 * margin;
         context.is_probe.set(is_slower && !is_busier && estimates.0.claim_probe(now));
         is_slower && !context.is_probe.get()
     };

@@ -72,6 +72,24 @@ fn a_long_call_does_not_divert_other_methods() {
 }
 
 #[test]
+fn a_faster_canary_keeps_to_its_weight() {
+    let cluster = Cluster::new(Balance::LeastLatency, &[weighing("n0", 1), weighing("n1", 20)]);
+    let mut canary_calls = 0;
+    for _ in 0..1000 {
+        // Concurrent calls make the old node look busier too.
+        let (canary, old): (Vec<_>, Vec<_>) =
+            (0..3).map(|_| cluster.pick()).partition(|pick| name(pick) == "n0");
+        canary_calls += canary.len();
+        for picks in [canary, old] {
+            cluster.env.pass(STEP);
+            picks.into_iter().for_each(|pick| pick.finish(Outcome::Success));
+        }
+    }
+    // Its weight is worth 143 of the 3,000 calls.
+    assert!((100..200).contains(&canary_calls), "{canary_calls}");
+}
+
+#[test]
 fn slow_start_never_overloads_the_old_nodes() {
     for (balance, nodes) in ALL[..3].iter().flat_map(|it| (2..=10).map(move |nodes| (*it, nodes))) {
         for old in [1, nodes / 2] {

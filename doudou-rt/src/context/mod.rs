@@ -10,6 +10,7 @@ pub(crate) mod forwarded;
 #[cfg_attr(not(all(feature = "client", feature = "jobs")), allow(dead_code))]
 pub(crate) mod idempotency_key;
 pub(crate) mod input;
+pub(crate) mod no_route;
 pub(crate) mod redact;
 pub(crate) mod request_id;
 pub(crate) mod secrets;

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use http::header::{ALLOW, HeaderValue};
 use http::{Method, StatusCode};
 
+use crate::context::no_route::NoRoute;
 use crate::{Body, Problem, Response};
 
 /// The reason why no route matches a request.
@@ -36,11 +37,17 @@ impl RouteError {
 
     pub(crate) fn into_response(self) -> Response {
         match self {
-            Self::NotFound => Self::not_found().into_response(),
+            Self::NotFound => unrouted(Self::not_found()),
             Self::Method { allow } => other_methods(false, allow.into()),
             Self::Options { allow } => other_methods(true, allow.into()),
         }
     }
+}
+
+fn unrouted(problem: Problem) -> Response {
+    let mut response = problem.into_response();
+    response.extensions_mut().insert(NoRoute);
+    response
 }
 
 /// Builds the response that lists the allowed methods: 204 for OPTIONS, otherwise 405.
@@ -50,7 +57,7 @@ pub(crate) fn other_methods(to_options: bool, allow: Cow<'static, str>) -> Respo
         *response.status_mut() = StatusCode::NO_CONTENT;
         response
     } else {
-        Problem::new(405).with_detail(format_args!("this path takes {allow}")).into_response()
+        unrouted(Problem::new(405).with_detail(format_args!("this path takes {allow}")))
     };
     let allow = match allow {
         Cow::Borrowed(text) => Ok(HeaderValue::from_static(text)),

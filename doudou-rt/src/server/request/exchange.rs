@@ -18,7 +18,7 @@ use crate::body::events::{MESSAGES, X_STREAM_START};
 use crate::body::media_type;
 use crate::codec::disable_buffering;
 use crate::context::input::Input;
-use crate::context::{Current, X_REQUEST_ID, bookmark};
+use crate::context::{Current, X_REQUEST_ID, bookmark, no_route};
 use crate::error::Envelope;
 use crate::server::connection::Connection;
 use crate::server::connection::port::Shared;
@@ -197,6 +197,9 @@ impl State {
         }
         if Envelope::applies_to(response) && !self.is_management() {
             self.apply_envelope(response, shared);
+        }
+        if no_route::has_status(response.status()) {
+            no_route::update_mark(response);
         }
         shared.pipeline.observe(&self.arrival, response.status());
         if let Some(recording) = &mut self.recording {

@@ -49,6 +49,9 @@ pub use discover::{Discover, Dns, ListError, NameError, StaticList};
 pub use endpoint::{Endpoint, EndpointState, Endpoints};
 #[cfg(feature = "runtime")]
 pub use node::Registry;
+pub use protocol::join_status::{JoinFailure, JoinState, JoinStatus, RejectedJoin};
 pub use protocol::member::{Event, EventKind, Member, MemberState, Members};
 pub use protocol::record::{Record, ServedService};
-pub use protocol::settings::{AddressFilter, InvalidSeed, OnConflict, Seed, Settings, Timing};
+pub use protocol::settings::{
+    AddressFilter, InvalidSeed, OnConflict, Plaintext, Seed, Settings, Timing,
+};

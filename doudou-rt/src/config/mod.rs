@@ -57,8 +57,8 @@ use doudou_cluster::OnConflict;
 /// A timeout of zero is disabled, except for `grace_timeout` and `ready_timeout`, which then expire
 /// immediately.
 ///
-/// `GDD_CORS_*`, `GDD_HEALTH_ENABLE` and `GDD_ETCD_FORMAT` have no field. They are read with
-/// [`var`], unless a method of [`Server`](crate::Server) or of the etcd provider replaces them.
+/// Some variables have no field, such as `GDD_CORS_ORIGINS` and `GDD_REGISTER_AS`. They are read with
+/// [`var`], unless a method of [`Server`](crate::Server), a client or a provider replaces them.
 #[derive(Clone, PartialEq)]
 pub struct Config {
     /// `GDD_ENV`: profile name; with `prod`, `.env.prod.local` and `.env.prod` are read too.
@@ -66,8 +66,8 @@ pub struct Config {
     pub env: String,
     /// `GDD_MODE`: `mono` runs standalone, `micro` joins a cluster. Default: `mono`.
     pub mode: Mode,
-    /// `GDD_SERVICE_NAME`: service name advertised to the cluster; empty uses the names of the
-    /// served traits. Default: unset.
+    /// `GDD_SERVICE_NAME`: name of the service on the management pages; clients find it under this
+    /// name and also under the names of its traits. Default: unset.
     pub service_name: String,
     /// `GDD_BANNER`: prints a banner and the routes at startup. Default: `on`.
     pub banner: bool,
@@ -154,7 +154,8 @@ pub struct Config {
     /// `GDD_MEM_SEED`: nodes to contact in order to join the cluster, on port 56199 by default;
     /// with none, this node waits to be contacted. Default: unset.
     pub mem_seed: Vec<String>,
-    /// `GDD_MEM_NAME`: unique name of this node; empty uses the host name. Default: unset.
+    /// `GDD_MEM_NAME`: unique name of this node; empty uses the host name, followed by the port if
+    /// another node has that name. Default: unset.
     pub mem_name: String,
     /// `GDD_MEM_HOST`: address advertised to nodes and clients; a suffix is appended to the host
     /// name, and names are resolved every minute; empty uses the listening address, or else the one
@@ -166,7 +167,8 @@ pub struct Config {
     /// `GDD_MEM_CLUSTER`: cluster name; packets from other clusters are dropped. Default: unset.
     pub mem_cluster: String,
     /// `GDD_MEM_SECRET_KEY`: gossip encryption keys; the first encrypts and all decrypt, so keys
-    /// can be rotated node by node; empty disables encryption. Default: unset.
+    /// can be rotated node by node; `none` among them stands for no encryption, as does an empty
+    /// value. Default: unset.
     pub mem_secret_key: Secret,
     /// `GDD_MEM_CIDRS_ALLOWED`: networks from which gossip is accepted; empty allows all. Default:
     /// unset.
@@ -180,10 +182,12 @@ pub struct Config {
     /// 100 from its load; 0 disables it. Default: `0s`.
     pub mem_weight_interval: Duration,
     /// `GDD_MEM_ON_CONFLICT`: action if the node name is taken: `fail` keeps retrying, `suffix`
-    /// appends a suffix. Default: `fail`.
+    /// appends a suffix. Without `mem_name`, `fail` applies only if [`var`] finds it. Default:
+    /// `fail`.
     pub mem_on_conflict: OnConflict,
     /// `GDD_MEM_JOIN_WAIT`: maximum time for which readiness fails while the node has not joined
-    /// another node. Default: `0s`.
+    /// another node. Zero means unset, unless [`var`] finds it. Default: 30 s for a node that has
+    /// seeds and finds a callee only through them, and otherwise no time.
     pub mem_join_wait: Duration,
     /// `GDD_MEM_DRAIN`: time during which a stopping node keeps serving after announcing that it
     /// drains; a longer `GDD_SHUTDOWN_DELAY` extends it. Default: `1s`.

@@ -1,6 +1,8 @@
 //! Parsers for the values of variables. Each returns `None` for an invalid value.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::num::NonZeroU16;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -11,7 +13,7 @@ pub(crate) use doudou_text::{parse_duration as duration, parse_size as size};
 use tracing::Level;
 
 use super::{LogFormat, MemProfile, Mode, Network};
-use doudou_cluster::{OnConflict, Seed};
+use doudou_cluster::{OnConflict, Plaintext, Seed};
 
 /// Parses a switch, or `auto` as `Some(None)`.
 pub(super) fn switch_or_auto(text: &str) -> Option<Option<bool>> {
@@ -136,9 +138,49 @@ pub(super) fn host(text: &str) -> Option<String> {
     (text.is_empty() || is_host_name(name)).then(|| text.to_ascii_lowercase())
 }
 
-/// Parses comma-separated 32-byte keys in base64. An empty string gives no keys.
-pub(crate) fn secret_keys(text: &str) -> Option<Vec<[u8; 32]>> {
-    list(text, |key| STANDARD.decode(key).ok()?.try_into().ok())
+/// The value of `GDD_MEM_SECRET_KEY`.
+pub(crate) struct GossipKeys {
+    pub(crate) keys: Vec<[u8; 32]>,
+    pub(crate) plaintext: Plaintext,
+}
+
+/// Parses comma-separated 32-byte keys in base64. Beside a key, `none` stands for no encryption.
+pub(crate) fn secret_keys(text: &str) -> Option<GossipKeys> {
+    let mut keys = Vec::new();
+    let mut plaintext = Plaintext::Rejected;
+    for (position, item) in items(text)?.iter().enumerate() {
+        if !item.eq_ignore_ascii_case("none") {
+            keys.push(STANDARD.decode(item).ok()?.try_into().ok()?);
+        } else if position == 0 {
+            plaintext = Plaintext::Sent;
+        } else if plaintext == Plaintext::Rejected {
+            plaintext = Plaintext::Accepted;
+        }
+    }
+    // A template that lacks its secret may yield `None`, which must not turn encryption off.
+    if keys.is_empty() && plaintext != Plaintext::Rejected {
+        return None;
+    }
+    Some(GossipKeys { keys, plaintext })
+}
+
+/// Parses `8081:6060,7001:7946`, and returns the published port for each listening one.
+pub(super) fn published_ports(text: &str) -> Option<BTreeMap<u16, u16>> {
+    let port = |text: &str| text.trim().parse().ok().map(NonZeroU16::get);
+    let mut published = BTreeMap::new();
+    for pair in items(text)? {
+        let (outer, inner) = pair.split_once(':')?;
+        if published.insert(port(inner)?, port(outer)?).is_some() {
+            return None;
+        }
+    }
+    Some(published)
+}
+
+/// Parses a name under which clients look a service up. It also becomes a part of a key in etcd.
+pub(super) fn registered_name(text: &str) -> Option<String> {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+    label(text).filter(|name| name.bytes().all(is_allowed))
 }
 
 /// Reads a number above 0.

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 
 use tracing::Level;
 
@@ -37,6 +38,12 @@ impl Config {
         if !self.output.as_os_str().is_empty() {
             OUTPUT.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&self.output);
         }
+    }
+
+    /// Returns `GDD_MEM_JOIN_WAIT` if it is set. Its field is also zero for an unset variable.
+    pub(crate) fn given_join_wait(&self) -> Option<Duration> {
+        let is_set = !self.mem_join_wait.is_zero() || non_empty("GDD_MEM_JOIN_WAIT").is_some();
+        is_set.then_some(self.mem_join_wait)
     }
 
     /// Whether `GDD_LOG_LEVEL=disabled` applies, which a [`Level`] can't express.

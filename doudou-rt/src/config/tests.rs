@@ -44,7 +44,8 @@ fn an_invalid_root_path_error_states_the_expected_format() {
 
 #[test]
 fn an_invalid_key_error_has_a_hint_and_hides_the_key() {
-    for wrong in ["hunter2", "aHVudGVyMg==", &format!("{KEY},hunter2"), &format!("{KEY},")] {
+    for wrong in ["hunter2", "None", "aHVudGVyMg==", &format!("{KEY},hunter2"), &format!("{KEY},")]
+    {
         assert_eq!(
             read(&[("GDD_MEM_SECRET_KEY", wrong)]).unwrap_err().to_string(),
             "GDD_MEM_SECRET_KEY is `…`, but must be 32 bytes in base64, as `openssl rand \
@@ -53,7 +54,7 @@ fn an_invalid_key_error_has_a_hint_and_hides_the_key() {
     }
     let config = read(&[("GDD_MEM_SECRET_KEY", &format!("{KEY}, {KEY}"))]).unwrap();
     assert!(!format!("{config:?}").contains("MDEy"));
-    assert_eq!(secret_keys(config.mem_secret_key.expose()).unwrap().len(), 2);
+    assert_eq!(secret_keys(config.mem_secret_key.expose()).unwrap().keys.len(), 2);
 }
 
 /// A key: `0123456789abcdef` twice.
@@ -100,6 +101,10 @@ fn nonsense_about_the_cluster_is_refused_rather_than_ignored() {
         ("GDD_MEM_UDP_BUFFER", "1KiB"),
         ("GDD_MEM_UDP_BUFFER", "64KiB"),
         ("GDD_MEM_JOIN_WAIT", "-1"),
+        ("GDD_REGISTER_AS", "stock,sandbox"),
+        ("GDD_PUBLISHED_PORTS", "8081"),
+        ("GDD_PUBLISHED_PORTS", "0:6060"),
+        ("GDD_PUBLISHED_PORTS", "8081:6060,8082:6060"),
         ("GDD_MEM_DRAIN", "1 x"),
         ("GDD_MEM_MAX_MEMBERS", "0"),
         ("GDD_MEM_ON_CONFLICT", "fight"),

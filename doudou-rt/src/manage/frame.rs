@@ -30,7 +30,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
 
 /// The layout shared by a server's pages.
 pub(super) struct Frame {
-    /// `GDD_SERVICE_NAME`, or the names of the services.
+    /// The result of [`service_name`](crate::registry::service_name).
     name: String,
     /// Whether the server runs jobs, and so has their page.
     pub(super) has_jobs: bool,

@@ -167,10 +167,12 @@ impl Health {
     }
 
     /// Returns the name and the error of each failing check, and whether a database may be why.
+    /// Those that are only for probes are left out.
     pub(super) async fn failures(&self) -> Vec<(&str, String, bool)> {
         let outcomes = self.verdict().await.outcomes;
         let pairs = self.checks.iter().zip(&*outcomes);
         pairs
+            .filter(|(check, _)| !check.is_for_probes)
             .filter_map(|(check, outcome)| {
                 Some((&*check.name, outcome.error.clone()?, outcome.may_be_database))
             })

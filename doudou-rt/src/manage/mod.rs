@@ -144,10 +144,11 @@ impl Manage {
         health: Arc<Health>,
         registry: Option<Registry>,
     ) -> Self {
+        let service = crate::registry::service_name(config, overrides, services);
         Self {
             access: Access::new(&config.manage_user, config.manage_pass.expose()),
             root: config.route_root_path.clone(),
-            frame: Frame::new(crate::registry::service_name(config, services)),
+            frame: Frame::new(service.clone()),
             services: services.to_vec(),
             documents: document::all(
                 services,
@@ -156,7 +157,7 @@ impl Manage {
             ),
             try_out: TryOut::new(services, config.manage_port.is_some()),
             settings: config::settings(config, overrides),
-            node: Node::new(config, services, address),
+            node: Node::new(config, service, services, address),
             cluster: registry.map(|registry| Cluster::new(registry, config.mem_cluster.clone())),
             watch: None,
             metrics,

@@ -22,7 +22,7 @@ struct App {
 
 /// The identity and start time of this node.
 pub(super) struct Node {
-    /// `GDD_SERVICE_NAME`, or the names of the services.
+    /// The result of [`service_name`](crate::registry::service_name).
     service: String,
     apps: Vec<App>,
     host: String,
@@ -33,12 +33,16 @@ pub(super) struct Node {
 
 impl Node {
     /// The node whose services listen on `address`.
-    pub(super) fn new(config: &Config, services: &[Description], address: SocketAddr) -> Self {
+    pub(super) fn new(
+        config: &Config,
+        service: String,
+        services: &[Description],
+        address: SocketAddr,
+    ) -> Self {
         let apps: Vec<App> = services
             .iter()
             .map(|service| App { name: service.name, version: version::of(service) })
             .collect();
-        let service = crate::registry::service_name(config, services);
         let host = host_name();
         let scheme = if config.tls_cert.as_os_str().is_empty() { "http" } else { "https" };
         let root = &config.route_root_path;
@@ -127,7 +131,7 @@ mod tests {
     use super::*;
 
     fn base_url(config: &Config, address: &str) -> String {
-        Node::new(config, &[], address.parse().unwrap()).base_url
+        Node::new(config, String::new(), &[], address.parse().unwrap()).base_url
     }
 
     #[test]

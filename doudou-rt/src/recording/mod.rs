@@ -25,7 +25,7 @@ pub(crate) use waterfall::{Row, Waterfall};
 use crate::config::host_name;
 use crate::context::secrets::SecretNames;
 use crate::service::BoxFuture;
-use crate::{Config, Description, Route};
+use crate::{Config, Route};
 
 /// Maximum number of entries of one request id that a node returns.
 const MAX_PARTS: usize = 200;
@@ -51,11 +51,10 @@ impl Records {
     pub(crate) fn new(
         config: &Config,
         limit: usize,
-        services: &[Description],
+        service: String,
         routes: &[&Route],
         cluster: Option<Arc<Peers>>,
     ) -> Arc<Self> {
-        let service = crate::registry::service_name(config, services);
         let root = &config.route_root_path;
         Arc::new(Self {
             recorder: Recorder::new(&service, limit),

@@ -5,7 +5,10 @@ use std::time::SystemTime;
 use doudou_cluster::node::NodeConfig;
 use doudou_cluster::{Record, ServedService};
 
+use super::Ports;
 use super::node_config::weight;
+use crate::config::Overrides;
+use crate::config::variables::REGISTER_AS;
 use crate::service::version;
 use crate::{Config, Description};
 
@@ -18,33 +21,45 @@ pub(crate) struct About {
     pub(crate) build_time: String,
 }
 
-/// Returns `GDD_SERVICE_NAME`, or else the names of the services.
-pub(crate) fn service_name(config: &Config, services: &[Description]) -> String {
-    match &*config.service_name {
+/// Returns `GDD_REGISTER_AS`. An invalid value has already stopped the server's start.
+fn only_name(overrides: &Overrides) -> Option<String> {
+    overrides.read(&REGISTER_AS).ok().flatten()
+}
+
+/// Returns `GDD_REGISTER_AS` or `GDD_SERVICE_NAME`, or else the names of the services.
+pub(crate) fn service_name(
+    config: &Config,
+    overrides: &Overrides,
+    services: &[Description],
+) -> String {
+    only_name(overrides).unwrap_or_else(|| match &*config.service_name {
         "" => services.iter().map(|service| service.name).collect::<Vec<_>>().join(", "),
         name => name.to_owned(),
-    }
+    })
 }
 
 /// Builds the record of a node. `services` is empty for a client-only node.
 pub(crate) fn describe(
     config: &Config,
+    overrides: &Overrides,
     node: &NodeConfig,
     services: &[Description],
-    port: u16,
-    manage_port: Option<u16>,
+    ports: Ports,
     about: About,
 ) -> Record {
-    let served =
-        services.iter().map(|service| ServedService::new(service.name, &version::of(service)));
+    let only_name = only_name(overrides);
+    let served = services.iter().map(|service| {
+        ServedService::new(only_name.as_deref().unwrap_or(service.name), &version::of(service))
+    });
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let mut record = Record::default();
-    record.service = service_name(config, services);
+    record.service = service_name(config, overrides, services);
     record.services = served.collect();
+    record.services.dedup();
     record.https = !services.is_empty() && !config.tls_cert.as_os_str().is_empty();
     record.host = node.host().map(str::to_owned);
-    record.port = port;
-    record.manage_port = manage_port;
+    record.port = ports.service.unwrap_or_default();
+    record.manage_port = ports.manage;
     record.root_path = config.route_root_path.as_str().to_owned();
     record.weight = weight(config);
     record.zone = config.mem_zone.clone();
@@ -71,7 +86,8 @@ mod tests {
 
     fn record(config: &Config, services: &[Description]) -> Record {
         let node = super::super::node_config(config, None).unwrap();
-        describe(config, &node, services, 6060, Some(6061), About::default())
+        let ports = Ports { service: Some(6060), manage: Some(6061), gossip: None };
+        describe(config, &Overrides::default(), &node, services, ports, About::default())
     }
 
     #[test]

@@ -10,9 +10,9 @@ use doudou_cluster::node::{self, Node, NodeConfig, RunningNode};
 use doudou_cluster::{Discover, Endpoints, Event, Members, Record};
 use tokio::sync::{broadcast, watch};
 
-use super::{About, JoinError, describe, node_config};
+use super::{About, JoinError, Ports, describe, node_config};
 use crate::config::process::USES_CLUSTER;
-use crate::config::{Config, Mode};
+use crate::config::{Config, Mode, Overrides};
 
 /// A node's view of its cluster. Clones share the same state.
 ///
@@ -78,9 +78,13 @@ impl Registry {
     /// Fails if the settings are invalid or the gossip port cannot be bound.
     pub async fn join(config: &Config) -> Result<Membership, JoinError> {
         USES_CLUSTER.store(true, Relaxed);
-        let node =
+        let mut node =
             node_config(&Config { mode: Mode::Micro, ..config.clone() }, config.host.parse().ok())?;
-        let record = describe(config, &node, &[], 0, None, About::default());
+        let overrides = Overrides::default();
+        let gossip = Some(config.mem_port).filter(|port| *port != 0);
+        let ports = Ports { gossip, ..Ports::default() }.published(&overrides)?;
+        node.published_port = ports.gossip;
+        let record = describe(config, &overrides, &node, &[], ports, About::default());
         Ok(Membership::start(Node::bind(node, record).await?, Self::new()))
     }
 

@@ -11,6 +11,7 @@ mod etcd;
 mod list;
 mod membership;
 mod node_config;
+mod ports;
 
 pub(crate) use describe::{About, describe, service_name};
 #[cfg(feature = "srv")]
@@ -27,3 +28,4 @@ pub use doudou_cluster::{
 pub use error::JoinError;
 pub use membership::{Membership, Registry};
 pub(crate) use node_config::node_config;
+pub(crate) use ports::Ports;

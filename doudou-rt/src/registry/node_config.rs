@@ -4,9 +4,10 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use doudou_cluster::node::{Advertised, NodeConfig, TARGET, initial_ip};
 use doudou_cluster::syntax::is_host_name;
-use doudou_cluster::{AddressFilter, Seed, Settings, Timing};
+use doudou_cluster::{AddressFilter, OnConflict, Seed, Settings, Timing};
 
 use crate::Config;
+use crate::config::process::non_empty;
 use crate::config::{ConfigError, MemProfile, Mode, WrongValue, host_name, secret_keys};
 
 /// The longest name of a node, in bytes.
@@ -72,6 +73,7 @@ pub(crate) fn node_config(
         fallback,
         ip,
         port: config.mem_port,
+        published_port: None,
         weight_interval: computes_weight.then_some(config.mem_weight_interval),
         snapshot: Some(config.mem_snapshot.clone()).filter(|it| !it.as_os_str().is_empty()),
         is_quiet: config.mem_log_disable,
@@ -85,20 +87,28 @@ pub(crate) fn weight(config: &Config) -> u32 {
 
 /// Builds the protocol settings from an already validated configuration.
 fn settings(config: &Config) -> Settings {
-    let name = match &*config.mem_name {
-        "" => cut(&host_name(), NAME).to_owned(),
-        name => name.to_owned(),
+    let has_default_name = config.mem_name.is_empty();
+    let name =
+        if has_default_name { cut(&host_name(), NAME).to_owned() } else { config.mem_name.clone() };
+    // All nodes of a machine start with the same default name.
+    let on_conflict = if has_default_name && non_empty("GDD_MEM_ON_CONFLICT").is_none() {
+        OnConflict::Suffix
+    } else {
+        config.mem_on_conflict
     };
+    let gossip = secret_keys(config.mem_secret_key.expose()).expect("the keys have been checked");
     let networks = config.mem_cidrs_allowed.clone();
     Settings {
         name: name.into(),
+        has_default_name,
         cluster: config.mem_cluster.clone(),
-        keys: secret_keys(config.mem_secret_key.expose()).unwrap_or_default(),
+        keys: gossip.keys,
+        plaintext: gossip.plaintext,
         allowed: AddressFilter::new(move |ip| {
             networks.is_empty() || networks.iter().any(|network| network.contains(ip))
         }),
         seeds: seeds(config),
-        on_conflict: config.mem_on_conflict,
+        on_conflict,
         timing: timing(config),
         datagram: usize::try_from(config.mem_udp_buffer).unwrap_or(usize::MAX),
         max_members: config.mem_max_members as usize,

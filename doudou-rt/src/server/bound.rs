@@ -33,7 +33,7 @@ use super::worker::ticks::Ticks;
 use super::{Options, ServeError, Stack, worker};
 use crate::Config;
 use crate::config::Overrides;
-use crate::config::variables::{HEALTH_ENABLE, HTTP2_STREAMS, LOAD_SHEDDING};
+use crate::config::variables::{HEALTH_ENABLE, HTTP2_STREAMS, LOAD_SHEDDING, REGISTER_AS};
 use crate::manage::{self, Endpoints};
 use crate::recording::Records;
 use crate::service::BoxFuture;
@@ -134,6 +134,7 @@ impl Listening {
         let record_limit = overrides.record_limit(&config, options.owns_process)?;
         let sheds_load = overrides.read(&LOAD_SHEDDING)?;
         let http2_streams = overrides.read(&HTTP2_STREAMS)?;
+        overrides.read(&REGISTER_AS)?;
         let reads_ids = layered || fallback.is_some() || services.need_peer();
         // Without the pages, a service may implement the health checks itself.
         let has_own_health = services.routes().any(|route| Endpoints::is_health(route.path));
@@ -170,9 +171,11 @@ impl Listening {
         let Services { descriptions, router } = &services;
         let metadata = options.metadata;
         let (cluster, callees) =
-            Cluster::bind(&config, descriptions, metadata, address, manage_address).await?;
+            Cluster::bind(&config, &overrides, descriptions, metadata, address, manage_address)
+                .await?;
         let observed = Observed {
             config: &config,
+            overrides: &overrides,
             services: &services,
             cluster: cluster.as_ref(),
             jobs: &jobs,
@@ -183,7 +186,7 @@ impl Listening {
         end_guard.0.set_health(health);
         hooks.extend(records.as_ref().and_then(Records::export));
         let manage = Some(Endpoints {
-            pages: observers.pages(observed, &overrides, address),
+            pages: observers.pages(observed, address),
             health: usage.serves_health.then(|| health.clone()),
         });
         let pipeline = || {

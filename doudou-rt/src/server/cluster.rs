@@ -2,21 +2,23 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use doudou_cluster::JoinState;
 use doudou_cluster::node::Questions;
 use http::HeaderValue;
 use tokio::time::{Instant, sleep};
 
 use super::ServeError;
-use crate::config::Mode;
+use crate::config::{Mode, Overrides};
 use crate::manage::Check;
 use crate::registry::{
-    About, ClusterMetrics, JoinError, Membership, Node, Registry, describe, node_config,
+    About, ClusterMetrics, JoinError, Membership, Node, Ports, Registry, describe, node_config,
 };
 use crate::{Config, Description};
+
+/// The default of `GDD_MEM_JOIN_WAIT` for a node whose calls fail until it has joined.
+const JOIN_WAIT: Duration = Duration::from_secs(30);
 
 /// Node metadata set by the program.
 #[derive(Default)]
@@ -33,6 +35,8 @@ pub(super) struct NodeMetadata {
 pub(super) struct Cluster {
     node: Node,
     registry: Registry,
+    /// The maximum time for which readiness waits for the first join.
+    join_wait: Duration,
 }
 
 impl Cluster {
@@ -40,6 +44,7 @@ impl Cluster {
     /// returns the header values with which discovered calls name this server.
     pub(super) async fn bind(
         config: &Config,
+        overrides: &Overrides,
         services: &[Description],
         metadata: NodeMetadata,
         address: SocketAddr,
@@ -49,16 +54,26 @@ impl Cluster {
         if config.mode == Mode::Mono && registry.is_none() {
             return Ok((None, Vec::new()));
         }
-        let plan = node_config(config, Some(address.ip())).map_err(JoinError::from)?;
-        let manage_port = config.manage_enable.then(|| manage.unwrap_or(address).port());
+        let mut plan = node_config(config, Some(address.ip())).map_err(JoinError::from)?;
+        let listening = Ports {
+            service: Some(address.port()),
+            manage: config.manage_enable.then(|| manage.unwrap_or(address).port()),
+            gossip: Some(config.mem_port).filter(|port| *port != 0),
+        };
+        let ports = listening.published(overrides)?;
+        plan.published_port = ports.gossip;
         let data = data.transpose().map_err(JoinError::Data)?.unwrap_or_default();
         let about = About { data, build_user, build_time };
-        let record = describe(config, &plan, services, address.port(), manage_port, about);
+        let record = describe(config, overrides, &plan, services, ports, about);
         let callees = plan.callees(&record).into_iter().map(Into::into).collect();
         match (config.mode, registry) {
             (Mode::Micro, registry) => {
+                let registry = registry.unwrap_or_default();
+                let needs_seeds = !config.mem_seed.is_empty() && registry.0.needs_peers(&record);
+                let default_wait = if needs_seeds { JOIN_WAIT } else { Duration::ZERO };
+                let join_wait = config.given_join_wait().unwrap_or(default_wait);
                 let node = Node::bind(plan, record).await.map_err(JoinError::from)?;
-                Ok((Some(Self { node, registry: registry.unwrap_or_default() }), callees))
+                Ok((Some(Self { node, registry, join_wait }), callees))
             }
             (Mode::Mono, registry) => {
                 if let Some(registry) = registry {
@@ -69,20 +84,24 @@ impl Cluster {
         }
     }
 
-    /// Returns a readiness check that fails until another node is joined or `wait` has passed. A
+    /// Returns a readiness check that fails until another node is joined or the wait has passed. A
     /// node without seeds needs none.
-    pub(super) fn check(&self, wait: Duration) -> Option<Check> {
-        if wait.is_zero() || !self.node.has_seeds() {
+    pub(super) fn check(&self) -> Option<Check> {
+        if self.join_wait.is_zero() || !self.node.has_seeds() {
             return None;
         }
-        let (registry, until) = (self.registry.clone(), Instant::now() + wait);
-        let has_joined = Arc::new(AtomicBool::new(false));
+        let registry = self.registry.0.clone();
+        let wait = self.join_wait;
+        let start = Instant::now();
         let check = move || {
-            let others = registry.members().active().count().saturating_sub(1);
+            let status = registry.join_status();
             // Stay ready after the first join, even if all other nodes are lost.
-            let is_well = has_joined.load(Relaxed) || others > 0 || Instant::now() >= until;
-            has_joined.store(is_well, Relaxed);
-            async move { if is_well { Ok(()) } else { Err("no node has been joined yet") } }
+            let result = match status.state {
+                _ if status.has_joined || start.elapsed() >= wait => Ok(()),
+                JoinState::Failed(failure) => Err(format!("this node can't join: {failure}")),
+                _ => Err("no node has been joined yet".to_owned()),
+            };
+            std::future::ready(result)
         };
         let mut check = Check::new("cluster".to_owned(), check);
         // Any node that could learn its result has been joined.

@@ -6,9 +6,11 @@ use super::Handle;
 use crate::registry::{Etcd, EtcdError, Registry};
 
 impl Etcd {
-    /// Registers a server under each of its service names and under `GDD_SERVICE_NAME`. Pass the
-    /// same `registry` as to [`Server::registry`](crate::Server::registry). `GDD_MEM_HOST` and
-    /// `GDD_MEM_NAME` also apply with `GDD_MODE=mono`. The node name in etcd is `<name>-<port>`.
+    /// Registers a server under each of its service names and under `GDD_SERVICE_NAME`, or only
+    /// under `GDD_REGISTER_AS`. Pass the same `registry` as to
+    /// [`Server::registry`](crate::Server::registry). `GDD_MEM_HOST`, `GDD_MEM_NAME` and
+    /// `GDD_PUBLISHED_PORTS` also apply with `GDD_MODE=mono`. The node name in etcd is
+    /// `<name>-<port>`.
     ///
     /// The registration starts when the server does, follows its readiness, and ends when it
     /// drains or stops. Await the returned task to complete the withdrawal before exiting. Set

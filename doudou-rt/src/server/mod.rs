@@ -456,6 +456,27 @@ impl<S> Server<S> {
         self
     }
 
+    /// Sets the only name under which clients find this server, in place of the names of its traits
+    /// and `GDD_SERVICE_NAME`. Overrides `GDD_REGISTER_AS`. An empty name restores the usual ones.
+    ///
+    /// With other characters than ASCII letters, digits, `-`, `_` and `.`, startup fails with
+    /// [`ServeError::Config`].
+    #[must_use]
+    pub fn register_as(mut self, name: impl Into<String>) -> Self {
+        self.options.overrides.set(&variables::REGISTER_AS, name.into());
+        self
+    }
+
+    /// Registers other ports than those on which the node listens, such as `8081:6060,7001:7946`.
+    /// Each pair begins with the published port. Overrides `GDD_PUBLISHED_PORTS`.
+    ///
+    /// Startup fails if a pair is invalid, or if the node doesn't listen on its second port.
+    #[must_use]
+    pub fn published_ports(mut self, pairs: impl Into<String>) -> Self {
+        self.options.overrides.set(&variables::PUBLISHED_PORTS, pairs.into());
+        self
+    }
+
     /// Advertises application data as JSON. Other nodes read it from
     /// [`Record::data`](crate::registry::Record::data).
     ///

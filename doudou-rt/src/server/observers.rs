@@ -17,6 +17,7 @@ use crate::recording::{Peers, Records};
 #[derive(Clone, Copy)]
 pub(super) struct Observed<'a> {
     pub(super) config: &'a Config,
+    pub(super) overrides: &'a Overrides,
     pub(super) services: &'a Services,
     pub(super) cluster: Option<&'a Cluster>,
     #[cfg_attr(not(feature = "jobs"), allow(dead_code, reason = "there are no queues to show"))]
@@ -44,9 +45,10 @@ impl Observers {
         mut checks: Vec<Check>,
         record_limit: Option<usize>,
     ) -> Result<Self, ServeError> {
-        let Observed { config, services, cluster, .. } = observed;
+        let Observed { config, overrides, services, cluster, .. } = observed;
         let descriptions = &services.descriptions;
-        checks.extend(cluster.and_then(|cluster| cluster.check(config.mem_join_wait)));
+        let service = crate::registry::service_name(config, overrides, descriptions);
+        checks.extend(cluster.and_then(Cluster::check));
         let metrics = if config.manage_enable {
             let routes = services.routes().chain(manage::routes(descriptions));
             Some(Arc::new(Metrics::new(config, descriptions, routes)?))
@@ -61,7 +63,7 @@ impl Observers {
             cluster.map(|cluster| Peers::new(config, cluster.registry(), cluster.questions()));
         let records = record_limit.or(Records::are_exported().then_some(0)).map(|limit| {
             let routes: Vec<_> = services.routes().collect();
-            Records::new(config, limit, descriptions, &routes, peers.clone())
+            Records::new(config, limit, service.clone(), &routes, peers.clone())
         });
         let is_watched = config.manage_enable || record_limit.is_some();
         let failures = is_watched.then(|| Failures::new(metrics.as_deref())).transpose()?;
@@ -69,7 +71,7 @@ impl Observers {
             Watch::start(Sources {
                 failures,
                 owns_process: observed.owns_process,
-                service: crate::registry::service_name(config, descriptions),
+                service,
                 peers,
                 records: record_limit.and(records.clone()),
                 export_error: records.as_ref().map(|records| records.export_error.clone()),
@@ -83,15 +85,10 @@ impl Observers {
     }
 
     /// Returns the management pages, if they are enabled. `address` is that of the service.
-    pub(super) fn pages(
-        &self,
-        observed: Observed<'_>,
-        overrides: &Overrides,
-        address: SocketAddr,
-    ) -> Option<Manage> {
+    pub(super) fn pages(&self, observed: Observed<'_>, address: SocketAddr) -> Option<Manage> {
         let pages = Manage::new(
             observed.config,
-            overrides,
+            observed.overrides,
             &observed.services.descriptions,
             address,
             self.metrics.clone()?,

@@ -16,9 +16,9 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Logs", &["LOG_", "ACCESS_LOG", "BANNER"]),
     ("TLS", &["TLS_"]),
     ("Management", &["MANAGE_", "HEALTH_", "METRICS_", "READY_", "RECORD"]),
-    ("Cluster", &["MODE", "SERVICE_NAME", "WEIGHT", "MEM_"]),
+    ("Cluster", &["MODE", "SERVICE_NAME", "REGISTER_AS", "PUBLISHED_PORTS", "WEIGHT", "MEM_"]),
     ("etcd", &["ETCD_"]),
-    ("Clients", &["OUTPUT"]),
+    ("Clients", &["PREFER_ZONE", "OUTPUT"]),
 ];
 
 fn group(name: &str) -> &'static str {

@@ -97,7 +97,7 @@ pub(super) async fn run<S: Sockets>(
     commands: &mut mpsc::Receiver<Command>,
 ) -> Result<(), StartError> {
     let advertiser = Advertiser::start(node.sockets.clone(), &node.config, node.is_ipv6).await;
-    let address = SocketAddr::new(advertiser.ip(), node.local_addr().port());
+    let address = SocketAddr::new(advertiser.ip(), node.advertised_port());
     log::address(node, advertiser.host(), address);
     let record = Record { unready: !*registry.watch_ready().borrow(), ..node.record.clone() };
     let core = core(node, record.clone(), address)?;
@@ -391,6 +391,12 @@ impl<'a, S: Sockets> Actor<'a, S> {
         self.publish_at = now + PUBLISH_INTERVAL;
         let unsent = self.core.transport().unsent;
         self.node.stats.set(self.core.counters(), unsent);
+        self.publish_members(now);
+        // This comes last, because a node that is ready by it must already know its peers.
+        self.registry.set_join_status(self.core.join_status());
+    }
+
+    fn publish_members(&mut self, now: Instant) {
         let members = self.core.members();
         if let Some(end) = self.alone_until {
             if members.active().count() < 2 && now < end {
@@ -479,7 +485,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
 
     /// Announces the advertised address and host name if they have changed.
     fn advertise(&mut self) {
-        self.core.set_address(SocketAddr::new(self.advertiser.ip(), self.node.local_addr().port()));
+        self.core.set_address(SocketAddr::new(self.advertiser.ip(), self.node.advertised_port()));
         if self.record.host.as_deref() != self.advertiser.host() {
             self.record.host = self.advertiser.host().map(str::to_owned);
             self.announce_record();

@@ -22,6 +22,8 @@ pub struct NodeConfig {
     /// Port to listen on, for UDP and TCP. 0 picks the default seed port where peers may expect it,
     /// or else a free port.
     pub port: u16,
+    /// The port at which peers reach `port`, if it is forwarded from another one.
+    pub published_port: Option<u16>,
     /// Interval for recomputing the weight from the load. `None` keeps the weight fixed.
     pub weight_interval: Option<Duration>,
     /// File that stores peer addresses across restarts.
@@ -41,7 +43,7 @@ impl NodeConfig {
     }
 
     pub(super) fn fingerprints(&self) -> Vec<u64> {
-        Envelope::new(&self.settings.keys, &self.settings.cluster).fingerprints()
+        Envelope::of(&self.settings).fingerprints()
     }
 
     /// Returns whether to try the default seed port before a free one.

@@ -147,6 +147,11 @@ impl<S: Sockets> Node<S> {
         *self.local.borrow()
     }
 
+    /// Returns the port at which peers reach the gossip sockets.
+    fn advertised_port(&self) -> u16 {
+        self.config.published_port.unwrap_or_else(|| self.local_addr().port())
+    }
+
     /// Returns the means to ask other members, and to answer them.
     #[doc(hidden)]
     pub fn questions(&self) -> Arc<Questions> {

@@ -45,7 +45,7 @@ impl fmt::Debug for Questions {
 
 impl Questions {
     pub(super) fn new(settings: &Settings, ip: IpAddr) -> Self {
-        let envelope = Envelope::new(&settings.keys, &settings.cluster);
+        let envelope = Envelope::of(settings);
         Self { envelope, ip, answerer: OnceLock::new() }
     }
 
@@ -77,7 +77,9 @@ impl Questions {
 
     /// Returns the sealed answer to the `question` that `frame` carried.
     pub(super) fn answer(&self, ip: IpAddr, frame: &[u8], question: &[u8]) -> Option<Vec<u8>> {
-        let answer = self.answerer.get()?(Asker { ip, has_key: self.envelope.seals() }, question);
+        // Only an encrypted frame has a nonce.
+        let has_key = !nonce_of(frame).is_empty();
+        let answer = self.answerer.get()?(Asker { ip, has_key }, question);
         let (content, mut random) =
             ([response(), answer].concat(), System::default().random().ok()?);
         Some(self.envelope.seal(Kind::Answer, nonce_of(frame), &content, &mut random))

@@ -1,6 +1,6 @@
 //! The published state of a node: members, events and endpoints.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -8,7 +8,9 @@ use tokio::sync::{broadcast, watch};
 
 use super::NodeConfig;
 use crate::endpoint;
-use crate::{Endpoint, EndpointState, Endpoints, Event, Member, MemberState, Members};
+use crate::{
+    Endpoint, EndpointState, Endpoints, Event, JoinStatus, Member, MemberState, Members, Record,
+};
 
 /// Number of events kept, and the maximum lag of a subscriber.
 const EVENTS: usize = 256;
@@ -27,6 +29,9 @@ struct Shared {
     watched: Mutex<HashMap<String, watch::Sender<Endpoints>>>,
     /// The fingerprint of the cluster, once the node has started.
     cluster: Mutex<Option<u64>>,
+    join_status: Mutex<JoinStatus>,
+    /// The services that some client can find only through this registry.
+    required_services: Mutex<BTreeSet<String>>,
 }
 
 impl Registry {
@@ -40,6 +45,8 @@ impl Registry {
             is_ready: watch::Sender::new(true),
             watched: Mutex::default(),
             cluster: Mutex::default(),
+            join_status: Mutex::default(),
+            required_services: Mutex::default(),
         }))
     }
 
@@ -65,6 +72,27 @@ impl Registry {
 
     pub(crate) fn watch_ready(&self) -> watch::Receiver<bool> {
         self.0.is_ready.subscribe()
+    }
+
+    /// Returns whether the local node has joined its cluster, and why not.
+    #[must_use]
+    pub fn join_status(&self) -> JoinStatus {
+        lock(&self.0.join_status).clone()
+    }
+
+    pub(super) fn set_join_status(&self, status: JoinStatus) {
+        *lock(&self.0.join_status) = status;
+    }
+
+    /// Notes that a client can find a service only through this registry.
+    pub fn require(&self, service: &str) {
+        lock(&self.0.required_services).insert(service.to_ascii_lowercase());
+    }
+
+    /// Returns whether a client [requires](Self::require) a service that the local node lacks.
+    #[must_use]
+    pub fn needs_peers(&self, own: &Record) -> bool {
+        lock(&self.0.required_services).iter().any(|service| !own.serves(service))
     }
 
     /// Returns the current members.
@@ -184,7 +212,7 @@ mod tests {
     use std::time::SystemTime;
 
     use super::*;
-    use crate::{EventKind, Record, ServedService};
+    use crate::{EventKind, ServedService};
 
     fn record(services: &[&str]) -> Record {
         let served =

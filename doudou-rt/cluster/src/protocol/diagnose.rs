@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rand::Rng;
 
-use super::wire::Id;
+use super::wire::{Id, Rejected};
 use super::{Clock, Core, ExchangeError, Transport};
 use crate::{MemberState, Seed};
 
@@ -22,7 +22,40 @@ pub(super) struct Inbound {
     pub(super) tcp_ping: Option<Duration>,
 }
 
+/// The reason why a message or a node is rejected, and the next step for the operator.
+#[derive(Clone, Copy)]
+pub(super) struct Diagnosis {
+    pub(super) cause: &'static str,
+    pub(super) advice: &'static str,
+}
+
+pub(super) const NAME_TAKEN: Diagnosis =
+    Diagnosis { cause: "the node name is taken", advice: "give each node its own GDD_MEM_NAME" };
+
+pub(super) const CLUSTER_FULL: Diagnosis =
+    Diagnosis { cause: "there are too many members", advice: "raise GDD_MEM_MAX_MEMBERS" };
+
 impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
+    pub(super) fn diagnose_rejection(&self, why: Rejected) -> Diagnosis {
+        let (cause, advice) = match why {
+            Rejected::Protocol => (
+                "not doudou's gossip protocol",
+                "check GDD_MEM_SEED and GDD_MEM_PORT of the sender",
+            ),
+            Rejected::Version => ("unknown protocol version", "update the older node"),
+            Rejected::Auth if self.envelope.has_key() => {
+                ("authentication failed", "compare GDD_MEM_SECRET_KEY and GDD_MEM_CLUSTER")
+            }
+            Rejected::Auth => ("the sender uses encryption", "set GDD_MEM_SECRET_KEY"),
+            Rejected::Label => ("wrong cluster label", "compare GDD_MEM_CLUSTER and GDD_MEM_SEED"),
+            Rejected::Decode => ("malformed content", "compare the versions of both nodes"),
+            Rejected::Size => ("invalid size", "GDD_MEM_UDP_BUFFER must be the same on all nodes"),
+            Rejected::Cidr => ("an address isn't allowed", "see GDD_MEM_CIDRS_ALLOWED"),
+            Rejected::Full => return CLUSTER_FULL,
+        };
+        Diagnosis { cause, advice }
+    }
+
     /// Warns if probes succeed only over TCP. Either UDP is blocked, or the acks are sent to a
     /// wrong address.
     pub(super) fn diagnose_probes(&mut self) {

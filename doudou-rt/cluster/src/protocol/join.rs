@@ -4,7 +4,7 @@
 //! occasionally, which heals partitions. The cluster-wide rate of those attempts does not grow with
 //! the cluster size.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use super::diagnose::join_problem;
 use super::exchanges::RequestKind;
 use super::{Clock, Core, ExchangeError, LookupId, Transport};
 use crate::protocol::wire::{Purpose, Request};
-use crate::{MemberState, Seed};
+use crate::{JoinFailure, MemberState, Seed};
 
 const TARGET: &str = "doudou_rt::registry::core::join";
 
@@ -55,6 +55,8 @@ pub(super) struct Joining {
     left: usize,
     /// The hosts that are looked up in this attempt.
     look_ups: BTreeMap<LookupId, String>,
+    /// The addresses of the seeds in this attempt, as opposed to those of lost members.
+    seeds: BTreeSet<SocketAddr>,
     /// Maps contacted addresses to the keys of the members that responded.
     aliases: BTreeMap<SocketAddr, u64>,
     /// Whether this node has been a member under its name.
@@ -71,6 +73,7 @@ impl Joining {
             waiting: VecDeque::new(),
             left: 0,
             look_ups: BTreeMap::new(),
+            seeds: BTreeSet::new(),
             aliases: BTreeMap::new(),
             was_member: false,
             remembered: Vec::new(),
@@ -100,11 +103,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let is_alone = active == 0;
         self.joining.waiting.clear();
         self.joining.look_ups.clear();
+        self.joining.seeds.clear();
         self.joining.left = if is_alone { MAX_CONTACTS_ALONE } else { MAX_CONTACTS };
         if is_alone || self.is_chosen(1) {
             for seed in self.settings.seeds.clone() {
                 match seed.host.parse::<IpAddr>() {
-                    Ok(ip) => self.consider(SocketAddr::new(ip, seed.port)),
+                    Ok(ip) => self.consider_seed(SocketAddr::new(ip, seed.port)),
                     Err(_) => {
                         let id = LookupId(self.exchanges.next());
                         self.joining.look_ups.insert(id, seed.host.clone());
@@ -115,7 +119,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
         if is_alone {
             for addr in self.joining.remembered.clone() {
-                self.consider(addr);
+                self.consider_seed(addr);
             }
         }
         let dead = self.roster.down().filter(|known| known.state == MemberState::Dead);
@@ -167,11 +171,16 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         match addresses {
             Ok(addresses) => {
                 for address in addresses.into_iter().take(ADDRESSES) {
-                    self.consider(address);
+                    self.consider_seed(address);
                 }
                 self.contact();
             }
             Err(error) => {
+                self.note_join_failure(JoinFailure {
+                    cause: format!("seed {host} does not resolve: {error}"),
+                    advice: "start that node, or check GDD_MEM_SEED",
+                    is_rejection: false,
+                });
                 if let Some(times) = self.throttle.allow("look-up", self.clock.now()) {
                     tracing::warn!(
                         target: TARGET,
@@ -184,9 +193,14 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.refresh();
     }
 
+    fn consider_seed(&mut self, addr: SocketAddr) {
+        let addr = SocketAddr::new(addr.ip().to_canonical(), addr.port());
+        self.joining.seeds.insert(addr);
+        self.consider(addr);
+    }
+
     /// Queues a candidate at a random position, unless it is already an active member.
     fn consider(&mut self, addr: SocketAddr) {
-        let addr = SocketAddr::new(addr.ip().to_canonical(), addr.port());
         // A member may have released the default seed port to another node.
         let is_there =
             |member: SocketAddr| addr.port() != Seed::PORT || member.port() == Seed::PORT;
@@ -198,6 +212,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             return;
         }
         if !self.allows(addr.ip()) {
+            self.note_join_failure(JoinFailure {
+                cause: format!("seed {addr} is outside GDD_MEM_CIDRS_ALLOWED"),
+                advice: "add its network, or check GDD_MEM_SEED",
+                is_rejection: false,
+            });
             if let Some(times) = self.throttle.allow("seed", self.clock.now()) {
                 tracing::warn!(
                     target: TARGET, %addr, times,
@@ -263,6 +282,13 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     pub(super) fn join_failed(&mut self, addr: SocketAddr, error: ExchangeError) {
         self.counters.syncs_failed += 1;
         let (cause, advice) = join_problem(error, addr.port());
+        if self.joining.seeds.contains(&addr) {
+            self.note_join_failure(JoinFailure {
+                cause: format!("seed {addr}: {cause}"),
+                advice,
+                is_rejection: error == ExchangeError::Broken,
+            });
+        }
         // Throttle each cause separately, so that one seed does not hide the problem of another.
         if self.roster.active_len() == 0
             && let Some(times) = self.throttle.allow(advice, self.clock.now())

@@ -15,6 +15,7 @@ mod disseminate;
 mod exchanges;
 mod io;
 mod join;
+pub(crate) mod join_status;
 mod leave;
 pub(crate) mod member;
 mod names;
@@ -43,9 +44,10 @@ use foca::Timer;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
-use self::diagnose::Inbound;
+use self::diagnose::{Diagnosis, Inbound};
 use self::exchanges::Exchanges;
 use self::join::Joining;
+use self::join_status::JoinLog;
 use self::leave::Leaving;
 use self::names::Names;
 use self::probe::Probes;
@@ -119,6 +121,7 @@ pub(crate) struct Core<T, C, R> {
     reports: Reports,
     inbound: Inbound,
     joining: Joining,
+    join_log: JoinLog,
     names: Names,
     exchanges: Exchanges,
     leaving: Option<Leaving>,
@@ -159,7 +162,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let tapped = Tapped::default();
         let foca = swim::swim(id.clone(), &settings, StdRng::from_rng(&mut rng), &tapped);
         let mut core = Self {
-            envelope: Envelope::new(&settings.keys, &settings.cluster),
+            envelope: Envelope::of(&settings),
             origin,
             seen: origin,
             since: SystemTime::UNIX_EPOCH + Duration::from_millis(origin),
@@ -176,6 +179,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             reports: Reports::default(),
             inbound: Inbound::default(),
             joining: Joining::new(now),
+            join_log: JoinLog::default(),
             names: Names::default(),
             exchanges: Exchanges::default(),
             leaving: None,
@@ -412,25 +416,10 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     fn reject(&mut self, why: Rejected, from: SocketAddr) {
         self.counters.reject(why);
         let Some(times) = self.throttle.allow(why.as_str(), self.clock.now()) else { return };
-        let what = match why {
-            Rejected::Protocol => {
-                "not doudou's gossip protocol; check GDD_MEM_SEED and GDD_MEM_PORT of the sender"
-            }
-            Rejected::Version => "unknown protocol version; update the older node",
-            Rejected::Auth if self.envelope.seals() => {
-                "authentication failed; compare GDD_MEM_SECRET_KEY and \
-                 GDD_MEM_CLUSTER"
-            }
-            Rejected::Auth => "the sender uses encryption; set GDD_MEM_SECRET_KEY",
-            Rejected::Label => "wrong cluster label; compare GDD_MEM_CLUSTER and GDD_MEM_SEED",
-            Rejected::Decode => "malformed content; compare the versions of both nodes",
-            Rejected::Size => "invalid size; GDD_MEM_UDP_BUFFER must be the same on all nodes",
-            Rejected::Cidr => "an address isn't allowed: see GDD_MEM_CIDRS_ALLOWED",
-            Rejected::Full => "there are too many members: see GDD_MEM_MAX_MEMBERS",
-        };
+        let Diagnosis { cause, advice } = self.diagnose_rejection(why);
         tracing::warn!(
             target: TARGET, %from, reason = why.as_str(), times,
-            "rejected a message: {what}"
+            "rejected a message: {cause}; {advice}"
         );
     }
 

@@ -12,12 +12,13 @@ use foca::{Identity, Member};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
+use super::diagnose::NAME_TAKEN;
 use super::exchanges::RequestKind;
 use super::roster::Roster;
 use super::swim::{self, Tapped};
 use super::{Clock, Core, Transport};
 use crate::protocol::wire::{Answer, Digest, Hello, Id, NAME_MAX, Request, Verdict, gossip};
-use crate::{Event, EventKind, OnConflict};
+use crate::{Event, EventKind, JoinFailure, OnConflict};
 
 const TARGET: &str = "doudou_rt::registry::core::names";
 
@@ -52,8 +53,8 @@ pub(super) struct Names {
     pub(super) renew_at: Option<Duration>,
     /// End of the passive period after losing a name conflict.
     pub(super) passive_until: Duration,
-    /// Current numeric suffix of the name.
-    suffix: u32,
+    /// Number of times that this node has changed its name.
+    renames: u32,
 }
 
 /// A liveness check of the holder of a contested name.
@@ -155,7 +156,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         tracing::warn!(
             target: TARGET,
             name = %holder.name, at = %holder.addr, refused = %claimant.addr, times,
-            "duplicate node name; give each node its own GDD_MEM_NAME"
+            "duplicate node name; unless the refused node renames itself, give it its own GDD_MEM_NAME"
         );
         let event =
             Event { at: self.wall(), member: holder.name.clone(), kind: EventKind::Conflicted };
@@ -269,7 +270,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let id = id.with_generation(self.id.generation.saturating_add(1).max(id.generation));
         if let Some(times) = self.throttle.allow("own-name", self.clock.now()) {
             let holder = holder.map(|holder| holder.to_string()).unwrap_or_default();
-            if may_rename {
+            if may_rename && self.settings.has_default_name {
+                tracing::info!(
+                    target: TARGET, %name, %holder, new = %id.name,
+                    "another node has the host's name; adding a suffix"
+                );
+            } else if may_rename {
                 tracing::warn!(
                     target: TARGET, %name, %holder, new = %id.name,
                     "the node name is taken; adding a suffix"
@@ -288,6 +294,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if may_rename {
             self.attempt_again();
         } else {
+            self.note_join_failure(JoinFailure {
+                cause: format!("{}: {name}", NAME_TAKEN.cause),
+                advice: NAME_TAKEN.advice,
+                is_rejection: true,
+            });
             self.names.passive_until = self.clock.now() + PASSIVE;
             if was_member {
                 // Wait until all peers have accepted the other node.
@@ -300,8 +311,13 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     /// Returns an identity with the next name suffix.
     fn renamed(&mut self) -> Id {
-        self.names.suffix = self.names.suffix.max(1) + 1;
-        let suffix = format!("-{}", self.names.suffix);
+        self.names.renames += 1;
+        let suffix = match self.names.renames {
+            renames if !self.settings.has_default_name => format!("-{}", renames + 1),
+            // Unlike a counter, the port gives a service the same name after a restart.
+            1 => format!("-{}", self.own_port()),
+            renames => format!("-{}-{renames}", self.own_port()),
+        };
         let name = &self.settings.name;
         let mut end = name.len().min(NAME_MAX - suffix.len());
         while !name.is_char_boundary(end) {
@@ -311,6 +327,14 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.seen = 0;
         let generation = self.clock.unix_millis();
         Id::new(&name, self.id.addr, generation).unwrap_or_else(|| self.id.clone())
+    }
+
+    /// Returns the port of this node's services, or its gossip port if it has none.
+    fn own_port(&self) -> u16 {
+        match self.records.get(self.id.key).and_then(|held| held.record.as_ref()) {
+            Some(record) if record.port != 0 => record.port,
+            _ => self.id.addr.port(),
+        }
     }
 
     /// Resets all state except the local record. Reusing foca would gossip that the old identity is

@@ -64,6 +64,10 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             }
             Err(why) => {
                 self.reject(why, from);
+                // The other reasons don't show that the sender is a node.
+                if matches!(why, Rejected::Version | Rejected::Auth | Rejected::Label) {
+                    self.note_rejected_join(from.ip(), None, self.diagnose_rejection(why));
+                }
                 None
             }
         };

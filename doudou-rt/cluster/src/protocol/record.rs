@@ -15,7 +15,7 @@ use crate::syntax::{is_host_name, is_root_path};
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Record {
-    /// The value of `GDD_SERVICE_NAME`, or the names of the node's services if it is not set.
+    /// The value of `GDD_REGISTER_AS` or `GDD_SERVICE_NAME`, or else the names of the services.
     pub service: String,
     /// Services offered by the node, in routing order.
     pub services: Vec<ServedService>,
@@ -23,7 +23,7 @@ pub struct Record {
     pub https: bool,
     /// Advertised host name. With `None`, callers use the IP address of the gossip socket.
     pub host: Option<String>,
-    /// Service port, or 0 for a node without services.
+    /// Port at which callers reach the services, or 0 for a node without any.
     pub port: u16,
     /// Port of `/go-doudou/`, or `None` if the management pages are disabled.
     pub manage_port: Option<u16>,
@@ -62,7 +62,7 @@ pub struct Record {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ServedService {
-    /// Name of the service trait.
+    /// Name of the service trait, unless `GDD_REGISTER_AS` replaces it.
     pub name: String,
     /// Version of the OpenAPI document. Empty if there is none.
     pub version: String,

@@ -13,10 +13,14 @@ use crate::syntax::is_host_name;
 pub struct Settings {
     /// `GDD_MEM_NAME`: the name of the node, at most 63 bytes long.
     pub name: Arc<str>,
+    /// Whether `name` is the host's, which the other nodes of this machine have too.
+    pub has_default_name: bool,
     /// `GDD_MEM_CLUSTER`: packets with a different label are rejected.
     pub cluster: String,
     /// `GDD_MEM_SECRET_KEY`: the first key encrypts, all keys decrypt. Empty disables encryption.
     pub keys: Vec<[u8; 32]>,
+    /// The use of unencrypted messages although there are keys.
+    pub plaintext: Plaintext,
     /// `GDD_MEM_CIDRS_ALLOWED`: accepted peer addresses.
     pub allowed: AddressFilter,
     /// `GDD_MEM_SEED`: nodes to join. A seed that resolves to this node is skipped.
@@ -50,8 +54,10 @@ impl Settings {
     pub(crate) fn for_test(name: &str, cluster: &str, seeds: Vec<Seed>) -> Self {
         Self {
             name: name.into(),
+            has_default_name: false,
             cluster: cluster.to_owned(),
             keys: Vec::new(),
+            plaintext: Plaintext::Rejected,
             allowed: AddressFilter::default(),
             seeds,
             on_conflict: OnConflict::Fail,
@@ -60,6 +66,19 @@ impl Settings {
             max_members: 10_000,
         }
     }
+}
+
+/// The use of unencrypted messages by a node that has keys. A running cluster switches encryption on
+/// by going through the variants in order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Plaintext {
+    /// The node sends and accepts them. It only decrypts with its keys.
+    Sent,
+    /// The node encrypts its own messages, but still accepts unencrypted ones.
+    Accepted,
+    /// The node accepts only encrypted messages.
+    Rejected,
 }
 
 /// Decides which peer addresses are accepted. The default accepts all.
@@ -140,7 +159,7 @@ pub enum OnConflict {
     /// taken.
     #[default]
     Fail,
-    /// Appends a numeric suffix to the name.
+    /// Appends a number to the name: the node's port if the name is the host's, or else a counter.
     Suffix,
 }
 

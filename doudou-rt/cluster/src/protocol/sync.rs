@@ -8,14 +8,15 @@ use std::time::Duration;
 use foca::{Member, State};
 use rand::Rng;
 
+use super::diagnose::{CLUSTER_FULL, NAME_TAKEN};
 use super::exchanges::{Exchange, RequestKind};
 use super::roster::{Peer, fingerprint};
 use super::{Clock, Core, Transport};
-use crate::MemberState;
 use crate::hash::mix;
 use crate::protocol::wire::{
     Answer, Body, Digest, Hello, Id, Purpose, Request, Update, UpdateState, Verdict,
 };
+use crate::{JoinFailure, MemberState};
 
 const TARGET: &str = "doudou_rt::registry::core::sync";
 
@@ -116,6 +117,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         records: Vec<Body>,
     ) -> Answer {
         let (verdict, seen, holder) = self.verdict(from, purpose);
+        let address = from.id.addr;
+        match verdict {
+            Verdict::Taken => self.note_rejected_join(address.ip(), Some(address), NAME_TAKEN),
+            Verdict::Full => self.note_rejected_join(address.ip(), Some(address), CLUSTER_FULL),
+            _ => {}
+        }
         let mut answer = (Vec::new(), Vec::new(), Vec::new());
         let mut verdict = verdict;
         answer.0.extend(holder);
@@ -235,6 +242,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 self.on_name_taken(Some(&from.id), holder);
             }
             Verdict::Full if is_join => {
+                self.note_join_failure(JoinFailure {
+                    cause: format!("seed {}: {}", exchange.to, CLUSTER_FULL.cause),
+                    advice: CLUSTER_FULL.advice,
+                    is_rejection: true,
+                });
                 if let Some(times) = self.throttle.allow("full", self.clock.now()) {
                     tracing::warn!(
                         target: TARGET,

@@ -14,6 +14,8 @@ struct Document<'a> {
     cluster: &'a str,
     /// Name of the responding node.
     this: Option<&'a str>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    join_problems: Vec<String>,
     nodes: Vec<Node<'a>>,
     /// Membership events, newest first.
     events: Vec<Happened<'a>>,
@@ -69,6 +71,7 @@ pub(super) fn text(view: &View, label: &str) -> serde_json::Result<String> {
         mode: "micro",
         cluster: label,
         this: view.this().map(|this| &*this.name),
+        join_problems: view.join_problems(),
         nodes: view.members.all.iter().map(|member| node(view, member)).collect(),
         events: events
             .map(|event| Happened {

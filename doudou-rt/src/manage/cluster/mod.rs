@@ -8,10 +8,12 @@ mod json;
 mod picture;
 mod table;
 
+use std::fmt::Display;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use condition::Condition;
+use doudou_cluster::{JoinState, JoinStatus, RejectedJoin};
 use http::header::{
     CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, HeaderValue, IF_NONE_MATCH,
 };
@@ -67,6 +69,7 @@ pub(super) struct Cluster {
 struct Seen {
     members: Arc<Members>,
     last: Option<Event>,
+    join: JoinStatus,
     /// Incremented whenever the content changes.
     version: u64,
 }
@@ -76,6 +79,7 @@ struct View {
     members: Arc<Members>,
     /// Membership events, oldest first.
     events: Vec<Event>,
+    join: JoinStatus,
     now: SystemTime,
     version: String,
 }
@@ -91,12 +95,20 @@ impl Cluster {
     fn view(&self) -> View {
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         let (members, events) = (self.registry.members(), self.registry.recent_events());
-        if !Arc::ptr_eq(&seen.members, &members) || seen.last.as_ref() != events.last() {
-            let (members, last) = (members.clone(), events.last().cloned());
-            *seen = Seen { members, last, version: seen.version + 1 };
+        let join = self.registry.0.join_status();
+        let is_same = Arc::ptr_eq(&seen.members, &members)
+            && seen.last.as_ref() == events.last()
+            && seen.join == join;
+        if !is_same {
+            *seen = Seen {
+                members: members.clone(),
+                last: events.last().cloned(),
+                join: join.clone(),
+                version: seen.version + 1,
+            };
         }
         let version = format!("{:x}-{}", self.run, seen.version);
-        View { members, events, now: SystemTime::now(), version }
+        View { members, events, join, now: SystemTime::now(), version }
     }
 
     /// Renders the member counts for the overview.
@@ -169,6 +181,11 @@ impl Cluster {
     /// Renders the dynamic fragment.
     fn html(&self, view: &View) -> Html {
         let mut content = Html::default();
+        for problem in view.join_problems() {
+            let attributes: [(_, &dyn Display); 2] =
+                [("class", &"hint bad"), ("data-key", &problem)];
+            content.push(&Html::element("p", attributes, &Html::text(&problem)));
+        }
         match view.this() {
             None => content.push(&Html::paragraph(&Html::fixed(NOT_STARTED))),
             Some(this) => {
@@ -232,6 +249,18 @@ impl View {
 
     fn is_this(&self, member: &Member) -> bool {
         member.name == self.members.this
+    }
+
+    /// Describes why this node can't join, and which nodes it rejects.
+    fn join_problems(&self) -> Vec<String> {
+        let mut problems = Vec::new();
+        if let JoinState::Failed(failure) = &self.join.state {
+            problems.push(format!("This node can't join its cluster: {failure}"));
+        }
+        for RejectedJoin { from, cause, advice, .. } in &self.join.rejected {
+            problems.push(format!("This node rejects a node at {from}: {cause}; {advice}"));
+        }
+        problems
     }
 
     /// Counts members per state. Empty states are omitted, except `alive`.

@@ -17,6 +17,8 @@ enum Role {
     /// An outage or a lock that has just ended.
     Earlier,
     NoLogin,
+    Unjoined,
+    Rejected,
     Absent,
     NoWorker,
     Gone,
@@ -25,6 +27,7 @@ enum Role {
     BusyCpu,
     FullPool,
     Limited,
+    NoRoute,
     NoAnswer,
     BusyCallee,
     Failing,
@@ -45,6 +48,8 @@ impl Finding {
             ("stuck", LOCKED) => Role::Lock,
             ("earlier", _) => Role::Earlier,
             ("overload", "database" | "login") => Role::NoLogin,
+            ("unjoined", _) => Role::Unjoined,
+            ("rejected", _) => Role::Rejected,
             ("absent", _) => Role::Absent,
             (_, UNATTENDED) => Role::NoWorker,
             ("gone" | "restarted", _) => Role::Gone,
@@ -53,6 +58,7 @@ impl Finding {
             ("overload", "cpu") => Role::BusyCpu,
             ("pool", _) => Role::FullPool,
             ("limited", _) => Role::Limited,
+            ("unrouted", _) => Role::NoRoute,
             ("callee", _) => Role::NoAnswer,
             ("overload", "callee") => Role::BusyCallee,
             ("failing", _) => Role::Failing,
@@ -120,7 +126,9 @@ fn explains_nearby(cause: &Finding, symptom: &Finding) -> bool {
         ) => needs_database,
         (Role::BusyCpu, Role::Slow | Role::Hanging) => blames.is_empty(),
         (Role::BusyCpu, _) => blames.contains(&Dependency::Cpu),
-        (Role::NoAnswer | Role::BusyCallee, _) => !blames.is_disjoint(&cause.clues.blames),
+        (Role::Unjoined, _) => blames.iter().any(|blame| matches!(blame, Dependency::Service(_))),
+        (Role::NoRoute, Role::Failing | Role::FailingJob)
+        | (Role::NoAnswer | Role::BusyCallee, _) => !blames.is_disjoint(&cause.clues.blames),
         (Role::Failing, Role::Failing) => {
             has_same_nodes || cause.cause.is_some() && cause.cause == symptom.cause
         }

@@ -10,6 +10,7 @@ mod incidents;
 #[cfg(feature = "jobs")]
 mod jobs;
 mod map;
+mod membership;
 mod onsets;
 mod recorded;
 mod report;
@@ -153,12 +154,8 @@ impl Status {
                 self.add(Finding { service, note: last.state == MemberState::Left, ..finding });
             }
         }
-        // The only seed may be this node itself, so this is no problem for certain.
-        if peers.has_seeds && members.active().count() == 1 {
-            let finding = absent("alone", &members.this, "is alone")
-                .advising("if others run, check GDD_MEM_SEED and GDD_MEM_SECRET_KEY");
-            self.add(Finding { note: true, ..finding });
-        }
+        self.findings.extend(membership::shared_names(&members));
+        self.findings.extend(membership::shared_addresses(&members));
         let mut reports = Vec::new();
         for (name, reply) in peers.ask::<Report>(&Peers::servers(&members), &Question::Status).await
         {

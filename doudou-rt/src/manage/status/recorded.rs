@@ -258,7 +258,7 @@ mod tests {
 
     #[test]
     fn hanging_work_without_a_past_and_an_ignored_dead_callee_are_problems() {
-        let records = Records::new(&crate::Config::default(), 1 << 20, &[], &[], None);
+        let records = Records::new(&crate::Config::default(), 1 << 20, String::new(), &[], None);
         let request = Origin::Request { route: 0, peer: [127, 0, 0, 1].into() };
         let start = |origin| {
             records.recorder.request(origin, &mut Current::get(), "a", "/", std::iter::empty())

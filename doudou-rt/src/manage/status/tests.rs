@@ -27,8 +27,13 @@ struct Node {
 impl Node {
     fn new(name: &'static str) -> Self {
         let routes = PATHS.map(|path| Route::new("", "GET", path));
-        let records =
-            Records::new(&crate::Config::default(), 1 << 20, &[], &routes.each_ref(), None);
+        let records = Records::new(
+            &crate::Config::default(),
+            1 << 20,
+            String::new(),
+            &routes.each_ref(),
+            None,
+        );
         Self { name, version: "1", records, metrics: String::new(), findings: Vec::new() }
     }
 

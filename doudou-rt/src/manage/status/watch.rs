@@ -12,7 +12,7 @@ use tokio::sync::watch::Receiver;
 use super::onsets::Onsets;
 use super::report::{Finding, Report};
 use super::restarts::Restarts;
-use super::{Failures, MINUTE, counters, recorded};
+use super::{Failures, MINUTE, counters, membership, recorded};
 use crate::config::host_name;
 use crate::context::blame::Dependency;
 use crate::manage::Health;
@@ -139,6 +139,10 @@ impl Watch {
                 report.version = format!("{} {}", words.join("/"), record.build_time).trim().into();
             }
         }
+        let join_status = peers.as_ref().map(|peers| peers.registry.0.join_status());
+        let join_status = join_status.unwrap_or_default();
+        let has_seeds = peers.as_ref().is_some_and(|peers| peers.has_seeds);
+        report.findings.extend(membership::own_join(&join_status, &report.node, has_seeds));
         if let Some(records) = records {
             recorded::add(records, failures, &mut report);
             recorded::blame_jobs(records, &mut jobs);
@@ -161,6 +165,7 @@ impl Watch {
         report
             .findings
             .extend(self.restarts.lock().unwrap_or_else(PoisonError::into_inner).findings());
+        report.findings.extend(membership::rejected_joins(&join_status, &report.node));
         report.findings.extend(jobs);
         report
     }

@@ -7,6 +7,7 @@ use tracing::Level;
 use crate::Config;
 use crate::body::tee::BODIES;
 use crate::config::process::{USES_CLUSTER, USES_ETCD};
+use crate::config::variables::{MCP_LIMIT, MCP_URL, PUBLISHED_PORTS, REGISTER_AS};
 use crate::config::{self, Mode};
 use crate::layer::Defaults;
 use crate::server::pipeline::ACCESS;
@@ -25,7 +26,7 @@ pub(crate) struct Usage {
 /// Returns a warning for each setting that differs from its default and has no effect.
 pub(crate) fn warnings(config: &Config, usage: Usage) -> impl Iterator<Item = String> {
     let fieldless =
-        [config::variables::MCP_URL.name, config::variables::MCP_LIMIT.name].into_iter();
+        [MCP_URL.name, MCP_LIMIT.name, REGISTER_AS.name, PUBLISHED_PORTS.name].into_iter();
     let fieldless =
         fieldless.filter(|name| config::var(name).is_some_and(|value| !value.is_empty()));
     config::changed_variables(config).chain(fieldless).filter_map(move |name| {
@@ -80,11 +81,10 @@ fn of_cluster(name: &str, config: &Config, usage: Usage) -> Option<&'static str>
         && config.mem_tcp_timeout.is_some();
     let has_seeds = !config.mem_seed.is_empty() || !config.mem_snapshot.as_os_str().is_empty();
     match name {
-        "SERVICE_NAME" if config.manage_enable => None,
+        "SERVICE_NAME" | "REGISTER_AS" if config.manage_enable => None,
         "WEIGHT" if config.mem_weight.is_some() => Some(": GDD_MEM_WEIGHT overrides it"),
-        "SERVICE_NAME" | "WEIGHT" | "MEM_WEIGHT" | "MEM_NAME" | "MEM_HOST" | "MEM_ZONE" => {
-            (!has_record).then_some(STANDALONE)
-        }
+        "SERVICE_NAME" | "REGISTER_AS" | "PUBLISHED_PORTS" | "WEIGHT" | "MEM_WEIGHT"
+        | "MEM_NAME" | "MEM_HOST" | "MEM_ZONE" => (!has_record).then_some(STANDALONE),
         "MEM_CLUSTER" if USES_ETCD.load(Relaxed) => None,
         _ if name.starts_with("MEM_") && !gossips => Some(STANDALONE),
         "MEM_JOIN_WAIT" if config.mode == Mode::Mono => Some(" without GDD_MODE=micro"),

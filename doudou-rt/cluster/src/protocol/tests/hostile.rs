@@ -198,3 +198,14 @@ fn records_of_others_are_checked() {
         assert!(wrong.encode().is_err(), "{wrong:?}");
     }
 }
+
+#[test]
+fn the_response_to_an_encrypted_request_is_never_plain() {
+    let mut rng = StdRng::seed_from_u64(1);
+    let strict = Envelope::of(&sealed("strict"));
+    let lax = Envelope::of(&crate::Settings { plaintext: crate::Plaintext::Sent, ..sealed("lax") });
+    let request = strict.seal(Kind::Request, &[], b"question", &mut rng);
+    let nonce = crate::protocol::wire::nonce_of(&request);
+    let response = lax.seal(Kind::Answer, nonce, b"private", &mut rng);
+    assert_eq!(strict.open(Kind::Answer, nonce, &response).unwrap(), b"private");
+}

@@ -3,6 +3,7 @@
 mod bounds;
 mod hooks;
 mod hostile;
+mod join_status;
 mod names;
 mod net;
 mod partitions;

@@ -204,6 +204,29 @@ fn with_a_key_of_its_own_each_cluster_is_alone_and_keys_can_be_changed() {
 }
 
 #[test]
+fn each_step_towards_encryption_works_only_beside_its_neighbours() {
+    use crate::Plaintext::{Accepted, Rejected, Sent};
+
+    let at_step = |name, step: usize| match step {
+        0 => settings(name),
+        _ => crate::Settings {
+            plaintext: [Sent, Accepted, Rejected][step - 1],
+            ..super::sealed(name)
+        },
+    };
+    for seed_step in 0..4 {
+        for step in 0..4_usize {
+            let mut net = Net::new(13);
+            net.add(at_step("seed", seed_step));
+            net.add(at_step("other", step));
+            net.run(20 * SECOND);
+            let is_stable = net.is_converged() && net.core(0).counters().suspicions == 0;
+            assert_eq!(is_stable, step.abs_diff(seed_step) <= 1, "{seed_step} and {step}");
+        }
+    }
+}
+
+#[test]
 fn the_health_score_rises_in_isolation_and_recovers() {
     let mut net = Net::of(4, 12);
     net.run(5 * SECOND);

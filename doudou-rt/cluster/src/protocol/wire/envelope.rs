@@ -14,6 +14,7 @@ use chacha20poly1305::{KeyInit, Tag, XChaCha20Poly1305, XNonce};
 use rand::Rng;
 
 use crate::hash::hash;
+use crate::{Plaintext, Settings};
 
 /// First byte of every envelope: a magic nibble and a version nibble. It differs from the first
 /// byte of memberlist, TLS and HTTP messages.
@@ -90,8 +91,10 @@ impl Rejected {
 
 /// Seals and opens the messages of one cluster.
 pub(crate) struct Envelope {
-    /// The first key encrypts, all keys decrypt. Empty disables encryption.
+    /// The first key encrypts, all keys decrypt.
     keys: Vec<Key>,
+    /// Always `Sent` without keys.
+    plaintext: Plaintext,
     label: Box<[u8]>,
     label_hash: [u8; 8],
 }
@@ -119,13 +122,22 @@ impl Envelope {
     pub(crate) fn new(keys: &[[u8; 32]], label: &str) -> Self {
         Self {
             keys: keys.iter().map(Key::new).collect(),
+            plaintext: if keys.is_empty() { Plaintext::Sent } else { Plaintext::Rejected },
             label: label.as_bytes().into(),
             label_hash: hash(label.as_bytes()).to_be_bytes(),
         }
     }
 
-    /// Returns a fingerprint of the cluster for each key, or one if there is no key. A node accepts
-    /// the gossip of a peer if and only if it has the peer's first fingerprint.
+    pub(crate) fn of(settings: &Settings) -> Self {
+        let mut envelope = Self::new(&settings.keys, &settings.cluster);
+        if envelope.has_key() {
+            envelope.plaintext = settings.plaintext;
+        }
+        envelope
+    }
+
+    /// Returns a fingerprint of the cluster for each key, and one for unencrypted messages. A node
+    /// accepts the gossip of a peer if and only if it has the peer's first fingerprint.
     pub(crate) fn fingerprints(&self) -> Vec<u64> {
         let with_key = |key: &Key| {
             // The key stream reveals nothing. This nonce has no other use, and the tag is dropped.
@@ -133,12 +145,17 @@ impl Envelope {
             let _ = key.cipher.encrypt_inout_detached(&nonce, &[], (&mut bytes[..]).into());
             bytes
         };
-        let plain = self.keys.is_empty().then_some(self.label_hash);
-        self.keys.iter().map(with_key).chain(plain).map(u64::from_be_bytes).collect()
+        let mut fingerprints: Vec<_> = self.keys.iter().map(with_key).collect();
+        match self.plaintext {
+            Plaintext::Sent => fingerprints.insert(0, self.label_hash),
+            Plaintext::Accepted => fingerprints.push(self.label_hash),
+            Plaintext::Rejected => {}
+        }
+        fingerprints.into_iter().map(u64::from_be_bytes).collect()
     }
 
     /// Whether an encryption key is configured.
-    pub(crate) fn seals(&self) -> bool {
+    pub(crate) fn has_key(&self) -> bool {
         !self.keys.is_empty()
     }
 
@@ -153,7 +170,9 @@ impl Envelope {
         content: &[u8],
         rng: &mut impl Rng,
     ) -> Vec<u8> {
-        let Some(key) = self.keys.first() else {
+        // The response to an encrypted request may hold what only the owners of a key may read.
+        let is_encrypted = self.plaintext != Plaintext::Sent || !bound_to.is_empty();
+        let Some(key) = self.keys.first().filter(|_| is_encrypted) else {
             let mut plain = Vec::with_capacity(PLAIN_HEAD + content.len());
             plain.extend([VERSION, PLAIN]);
             plain.extend(self.label_hash);
@@ -214,7 +233,7 @@ impl Envelope {
     }
 
     fn open_plain(&self, kind: Kind, rest: &[u8]) -> Result<Vec<u8>, Rejected> {
-        if self.seals() {
+        if self.plaintext == Plaintext::Rejected {
             return Err(Rejected::Auth);
         }
         let (label, rest) = rest.split_first_chunk::<8>().ok_or(Rejected::Size)?;

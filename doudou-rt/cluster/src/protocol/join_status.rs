@@ -1,0 +1,151 @@
+//! Tracks whether this node has joined its cluster, why not, and which nodes it keeps out.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use rand::Rng;
+
+use super::diagnose::Diagnosis;
+use super::{Clock, Core, Transport};
+
+/// Time for which a failed join is reported. A node that keeps failing retries sooner.
+const REPORT_TIME: Duration = Duration::from_secs(30);
+
+/// Maximum number of rejected nodes that are reported.
+const MAX_REJECTED: usize = 16;
+
+/// The results of joining, in both directions.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct JoinStatus {
+    /// The state of this node.
+    pub state: JoinState,
+    /// Whether the state has ever been [`JoinState::Joined`].
+    pub has_joined: bool,
+    /// The nodes that this node has rejected in the last 30 s.
+    pub rejected: Vec<RejectedJoin>,
+}
+
+/// Whether a node has joined its cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum JoinState {
+    /// No other member is known, but no seed has failed: the node has just started, or is the first.
+    #[default]
+    Alone,
+    /// No other member is known, because joining fails.
+    Failed(JoinFailure),
+    /// Another member is alive or suspect.
+    Joined,
+}
+
+/// The reason why a node can't join.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct JoinFailure {
+    /// The seed or the name, and what is wrong with it.
+    pub cause: String,
+    /// The next step for the operator.
+    pub advice: &'static str,
+    /// Whether a running peer has turned the node away, so that waiting won't help.
+    pub is_rejection: bool,
+}
+
+/// A node that tries to join, and is rejected.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RejectedJoin {
+    /// Its address. Its name may be unreadable, as with a wrong key.
+    pub from: IpAddr,
+    /// The reason for the rejection.
+    pub cause: &'static str,
+    /// The next step for the operator.
+    pub advice: &'static str,
+}
+
+impl fmt::Display for JoinFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}; {}", self.cause, self.advice)
+    }
+}
+
+impl fmt::Display for RejectedJoin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "a node at {} can't join: {}; {}", self.from, self.cause, self.advice)
+    }
+}
+
+/// The recent failures from which a [`JoinStatus`] is made.
+#[derive(Debug, Default)]
+pub(super) struct JoinLog {
+    has_joined: bool,
+    failure: Option<Recent<JoinFailure>>,
+    /// The key is the address and the cause.
+    rejections: BTreeMap<(IpAddr, &'static str), Recent<Rejection>>,
+}
+
+#[derive(Debug)]
+struct Recent<T> {
+    value: T,
+    until: Duration,
+}
+
+#[derive(Debug)]
+struct Rejection {
+    join: RejectedJoin,
+    /// The gossip address of the node, if its request was readable.
+    address: Option<SocketAddr>,
+}
+
+impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
+    /// Returns the current status, and forgets the failures that no longer apply.
+    pub(crate) fn join_status(&mut self) -> JoinStatus {
+        let now = self.clock.now();
+        let is_joined = self.roster.active_len() > 0;
+        let log = &mut self.join_log;
+        log.has_joined |= is_joined;
+        log.failure.take_if(|failure| is_joined || now >= failure.until);
+        log.rejections.retain(|_, rejection| {
+            // A node whose name was taken may have joined under another.
+            let is_member = rejection.value.address.is_some_and(|at| self.roster.is_active_at(at));
+            now < rejection.until && !is_member
+        });
+        let state = match &log.failure {
+            Some(failure) => JoinState::Failed(failure.value.clone()),
+            None if is_joined => JoinState::Joined,
+            None => JoinState::Alone,
+        };
+        let rejected = log.rejections.values().map(|rejection| rejection.value.join.clone());
+        JoinStatus { state, has_joined: log.has_joined, rejected: rejected.collect() }
+    }
+
+    /// Records why this node couldn't join.
+    pub(super) fn note_join_failure(&mut self, failure: JoinFailure) {
+        let now = self.clock.now();
+        // One seed that is down must not hide that another one rejects this node.
+        let is_outweighed = self.join_log.failure.as_ref().is_some_and(|known| {
+            known.value.is_rejection && !failure.is_rejection && now < known.until
+        });
+        if !is_outweighed {
+            self.join_log.failure = Some(Recent { value: failure, until: now + REPORT_TIME });
+        }
+    }
+
+    /// Records that this node has rejected another. `address` is the other's gossip address.
+    pub(super) fn note_rejected_join(
+        &mut self,
+        from: IpAddr,
+        address: Option<SocketAddr>,
+        Diagnosis { cause, advice }: Diagnosis,
+    ) {
+        let join = RejectedJoin { from, cause, advice };
+        let until = self.clock.now() + REPORT_TIME;
+        let key = (from, cause);
+        let rejections = &mut self.join_log.rejections;
+        if rejections.len() < MAX_REJECTED || rejections.contains_key(&key) {
+            rejections.insert(key, Recent { value: Rejection { join, address }, until });
+        }
+    }
+}

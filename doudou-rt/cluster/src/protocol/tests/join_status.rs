@@ -1,0 +1,87 @@
+//! The reasons that a node and its seed give for a failed join.
+
+use super::*;
+use crate::{JoinFailure, JoinState, JoinStatus, OnConflict, Seed, Settings};
+
+fn failure(net: &mut Net, node: usize) -> JoinFailure {
+    match net.core(node).join_status().state {
+        JoinState::Failed(failure) => failure,
+        other => panic!("the state is {other:?}"),
+    }
+}
+
+fn seed(node: usize) -> Seed {
+    Seed { host: addr(node).ip().to_string(), port: addr(node).port() }
+}
+
+#[test]
+fn both_sides_name_the_cause_of_a_rejection_until_it_ends() {
+    let small = |name| Settings { max_members: 2, ..settings(name) };
+    for (newcomer, own_advice, seed_cause) in [
+        (sealed("new"), "GDD_MEM_SECRET_KEY", "the sender uses encryption"),
+        (Settings { cluster: "other".into(), ..settings("new") }, "GDD_MEM_CLUSTER", "label"),
+        (settings("n1"), "GDD_MEM_NAME", "name is taken"),
+        (settings("new"), "GDD_MEM_MAX_MEMBERS", "too many members"),
+    ] {
+        let mut net = Net::new(1);
+        net.add(small("n0"));
+        net.add(small("n1"));
+        net.run(3 * SECOND);
+        // A seed that is down must not hide the rejection.
+        let node = net.add(Settings { seeds: vec![seed(0), seed(9)], ..newcomer });
+        for _ in 0..20 {
+            net.run(5 * SECOND);
+            let own = failure(&mut net, node);
+            assert!(own.is_rejection && own.advice.contains(own_advice), "{own}");
+            let [rejected] = &net.core(0).join_status().rejected[..] else { panic!("{own}") };
+            assert_eq!(rejected.from, addr(node).ip());
+            assert!(rejected.cause.contains(seed_cause), "{rejected}");
+        }
+        net.kill(node);
+        net.run(31 * SECOND);
+        assert_eq!(net.core(0).join_status().rejected, []);
+    }
+}
+
+#[test]
+fn a_missing_seed_is_named_until_it_starts() {
+    let mut net = Net::new(2);
+    let node = net.add_at(addr(5), settings("early"), 0);
+    net.run(60 * SECOND);
+    let own = failure(&mut net, node);
+    assert!(!own.is_rejection && own.cause.contains(&addr(0).to_string()), "{own}");
+    assert!(!net.core(node).join_status().has_joined);
+
+    net.add_at(addr(0), settings("seed"), 0);
+    net.run(11 * SECOND);
+    let joined = JoinStatus { state: JoinState::Joined, has_joined: true, rejected: Vec::new() };
+    assert_eq!(net.core(node).join_status(), joined);
+}
+
+#[test]
+fn the_first_node_has_no_failure_before_or_after_its_peers() {
+    let mut net = Net::of(1, 3);
+    net.run(20 * SECOND);
+    assert_eq!(net.core(0).join_status(), JoinStatus::default());
+    let peer = net.add(settings("n1"));
+    net.run(SECOND);
+    assert_eq!(net.core(0).join_status().state, JoinState::Joined);
+    net.kill(peer);
+    net.run(40 * SECOND);
+    let status = net.core(0).join_status();
+    assert_eq!((status.state, status.has_joined), (JoinState::Alone, true));
+}
+
+#[test]
+fn nodes_with_the_default_name_add_their_port_and_count_as_no_rejection() {
+    let mut net = Net::new(4);
+    for _ in 0..3 {
+        let on_conflict = OnConflict::Suffix;
+        net.add(Settings { has_default_name: true, on_conflict, ..settings("host") });
+        net.run(3 * SECOND);
+    }
+    let port = record("").port;
+    let names: Vec<_> = (0..3).map(|node| net.core(node).members().this.to_string()).collect();
+    assert_eq!(names, ["host".to_owned(), format!("host-{port}"), format!("host-{port}-2")]);
+    assert_eq!(net.core(0).join_status().rejected, []);
+}

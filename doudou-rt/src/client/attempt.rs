@@ -15,8 +15,8 @@ use super::metrics::AttemptResult;
 use super::spec::CallSpec;
 use super::{Answer, ClientError, exchange};
 use crate::Problem;
-use crate::context::X_REQUEST_TIMEOUT;
 use crate::context::callee::{self, X_CALLEE};
+use crate::context::{X_REQUEST_TIMEOUT, no_route};
 
 /// An attempt in progress. Dropping it cancels the request.
 pub(super) struct Running<'a> {
@@ -94,6 +94,10 @@ impl CallSpec {
             Ok(response) if names_callee && callee::is_refusal(&response) => {
                 return self.misdirected(&base_url);
             }
+            // After a redirect, the mark would say nothing about the first request.
+            Ok(response) if no_route::is_marked(&response) => {
+                return Box::pin(self.unrouted(response)).await;
+            }
             Ok(response) => response,
             Err(error) => return self.unanswered(self.request.failed(error)),
         };
@@ -104,6 +108,12 @@ impl CallSpec {
             failure = Some(Failure::of_body(error));
         }
         Attempt::new(answer, failure)
+    }
+
+    /// Reads the router's 404 or 405, which is the call's result if no node has the route.
+    async fn unrouted(&self, response: reqwest::Response) -> Attempt {
+        let answer = exchange::read(response, self.mode, Some(self.idle_timeout)).await;
+        Attempt::new(answer, Some(Failure::NoRoute))
     }
 
     /// Treats a node whose address has a new owner like one that is gone.
@@ -167,6 +177,7 @@ impl Attempt {
     fn new(answer: Result<Answer, ClientError<Problem>>, failure: Option<Failure>) -> Self {
         let outcome = match (failure, &answer) {
             (Some(Failure::Unreachable), _) => Some(Outcome::Unreachable),
+            (Some(Failure::NoRoute), _) => Some(Outcome::NoRoute),
             // A shutdown, a stream limit or a busy callee is no reason to eject the node.
             (Some(Failure::Unprocessed | Failure::ShedFurtherOn), _) => None,
             (Some(Failure::Broken | Failure::TimedOut), _) => {

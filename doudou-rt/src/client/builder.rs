@@ -9,7 +9,7 @@ use super::balance::{BalanceOptions, Balancer};
 use super::nodes::{Channels, Limits, Nodes};
 use super::timeouts::NO_LIMIT;
 use super::transport::{Channel, Transport};
-use super::{AddressError, Balance, Client, Hedge, Retries, connections, metrics};
+use super::{AddressError, Balance, Client, Hedge, Retries, connections, metrics, zone};
 use crate::registry::{Discover, Registry};
 
 /// Default connect timeout. It is short because another node can be tried.
@@ -53,6 +53,10 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// node refused the HTTP/2 stream or shed the request beforehand. Otherwise a lost request or
 /// response is a [`Transport`](super::ClientError::Transport) error.
 ///
+/// Any call goes to another node if a server's router answers 404 or 405, as an older release does
+/// for a new method. That node is then avoided for the method for 30 s. Such attempts may exceed
+/// [`Retries::attempts`] within the budget. A handler's own 404 is never retried.
+///
 /// Calls that wait for `Retry-After` return one at a time, and more slowly if refused again.
 ///
 /// A retry sends the whole body again. A streamed response is not retried after its head arrives.
@@ -63,7 +67,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 pub struct ClientBuilder {
     service: Arc<str>,
     provider: Option<Arc<dyn Discover>>,
-    uses_gossip: bool,
+    /// The provider, if it is a gossip cluster.
+    registry: Option<Registry>,
+    zone: Option<String>,
     options: BalanceOptions,
     limits: Limits,
     connect_timeout: Option<Duration>,
@@ -77,6 +83,7 @@ impl fmt::Debug for ClientBuilder {
         f.debug_struct("ClientBuilder")
             .field("service", &self.service)
             .field("provider", &self.provider)
+            .field("zone", &self.zone)
             .field("options", &self.options)
             .field("limits", &self.limits)
             .finish_non_exhaustive()
@@ -88,7 +95,8 @@ impl ClientBuilder {
         Self {
             service: service.into(),
             provider: None,
-            uses_gossip: false,
+            registry: None,
+            zone: None,
             options: BalanceOptions::default(),
             limits: Limits::default(),
             connect_timeout: None,
@@ -99,7 +107,9 @@ impl ClientBuilder {
 
     /// Sets the source of endpoints, such as a cluster, a list, DNS or etcd. Required.
     pub fn discover(mut self, provider: impl Discover) -> Self {
-        self.uses_gossip = (&provider as &dyn Any).is::<Registry>();
+        let any: &dyn Any = &provider;
+        let shared = || any.downcast_ref::<Arc<Registry>>().map(Arc::as_ref);
+        self.registry = any.downcast_ref::<Registry>().or_else(shared).cloned();
         self.provider = Some(Arc::new(provider));
         self
     }
@@ -121,11 +131,12 @@ impl ClientBuilder {
         self
     }
 
-    /// Prefers nodes in this zone. Default: no preference.
+    /// Prefers nodes in this zone; an empty name prefers none. Default: `GDD_MEM_ZONE` if
+    /// `GDD_PREFER_ZONE` is on, and otherwise none.
     ///
     /// If the zone has less than the average capacity, part of the calls go to other zones.
     pub fn zone(mut self, zone: &str) -> Self {
-        self.options.zone = zone.into();
+        self.zone = Some(zone.to_owned());
         self
     }
 
@@ -154,7 +165,7 @@ impl ClientBuilder {
     ///
     /// Default: a quarter of the call's time, and at most 15 s unless the method or call sets its
     /// own timeout. The default applies only if an untried node exists and the request body is at
-    /// most 1 MiB.
+    /// most 1 MiB. The wait ends early if the provider drops the node, as when it is declared dead.
     pub fn attempt_timeout(mut self, timeout: Duration) -> Self {
         self.limits.attempt_timeout = Some(timeout.min(NO_LIMIT));
         self
@@ -223,8 +234,17 @@ impl ClientBuilder {
     /// [`http`](Self::http) is combined with `connect_timeout` or `http2`. [`AddressError::System`]
     /// if the HTTP client cannot be initialized.
     pub fn build(self) -> Result<Client, AddressError> {
-        let Self { service, provider, uses_gossip, options, limits, connect_timeout, http2, http } =
-            self;
+        let Self {
+            service,
+            provider,
+            registry,
+            zone,
+            mut options,
+            limits,
+            connect_timeout,
+            http2,
+            http,
+        } = self;
         let refuse = |reason: &str| AddressError::Builder {
             service: service.to_string(),
             reason: reason.to_owned(),
@@ -245,9 +265,14 @@ impl ClientBuilder {
             Some(main) => Channels { main, unrepeatable: None },
             None => Channels { main: connect()?, unrepeatable: http2.then(connect).transpose()? },
         };
+        let zone = zone.or_else(|| zone::of_process(registry.is_some()));
+        options.zone = zone.unwrap_or_default().into();
+        if let Some(registry) = &registry {
+            registry.0.require(&service);
+        }
         let balancer = Balancer::new(provider.watch(&service), options);
         let mut nodes = Nodes::new(service, provider, balancer, channels, limits);
-        nodes.uses_gossip = uses_gossip;
+        nodes.registry = registry;
         let nodes = Arc::new(nodes);
         metrics::watch(&nodes);
         Ok(Client {

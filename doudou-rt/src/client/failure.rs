@@ -36,6 +36,8 @@ pub(super) enum Failure {
     Unreachable,
     /// The node is known not to have processed the request.
     Unprocessed,
+    /// The node's router has answered 404 or 405, so nothing ran.
+    NoRoute,
     /// The connection or the response broke.
     Broken,
     /// The attempt timed out.
@@ -110,7 +112,13 @@ impl Failure {
 
     /// Returns whether even a non-idempotent request may be retried.
     pub(super) fn is_safe(self) -> bool {
-        matches!(self, Self::Unreachable | Self::Unprocessed | Self::Shed { may_have_begun: false })
+        matches!(
+            self,
+            Self::Unreachable
+                | Self::Unprocessed
+                | Self::NoRoute
+                | Self::Shed { may_have_begun: false }
+        )
     }
 
     pub(super) fn is_overload(self) -> bool {

@@ -97,6 +97,13 @@ pub(super) fn watch(nodes: &Arc<Nodes>) {
     }
 }
 
+/// Returns the load-balanced clients of this process.
+pub(super) fn clients() -> Vec<Arc<Nodes>> {
+    let Ok(families) = &*FAMILIES else { return Vec::new() };
+    let clients = families.gauges.clients.lock().unwrap_or_else(PoisonError::into_inner);
+    clients.iter().filter_map(|(_, nodes)| nodes.upgrade()).collect()
+}
+
 impl Families {
     fn new(registry: &Registry) -> prometheus::Result<Self> {
         let counter = |name: &str, help: &str, labels: &[&str]| {
@@ -202,17 +209,19 @@ pub(super) enum AttemptResult {
     TimedOut,
     Unreachable,
     Unprocessed,
+    NoRoute,
     Cancelled,
 }
 
 impl AttemptResult {
-    const ALL: [(Self, &str); 7] = [
+    const ALL: [(Self, &str); 8] = [
         (Self::Answered, "answered"),
         (Self::Failed, "failed"),
         (Self::Broken, "broken"),
         (Self::TimedOut, "timeout"),
         (Self::Unreachable, "unreachable"),
         (Self::Unprocessed, "untouched"),
+        (Self::NoRoute, "no_route"),
         (Self::Cancelled, "given_up"),
     ];
 }
@@ -222,6 +231,7 @@ impl From<Failure> for AttemptResult {
         match failure {
             Failure::Unreachable => Self::Unreachable,
             Failure::Unprocessed => Self::Unprocessed,
+            Failure::NoRoute => Self::NoRoute,
             Failure::Broken => Self::Broken,
             Failure::TimedOut => Self::TimedOut,
             Failure::Unavailable(_)

@@ -38,6 +38,7 @@ mod held;
 mod identity;
 mod idle_timeout;
 mod metrics;
+mod missing_routes;
 mod mocked;
 mod nodes;
 mod options;
@@ -56,6 +57,7 @@ mod spec;
 mod timeouts;
 mod transport;
 mod undecoded;
+mod zone;
 
 pub use balance::Balance;
 #[doc(hidden)]
@@ -68,6 +70,7 @@ pub use error::{AddressError, ClientError};
 #[doc(hidden)]
 pub use expected::{Expected, Variant};
 pub use hedge::Hedge;
+pub(crate) use missing_routes::missing_routes;
 #[cfg(feature = "jobs")]
 pub use outbox::outbox;
 pub use reply::Answer;

@@ -4,6 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use doudou_cluster::JoinState;
+use futures_util::future::BoxFuture;
 use http::header::{HeaderMap, HeaderValue};
 use tokio::time::{Instant, timeout_at};
 
@@ -11,12 +13,13 @@ use super::balance::{Balancer, NoNode, Pick, PickRequest};
 use super::budget::{Budget, Retries};
 use super::hedge::{Hedge, Latencies};
 use super::metrics::Metrics;
+use super::missing_routes::MissingRoutes;
 use super::pacing::Pacer;
 use super::transport::Channel;
 use super::{ClientError, exchange, timeouts};
 use crate::Problem;
 use crate::context::X_REQUEST_TIMEOUT;
-use crate::registry::Discover;
+use crate::registry::{Discover, Registry};
 
 /// Timeout, retry and hedge settings. A timeout is `None` unless it was configured.
 #[derive(Debug, Clone, Default)]
@@ -40,8 +43,8 @@ pub(super) struct Channels {
 pub(super) struct Nodes {
     pub(super) service: Arc<str>,
     provider: Arc<dyn Discover>,
-    /// Whether the provider is a `Registry`.
-    pub(super) uses_gossip: bool,
+    /// The provider, if it is a gossip cluster.
+    pub(super) registry: Option<Registry>,
     balancer: Balancer,
     pub(super) channels: Channels,
     pub(super) limits: Limits,
@@ -52,6 +55,7 @@ pub(super) struct Nodes {
     /// Call latencies, tracked only for [`Hedge::P95`].
     pub(super) latencies: Option<Latencies>,
     pub(super) metrics: Option<Metrics>,
+    pub(super) missing_routes: MissingRoutes,
 }
 
 impl Nodes {
@@ -73,7 +77,8 @@ impl Nodes {
             metrics: Metrics::of(&service),
             service,
             provider,
-            uses_gossip: false,
+            registry: None,
+            missing_routes: MissingRoutes::default(),
             balancer,
             channels,
             limits,
@@ -129,6 +134,11 @@ impl Nodes {
         })
     }
 
+    /// Waits until the provider drops a picked node that wasn't draining.
+    pub(super) fn loss_of(&self, pick: &Pick) -> BoxFuture<'static, ()> {
+        Box::pin(self.balancer.loss_of(pick.endpoint_id().clone()))
+    }
+
     /// Returns the total and the ejected number of nodes.
     pub(super) fn counts(&self) -> (usize, usize) {
         self.balancer.counts()
@@ -144,21 +154,34 @@ impl Nodes {
 
     #[cold]
     fn no_node(&self) -> ClientError<Problem> {
-        let mut reason = format!(
-            "{:?} has none; is one running, reachable from here, and registered under this name?",
-            self.provider
-        );
-        if self.uses_gossip {
-            reason += " Both services need GDD_MODE=micro, and one needs the other in \
-                       GDD_MEM_SEED; `doudou run --all` sets both";
-        }
+        let provider = &self.provider;
+        let question = "is one running, reachable from here, and registered under this name?";
+        let reason = match self.join_problem() {
+            Some(problem) => problem,
+            None if self.registry.is_some() => format!(
+                "{provider:?} has none; {question} Both services need GDD_MODE=micro, and one \
+                 needs the other in GDD_MEM_SEED; `doudou run --all` sets both"
+            ),
+            None => format!("{provider:?} has none; {question}"),
+        };
         ClientError::NoNode { service: self.service.to_string(), reason }
     }
 
     #[cold]
     fn unknown(&self) -> ClientError<Problem> {
-        let reason = format!("{:?} has no result yet; check the log for errors", self.provider);
+        let reason = self.join_problem().unwrap_or_else(|| {
+            format!("{:?} has no result yet; check the log for errors", self.provider)
+        });
         ClientError::NoNode { service: self.service.to_string(), reason }
+    }
+
+    /// Explains a missing service by a failed join, of this node or of one that it has rejected.
+    fn join_problem(&self) -> Option<String> {
+        let status = self.registry.as_ref()?.0.join_status();
+        if let JoinState::Failed(failure) = status.state {
+            return Some(format!("this node can't join its cluster: {failure}"));
+        }
+        status.rejected.first().map(|rejected| format!("the cluster has none, and {rejected}"))
     }
 }
 

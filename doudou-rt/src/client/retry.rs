@@ -1,7 +1,8 @@
 //! Schedules the further attempts of a load-balanced call.
 //!
-//! A *retry* follows a failed attempt. A *hedge* or a *backup* overlaps a slow one, after the
-//! hedge delay or the attempt timeout. [`ClientBuilder`](super::ClientBuilder) documents the rules.
+//! A *retry* follows a failed attempt. A *hedge* or a *backup* overlaps a slow one: a hedge after
+//! the hedge delay, and a backup after the attempt timeout or the loss of its node.
+//! [`ClientBuilder`](super::ClientBuilder) documents the rules.
 //!
 //! reqwest's own retries aren't used: they go to the same node, have no budget and copy every
 //! request. Few calls need the state of this module, so it is boxed to keep their futures small.
@@ -12,19 +13,21 @@ use std::future::poll_fn;
 use std::task::Poll;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use http::StatusCode;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::attempt::{Attempt, Running};
 use super::balance::{NodeId, Pick, PickRequest};
 use super::connections::Connection;
-use super::failure::Failure;
+use super::failure::{Failure, Repeat};
 use super::metrics::AttemptResult;
 use super::pacing::{Refusal, backoff};
 use super::spec::CallSpec;
 use super::timeouts::NO_LIMIT;
 use super::{Answer, ClientError};
 use crate::Problem;
+use crate::context::blame::{self, Dependency};
 
 /// An attempt that the call's deadline cuts shorter than this does not count towards an ejection.
 const FAIR: Duration = Duration::from_secs(1);
@@ -41,8 +44,12 @@ pub(super) struct Attempts<'a> {
     running: Vec<Running<'a>>,
     /// The node of each attempt so far.
     tried: Vec<NodeId>,
+    /// The number of those that lacked the route. They don't use up the call's attempts.
+    unrouted: usize,
     hedge_at: Option<Instant>,
     backup_at: Option<Instant>,
+    /// Completes when the node of the newest running attempt is lost.
+    loss: Option<BoxFuture<'static, ()>>,
     /// A non-retryable error that is returned unless a running attempt does better.
     held: Option<ClientError<Problem>>,
     /// The pacing gap before this call's last retry.
@@ -62,8 +69,10 @@ impl<'a> Attempts<'a> {
             spec,
             running: Vec::new(),
             tried: Vec::new(),
+            unrouted: 0,
             hedge_at: None,
             backup_at: None,
+            loss: None,
             held: None,
             gap: None,
             connection: Connection::Pooled,
@@ -91,6 +100,15 @@ impl<'a> Attempts<'a> {
         self.hedge_at = self.spec.hedge_delay().filter(|_| may_hedge).map(after);
         self.backup_at = self.spec.attempt_timeout.filter(|_| has_attempts_left).map(after);
         self.running.push(running);
+        self.watch_for_loss();
+    }
+
+    fn watch_for_loss(&mut self) {
+        let may_back_up = self.spec.repeat == Repeat::Overlapping
+            && self.has_attempts_left()
+            && self.held.is_none();
+        let newest = self.running.last().filter(|_| may_back_up);
+        self.loss = newest.map(|running| self.spec.nodes.loss_of(&running.pick));
     }
 
     /// Waits until an attempt ends. Returns `None` if a timer is due first.
@@ -100,12 +118,17 @@ impl<'a> Attempts<'a> {
         let any = poll_fn(|context| {
             for (index, running) in self.running.iter_mut().enumerate() {
                 if let Poll::Ready(attempt) = running.result.as_mut().poll(context) {
-                    return Poll::Ready((index, attempt));
+                    return Poll::Ready(Some((index, attempt)));
                 }
+            }
+            // The attempt goes on, because its node may only have paused.
+            if self.loss.take_if(|loss| loss.as_mut().poll(context).is_ready()).is_some() {
+                self.backup_at = Some(Instant::now());
+                return Poll::Ready(None);
             }
             Poll::Pending
         });
-        timeout_at(until, any).await.ok()
+        timeout_at(until, any).await.ok().flatten()
     }
 
     fn on_timer(&mut self) -> Option<Finished> {
@@ -133,10 +156,18 @@ impl<'a> Attempts<'a> {
             return Some(self.spec.conclude(pick, attempt));
         }
         self.spec.settle(&mut pick, &attempt);
+        let missing_routes = &self.spec.nodes.missing_routes;
+        if attempt.failure == Some(Failure::NoRoute) {
+            self.unrouted += 1;
+            missing_routes.note_node(pick.endpoint_id(), self.spec.request.summary());
+        }
         let is_outdated = pick.is_outdated();
         drop(pick);
         let Some(failure) = attempt.failure else {
-            (self.held, self.hedge_at, self.backup_at) = (attempt.answer.err(), None, None);
+            self.held = attempt.answer.err();
+            self.hedge_at = None;
+            self.backup_at = None;
+            self.loss = None;
             return None;
         };
         if failure == Failure::Broken {
@@ -148,12 +179,18 @@ impl<'a> Attempts<'a> {
             let earliest = Instant::now() + wait.min(NO_LIMIT);
             let timeout = self.backup_at.and(self.spec.attempt_timeout);
             self.backup_at = timeout.map(|timeout| earliest.max(oldest.began + timeout));
+            self.watch_for_loss();
             return None;
         }
         if let Some(held) = self.held.take() {
             return Some(Err(held));
         }
         let Some(pick) = self.retry(failure, is_outdated).await else {
+            if failure == Failure::NoRoute {
+                missing_routes.note_failure(self.spec.request.summary());
+                // The overview groups the failures of the calling route by this.
+                blame::dependency(Dependency::service(&self.spec.nodes.service));
+            }
             return Some(attempt.answer);
         };
         self.add_retry(pick);
@@ -214,6 +251,9 @@ impl<'a> Attempts<'a> {
         if !repeat.allows(failure) || left.is_zero() {
             return None;
         }
+        if failure == Failure::NoRoute {
+            return self.node_with_route();
+        }
         if failure.is_overload() {
             return (failure != Failure::ShedFurtherOn).then(|| self.elsewhere())?;
         }
@@ -244,6 +284,18 @@ impl<'a> Attempts<'a> {
         nodes.try_pick(&self.pick_request())
     }
 
+    /// Picks a node that isn't known to lack the route. A single canary may be behind many such nodes,
+    /// so the budget allows more attempts than usual.
+    fn node_with_route(&self) -> Option<Pick> {
+        let nodes = &self.spec.nodes;
+        let pick = nodes.try_pick(&self.pick_request()).filter(|pick| !pick.lacks_route())?;
+        let max_attempts = nodes.limits.retries.attempts as usize;
+        if self.tried.len() < max_attempts {
+            return Some(pick);
+        }
+        (max_attempts > 1 && nodes.take_from_budget(false)).then_some(pick)
+    }
+
     /// Picks another node for a call that was shed.
     fn elsewhere(&self) -> Option<Pick> {
         let nodes = &self.spec.nodes;
@@ -269,8 +321,9 @@ impl<'a> Attempts<'a> {
         !self.tried.contains(&pick.node())
     }
 
+    /// Returns the number of attempts that count towards the limit.
     fn count(&self) -> u32 {
-        u32::try_from(self.tried.len()).unwrap_or(u32::MAX)
+        u32::try_from(self.tried.len() - self.unrouted).unwrap_or(u32::MAX)
     }
 
     fn has_attempts_left(&self) -> bool {

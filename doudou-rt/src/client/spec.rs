@@ -22,6 +22,10 @@ use crate::Problem;
 /// compete for bandwidth.
 const LARGE_BODY: u64 = 1 << 20;
 
+/// Time after which a call that may overlap begins to watch whether its node is lost. Faster calls
+/// pay nothing for that.
+const WATCH_DELAY: Duration = Duration::from_secs(1);
+
 /// The parts of a call that all attempts share.
 pub(super) struct CallSpec {
     pub(super) nodes: Arc<Nodes>,
@@ -106,7 +110,9 @@ impl CallSpec {
                 self.attempt(pick, Instant::now(), Connection::Pooled)
             }
         };
-        let delay = self.hedge_delay().into_iter().chain(self.attempt_timeout).min();
+        let watch_delay = (self.repeat == Repeat::Overlapping).then_some(WATCH_DELAY);
+        let delay =
+            self.hedge_delay().into_iter().chain(self.attempt_timeout).chain(watch_delay).min();
         let until = delay.map_or(self.deadline, |delay| self.deadline.min(first.began + delay));
         let rest = match timeout_at(until, &mut first.result).await {
             Ok(attempt) if attempt.failure.is_none() => return self.conclude(first.pick, attempt),

@@ -33,7 +33,8 @@ pub(super) enum Availability {
     Trial {
         ejected_until: u64,
     },
-    /// The node is ejected, at its concurrency limit, or was already tried for this request.
+    /// The node is ejected, is at its concurrency limit, lacks the route, or was already tried for
+    /// this request.
     Unavailable,
 }
 
@@ -88,12 +89,16 @@ impl<'a, E: Environment> PickContext<'a, E> {
         self.request.avoid.contains(&node.id)
     }
 
+    pub(super) fn lacks_route(&self, node: &Node<E>) -> bool {
+        node.estimates[self.route].missing.applies(self.request.route, || self.now())
+    }
+
     pub(super) fn has_capacity(&self, node: &Node<E>) -> bool {
         self.shared.options.node_limit.is_none_or(|limit| node.in_flight() < limit)
     }
 
     pub(super) fn availability(&self, node: &Node<E>) -> Availability {
-        if self.avoids(node) || !self.has_capacity(node) {
+        if self.avoids(node) || self.lacks_route(node) || !self.has_capacity(node) {
             return Availability::Unavailable;
         }
         self.health(node)

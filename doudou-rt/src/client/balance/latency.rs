@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU32, AtomicU64};
 
 use super::diversion::Tally;
+use super::missing_route::MissingRoute;
 
 /// Number of estimates per node. Further routes share them.
 pub(super) const ROUTES: usize = 64;
@@ -45,6 +46,7 @@ pub(super) struct Estimate {
     skips: AtomicU32,
     pub(super) in_flight: AtomicU32,
     pub(super) tally: Tally,
+    pub(super) missing: MissingRoute,
 }
 
 impl Estimate {

@@ -6,6 +6,7 @@ mod diversion;
 mod ejection;
 mod environment;
 mod latency;
+mod missing_route;
 mod node;
 mod p2c;
 mod pick;
@@ -22,7 +23,7 @@ use std::time::{Duration, Instant};
 use arc_swap::ArcSwap;
 use tokio::sync::watch;
 
-use crate::registry::Endpoints;
+use crate::registry::{EndpointState, Endpoints};
 pub use bench::Balanced;
 use context::PickContext;
 use environment::{Environment, System};
@@ -68,7 +69,8 @@ use snapshot::Snapshot;
 #[non_exhaustive]
 pub enum Balance {
     /// Samples two nodes by weight and picks the one with the lower latency and load. Latency is
-    /// compared per method. A node is avoided briefly after a failure, and a slow one is probed.
+    /// compared per method. A node is avoided briefly after a failure, and a slow one is probed. A
+    /// node with a twentieth of another's weight takes its calls only if it is twenty times as fast.
     #[default]
     LeastLatency,
     /// Uses the nodes in turn, ignoring weights.
@@ -184,6 +186,27 @@ impl<E: Environment> Balancer<E> {
         let _ = endpoints.wait_for(|endpoints| *endpoints != Endpoints::Unknown).await;
     }
 
+    /// Waits until the provider drops a node that wasn't draining, as it does with a dead one.
+    pub(crate) fn loss_of(&self, endpoint_id: Arc<str>) -> impl Future<Output = ()> + use<E> {
+        let mut changes = self.0.snapshot.load().endpoints().clone();
+        async move {
+            let mut was_draining = false;
+            let is_gone = |endpoints: &Endpoints| {
+                let Endpoints::Known(listed) = endpoints else { return true };
+                let Some(own) = listed.iter().find(|endpoint| endpoint.id == endpoint_id) else {
+                    return true;
+                };
+                was_draining = own.state == EndpointState::Draining;
+                false
+            };
+            let is_removed = changes.wait_for(is_gone).await.is_ok();
+            // A node that has left still finishes its requests.
+            if !is_removed || was_draining {
+                std::future::pending::<()>().await;
+            }
+        }
+    }
+
     /// Returns the total and the ejected number of nodes.
     pub(crate) fn counts(&self) -> (usize, usize) {
         let snapshot = self.0.snapshot.load();
@@ -252,7 +275,7 @@ impl<E: Environment> Shared<E> {
                 let since = if is_timed { context.now() } else { 0 };
                 return Ok(Pick::new(
                     chosen.node.clone(),
-                    context.route,
+                    &context,
                     since,
                     chosen.is_trial,
                     is_counted,

@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use doudou_cluster::syntax::redact_url;
 
+use super::context::PickContext;
 use super::ejection::Cause;
 use super::environment::{Environment, System};
+use super::latency::Estimate;
 use super::node::{Node, NodeId, PENALTY};
 
 /// Upper limit for the penalty from `Retry-After`.
@@ -34,6 +36,8 @@ pub(crate) enum Outcome {
     Unreachable,
     /// The node has shed the request. It gets fewer calls of the route, but isn't ejected.
     Busy,
+    /// The node has no route for the request. It is avoided for that route only.
+    NoRoute,
 }
 
 /// A picked node. The request counts as in flight until this is dropped.
@@ -45,6 +49,8 @@ pub(crate) struct Pick<E: Environment = System> {
     node: Arc<Node<E>>,
     /// Index of the route's latency estimate.
     route: usize,
+    /// The hash of the route, from [`PickRequest::route`](super::PickRequest::route).
+    route_hash: u64,
     /// Time of the pick, or 0 if latency is not tracked.
     since: u64,
     /// The node's epoch at the time of the pick.
@@ -60,11 +66,12 @@ impl<E: Environment> Pick<E> {
     /// Creates a pick. The caller must already have counted the request and taken any trial slot.
     pub(super) fn new(
         node: Arc<Node<E>>,
-        route: usize,
+        context: &PickContext<'_, E>,
         since: u64,
         is_trial: bool,
         is_counted: bool,
     ) -> Self {
+        let route = context.route;
         if since != 0 {
             node.estimates[route].in_flight.fetch_add(1, Ordering::Relaxed);
         }
@@ -72,6 +79,7 @@ impl<E: Environment> Pick<E> {
             epoch: node.epoch(),
             node,
             route,
+            route_hash: context.request.route,
             since,
             is_trial,
             is_counted,
@@ -95,6 +103,16 @@ impl<E: Environment> Pick<E> {
         self.node.id
     }
 
+    /// Returns the id that the provider has given the node.
+    pub(crate) fn endpoint_id(&self) -> &Arc<str> {
+        &self.node.endpoint_id
+    }
+
+    /// Returns whether the node is known to lack the route. It is picked only if all nodes do.
+    pub(crate) fn lacks_route(&self) -> bool {
+        self.node.estimates[self.route].missing.applies(self.route_hash, || self.node.env.now())
+    }
+
     /// Returns whether the node was ejected, removed or made a fallback after this pick.
     pub(crate) fn is_outdated(&self) -> bool {
         self.epoch != self.node.epoch()
@@ -108,11 +126,13 @@ impl<E: Environment> Pick<E> {
     /// Records the outcome. The request stays in flight.
     pub(crate) fn report(&mut self, outcome: Outcome) {
         self.is_finished = true;
-        let tally = &self.node.estimates[self.route].tally;
+        let Estimate { tally, missing, .. } = &self.node.estimates[self.route];
         match outcome {
             Outcome::Success | Outcome::Rejected => {
                 tally.note_response(outcome == Outcome::Rejected);
+                missing.clear(self.route_hash);
             }
+            Outcome::NoRoute => missing.set(self.route_hash, self.node.env.now()),
             _ if self.is_outdated() => {}
             _ => tally.note_miss(),
         }
@@ -125,6 +145,7 @@ impl<E: Environment> Pick<E> {
                 self.failed(PENALTY.max(retry_after), FAILURES_IN_A_ROW);
             }
             Outcome::Busy => self.node.estimates[self.route].raise(BUSY, self.node.env.now()),
+            Outcome::NoRoute => {}
             // Eject immediately, since the next connection would fail too.
             Outcome::Unreachable => self.failed(PENALTY, 1),
         }

@@ -201,6 +201,7 @@ impl<E: Environment> Snapshot<E> {
     /// Scans all nodes after sampling found none available.
     ///
     /// Draining and ejected nodes are preferred over nodes that this request has already tried.
+    /// Those that lack the route come last.
     #[cold]
     fn scan(&self, context: &PickContext<'_, E>) -> Result<Chosen<'_, E>, NoNode> {
         let count = self.all().count();
@@ -218,7 +219,7 @@ impl<E: Environment> Snapshot<E> {
                 let ejected_until = node.ejected_until();
                 let from_start = (index + count - start) % count;
                 let availability = (context.avoids(node), ejected_until != 0, *rank, ejected_until);
-                (availability, node.in_flight(), from_start)
+                (context.lacks_route(node), availability, node.in_flight(), from_start)
             });
         let Some((_, (_, node))) = best else { return Err(NoNode::Busy) };
         let is_trial = match context.health(node) {

@@ -120,6 +120,12 @@ impl Prepared {
         super::ClientError::transport(error)
     }
 
+    /// Returns the method and the path of a load-balanced call, without secrets.
+    pub(super) fn summary(&self) -> String {
+        let path = self.url.split('?').next().unwrap_or_default();
+        format!("{} {}", self.method, if self.sensitive_path { HIDDEN_PATH } else { path })
+    }
+
     /// Returns the size of the body in bytes.
     pub(super) fn body_size(&self) -> u64 {
         match &self.body {

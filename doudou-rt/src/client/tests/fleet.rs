@@ -25,6 +25,8 @@ pub(super) enum Act {
     Refuse(u16),
     /// Responds with a 503 that has these values of `x-overloaded` and `x-handler-began`.
     Shed(&'static str, Option<&'static str>),
+    /// Responds as a router does that has no route, with this status.
+    NoRoute(u16),
     /// Sends two events, each after this time.
     Events(u64),
 }
@@ -85,6 +87,15 @@ impl Fleet {
         self.endpoints.send_replace(Endpoints::Known(endpoints.collect()));
     }
 
+    /// Drops the first node from the list, as the cluster does with a dead one.
+    pub(super) fn drop_first(&self) {
+        self.endpoints.send_modify(|endpoints| {
+            if let Endpoints::Known(listed) = endpoints {
+                *listed = listed[1..].into();
+            }
+        });
+    }
+
     pub(super) fn timeouts(&self) -> Vec<u64> {
         self.timeouts.lock().unwrap().clone()
     }
@@ -111,6 +122,9 @@ async fn respond(node: usize, act: Act) -> crate::Response {
             let response =
                 began.iter().fold(response, |it, began| it.header("x-handler-began", *began));
             response.status(503).header("x-overloaded", place).body(Body::empty())
+        }
+        Act::NoRoute(status) => {
+            response.status(status).header("x-doudou-route", "none").body(Body::empty())
         }
         Act::Events(millis) => {
             let events = stream::iter(0..2).then(move |_| async move {

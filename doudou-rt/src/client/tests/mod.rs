@@ -1,6 +1,8 @@
 mod fleet;
 mod foreign;
 mod load;
+mod lost_nodes;
+mod missing_routes;
 mod timeouts;
 mod unhealthy;
 

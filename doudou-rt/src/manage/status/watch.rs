@@ -143,6 +143,8 @@ impl Watch {
         let join_status = join_status.unwrap_or_default();
         let has_seeds = peers.as_ref().is_some_and(|peers| peers.has_seeds);
         report.findings.extend(membership::own_join(&join_status, &report.node, has_seeds));
+        #[cfg(feature = "client")]
+        report.findings.extend(missing_routes());
         if let Some(records) = records {
             recorded::add(records, failures, &mut report);
             recorded::blame_jobs(records, &mut jobs);
@@ -169,6 +171,24 @@ impl Watch {
         report.findings.extend(jobs);
         report
     }
+}
+
+/// Names the nodes that lack a route which this process calls. That is a problem only if all do.
+#[cfg(feature = "client")]
+fn missing_routes() -> impl Iterator<Item = Finding> {
+    crate::client::missing_routes().into_iter().map(|missing| {
+        let subject = format!("Calls to {}", missing.service.to_ascii_lowercase());
+        let nodes = missing.nodes.join(", ");
+        let finding = if missing.has_failed {
+            Finding::new("unrouted", &subject, format!("find no route on {nodes}"), "registry")
+                .advising("deploy a release of that service which has the method")
+        } else {
+            let text = format!("go to other nodes, because a route is missing on {nodes}");
+            Finding { note: true, ..Finding::new("unrouted", &subject, text, "registry") }
+        };
+        let finding = finding.blaming([Dependency::service(&missing.service)]);
+        Finding { cause: Some(missing.call), ..finding }
+    })
 }
 
 /// Probes the database servers of the process.

@@ -6,3 +6,5 @@ pub(crate) mod node;
 pub(crate) mod readiness;
 mod records;
 mod refusals;
+#[cfg(feature = "client")]
+mod rollouts;

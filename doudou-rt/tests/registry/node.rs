@@ -76,7 +76,16 @@ impl Node {
     }
 
     pub(crate) async fn run<S: Stack + Sync>(server: Server<S>, config: Config) -> Self {
-        let (name, registry) = (config.mem_name.clone(), Registry::new());
+        Self::run_with(server, config, Registry::new()).await
+    }
+
+    /// Like [`run`](Self::run), with a registry that clients already have.
+    pub(crate) async fn run_with<S: Stack + Sync>(
+        server: Server<S>,
+        config: Config,
+        registry: Registry,
+    ) -> Self {
+        let name = config.mem_name.clone();
         let bound = server.registry(registry.clone()).config(config).bind().await.unwrap();
         let (address, handle) = (bound.local_addr(), bound.handle());
         let task = tokio::spawn(bound.serve(std::future::pending()));
@@ -85,7 +94,8 @@ impl Node {
 
     /// Returns the gossip address.
     pub(crate) async fn gossip(&self) -> SocketAddr {
-        self.sees(|members| !members.this.is_empty()).await.get(&self.name).unwrap().address
+        let members = self.sees(|members| !members.this.is_empty()).await;
+        members.get(&members.this).unwrap().address
     }
 
     /// Waits until the member list satisfies `fits`.

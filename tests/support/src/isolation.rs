@@ -14,14 +14,24 @@ const IS_ALONE: &str = "DOUDOU_TEST_ALONE";
 ///
 /// If the test fails in the new process.
 #[must_use]
-#[allow(clippy::print_stderr, reason = "the harness captures it as the test's output")]
 pub fn ran_in_own_process() -> bool {
+    ran_with_variables(&[])
+}
+
+/// Like [`ran_in_own_process`], with these environment variables in the new process.
+///
+/// # Panics
+///
+/// If the test fails in the new process.
+#[must_use]
+#[allow(clippy::print_stderr, reason = "the harness captures it as the test's output")]
+pub fn ran_with_variables(variables: &[(&str, &str)]) -> bool {
     if env::var_os(IS_ALONE).is_some() {
         return false;
     }
     let mut test = Command::new(env::current_exe().unwrap());
     test.args([thread::current().name().unwrap(), "--exact", "--include-ignored", "--nocapture"]);
-    let output = test.env(IS_ALONE, "1").output().unwrap();
+    let output = test.env(IS_ALONE, "1").envs(variables.iter().copied()).output().unwrap();
     eprint!("{}", String::from_utf8_lossy(&output.stderr));
     let report = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && report.contains(" 1 passed"), "{report}");

@@ -29,7 +29,7 @@ pub mod table;
 
 use std::path::{Path, PathBuf};
 
-pub use isolation::ran_in_own_process;
+pub use isolation::{ran_in_own_process, ran_with_variables};
 pub use skip::skip;
 
 /// Returns the root folder of the repository.

@@ -1,0 +1,80 @@
+//! A canary with a new method, and the header that marks a router's own 404.
+
+use doudou_rt::client::Client;
+use doudou_rt::http::{Method, StatusCode};
+use doudou_rt::{Error, Server};
+use doudou_test_support::ran_in_own_process;
+
+use super::system::*;
+use crate::registry::node::{Node, Ping, get};
+
+const MARK: &str = "x-doudou-route: none";
+
+#[tokio::test]
+async fn a_canary_serves_its_new_method_and_the_overview_names_the_old_node() {
+    // The overview has the calls of the whole process.
+    if ran_in_own_process() {
+        return;
+    }
+    let orders = start_orders(config("orders", &[])).await;
+    let seeds = [orders.gossip().await];
+    let canary = Node::run(Server::new(Stock::<true>("canary")), config("canary", &seeds)).await;
+    let _old = start_stock("old", config("old", &seeds)).await;
+    orders.sees_alive(&["canary", "old", "orders"]).await;
+    let direct = Client::new(&format!("http://{}", orders.address)).unwrap();
+    let mut traffic = Traffic::start(direct, "/discount");
+    let note = &findings_from(&orders, "unrouted").await[0];
+    assert_eq!((&note["note"], &note["cause"]), (&true.into(), &"POST /discount".into()));
+    assert!(note["text"].as_str().unwrap().ends_with("missing on old"), "{note}");
+    traffic.assert_flows().await;
+
+    // After a rollback, no node has the method.
+    drop(traffic);
+    canary.stop().await;
+    orders.sees_alive(&["old", "orders"]).await;
+    for _ in 0..30 {
+        let error = call_node(&orders, "/discount").await.unwrap_err();
+        assert!(error.to_string().contains("no route matches"), "{error}");
+    }
+    let found = findings_from(&orders, "unrouted").await;
+    assert_eq!(found[0]["subject"], "Calls to stock");
+    assert_eq!(
+        (&found[1]["kind"], &found[1]["caused_by"][1]),
+        (&"failing".into(), &"unrouted".into())
+    );
+}
+
+#[tokio::test]
+async fn only_the_routers_own_response_has_the_mark() {
+    let services = (Stock::<false>("stock"), Ping);
+    let plain = Node::run(Server::new(services.clone()), config("plain", &[])).await;
+    assert!(get(plain.address, "/discount").await.unwrap().contains(MARK));
+    let client = Client::new(&format!("http://{}", plain.address)).unwrap();
+    let wrong_method = client.request(Method::PUT).literal("/price").send_empty::<Error>().raw();
+    let error = wrong_method.await.unwrap_err();
+    assert_eq!(error.status().unwrap(), 405);
+    assert_eq!(error.headers().unwrap()["x-doudou-route"], "none");
+
+    // This is what a proxy to another doudou service returns, perhaps after a side effect.
+    let marked = async || (StatusCode::NOT_FOUND, [("x-doudou-route", "none")]);
+    let forward = axum::Router::new().fallback(marked);
+    let proxy = Node::run(Server::new(services).fallback(forward), config("proxy", &[])).await;
+    let response = get(proxy.address, "/discount").await.unwrap();
+    assert!(response.starts_with("HTTP/1.1 404") && !response.contains(MARK), "{response}");
+}
+
+#[tokio::test]
+async fn a_post_is_not_repeated_because_its_redirect_leads_nowhere() {
+    use crate::client::node::{Act, Node};
+
+    let script = |request| match request {
+        0 => Act::Redirect(307),
+        _ => Act::Headers(404, vec![("x-doudou-route", "none".to_owned())]),
+    };
+    let nodes = [Node::start(script).await, Node::start(script).await];
+    let urls = nodes.each_ref().map(|node| format!("http://{}", node.address));
+    let client = Client::discover("moved", doudou_rt::registry::StaticList::new(urls).unwrap());
+    let post = client.unwrap().request(Method::POST).literal("/").send_empty::<Error>();
+    assert_eq!(post.await.unwrap_err().status().unwrap(), 404);
+    assert_eq!(nodes.iter().map(Node::requests).sum::<usize>(), 2);
+}

@@ -29,7 +29,12 @@ pub(crate) fn seed() -> Result<Outcome> {
     Config::from_env().context("can't start the seed")?;
     let config = Config::from_lookup(setting).context("can't start the seed")?;
     let runtime = tokio::runtime::Runtime::new().context("can't start the seed")?;
-    runtime.block_on(Server::new(Seed).config(config).run()).context("the seed failed")?;
+    // These two have no field, so the server would read them from the service's `.env`.
+    let server = Server::new(Seed)
+        .config(config)
+        .register_as(env::var("GDD_REGISTER_AS").unwrap_or_default())
+        .published_ports(env::var("GDD_PUBLISHED_PORTS").unwrap_or_default());
+    runtime.block_on(server.run()).context("the seed failed")?;
     Ok(Outcome::Done)
 }
 

@@ -108,7 +108,8 @@ fn warn_of_cluster(nodes: &[&Service<'_>]) -> Result<()> {
     if !plain.is_empty() {
         output::warning(format_args!(
             "the gossip of {plain} is not encrypted: put `{{ secretRef: {{ name: {GOSSIP_SECRET} }} }}` \
-             first in `envFrom` of each stateful set, and deploy all of them"
+             first in `envFrom` of each stateful set, and deploy all of them. To lose no call, first \
+             deploy {GOSSIP_KEY} as `none,KEY` and then as `KEY,none`"
         ));
     }
     if let Some(groups) = groups(keys.into_iter()) {

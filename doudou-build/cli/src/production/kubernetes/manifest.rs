@@ -89,6 +89,11 @@ pub(super) fn settings<'a>(system: &System<'a>, service: &Service<'a>, kind: Kin
     variables.retain(|name, _| fixed(service, kind).iter().all(|(fixed, _)| fixed != name));
     if kind == Kind::StatefulSet {
         variables.insert("GDD_MEM_SEED".to_owned(), system.seeds(service, NODES, ""));
+        // A pod that hasn't joined gets no calls, so a rollout must wait for it. The only service of
+        // a cluster has no callers, and a single pod of it would wait at each start.
+        if system.cluster(service).len() > 1 {
+            variables.entry("GDD_MEM_JOIN_WAIT".to_owned()).or_insert_with(|| "30s".to_owned());
+        }
     }
     variables
 }

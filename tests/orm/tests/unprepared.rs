@@ -1,11 +1,14 @@
 //! A new instance on a MySQL or MariaDB server that has no prepared statement left.
 
-use doudou_db::{Bound, Db, Error, Filter};
+use std::time::Duration;
+
+use doudou_db::{Db, Error, Filter};
+use doudou_rt::logins::Sessions;
 use doudou_test_support::mysql_server::{self, TestServer};
 use doudou_test_support::numbers::Numbers;
 use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao::{self, sample};
-use doudou_test_tables::domain::Sample;
+use doudou_test_tables::domain::{Sample, Team};
 
 use crate::batches::{Teams, read_many, until_shared};
 use crate::start;
@@ -34,17 +37,19 @@ async fn check(server: &'static TestServer) {
     until_shared(&teams.counter, async || read_many(&teams.db).await).await;
 
     floats_keep_their_digits(&db).await;
-    decimals_are_exact_or_refused(&db).await;
-    arguments_keep_their_meaning_or_are_refused(&db).await;
+    tokens_are_issued_and_redeemed(&teams.db).await;
+    decimals_are_exact(&db).await;
+    arguments_of_raw_sql_are_refused(&db).await;
     for mode in ["NO_BACKSLASH_ESCAPES,ANSI_QUOTES", ""] {
-        let session = db.connection().await.unwrap();
+        // This is the handle through which doudou sends its own raw SQL.
+        let session = db.connection().await.unwrap().internal();
         session.execute("SET sql_mode = ?", (mode,)).await.unwrap();
         arguments_stay_values(&session).await;
     }
     fails!(db.execute("DO 1; DELETE FROM sample", ()), Error::Other(_), "max_prepared_stmt_count");
     assert_eq!(db.count(sample::all()).await.unwrap(), 1);
     database.run("CREATE PROCEDURE twice(n int) SELECT 2 * n").await.unwrap();
-    let call = db.transaction(async |db| db.query::<i64>("CALL twice(?)", (4,)).await);
+    let call = db.transaction(async |db| db.query::<i64>("CALL twice(4)", ()).await);
     assert_eq!(call.await.unwrap(), [8]);
 
     database.run("SET GLOBAL max_prepared_stmt_count = 100").await.unwrap();
@@ -64,38 +69,28 @@ async fn floats_keep_their_digits(db: &Db) {
     fails!(rounded, Error::Decode { .. }, "max_prepared_stmt_count");
 }
 
-async fn decimals_are_exact_or_refused(db: &Db) {
+async fn decimals_are_exact(db: &Db) {
     let cent = rust_decimal::Decimal::new(1, 2);
     db.update_where(sample::PRICE.lt(cent), sample::PRICE.increase(cent)).await.unwrap();
     assert_eq!(db.count(sample::PRICE.eq(cent)).await.unwrap(), 1);
-    let write = db.execute("UPDATE sample SET price = price + ?", (cent,));
-    fails!(write, Error::Other(_), "max_prepared_stmt_count");
-    let filter = Filter::<Sample>::raw("price * ? > 0", (cent,));
-    fails!(db.count(filter), Error::Other(_), "max_prepared_stmt_count");
 }
 
-async fn arguments_keep_their_meaning_or_are_refused(db: &Db) {
-    let day = chrono::NaiveDate::from_ymd_opt(2026, 1, 31).unwrap();
-    for (sql, argument) in [
-        ("SELECT price + ? FROM sample", Bound::from("0.1")),
-        ("SELECT price = ? * 3 FROM sample", "0.1".into()),
-        ("SELECT GREATEST(price, ?) FROM sample", "10".into()),
-        ("SELECT 1 IN (2, COALESCE(price, ?)) FROM sample", "10".into()),
-        ("SELECT CURDATE() - ?", day.into()),
-        ("SELECT 1, price FROM sample ORDER BY ?", 2.into()),
-        ("SELECT 1, price FROM sample GROUP BY price, (?)", 1.into()),
-    ] {
-        fails!(db.execute(sql, vec![argument]), Error::Other(_), "max_prepared_stmt_count");
-    }
+/// As literals, these would be a float and the position of a column.
+async fn arguments_of_raw_sql_are_refused(db: &Db) {
+    let write = db.execute("UPDATE sample SET price = price + ?", ("0.1",));
+    fails!(write, Error::Other(_), "max_prepared_stmt_count");
+    let sorted = db.query::<(u8, String)>("SELECT 1, 'a' FROM sample ORDER BY ?", (2,));
+    fails!(sorted, Error::Other(_), "max_prepared_stmt_count");
     let filter = Filter::<Sample>::raw("price + ? > 0", ("0.1",));
     fails!(db.count(filter), Error::Other(_), "max_prepared_stmt_count");
+    assert_eq!(db.count(Filter::<Sample>::raw("price > 0", ())).await.unwrap(), 1);
+}
 
-    let ordinary = "SELECT CAST(? AS decimal(3, 2)) + price * ? FROM sample \
-                    WHERE price BETWEEN ? AND ? AND (price, 1) IN ((?, 1), (?, 1)) \
-                    AND 'ab' LIKE CONCAT(?, '%') ORDER BY price = ?, price LIMIT ?, ?";
-    let arguments = ("0.1", 2, "0", "1", "0.01", "0.02", "a", 1, 0, 1);
-    let sums: Vec<rust_decimal::Decimal> = db.query(ordinary, arguments).await.unwrap();
-    assert_eq!(sums, [rust_decimal::Decimal::new(12, 2)]);
+async fn tokens_are_issued_and_redeemed(db: &Db) {
+    db.sync(dao::TABLES.with_logins()).await.unwrap();
+    let sessions = Sessions::from_values(db, "shop", |team: &Team| (team.id, ""), []).unwrap();
+    let token = sessions.single_use(7, "reset", Duration::from_hours(1)).await.unwrap();
+    assert_eq!(sessions.redeem(&token, "reset").await.unwrap().id, 7);
 }
 
 async fn arguments_stay_values(db: &Db) {
@@ -106,7 +101,7 @@ async fn arguments_stay_values(db: &Db) {
         let text: String = (0..length).map(|_| PIECES[random.next(PIECES.len())]).collect();
         let bytes = random.bytes(length);
         let number = random.next(9) as i64 - 4;
-        let sql = "SELECT CONCAT(?), CAST(? AS BINARY), 0--?, '?' /* ? */ LIMIT?";
+        let sql = "SELECT?, ?, 0--?, '?' /* ? */ LIMIT?";
         let echo = db.query(sql, (&text, bytes.clone(), number, 1));
         let echo: Vec<(String, Vec<u8>, i64, char)> = echo.await.unwrap();
         assert_eq!(echo, [(text, bytes, number, '?')]);

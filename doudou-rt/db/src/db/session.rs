@@ -37,7 +37,7 @@ impl Session<'_> {
             }
             self.shared.tenant_tables.note_use(statement.shape);
         }
-        statement.must_prepare = self.builder.must_prepare.load(Ordering::Relaxed);
+        statement.has_raw_arguments = self.builder.has_raw_arguments.load(Ordering::Relaxed);
         let (table, text, start) = (statement.shape.name(), statement.text.clone(), Instant::now());
         self.builder.can.check_size(text.as_str(), &statement.values)?;
         self.has_written = statement.effect == Effect::Lasting;

@@ -39,8 +39,8 @@ pub(crate) struct Builder {
     pub(super) tenant_tables: Option<Arc<TenantTables>>,
     /// Whether it has built a condition with a raw SQL subquery.
     pub(crate) has_raw_query: AtomicBool,
-    /// Whether it has built raw SQL for which [`Dialect::must_prepare`] is true.
-    pub(crate) must_prepare: AtomicBool,
+    /// Whether it has built raw SQL that has arguments.
+    pub(crate) has_raw_arguments: AtomicBool,
     /// Whether its operation runs on a test's SQLite, in place of the program's server.
     pub(crate) is_stand_in: bool,
 }
@@ -104,7 +104,7 @@ impl Builder {
             view: None,
             tenant_tables: None,
             has_raw_query: false.into(),
-            must_prepare: false.into(),
+            has_raw_arguments: false.into(),
             is_stand_in: false,
         }
     }
@@ -120,7 +120,7 @@ impl Builder {
         self.view = view.cloned();
         self.tenant_tables = tables.has_any().then(|| Arc::clone(tables));
         self.has_raw_query = false.into();
-        self.must_prepare = false.into();
+        self.has_raw_arguments = false.into();
     }
 
     /// Returns the name of a table in the database.
@@ -271,8 +271,8 @@ pub(crate) struct Statement {
     /// Whether other statements can do its work. If the database refuses it, the error is
     /// `Unsupported`, and its transaction can continue.
     pub(crate) is_tentative: bool,
-    /// Whether it may contain raw SQL for which [`Dialect::must_prepare`] is true.
-    pub(crate) must_prepare: bool,
+    /// Whether some of `values` may be arguments of raw SQL.
+    pub(crate) has_raw_arguments: bool,
 }
 
 /// The effect of a statement on its transaction.
@@ -298,7 +298,7 @@ impl Statement {
             effect: Effect::Lasting,
             settings: Settings::new(),
             is_tentative: false,
-            must_prepare: false,
+            has_raw_arguments: false,
         }
     }
 

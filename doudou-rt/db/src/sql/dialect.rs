@@ -377,12 +377,6 @@ pub(crate) trait Dialect: Send + Sync {
 
     /// Returns a raw SQL condition on the table with this full name.
     fn condition(&self, sql: &str, arguments: &[Bound], table: &str) -> Result<Expr>;
-
-    /// Returns whether raw SQL must fail if the server can't prepare it, because literals might
-    /// mean something else than its arguments.
-    fn must_prepare(&self, _sql: &str, _arguments: &[Bound]) -> bool {
-        false
-    }
 }
 
 /// Replaces each `?` of a template with an expression.

@@ -395,8 +395,8 @@ impl Scope<'_> {
         }
         let mut values = values.to_vec();
         let sql = self.builder.bind_tenant(sql, &mut values, &tables, Some(self.shape))?;
-        if self.dialect.must_prepare(&sql, &values) {
-            self.builder.must_prepare.store(true, Ordering::Relaxed);
+        if !values.is_empty() {
+            self.builder.has_raw_arguments.store(true, Ordering::Relaxed);
         }
         self.dialect.condition(&sql, &values, &self.builder.table(self.shape))
     }

@@ -14,14 +14,13 @@ use sea_query::{
 };
 
 use super::search::Tokenizer;
-use super::{conversions, literals, raw_sql};
+use super::{conversions, raw_sql};
 use crate::backend::lowered;
 use crate::error::Result;
 use crate::sql::tree::{Elements, Pattern};
 use crate::sql::{
     Capabilities, Conversion, Dialect, Equality, Form, Found, Lookup, Purpose, Search, clock_text,
-    coerce_now, date_text, decimal, fill, json_path, like, tokens, wildcards, write_query,
-    write_window,
+    coerce_now, date_text, decimal, fill, json_path, like, wildcards, write_query, write_window,
 };
 use crate::table::{Column, Definition, Type};
 use crate::value::{Bound, FieldKind};
@@ -152,7 +151,7 @@ pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
 }
 
 impl Dialect for MySqlDialect {
-    fn syntax(&self) -> tokens::Syntax {
+    fn syntax(&self) -> crate::sql::tokens::Syntax {
         raw_sql::SYNTAX
     }
 
@@ -376,9 +375,5 @@ impl Dialect for MySqlDialect {
 
     fn condition(&self, sql: &str, arguments: &[Bound], _: &str) -> Result<Expr> {
         raw_sql::condition(sql, arguments, self.zone(None))
-    }
-
-    fn must_prepare(&self, sql: &str, arguments: &[Bound]) -> bool {
-        !literals::can_replace(&tokens::split(sql, raw_sql::SYNTAX), arguments)
     }
 }

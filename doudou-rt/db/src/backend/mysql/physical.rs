@@ -183,7 +183,7 @@ impl PhysicalConnection for MySqlPhysical {
                 text: self.with_right_clock(&statement.text),
                 values: &statement.values,
                 fetch,
-                must_prepare: statement.must_prepare,
+                has_raw_arguments: statement.has_raw_arguments,
             };
             let result = self.run_plain(&request).await;
             result.map_err(|error| self.failure_of(&statement, error))

@@ -13,7 +13,7 @@ use sqlx::{AssertSqlSafe, Executor as _, SqlSafeStr as _};
 use super::dialect::encode;
 use super::physical::MySqlPhysical;
 use super::statements::Request;
-use super::{errors, literals, state};
+use super::{errors, state};
 use crate::driver::{Damage, Failure, Outcome, PhysicalConnection as _, Script, Step};
 use crate::error::{Error, Result};
 use crate::sql::tokens::{self, Kind, Marks, Syntax, Token, is_at};
@@ -101,8 +101,8 @@ pub(super) async fn run(physical: &mut MySqlPhysical, script: Script) -> Result<
     let computes = is_query || is_at(&tokens, 0, "CALL SET") && !is_at(&tokens, 1, "STATEMENT");
     let corrected = if computes { physical.server.corrected(sql) } else { None };
     let sent = AssertSqlSafe(Arc::<str>::from(corrected.as_deref().unwrap_or(sql))).into_sql_str();
-    let must_prepare = !is_own && !literals::can_replace(&tokens, &arguments);
-    let request = Request { text: sent, values: &values, fetch, must_prepare };
+    let has_raw_arguments = !is_own && !arguments.is_empty();
+    let request = Request { text: sent, values: &values, fetch, has_raw_arguments };
     let result = if is_query {
         physical.run_plain(&request).await
     } else {

@@ -23,14 +23,16 @@ pub(super) struct Request<'a> {
     pub(super) values: &'a [Value],
     /// Whether its rows are wanted.
     pub(super) fetch: bool,
-    /// Whether it has raw SQL whose arguments literals [can't replace](literals::can_replace).
-    pub(super) must_prepare: bool,
+    /// Whether the user's SQL has arguments, so that it must be prepared. MySQL converts an argument
+    /// to the type that its place suggests, while a literal keeps its own: `price + ?` is exact, but
+    /// `price + '0.1'` is a float. Only in its own SQL does doudou know the places.
+    pub(super) has_raw_arguments: bool,
 }
 
 impl<'a> Request<'a> {
     /// Returns a query without any SQL of the user.
     pub(super) fn query(text: SqlStr, values: &'a [Value]) -> Self {
-        Self { text, values, fetch: true, must_prepare: false }
+        Self { text, values, fetch: true, has_raw_arguments: false }
     }
 }
 
@@ -108,7 +110,7 @@ impl MySqlPhysical {
              is slower and can show their values in the server's logs; raise it to 100 for each \
              connection of all instances",
         );
-        if request.must_prepare {
+        if request.has_raw_arguments {
             return Err(refusal);
         }
         let sql = literals::interpolate(request.text.as_str(), request.values)

@@ -94,8 +94,10 @@ impl CallSpec {
             Ok(response) if names_callee && callee::is_refusal(&response) => {
                 return self.misdirected(&base_url);
             }
-            // After a redirect, the mark would say nothing about the first request.
-            Ok(response) if no_route::is_marked(&response) => {
+            Ok(response)
+                if no_route::mark_of(&response)
+                    .is_some_and(|mark| self.is_own(mark, &base_url)) =>
+            {
                 return Box::pin(self.unrouted(response)).await;
             }
             Ok(response) => response,
@@ -108,6 +110,13 @@ impl CallSpec {
             failure = Some(Failure::of_body(error));
         }
         Attempt::new(answer, failure)
+    }
+
+    /// Whether the mark of a missing route is that of this call's request.
+    #[cold]
+    fn is_own(&self, mark: &HeaderValue, base_url: &str) -> bool {
+        let sent = self.request.to(base_url);
+        sent.is_ok_and(|sent| *mark == no_route::mark(sent.method(), sent.url().path()))
     }
 
     /// Reads the router's 404 or 405, which is the call's result if no node has the route.

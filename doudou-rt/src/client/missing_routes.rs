@@ -1,92 +1,89 @@
-//! Tells the overview which nodes have lacked the route of a call.
+//! Tells the overview which nodes lack the route of a recent call.
 
-use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use doudou_cluster::syntax::redact_url;
-use tokio::time::Instant;
 
 use super::metrics;
+use super::nodes::Nodes;
 
-/// Time for which a missing route is reported. A client tries an avoided node again sooner.
-const REPORT_TIME: Duration = Duration::from_mins(1);
-
-/// Maximum number of nodes that are named.
-const MAX_NODES: usize = 16;
-
-/// The recent 404s and 405s of one client that came from a router.
+/// The calls of one client that a router has last answered with 404 or 405. The balancer knows
+/// whether their routes are still missing.
 #[derive(Default)]
-pub(super) struct MissingRoutes(Mutex<Recent>);
+pub(super) struct UnroutedCalls(Mutex<Latest>);
 
-#[derive(Default)]
-struct Recent {
-    /// The time of each node's last such response, by the node's name.
-    nodes: BTreeMap<String, Instant>,
-    /// The last call that got such a response.
-    diverted: String,
-    /// The last call for which no node had the route.
-    failed: Option<FailedCall>,
+#[derive(Clone, Default)]
+struct Latest {
+    any: Option<UnroutedCall>,
+    /// One for which no other node had the route either.
+    failed: Option<UnroutedCall>,
 }
 
-struct FailedCall {
-    call: String,
-    at: Instant,
+#[derive(Clone)]
+pub(super) struct UnroutedCall {
+    /// The hash that identifies its method.
+    pub(super) route: u64,
+    /// Its HTTP method and path.
+    pub(super) summary: String,
 }
 
-/// A service with nodes that have lacked a route in the last minute.
+/// A route that some nodes of a service lack.
 pub(crate) struct MissingRoute {
     pub(crate) service: String,
-    pub(crate) nodes: Vec<String>,
     /// The HTTP method and the path of one call.
     pub(crate) call: String,
-    /// Whether that call failed, because no other node had its route.
-    pub(crate) has_failed: bool,
+    /// The names or URLs of the nodes that lack it.
+    pub(crate) nodes: Vec<String>,
+    /// Whether these are all nodes, so that the calls fail.
+    pub(crate) is_everywhere: bool,
 }
 
-impl MissingRoutes {
-    pub(super) fn note_node(&self, endpoint_id: &str, call: String) {
-        // The id is a URL, or a node's name with its generation.
-        let name = match endpoint_id.rsplit_once('#') {
-            Some((name, _generation)) if !name.contains("://") => name.to_owned(),
-            _ => redact_url(endpoint_id),
-        };
-        let mut recent = self.recent();
-        if recent.nodes.len() < MAX_NODES || recent.nodes.contains_key(&name) {
-            recent.nodes.insert(name, Instant::now());
-        }
-        recent.diverted = call;
+impl UnroutedCalls {
+    pub(super) fn note_attempt(&self, call: UnroutedCall) {
+        self.latest().any = Some(call);
     }
 
-    pub(super) fn note_failure(&self, call: String) {
-        self.recent().failed = Some(FailedCall { call, at: Instant::now() });
+    pub(super) fn note_failure(&self, call: UnroutedCall) {
+        self.latest().failed = Some(call);
     }
 
-    fn report(&self, service: &str) -> Option<MissingRoute> {
-        let recent = self.recent();
-        if recent.nodes.is_empty() {
+    fn latest(&self) -> MutexGuard<'_, Latest> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl MissingRoute {
+    /// Returns `None` if no node is known to lack the route any longer.
+    fn of(client: &Nodes, call: UnroutedCall) -> Option<Self> {
+        let coverage = client.coverage(call.route);
+        if coverage.lacking.is_empty() {
             return None;
         }
-        let call = recent.failed.as_ref().map_or(&recent.diverted, |failed| &failed.call);
-        Some(MissingRoute {
-            service: service.to_owned(),
-            nodes: recent.nodes.keys().cloned().collect(),
-            call: call.clone(),
-            has_failed: recent.failed.is_some(),
+        Some(Self {
+            service: client.service.to_string(),
+            call: call.summary,
+            nodes: coverage.lacking.iter().map(|id| node_name(id)).collect(),
+            is_everywhere: !coverage.may_be_served,
         })
-    }
-
-    /// Locks the state, and drops what is too old.
-    fn recent(&self) -> MutexGuard<'_, Recent> {
-        let mut recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        recent.nodes.retain(|_, at| at.elapsed() < REPORT_TIME);
-        recent.failed.take_if(|failed| failed.at.elapsed() >= REPORT_TIME);
-        recent
     }
 }
 
-/// Returns the missing routes of all clients of this process.
+/// An endpoint's id is a URL, or a node's name with its generation.
+fn node_name(endpoint_id: &str) -> String {
+    match endpoint_id.rsplit_once('#') {
+        Some((name, _generation)) if !name.contains("://") => name.to_owned(),
+        _ => redact_url(endpoint_id),
+    }
+}
+
+/// Returns one missing route for each client of this process that has any, preferring a failing one.
 pub(crate) fn missing_routes() -> Vec<MissingRoute> {
-    let clients = metrics::clients();
-    clients.iter().filter_map(|nodes| nodes.missing_routes.report(&nodes.service)).collect()
+    let mut missing = Vec::new();
+    for client in metrics::clients() {
+        let Latest { any, failed } = client.unrouted_calls.latest().clone();
+        let calls = failed.into_iter().chain(any);
+        let routes = calls.filter_map(|call| MissingRoute::of(&client, call));
+        missing.extend(routes.max_by_key(|route| route.is_everywhere));
+    }
+    missing
 }

@@ -9,11 +9,11 @@ use futures_util::future::BoxFuture;
 use http::header::{HeaderMap, HeaderValue};
 use tokio::time::{Instant, timeout_at};
 
-use super::balance::{Balancer, NoNode, Pick, PickRequest};
+use super::balance::{Balancer, Coverage, NoNode, Pick, PickRequest};
 use super::budget::{Budget, Retries};
 use super::hedge::{Hedge, Latencies};
 use super::metrics::Metrics;
-use super::missing_routes::MissingRoutes;
+use super::missing_routes::UnroutedCalls;
 use super::pacing::Pacer;
 use super::transport::Channel;
 use super::{ClientError, exchange, timeouts};
@@ -55,7 +55,7 @@ pub(super) struct Nodes {
     /// Call latencies, tracked only for [`Hedge::P95`].
     pub(super) latencies: Option<Latencies>,
     pub(super) metrics: Option<Metrics>,
-    pub(super) missing_routes: MissingRoutes,
+    pub(super) unrouted_calls: UnroutedCalls,
 }
 
 impl Nodes {
@@ -78,7 +78,7 @@ impl Nodes {
             service,
             provider,
             registry: None,
-            missing_routes: MissingRoutes::default(),
+            unrouted_calls: UnroutedCalls::default(),
             balancer,
             channels,
             limits,
@@ -137,6 +137,11 @@ impl Nodes {
     /// Waits until the provider drops a picked node that wasn't draining.
     pub(super) fn loss_of(&self, pick: &Pick) -> BoxFuture<'static, ()> {
         Box::pin(self.balancer.loss_of(pick.endpoint_id().clone()))
+    }
+
+    /// Returns the nodes that are known to lack a route.
+    pub(super) fn coverage(&self, route: u64) -> Coverage {
+        self.balancer.coverage(route)
     }
 
     /// Returns the total and the ejected number of nodes.

@@ -156,10 +156,10 @@ impl<'a> Attempts<'a> {
             return Some(self.spec.conclude(pick, attempt));
         }
         self.spec.settle(&mut pick, &attempt);
-        let missing_routes = &self.spec.nodes.missing_routes;
+        let unrouted_calls = &self.spec.nodes.unrouted_calls;
         if attempt.failure == Some(Failure::NoRoute) {
             self.unrouted += 1;
-            missing_routes.note_node(pick.endpoint_id(), self.spec.request.summary());
+            unrouted_calls.note_attempt(self.spec.as_unrouted());
         }
         let is_outdated = pick.is_outdated();
         drop(pick);
@@ -187,7 +187,7 @@ impl<'a> Attempts<'a> {
         }
         let Some(pick) = self.retry(failure, is_outdated).await else {
             if failure == Failure::NoRoute {
-                missing_routes.note_failure(self.spec.request.summary());
+                unrouted_calls.note_failure(self.spec.as_unrouted());
                 // The overview groups the failures of the calling route by this.
                 blame::dependency(Dependency::service(&self.spec.nodes.service));
             }

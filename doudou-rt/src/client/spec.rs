@@ -10,6 +10,7 @@ use super::connections::Connection;
 use super::exchange::ReadMode;
 use super::failure::Repeat;
 use super::metrics::{CallResult, InFlight};
+use super::missing_routes::UnroutedCall;
 use super::nodes::Nodes;
 use super::request::{Prepared, Request};
 use super::retry::Attempts;
@@ -123,6 +124,10 @@ impl CallSpec {
 
     pub(super) fn pick_request(&self) -> PickRequest<'static> {
         PickRequest { key: self.key, route: self.route, ..PickRequest::default() }
+    }
+
+    pub(super) fn as_unrouted(&self) -> UnroutedCall {
+        UnroutedCall { route: self.route, summary: self.request.summary() }
     }
 
     pub(super) fn channel(&self) -> &Channel {

@@ -28,6 +28,7 @@ pub use bench::Balanced;
 use context::PickContext;
 use environment::{Environment, System};
 use latency::Routes;
+pub(crate) use missing_route::Coverage;
 pub(crate) use node::NodeId;
 pub(crate) use pick::{Outcome, Pick};
 use snapshot::Snapshot;

@@ -130,7 +130,11 @@ impl<E: Environment> Pick<E> {
         match outcome {
             Outcome::Success | Outcome::Rejected => {
                 tally.note_response(outcome == Outcome::Rejected);
-                missing.clear(self.route_hash);
+                if self.lacks_route()
+                    && let Some(shared) = self.node.shared.upgrade()
+                {
+                    shared.forget_missing(self.route_hash);
+                }
             }
             Outcome::NoRoute => missing.set(self.route_hash, self.node.env.now()),
             _ if self.is_outdated() => {}

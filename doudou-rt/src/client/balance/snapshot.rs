@@ -156,6 +156,11 @@ impl<E: Environment> Snapshot<E> {
         self.entries().map(|entry| &entry.node)
     }
 
+    /// Returns the regular nodes, and the fallbacks that aren't unready.
+    pub(super) fn ready_nodes(&self) -> impl Iterator<Item = &Arc<Node<E>>> {
+        self.all().filter(|(rank, _)| !UNREADY.contains(rank)).map(|(_, node)| node)
+    }
+
     pub(super) fn entries(&self) -> impl Iterator<Item = &Entry<E>> + Clone {
         self.near.entries().iter().chain(self.far.entries())
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
-use http::Method;
+use http::{HeaderValue, Method};
 use http_body::Frame;
 use http_body_util::StreamBody;
 use tokio::sync::watch;
@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::client::transport::Channel;
 use crate::client::{Balance, Call, Client, ClientBuilder};
+use crate::context::no_route;
 use crate::registry::{Discover, Endpoint, EndpointState, Endpoints};
 use crate::{Body, Error, EventStream};
 
@@ -69,7 +70,8 @@ impl Fleet {
             let node = request.uri().host().unwrap()[1..].parse().unwrap();
             let timeout = request.headers()["x-request-timeout"].to_str().unwrap();
             this.timeouts.lock().unwrap().push(timeout.parse().unwrap());
-            Box::pin(respond(node, script.lock().unwrap()(node, request.uri().path())))
+            let act = script.lock().unwrap()(node, request.uri().path());
+            Box::pin(respond(node, act, no_route::mark(request.method(), request.uri().path())))
         })));
         (fleet, builder.balance(Balance::RoundRobin))
     }
@@ -110,7 +112,7 @@ impl Fleet {
     }
 }
 
-async fn respond(node: usize, act: Act) -> crate::Response {
+async fn respond(node: usize, act: Act, mark: HeaderValue) -> crate::Response {
     let response = http::Response::builder();
     let response = match act {
         Act::After(millis, status) => {
@@ -124,7 +126,7 @@ async fn respond(node: usize, act: Act) -> crate::Response {
             response.status(503).header("x-overloaded", place).body(Body::empty())
         }
         Act::NoRoute(status) => {
-            response.status(status).header("x-doudou-route", "none").body(Body::empty())
+            response.status(status).header("x-doudou-no-route", mark).body(Body::empty())
         }
         Act::Events(millis) => {
             let events = stream::iter(0..2).then(move |_| async move {

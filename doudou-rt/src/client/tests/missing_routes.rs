@@ -88,3 +88,18 @@ async fn a_retry_returns_to_the_only_node_with_the_route() {
     let read = builder.build().unwrap().request(Method::GET).send::<usize, Error>();
     assert_eq!(read.await.unwrap(), 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn one_wrong_value_in_a_path_leaves_the_calls_spread() {
+    let (_, builder) =
+        Fleet::scripted(3, |_, path| if path == "/wrong" { Act::NoRoute(404) } else { OK });
+    let client = builder.build().unwrap();
+    let get =
+        |value| client.request(Method::GET).literal("/").path("what", value).send::<usize, Error>();
+    get("wrong").await.unwrap_err();
+    let mut nodes = BTreeSet::new();
+    for _ in 0..6 {
+        nodes.insert(get("right").await.unwrap());
+    }
+    assert_eq!(nodes.len(), 3);
+}

@@ -199,7 +199,7 @@ impl State {
             self.apply_envelope(response, shared);
         }
         if no_route::has_status(response.status()) {
-            no_route::update_mark(response);
+            no_route::update_mark(response, &self.method, self.input.path());
         }
         shared.pipeline.observe(&self.arrival, response.status());
         if let Some(recording) = &mut self.recording {

@@ -2,13 +2,14 @@
 
 use doudou_rt::client::Client;
 use doudou_rt::http::{Method, StatusCode};
+use doudou_rt::registry::StaticList;
 use doudou_rt::{Error, Server};
 use doudou_test_support::ran_in_own_process;
 
 use super::system::*;
 use crate::registry::node::{Node, Ping, get};
 
-const MARK: &str = "x-doudou-route: none";
+const MARK: &str = "x-doudou-no-route";
 
 #[tokio::test]
 async fn a_canary_serves_its_new_method_and_the_overview_names_the_old_node() {
@@ -42,6 +43,12 @@ async fn a_canary_serves_its_new_method_and_the_overview_names_the_old_node() {
         (&found[1]["kind"], &found[1]["caused_by"][1]),
         (&"failing".into(), &"unrouted".into())
     );
+
+    // The problem ends with the next canary.
+    let _next = Node::run(Server::new(Stock::<true>("next")), config("next", &seeds)).await;
+    orders.sees_alive(&["next", "old", "orders"]).await;
+    let found = findings(&orders).await;
+    assert!(found.iter().all(|it| it["kind"] != "unrouted" || it["note"] == true), "{found:#?}");
 }
 
 #[tokio::test]
@@ -53,10 +60,10 @@ async fn only_the_routers_own_response_has_the_mark() {
     let wrong_method = client.request(Method::PUT).literal("/price").send_empty::<Error>().raw();
     let error = wrong_method.await.unwrap_err();
     assert_eq!(error.status().unwrap(), 405);
-    assert_eq!(error.headers().unwrap()["x-doudou-route"], "none");
+    assert!(error.headers().unwrap().contains_key(MARK));
 
     // This is what a proxy to another doudou service returns, perhaps after a side effect.
-    let marked = async || (StatusCode::NOT_FOUND, [("x-doudou-route", "none")]);
+    let marked = async || (StatusCode::NOT_FOUND, [(MARK, "1")]);
     let forward = axum::Router::new().fallback(marked);
     let proxy = Node::run(Server::new(services).fallback(forward), config("proxy", &[])).await;
     let response = get(proxy.address, "/discount").await.unwrap();
@@ -65,16 +72,17 @@ async fn only_the_routers_own_response_has_the_mark() {
 
 #[tokio::test]
 async fn a_post_is_not_repeated_because_its_redirect_leads_nowhere() {
-    use crate::client::node::{Act, Node};
+    use crate::client::node::{Act, Node as Scripted};
 
-    let script = |request| match request {
-        0 => Act::Redirect(307),
-        _ => Act::Headers(404, vec![("x-doudou-route", "none".to_owned())]),
-    };
-    let nodes = [Node::start(script).await, Node::start(script).await];
+    let target = start_stock("target", config("target", &[])).await;
+    let location = format!("http://{}/order", target.address);
+    let see_other = move |_| Act::Headers(303, vec![("location", location.clone())]);
+    let nodes = [Scripted::start(see_other.clone()).await, Scripted::start(see_other).await];
     let urls = nodes.each_ref().map(|node| format!("http://{}", node.address));
-    let client = Client::discover("moved", doudou_rt::registry::StaticList::new(urls).unwrap());
-    let post = client.unwrap().request(Method::POST).literal("/").send_empty::<Error>();
-    assert_eq!(post.await.unwrap_err().status().unwrap(), 404);
-    assert_eq!(nodes.iter().map(Node::requests).sum::<usize>(), 2);
+    // This client follows the redirect itself, with a GET of the same path.
+    let following = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = Client::builder("orders").discover(StaticList::new(urls).unwrap()).http(following);
+    let error = call(&client.build().unwrap(), "/order").await.unwrap_err();
+    assert!(error.headers().unwrap().contains_key(MARK), "{error:?}");
+    assert_eq!(nodes.iter().map(Scripted::requests).sum::<usize>(), 1);
 }

@@ -1,6 +1,6 @@
 //! Parsers for the values of variables. Each returns `None` for an invalid value.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::num::NonZeroU16;
 use std::str::FromStr;
@@ -164,17 +164,21 @@ pub(crate) fn secret_keys(text: &str) -> Option<GossipKeys> {
     Some(GossipKeys { keys, plaintext })
 }
 
-/// Parses `8081:6060,7001:7946`, and returns the published port for each listening one.
+/// Parses `8081:6060,7001:7946/udp`, and returns the published port for each listening one.
 pub(super) fn published_ports(text: &str) -> Option<BTreeMap<u16, u16>> {
     let port = |text: &str| text.trim().parse().ok().map(NonZeroU16::get);
     let mut published = BTreeMap::new();
     for pair in items(text)? {
+        // Docker needs a pair for each protocol, but gossip has one port for both.
+        let pair = pair.strip_suffix("/tcp").or_else(|| pair.strip_suffix("/udp")).unwrap_or(&pair);
         let (outer, inner) = pair.split_once(':')?;
-        if published.insert(port(inner)?, port(outer)?).is_some() {
+        let outer = port(outer)?;
+        if *published.entry(port(inner)?).or_insert(outer) != outer {
             return None;
         }
     }
-    Some(published)
+    let distinct: BTreeSet<_> = published.values().collect();
+    (distinct.len() == published.len()).then_some(published)
 }
 
 /// Parses a name under which clients look a service up. It also becomes a part of a key in etcd.

@@ -104,6 +104,7 @@ fn nonsense_about_the_cluster_is_refused_rather_than_ignored() {
         ("GDD_REGISTER_AS", "stock,sandbox"),
         ("GDD_PUBLISHED_PORTS", "8081"),
         ("GDD_PUBLISHED_PORTS", "0:6060"),
+        ("GDD_PUBLISHED_PORTS", "8081:6060,8081:7946"),
         ("GDD_PUBLISHED_PORTS", "8081:6060,8082:6060"),
         ("GDD_MEM_DRAIN", "1 x"),
         ("GDD_MEM_MAX_MEMBERS", "0"),

@@ -236,7 +236,7 @@ variables! {
         "memory for recorded requests and jobs"],
     ("GDD_WEIGHT", NUMBER, "1", weight = |value: &str| value.parse().ok(),
         "load balancing weight of this node; with 0 it gets requests only as a fallback, unless `GDD_MEM_WEIGHT_INTERVAL` is set"),
-    ["GDD_PUBLISHED_PORTS", "pairs like `8081:6060,7001:7946`, each `PUBLISHED:LISTENING`, with no listening port twice", "", PUBLISHED_PORTS: BTreeMap<u16, u16> = parse::published_ports,
+    ["GDD_PUBLISHED_PORTS", "pairs like `8081:6060,7001:7946`, each `PUBLISHED:LISTENING`, with no port in two different pairs", "", PUBLISHED_PORTS: BTreeMap<u16, u16> = parse::published_ports,
         "ports that the node registers instead of `GDD_PORT`, `GDD_MANAGE_PORT` and `GDD_MEM_PORT`, written as for `docker run -p`"],
     ["GDD_PREFER_ZONE", SWITCH, "off", PREFER_ZONE: bool = parse::switch,
         "makes the clients of this process prefer the nodes in `GDD_MEM_ZONE`; new projects have it on"],

@@ -77,7 +77,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         } else {
             (!is_recent(self.inbound.datagram)).then_some(
                 "this node reaches its peers, but nothing arrives at its advertised address; set \
-                 GDD_MEM_HOST to an address that they reach, or open GDD_MEM_PORT to them",
+                 GDD_MEM_HOST to an address that they reach, or open GDD_MEM_PORT to them, and \
+                 check any GDD_PUBLISHED_PORTS",
             )
         }
     }

@@ -101,7 +101,8 @@ async fn published_ports_are_registered_in_place_of_the_listening_ones() {
     let reversed = stock().published_ports("6060:8081").config(inner.clone()).bind().await;
     assert!(format!("{:?}", reversed.unwrap_err()).contains("write the published port first"));
 
-    let _stock = Node::run(stock().published_ports("8081:6060, 8082:6061, 7001:7946"), inner).await;
+    let pairs = "8081:6060, 8082:6061, 7001:7946/tcp, 7001:7946/udp";
+    let _stock = Node::run(stock().published_ports(pairs), inner).await;
     orders.sees_alive(&["orders", "stock"]).await;
     let members = orders.registry.members();
     let member = members.get("stock").unwrap();

@@ -7,12 +7,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use doudou_cluster::node::{Asker, Questions};
-use doudou_cluster::{Member, Members, Record};
+use doudou_cluster::{Member, Members, Plaintext, Record};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
 
 use crate::Config;
+use crate::config::secret_keys;
 use crate::registry::Registry;
 
 /// The reason why a member gave no reply, worded to follow its name, and the cure.
@@ -53,6 +54,8 @@ pub(crate) struct Peers {
     /// Whether the management pages have a password.
     has_password: bool,
     pub(crate) has_seeds: bool,
+    /// The effect of `none` in `GDD_MEM_SECRET_KEY`.
+    pub(crate) plaintext: Plaintext,
     /// Members that have stopped, from the latest. Recorded calls still have their addresses.
     former: Mutex<VecDeque<Member>>,
 }
@@ -60,11 +63,13 @@ pub(crate) struct Peers {
 impl Peers {
     pub(crate) fn new(config: &Config, registry: Registry, questions: Arc<Questions>) -> Arc<Self> {
         let has_password = !config.manage_pass.expose().is_empty();
+        let keys = secret_keys(config.mem_secret_key.expose());
         Arc::new(Self {
             registry,
             questions,
             has_password,
             has_seeds: !config.mem_seed.is_empty(),
+            plaintext: keys.map_or(Plaintext::Rejected, |keys| keys.plaintext),
             former: Mutex::default(),
         })
     }

@@ -1,13 +1,11 @@
 //! Tracks whether this node has joined its cluster, why not, and which nodes it keeps out.
 
-use std::collections::BTreeMap;
 use std::fmt;
-use std::net::{IpAddr, SocketAddr};
-use std::time::Duration;
+use std::net::IpAddr;
+use std::time::{Duration, SystemTime};
 
 use rand::Rng;
 
-use super::diagnose::Diagnosis;
 use super::{Clock, Core, Transport};
 
 /// Time for which a failed join is reported. A node that keeps failing retries sooner.
@@ -24,7 +22,7 @@ pub struct JoinStatus {
     pub state: JoinState,
     /// Whether the state has ever been [`JoinState::Joined`].
     pub has_joined: bool,
-    /// The nodes that this node has rejected in the last 30 s.
+    /// The nodes that this node has rejected in the last 30 s, unless they have joined since.
     pub rejected: Vec<RejectedJoin>,
 }
 
@@ -60,9 +58,11 @@ pub struct RejectedJoin {
     /// Its address. Its name may be unreadable, as with a wrong key.
     pub from: IpAddr,
     /// The reason for the rejection.
-    pub cause: &'static str,
+    pub cause: String,
     /// The next step for the operator.
     pub advice: &'static str,
+    /// The time of its first rejection for this cause.
+    pub since: SystemTime,
 }
 
 impl fmt::Display for JoinFailure {
@@ -82,21 +82,20 @@ impl fmt::Display for RejectedJoin {
 pub(super) struct JoinLog {
     has_joined: bool,
     failure: Option<Recent<JoinFailure>>,
-    /// The key is the address and the cause.
-    rejections: BTreeMap<(IpAddr, &'static str), Recent<Rejection>>,
+    rejections: Vec<Recent<RejectedJoin>>,
 }
 
 #[derive(Debug)]
 struct Recent<T> {
     value: T,
-    until: Duration,
+    /// The time of its latest occurrence.
+    at: Duration,
 }
 
-#[derive(Debug)]
-struct Rejection {
-    join: RejectedJoin,
-    /// The gossip address of the node, if its request was readable.
-    address: Option<SocketAddr>,
+impl<T> Recent<T> {
+    fn has_expired(&self, now: Duration) -> bool {
+        now >= self.at + REPORT_TIME
+    }
 }
 
 impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
@@ -106,18 +105,20 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let is_joined = self.roster.active_len() > 0;
         let log = &mut self.join_log;
         log.has_joined |= is_joined;
-        log.failure.take_if(|failure| is_joined || now >= failure.until);
-        log.rejections.retain(|_, rejection| {
-            // A node whose name was taken may have joined under another.
-            let is_member = rejection.value.address.is_some_and(|at| self.roster.is_active_at(at));
-            now < rejection.until && !is_member
+        log.failure.take_if(|failure| is_joined || failure.has_expired(now));
+        log.rejections.retain(|rejection| {
+            // If the new member is another node of that machine, the next rejection comes soon.
+            let has_joined = self.roster.active().any(|member| {
+                member.id.addr.ip() == rejection.value.from && member.since_now >= rejection.at
+            });
+            !has_joined && !rejection.has_expired(now)
         });
         let state = match &log.failure {
             Some(failure) => JoinState::Failed(failure.value.clone()),
             None if is_joined => JoinState::Joined,
             None => JoinState::Alone,
         };
-        let rejected = log.rejections.values().map(|rejection| rejection.value.join.clone());
+        let rejected = log.rejections.iter().map(|rejection| rejection.value.clone());
         JoinStatus { state, has_joined: log.has_joined, rejected: rejected.collect() }
     }
 
@@ -126,26 +127,25 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let now = self.clock.now();
         // One seed that is down must not hide that another one rejects this node.
         let is_outweighed = self.join_log.failure.as_ref().is_some_and(|known| {
-            known.value.is_rejection && !failure.is_rejection && now < known.until
+            known.value.is_rejection && !failure.is_rejection && !known.has_expired(now)
         });
         if !is_outweighed {
-            self.join_log.failure = Some(Recent { value: failure, until: now + REPORT_TIME });
+            self.join_log.failure = Some(Recent { value: failure, at: now });
         }
     }
 
-    /// Records that this node has rejected another. `address` is the other's gossip address.
-    pub(super) fn note_rejected_join(
-        &mut self,
-        from: IpAddr,
-        address: Option<SocketAddr>,
-        Diagnosis { cause, advice }: Diagnosis,
-    ) {
-        let join = RejectedJoin { from, cause, advice };
-        let until = self.clock.now() + REPORT_TIME;
-        let key = (from, cause);
+    /// Records that this node has rejected another.
+    pub(super) fn note_rejected_join(&mut self, from: IpAddr, cause: String, advice: &'static str) {
+        let at = self.clock.now();
+        let since = self.wall();
         let rejections = &mut self.join_log.rejections;
-        if rejections.len() < MAX_REJECTED || rejections.contains_key(&key) {
-            rejections.insert(key, Recent { value: Rejection { join, address }, until });
+        let known = rejections
+            .iter_mut()
+            .find(|known| known.value.from == from && known.value.cause == cause);
+        if let Some(known) = known {
+            known.at = at;
+        } else if rejections.len() < MAX_REJECTED {
+            rejections.push(Recent { value: RejectedJoin { from, cause, advice, since }, at });
         }
     }
 }

@@ -153,10 +153,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     pub(super) fn note_conflict(&mut self, claimant: &Id, holder: &Id) {
         self.counters.name_conflicts += 1;
         let Some(times) = self.throttle.allow("name", self.clock.now()) else { return };
-        tracing::warn!(
+        // The refused node usually renames itself. Otherwise it warns, and so does the overview.
+        tracing::info!(
             target: TARGET,
             name = %holder.name, at = %holder.addr, refused = %claimant.addr, times,
-            "duplicate node name; unless the refused node renames itself, give it its own GDD_MEM_NAME"
+            "duplicate node name; the refused node needs a suffix, or its own GDD_MEM_NAME"
         );
         let event =
             Event { at: self.wall(), member: holder.name.clone(), kind: EventKind::Conflicted };
@@ -396,7 +397,10 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             self.names.renew_at = Some(now + pause);
             if let Some(times) = self.throttle.allow("lives", now) {
                 let advice = match self.counters.name_conflicts {
-                    0 => "check that all peers reach it at GDD_MEM_HOST and GDD_MEM_PORT",
+                    0 => {
+                        "check that all peers reach it at GDD_MEM_HOST and GDD_MEM_PORT, \
+                          or at its port in GDD_PUBLISHED_PORTS"
+                    }
                     _ => "check for a duplicate GDD_MEM_NAME",
                 };
                 tracing::warn!(

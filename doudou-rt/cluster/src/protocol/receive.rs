@@ -7,6 +7,7 @@ use bytes::{Buf, BufMut};
 use foca::{Member, Message, State};
 use rand::Rng;
 
+use super::diagnose::Diagnosis;
 use super::swim::{self, LEFT};
 use super::{Clock, Core, Transport};
 use crate::protocol::wire::{
@@ -66,7 +67,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 self.reject(why, from);
                 // The other reasons don't show that the sender is a node.
                 if matches!(why, Rejected::Version | Rejected::Auth | Rejected::Label) {
-                    self.note_rejected_join(from.ip(), None, self.diagnose_rejection(why));
+                    let Diagnosis { cause, advice } = self.diagnose_rejection(why);
+                    self.note_rejected_join(from.ip(), cause.to_owned(), advice);
                 }
                 None
             }

@@ -117,11 +117,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         records: Vec<Body>,
     ) -> Answer {
         let (verdict, seen, holder) = self.verdict(from, purpose);
-        let address = from.id.addr;
-        match verdict {
-            Verdict::Taken => self.note_rejected_join(address.ip(), Some(address), NAME_TAKEN),
-            Verdict::Full => self.note_rejected_join(address.ip(), Some(address), CLUSTER_FULL),
-            _ => {}
+        let ip = from.id.addr.ip();
+        if verdict == Verdict::Taken {
+            let cause = format!("{}: {}", NAME_TAKEN.cause, from.id.name);
+            self.note_rejected_join(ip, cause, NAME_TAKEN.advice);
+        } else if verdict == Verdict::Full {
+            self.note_rejected_join(ip, CLUSTER_FULL.cause.to_owned(), CLUSTER_FULL.advice);
         }
         let mut answer = (Vec::new(), Vec::new(), Vec::new());
         let mut verdict = verdict;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use doudou_cluster::{JoinState, JoinStatus, MemberState, Members};
+use doudou_cluster::{JoinState, JoinStatus, MemberState, Members, Plaintext};
 
 use super::report::Finding;
 
@@ -33,14 +33,27 @@ pub(super) fn own_join(status: &JoinStatus, name: &str, has_seeds: bool) -> Opti
 pub(super) fn rejected_joins(status: &JoinStatus, name: &str) -> impl Iterator<Item = Finding> {
     status.rejected.iter().map(move |rejected| {
         let subject = format!("A node at {}", rejected.from);
-        let finding = Finding::new("rejected", &subject, "is rejected when it joins", "registry");
-        Finding {
-            service: CLUSTER.to_owned(),
-            cause: Some(rejected.cause.to_owned()),
-            nodes: vec![name.to_owned()],
-            ..finding.advising(rejected.advice)
-        }
+        let text = format!("can't join, because {name} rejects it");
+        let finding = Finding::new("rejected", &subject, text, "registry")
+            .advising(rejected.advice)
+            .lasting(rejected.since.elapsed().unwrap_or_default());
+        Finding { service: CLUSTER.to_owned(), cause: Some(rejected.cause.clone()), ..finding }
     })
+}
+
+/// Notes a node that is on its way to encrypted gossip. The next step must wait for all nodes.
+pub(super) fn encryption_step(plaintext: Plaintext) -> Option<Finding> {
+    let (text, advice) = match plaintext {
+        Plaintext::Sent => {
+            ("isn't encrypted yet", "once all nodes have `none,KEY`, deploy `KEY,none`")
+        }
+        Plaintext::Accepted => {
+            ("may still be unencrypted", "once all nodes have `KEY,none`, deploy `KEY`")
+        }
+        _ => return None,
+    };
+    let finding = Finding::new("plaintext", "Gossip", text, "config").variant(Some(text));
+    Some(Finding { note: true, ..finding.advising(advice) })
 }
 
 /// Notes each name under which clients find deployments that are named differently.

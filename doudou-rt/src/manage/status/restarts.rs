@@ -14,8 +14,14 @@ use super::report::Finding;
 pub(super) struct Restarts {
     /// The record of each member that hasn't begun to leave, and when it was last listed.
     known: BTreeMap<Arc<str>, (Arc<Record>, Instant)>,
-    /// The time, the service and the name of each restart.
-    seen: Vec<(Instant, String, Arc<str>)>,
+    seen: Vec<Restart>,
+}
+
+struct Restart {
+    time: Instant,
+    name: Arc<str>,
+    /// The record of the process that had the name before.
+    old: Arc<Record>,
 }
 
 impl Restarts {
@@ -29,19 +35,28 @@ impl Restarts {
                 && let Some((old, _)) =
                     self.known.insert(member.name.clone(), (record.clone(), now))
                 && old.registered_at != record.registered_at
+                // The services of a machine take the default name in turn.
+                && old.service == record.service
             {
-                self.seen.push((now, record.service.clone(), member.name.clone()));
+                self.seen.push(Restart { time: now, name: member.name.clone(), old });
             }
         }
         self.known
             .retain(|name, (_, listed)| now - *listed < MEMORY || members.get(name).is_some());
-        self.seen.retain(|(time, ..)| now - *time < MEMORY);
+        // A process that has only lost its name to another is listed again under a new one.
+        let is_running = |old: &Record| {
+            let mut records = members.active().filter_map(|member| member.record.as_ref());
+            records
+                .any(|record| record.registered_at == old.registered_at && record.port == old.port)
+        };
+        self.seen.retain(|restart| now - restart.time < MEMORY && !is_running(&restart.old));
     }
 
     pub(super) fn findings(&self) -> Vec<Finding> {
         let mut counts = BTreeMap::<_, (usize, Instant)>::new();
-        for (time, service, name) in self.seen.iter().filter(|(time, ..)| time.elapsed() < MEMORY) {
-            counts.entry((service, name)).or_insert((0, *time)).0 += 1;
+        let recent = self.seen.iter().filter(|restart| restart.time.elapsed() < MEMORY);
+        for Restart { time, name, old } in recent {
+            counts.entry((&old.service, name)).or_insert((0, *time)).0 += 1;
         }
         let findings = counts.into_iter().map(|((service, name), (count, first))| {
             let times = if count == 1 { "once".to_owned() } else { format!("{count} times") };
@@ -52,5 +67,39 @@ impl Restarts {
             }
         });
         findings.collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::SystemTime;
+
+    use doudou_cluster::Member;
+
+    use super::*;
+
+    /// Returns the number of findings after lists of names, services and start times.
+    fn findings_after(lists: &[&[(&str, &str, u64)]]) -> usize {
+        let member = |&(name, service, start): &(&str, &str, u64)| {
+            let mut record = Record::default();
+            record.service = service.to_owned();
+            record.port = 6060;
+            record.registered_at = start;
+            Member::new(name, ([10, 0, 0, 1], 7946).into(), SystemTime::UNIX_EPOCH, record)
+        };
+        let mut restarts = Restarts::default();
+        for list in lists {
+            restarts.observe(&Members { all: list.iter().map(member).collect(), this: "".into() });
+        }
+        restarts.findings().len()
+    }
+
+    #[test]
+    fn a_default_name_that_changes_hands_is_no_restart() {
+        let first = ("host", "stock", 1);
+        let second = ("host", "stock", 2);
+        assert_eq!(findings_after(&[&[first], &[second]]), 1);
+        assert_eq!(findings_after(&[&[first], &[second], &[second, ("host-6060", "stock", 1)]]), 0);
+        assert_eq!(findings_after(&[&[first], &[("host", "orders", 2)]]), 0);
     }
 }

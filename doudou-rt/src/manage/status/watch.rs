@@ -143,6 +143,8 @@ impl Watch {
         let join_status = join_status.unwrap_or_default();
         let has_seeds = peers.as_ref().is_some_and(|peers| peers.has_seeds);
         report.findings.extend(membership::own_join(&join_status, &report.node, has_seeds));
+        let plaintext = peers.as_ref().map(|peers| peers.plaintext);
+        report.findings.extend(plaintext.and_then(membership::encryption_step));
         #[cfg(feature = "client")]
         report.findings.extend(missing_routes());
         if let Some(records) = records {
@@ -178,8 +180,8 @@ impl Watch {
 fn missing_routes() -> impl Iterator<Item = Finding> {
     crate::client::missing_routes().into_iter().map(|missing| {
         let subject = format!("Calls to {}", missing.service.to_ascii_lowercase());
-        let nodes = missing.nodes.join(", ");
-        let finding = if missing.has_failed {
+        let nodes = crate::recording::cut(&missing.nodes.join(", "), 120);
+        let finding = if missing.is_everywhere {
             Finding::new("unrouted", &subject, format!("find no route on {nodes}"), "registry")
                 .advising("deploy a release of that service which has the method")
         } else {

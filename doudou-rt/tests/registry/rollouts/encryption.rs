@@ -39,6 +39,8 @@ async fn three_rollouts_switch_encryption_on_without_a_failed_call() {
 
         traffic = new_traffic;
         std::mem::replace(&mut orders, new_orders).stop().await;
+        let is_noted = findings(&orders).await.iter().any(|finding| finding["kind"] == "plaintext");
+        assert_eq!(is_noted, step < 3);
     }
 
     let _plain = start_stock("plain", config("plain", &[orders.gossip().await])).await;

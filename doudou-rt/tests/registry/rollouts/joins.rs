@@ -78,7 +78,8 @@ async fn a_wrong_key_is_named_by_the_node_and_by_its_seed() {
     // Every node of the cluster shows what the seed has rejected.
     let rejected = &findings_from(&stock, "rejected").await[0];
     assert_eq!(rejected["subject"], format!("A node at {}", wrong.address.ip()));
-    assert_eq!((&rejected["note"], &rejected["nodes"][0]), (&false.into(), &"orders".into()));
+    assert_eq!(rejected["note"], false);
+    assert!(rejected["text"].as_str().unwrap().contains("orders rejects it"), "{rejected}");
     assert!(page(&orders, "registry").await.contains("authentication failed"));
     traffic.assert_flows().await;
 

@@ -20,7 +20,7 @@ fn both_sides_name_the_cause_of_a_rejection_until_it_ends() {
     for (newcomer, own_advice, seed_cause) in [
         (sealed("new"), "GDD_MEM_SECRET_KEY", "the sender uses encryption"),
         (Settings { cluster: "other".into(), ..settings("new") }, "GDD_MEM_CLUSTER", "label"),
-        (settings("n1"), "GDD_MEM_NAME", "name is taken"),
+        (settings("n1"), "GDD_MEM_NAME", "name is taken: n1"),
         (settings("new"), "GDD_MEM_MAX_MEMBERS", "too many members"),
     ] {
         let mut net = Net::new(1);
@@ -29,6 +29,7 @@ fn both_sides_name_the_cause_of_a_rejection_until_it_ends() {
         net.run(3 * SECOND);
         // A seed that is down must not hide the rejection.
         let node = net.add(Settings { seeds: vec![seed(0), seed(9)], ..newcomer });
+        let mut since = None;
         for _ in 0..20 {
             net.run(5 * SECOND);
             let own = failure(&mut net, node);
@@ -36,11 +37,25 @@ fn both_sides_name_the_cause_of_a_rejection_until_it_ends() {
             let [rejected] = &net.core(0).join_status().rejected[..] else { panic!("{own}") };
             assert_eq!(rejected.from, addr(node).ip());
             assert!(rejected.cause.contains(seed_cause), "{rejected}");
+            assert_eq!(*since.get_or_insert(rejected.since), rejected.since);
         }
         net.kill(node);
         net.run(31 * SECOND);
         assert_eq!(net.core(0).join_status().rejected, []);
     }
+}
+
+#[test]
+fn a_rejection_ends_when_the_corrected_node_joins() {
+    let mut net = Net::of(2, 5);
+    net.run(3 * SECOND);
+    let wrong = net.add(sealed("new"));
+    net.run(3 * SECOND);
+    assert_eq!(net.core(0).join_status().rejected.len(), 1);
+    net.kill(wrong);
+    net.add_at(addr(wrong), settings("new"), 0);
+    net.run(SECOND);
+    assert_eq!(net.core(0).join_status().rejected, []);
 }
 
 #[test]

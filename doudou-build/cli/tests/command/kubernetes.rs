@@ -121,6 +121,7 @@ fn manifests_are_valid_and_follow_the_settings() {
             "GDD_GRACE_TIMEOUT": "1m",
             "GDD_LOG_FORMAT": "json",
             "GDD_MANAGE_ENABLE": "on",
+            "GDD_MEM_JOIN_WAIT": "30s",
             "GDD_MEM_SEED": "shop-nodes:7946,null-nodes:8000",
             "GDD_RECORD": "on",
             "GDD_SERVICE_NAME": "a, b: }",

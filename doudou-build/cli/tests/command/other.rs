@@ -70,7 +70,9 @@ fn problems_are_found_before_a_build() {
 #[test]
 fn nodes_join_a_seed() {
     let (folder, port) = (Folder::empty(), free_ports(14_000));
-    folder.write(".env", "GDD_HOST=127.0.0.1\nGDD_MANAGE_ENABLE=on\nGDD_SERVICE_NAME=not-the-seed");
+    let of_service =
+        "GDD_SERVICE_NAME=not-the-seed\nGDD_REGISTER_AS=not-the-seed\nGDD_PUBLISHED_PORTS=80:6060";
+    folder.write(".env", &format!("GDD_HOST=127.0.0.1\nGDD_MANAGE_ENABLE=on\n{of_service}"));
     let gossip = port + 1;
     let mut seed = folder.start(&format!("GDD_PORT={port} GDD_MEM_PORT={gossip} doudou seed"));
     seed.wait_for("listening on");

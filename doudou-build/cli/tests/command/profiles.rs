@@ -152,6 +152,18 @@ fn a_root_package_keeps_its_secrets() {
 }
 
 #[test]
+fn the_only_service_of_a_cluster_waits_for_a_join_only_if_its_profile_says_so() {
+    let folder = Folder::project("shop");
+    for (profile, wait) in [("", json!(null)), ("GDD_MEM_JOIN_WAIT=5m", json!("5m"))] {
+        folder.write(".env.prod", &format!("GDD_MODE=micro\n{profile}"));
+        folder.run(0, &format!("{PUSH} && doudou deploy"));
+        let settings = &last(&folder, "ConfigMap")["data"];
+        assert_eq!(settings["GDD_MEM_SEED"], "shop-nodes:7946");
+        assert_eq!(settings["GDD_MEM_JOIN_WAIT"], wait);
+    }
+}
+
+#[test]
 fn the_services_of_a_workspace_form_one_cluster() {
     let folder = Folder::workspace(&["stock"]);
     folder.run(0, &format!("{PUSH} && doudou new orders"));
@@ -164,6 +176,8 @@ fn the_services_of_a_workspace_form_one_cluster() {
         last(&folder, "ConfigMap")["data"]["GDD_MEM_SEED"],
         "stock-nodes:7946,orders-nodes:7946"
     );
+    let settings = &last(&folder, "ConfigMap")["data"];
+    assert_eq!([&settings["GDD_MEM_JOIN_WAIT"], &settings["GDD_PREFER_ZONE"]], ["30s", "on"]);
     assert_eq!(sent(&folder, "Secret")[0]["metadata"]["name"], "doudou-gossip");
 
     let key = format!("GDD_MEM_SECRET_KEY={}", BASE64_STANDARD.encode([0; 32]));

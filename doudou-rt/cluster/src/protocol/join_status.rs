@@ -1,7 +1,7 @@
 //! Tracks whether this node has joined its cluster, why not, and which nodes it keeps out.
 
 use std::fmt;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, SystemTime};
 
 use rand::Rng;
@@ -82,7 +82,8 @@ impl fmt::Display for RejectedJoin {
 pub(super) struct JoinLog {
     has_joined: bool,
     failure: Option<Recent<JoinFailure>>,
-    rejections: Vec<Recent<RejectedJoin>>,
+    /// Each has the address of its latest sender.
+    rejections: Vec<(SocketAddr, Recent<RejectedJoin>)>,
 }
 
 #[derive(Debug)]
@@ -106,19 +107,22 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let log = &mut self.join_log;
         log.has_joined |= is_joined;
         log.failure.take_if(|failure| is_joined || failure.has_expired(now));
-        log.rejections.retain(|rejection| {
-            // If the new member is another node of that machine, the next rejection comes soon.
+        log.rejections.retain(|(sender, rejection)| {
             let has_joined = self.roster.active().any(|member| {
-                member.id.addr.ip() == rejection.value.from && member.since_now >= rejection.at
+                // An unreadable sender's port is unknown. If the new member is another node of its
+                // machine, the next rejection comes soon.
+                let is_new = member.id.addr.ip() == sender.ip() && member.since_now >= rejection.at;
+                is_new || member.id.addr == *sender
             });
-            !has_joined && !rejection.has_expired(now)
+            // A seed also contacts itself.
+            !has_joined && *sender != self.id.addr && !rejection.has_expired(now)
         });
         let state = match &log.failure {
             Some(failure) => JoinState::Failed(failure.value.clone()),
             None if is_joined => JoinState::Joined,
             None => JoinState::Alone,
         };
-        let rejected = log.rejections.iter().map(|rejection| rejection.value.clone());
+        let rejected = log.rejections.iter().map(|(_, rejection)| rejection.value.clone());
         JoinStatus { state, has_joined: log.has_joined, rejected: rejected.collect() }
     }
 
@@ -134,18 +138,27 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
-    /// Records that this node has rejected another.
-    pub(super) fn note_rejected_join(&mut self, from: IpAddr, cause: String, advice: &'static str) {
+    /// Records that this node has rejected another. `sender` is its gossip address if its request
+    /// was readable, and otherwise the address of its connection.
+    pub(super) fn note_rejected_join(
+        &mut self,
+        sender: SocketAddr,
+        cause: String,
+        advice: &'static str,
+    ) {
+        let from = sender.ip();
         let at = self.clock.now();
         let since = self.wall();
         let rejections = &mut self.join_log.rejections;
         let known = rejections
             .iter_mut()
-            .find(|known| known.value.from == from && known.value.cause == cause);
-        if let Some(known) = known {
+            .find(|(_, known)| known.value.from == from && known.value.cause == cause);
+        if let Some((latest_sender, known)) = known {
+            *latest_sender = sender;
             known.at = at;
         } else if rejections.len() < MAX_REJECTED {
-            rejections.push(Recent { value: RejectedJoin { from, cause, advice, since }, at });
+            let value = RejectedJoin { from, cause, advice, since };
+            rejections.push((sender, Recent { value, at }));
         }
     }
 }

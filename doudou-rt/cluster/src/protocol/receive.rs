@@ -68,7 +68,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 // The other reasons don't show that the sender is a node.
                 if matches!(why, Rejected::Version | Rejected::Auth | Rejected::Label) {
                     let Diagnosis { cause, advice } = self.diagnose_rejection(why);
-                    self.note_rejected_join(from.ip(), cause.to_owned(), advice);
+                    self.note_rejected_join(from, cause.to_owned(), advice);
                 }
                 None
             }

@@ -117,12 +117,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         records: Vec<Body>,
     ) -> Answer {
         let (verdict, seen, holder) = self.verdict(from, purpose);
-        let ip = from.id.addr.ip();
+        let sender = from.id.addr;
         if verdict == Verdict::Taken {
             let cause = format!("{}: {}", NAME_TAKEN.cause, from.id.name);
-            self.note_rejected_join(ip, cause, NAME_TAKEN.advice);
+            self.note_rejected_join(sender, cause, NAME_TAKEN.advice);
         } else if verdict == Verdict::Full {
-            self.note_rejected_join(ip, CLUSTER_FULL.cause.to_owned(), CLUSTER_FULL.advice);
+            self.note_rejected_join(sender, CLUSTER_FULL.cause.to_owned(), CLUSTER_FULL.advice);
         }
         let mut answer = (Vec::new(), Vec::new(), Vec::new());
         let mut verdict = verdict;

@@ -100,3 +100,18 @@ fn nodes_with_the_default_name_add_their_port_and_count_as_no_rejection() {
     assert_eq!(names, ["host".to_owned(), format!("host-{port}"), format!("host-{port}-2")]);
     assert_eq!(net.core(0).join_status().rejected, []);
 }
+
+/// A request with the old name may reach a seed, even the node itself, after it has a new one.
+#[test]
+fn a_late_request_of_a_renamed_node_is_no_rejection() {
+    let mut net = Net::new(6);
+    let unnamed =
+        || Settings { has_default_name: true, on_conflict: OnConflict::Suffix, ..settings("host") };
+    net.add(unnamed());
+    let renamed = net.add(unnamed());
+    net.run(3 * SECOND);
+    for seed in [0, renamed] {
+        net.core(seed).note_rejected_join(addr(renamed), "the node name is taken".to_owned(), "");
+        assert_eq!(net.core(seed).join_status().rejected, []);
+    }
+}

@@ -13,6 +13,7 @@ use super::connections::Connection;
 use super::failure::Failure;
 use super::metrics::AttemptResult;
 use super::spec::CallSpec;
+use super::transport::Channel;
 use super::{Answer, ClientError, exchange};
 use crate::Problem;
 use crate::context::callee::{self, X_CALLEE};
@@ -95,8 +96,8 @@ impl CallSpec {
                 return self.misdirected(&base_url);
             }
             Ok(response)
-                if no_route::mark_of(&response)
-                    .is_some_and(|mark| self.is_own(mark, &base_url)) =>
+                if no_route::mark_of(&response).is_some()
+                    && self.is_marked_for_this(&response, &base_url) =>
             {
                 return Box::pin(self.unrouted(response)).await;
             }
@@ -114,9 +115,13 @@ impl CallSpec {
 
     /// Whether the mark of a missing route is that of this call's request.
     #[cold]
-    fn is_own(&self, mark: &HeaderValue, base_url: &str) -> bool {
-        let sent = self.request.to(base_url);
-        sent.is_ok_and(|sent| *mark == no_route::mark(sent.method(), sent.url().path()))
+    fn is_marked_for_this(&self, response: &reqwest::Response, base_url: &str) -> bool {
+        let Ok(sent) = self.request.to(base_url) else { return false };
+        // The user's client may have followed a redirect to the same path of another server.
+        let was_redirected =
+            matches!(self.channel(), Channel::Custom(_)) && response.url() != sent.url();
+        let own_mark = no_route::mark(sent.method(), sent.url().path());
+        !was_redirected && no_route::mark_of(response) == Some(&own_mark)
     }
 
     /// Reads the router's 404 or 405, which is the call's result if no node has the route.

@@ -1,15 +1,30 @@
 //! A canary with a new method, and the header that marks a router's own 404.
 
-use doudou_rt::client::Client;
+use std::net::SocketAddr;
+
+use doudou_rt::client::{Balance, Client};
 use doudou_rt::http::{Method, StatusCode};
 use doudou_rt::registry::StaticList;
 use doudou_rt::{Error, Server};
 use doudou_test_support::ran_in_own_process;
 
 use super::system::*;
+use crate::client::node::{Act, Node as Scripted};
 use crate::registry::node::{Node, Ping, get};
 
 const MARK: &str = "x-doudou-no-route";
+
+/// Returns a client whose HTTP client follows redirects itself.
+fn with_own_http(nodes: [SocketAddr; 2]) -> Client {
+    let list = StaticList::new(nodes.map(|address| format!("http://{address}"))).unwrap();
+    let http = reqwest::Client::builder().no_proxy().build().unwrap();
+    Client::builder("listed")
+        .discover(list)
+        .balance(Balance::RoundRobin)
+        .http(http)
+        .build()
+        .unwrap()
+}
 
 #[tokio::test]
 async fn a_canary_serves_its_new_method_and_the_overview_names_the_old_node() {
@@ -52,6 +67,16 @@ async fn a_canary_serves_its_new_method_and_the_overview_names_the_old_node() {
 }
 
 #[tokio::test]
+async fn the_users_own_http_client_finds_the_canary_too() {
+    let canary = Node::run(Server::new(Stock::<true>("canary")), config("canary", &[])).await;
+    let old = start_stock("old", config("old", &[])).await;
+    let client = with_own_http([old.address, canary.address]);
+    for _ in 0..20 {
+        assert_eq!(call(&client, "/discount").await.unwrap(), "canary");
+    }
+}
+
+#[tokio::test]
 async fn only_the_routers_own_response_has_the_mark() {
     let services = (Stock::<false>("stock"), Ping);
     let plain = Node::run(Server::new(services.clone()), config("plain", &[])).await;
@@ -72,17 +97,26 @@ async fn only_the_routers_own_response_has_the_mark() {
 
 #[tokio::test]
 async fn a_post_is_not_repeated_because_its_redirect_leads_nowhere() {
-    use crate::client::node::{Act, Node as Scripted};
-
     let target = start_stock("target", config("target", &[])).await;
     let location = format!("http://{}/order", target.address);
-    let see_other = move |_| Act::Headers(303, vec![("location", location.clone())]);
-    let nodes = [Scripted::start(see_other.clone()).await, Scripted::start(see_other).await];
+    for status in [303, 307] {
+        let headers = vec![("location", location.clone())];
+        let redirect = move |_| Act::Headers(status, headers.clone());
+        let nodes = [Scripted::start(redirect.clone()).await, Scripted::start(redirect).await];
+        let client = with_own_http(nodes.each_ref().map(|node| node.address));
+        let error = call(&client, "/order").await.unwrap_err();
+        assert!(error.headers().unwrap().contains_key(MARK), "{error:?}");
+        assert_eq!(nodes.iter().map(Scripted::requests).sum::<usize>(), 1, "{status}");
+    }
+}
+
+/// A proxy that isn't doudou's may pass on the response to a request of its own.
+#[tokio::test]
+async fn a_post_is_not_repeated_for_the_mark_of_another_request() {
+    let copy = |_| Act::Headers(404, vec![(MARK, "1".to_owned())]);
+    let nodes = [Scripted::start(copy).await, Scripted::start(copy).await];
     let urls = nodes.each_ref().map(|node| format!("http://{}", node.address));
-    // This client follows the redirect itself, with a GET of the same path.
-    let following = reqwest::Client::builder().no_proxy().build().unwrap();
-    let client = Client::builder("orders").discover(StaticList::new(urls).unwrap()).http(following);
-    let error = call(&client.build().unwrap(), "/order").await.unwrap_err();
-    assert!(error.headers().unwrap().contains_key(MARK), "{error:?}");
+    let client = Client::discover("proxies", StaticList::new(urls).unwrap()).unwrap();
+    assert_eq!(call(&client, "/order").await.unwrap_err().status().unwrap(), 404);
     assert_eq!(nodes.iter().map(Scripted::requests).sum::<usize>(), 1);
 }

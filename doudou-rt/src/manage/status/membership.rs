@@ -44,12 +44,14 @@ pub(super) fn rejected_joins(status: &JoinStatus, name: &str) -> impl Iterator<I
 /// Notes a node that is on its way to encrypted gossip. The next step must wait for all nodes.
 pub(super) fn encryption_step(plaintext: Plaintext) -> Option<Finding> {
     let (text, advice) = match plaintext {
-        Plaintext::Sent => {
-            ("isn't encrypted yet", "once all nodes have `none,KEY`, deploy `KEY,none`")
-        }
-        Plaintext::Accepted => {
-            ("may still be unencrypted", "once all nodes have `KEY,none`, deploy `KEY`")
-        }
+        Plaintext::Sent => (
+            "is at step 1 of 3 towards encryption",
+            "once all nodes are, set GDD_MEM_SECRET_KEY=KEY,none",
+        ),
+        Plaintext::Accepted => (
+            "is at step 2 of 3 towards encryption",
+            "once all nodes are, set GDD_MEM_SECRET_KEY=KEY",
+        ),
         _ => return None,
     };
     let finding = Finding::new("plaintext", "Gossip", text, "config").variant(Some(text));

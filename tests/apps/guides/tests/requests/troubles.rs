@@ -46,7 +46,7 @@ async fn five_troubles_are_on_the_first_screen_of_every_node() {
             KEY,
             ("TROUBLES", folder.path().to_str().unwrap()),
             ("DATABASE_URL", &database.url),
-            ("GDD_SERVICE_NAME", name.split_once('-').unwrap().0),
+            ("GDD_REGISTER_AS", name.split_once('-').unwrap().0),
             ("BUILD", build),
             ("DB_WAIT_MS", "600000"),
         ];

@@ -100,7 +100,7 @@ async fn main() -> Result<()> {
     let registry = Registry::new();
     let app = App { db: db.clone(), stock: Client::discover("stock", registry.clone())?.into() };
     let mut server = Server::new(api::DrillServer::new(app.clone())).registry(registry);
-    if variable("GDD_SERVICE_NAME") == "stock" {
+    if variable("GDD_REGISTER_AS") == "stock" {
         server = server.jobs(SuppliesWorker::new(app), db);
     }
     Ok(server.build_info("", variable("BUILD")).run().await?)

@@ -42,6 +42,22 @@ async fn a_write_waits_for_its_lost_node() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_second_attempt_of_a_write_waits_for_its_lost_node_too() {
+    let slow = Act::After(20_000, 200);
+    let (fleet, builder) = Fleet::of(&[Act::NoRoute(404), slow, slow]);
+    fleet.resize(2);
+    let write = builder.build().unwrap().request(Method::POST).send::<usize, Error>();
+    let replace_both = async {
+        sleep(secs(5)).await;
+        fleet.resize(3);
+        fleet.drop_first();
+        fleet.drop_first();
+    };
+    let (answer, ()) = tokio::join!(write, replace_both);
+    assert_eq!((answer.unwrap(), fleet.requests()), (1, 2));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_read_is_not_repeated_when_its_node_leaves() {
     let (fleet, builder) = Fleet::of(&[Act::After(8000, 200), OK]);
     let client = builder.build().unwrap();

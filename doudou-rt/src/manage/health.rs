@@ -167,7 +167,7 @@ impl Health {
     }
 
     /// Returns the name and the error of each failing check, and whether a database may be why.
-    /// Those that are only for probes are left out.
+    /// Omits the checks that only readiness probes use.
     pub(super) async fn failures(&self) -> Vec<(&str, String, bool)> {
         let outcomes = self.verdict().await.outcomes;
         let pairs = self.checks.iter().zip(&*outcomes);

@@ -206,7 +206,7 @@ impl<E: Environment> Snapshot<E> {
     /// Scans all nodes after sampling found none available.
     ///
     /// Draining and ejected nodes are preferred over nodes that this request has already tried.
-    /// Those that lack the route come last.
+    /// Nodes that lack the route are picked last.
     #[cold]
     fn scan(&self, context: &PickContext<'_, E>) -> Result<Chosen<'_, E>, NoNode> {
         let count = self.all().count();

@@ -14,7 +14,7 @@ use super::failure::Failure;
 use super::metrics::AttemptResult;
 use super::spec::CallSpec;
 use super::transport::Channel;
-use super::{Answer, ClientError, exchange};
+use super::{Answer, ClientError, exchange, recorded};
 use crate::Problem;
 use crate::context::callee::{self, X_CALLEE};
 use crate::context::{X_REQUEST_TIMEOUT, no_route};
@@ -72,6 +72,10 @@ impl CallSpec {
                 }
                 if let Some(callee) = callee {
                     request.headers_mut().insert(X_CALLEE, callee);
+                }
+                // The members of a gossip cluster have their names in their records.
+                if self.nodes.registry.is_none() {
+                    recorded::name_callee(&request, &self.nodes.service);
                 }
                 self.channel().send(request, connection)
             }

@@ -3,9 +3,12 @@
 //! The call names its span in the header `x-request-caller`. An invented `traceparent` would change
 //! the sampling of callees that use OpenTelemetry.
 
+use std::sync::Arc;
+
 use doudou_context::recording::{self, Kind, OpenSpan, Outcome, X_REQUEST_CALLER};
 
 use crate::context::TraceContext;
+use crate::recording::origins;
 
 /// Begins the span of an attempt, and names it in the request. Returns `None` unless the current
 /// request is recorded.
@@ -14,12 +17,27 @@ pub(super) fn begin(request: &mut reqwest::Request) -> Option<OpenSpan> {
     if recording::is_active() { begin_span(request) } else { None }
 }
 
+/// Lets the records name the service that a request goes to, if the current request is recorded.
+#[inline]
+pub(super) fn name_callee(request: &reqwest::Request, service: &Arc<str>) {
+    if recording::is_active()
+        && let Some(origin) = origin(request)
+    {
+        origins::note(origin, service);
+    }
+}
+
+#[cold]
+fn origin(request: &reqwest::Request) -> Option<String> {
+    let url = request.url();
+    Some(format!("{}://{}:{}", url.scheme(), url.host_str()?, url.port_or_known_default()?))
+}
+
 /// The path is left out, because it may hold a secret. The callee records its route.
 #[cold]
 fn begin_span(request: &mut reqwest::Request) -> Option<OpenSpan> {
-    let (method, url) = (request.method(), request.url());
-    let (scheme, host, port) = (url.scheme(), url.host_str()?, url.port_or_known_default()?);
-    let span = recording::begin(Kind::Call, &format!("{method} {scheme}://{host}:{port}"))?;
+    let text = format!("{} {}", request.method(), origin(request)?);
+    let span = recording::begin(Kind::Call, &text)?;
     if let Some(caller) = span.caller() {
         // Fails only if the header map is full.
         let _ = request.headers_mut().try_insert(X_REQUEST_CALLER, caller);

@@ -140,10 +140,10 @@ impl Records {
         incoming.chain(outgoing).collect()
     }
 
-    /// Returns the service at an origin, or the origin if it is no member's.
+    /// Returns the service at an origin, or the origin if its service is unknown.
     pub(crate) fn callee(&self, origin: &str) -> String {
         let service = self.cluster.as_ref().and_then(|cluster| cluster.service_at(origin));
-        service.unwrap_or_else(|| origin.to_owned())
+        service.or_else(|| super::origins::service_at(origin)).unwrap_or_else(|| origin.to_owned())
     }
 }
 

@@ -3,6 +3,7 @@
 mod filter;
 mod lines;
 mod members;
+pub(crate) mod origins;
 #[cfg(feature = "otlp")]
 mod otlp;
 mod part;

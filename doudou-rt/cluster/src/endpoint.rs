@@ -31,8 +31,9 @@ pub struct Endpoint {
     pub zone: Arc<str>,
     /// State reported by the provider. Default: alive.
     pub state: EndpointState,
-    /// Identifies the cluster and the service that the provider has found at this address.
-    #[doc(hidden)]
+    /// Identifies the cluster and the service that have registered this address. Calls send it, so
+    /// that another doudou server which has taken the address refuses them, and they go to the next
+    /// node. Default: `None`, for a server that hasn't registered a value.
     pub callee: Option<u64>,
 }
 

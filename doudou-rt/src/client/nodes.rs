@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use doudou_cluster::JoinState;
+use doudou_cluster::discover::outages;
 use futures_util::future::BoxFuture;
 use http::header::{HeaderMap, HeaderValue};
 use tokio::time::{Instant, timeout_at};
@@ -174,10 +175,18 @@ impl Nodes {
 
     #[cold]
     fn unknown(&self) -> ClientError<Problem> {
-        let reason = self.join_problem().unwrap_or_else(|| {
+        let reason = self.join_problem().or_else(|| self.outage()).unwrap_or_else(|| {
             format!("{:?} has no result yet; check the log for errors", self.provider)
         });
         ClientError::NoNode { service: self.service.to_string(), reason }
+    }
+
+    /// Explains a missing list of nodes by the provider's last error.
+    fn outage(&self) -> Option<String> {
+        let is_own = |service: &String| service.eq_ignore_ascii_case(&self.service);
+        let outage =
+            outages().into_iter().find(|outage| outage.service.as_ref().is_some_and(is_own))?;
+        Some(format!("{:?} has no result yet: {}", self.provider, outage.cause))
     }
 
     /// Explains a missing service by a failed join, of this node or of one that it has rejected.

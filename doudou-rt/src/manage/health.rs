@@ -148,7 +148,7 @@ impl Health {
         self.checks.iter().any(|check| !check.is_for_probes)
     }
 
-    /// Runs the checks, and gives their result to gossip and etcd.
+    /// Runs the checks, and gives their result to gossip and the registries.
     pub(crate) async fn announce(&self, registry: &Registry) {
         let outcomes = self.outcomes().await;
         let mut pairs = self.checks.iter().zip(&*outcomes);

@@ -7,13 +7,21 @@
 //! | [`Dns`] | A and AAAA records | headless services of Kubernetes |
 //! | `Srv`, with the feature `srv` | SRV records | the same with ports and weights; Consul |
 //! | `Etcd`, with the feature `etcd` | etcd | fleets that outgrow gossip or mix languages |
+//! | `Nacos` and `Consul`, in the package doudou-registries | their HTTP APIs | a registry that other services already use |
 //!
 //! [`first_of`] and [`union`] combine two providers.
 //!
 //! # Custom providers
 //!
-//! Implement [`Discover`] to use another source, such as Nacos, Consul or a file. Keep one
-//! [`watch::Sender`] per service:
+//! | to | implement |
+//! |---|---|
+//! | find endpoints with a query | [`Resolve`], and wrap it in [`Polled`] |
+//! | find endpoints that a source pushes | [`Discover`] |
+//! | list a server with requests and heartbeats | [`Register`] |
+//! | list a server in any other way | [`Announce`] |
+//!
+//! `Resolve` and `Register` come with retries, a grace period and reports of outages. For
+//! `Discover`, keep one [`watch::Sender`] per service:
 //!
 //! ```
 //! use std::collections::HashMap;
@@ -23,7 +31,7 @@
 //! use doudou_rt::registry::{Discover, Endpoint, Endpoints};
 //! use tokio::sync::watch;
 //!
-//! /// Receives pushed endpoints, as a Nacos listener does.
+//! /// Receives pushed endpoints.
 //! #[derive(Debug, Default)]
 //! struct Pushed(Mutex<HashMap<String, watch::Sender<Endpoints>>>);
 //!
@@ -61,13 +69,13 @@
 //! assert!(matches!(&*users.borrow(), Endpoints::Known(known) if known.len() == 1));
 //! ```
 //!
-//! Rules for providers:
+//! Rules for an implementation of `Discover`:
 //!
 //! - Publish [`Endpoints::Unknown`] until the first result; calls wait meanwhile. Then publish
 //!   [`Endpoints::Known`], even if it is empty, so that calls fail immediately.
 //! - Keep the last endpoints while the source is unavailable. Mark an endpoint that disappears
 //!   without notice as [`EndpointState::Suspect`] for a while.
-//! - Validate external data. Build base URLs from a checked host, port and path.
+//! - Validate external data, as [`Endpoint::at`] does.
 //! - Keep [`Endpoint::id`] stable for a process, and change it after a restart.
 //! - Publish only changes: every client rebuilds its state on each update.
 //! - Stop background work when [`watch::Sender::closed`] completes. Retry with backoff and jitter.
@@ -76,7 +84,8 @@
 #[cfg(feature = "srv")]
 pub use doudou_cluster::discover::Srv;
 pub use doudou_cluster::discover::{
-    Combined, Discover, Dns, ListError, NameError, first_of, union,
+    Announce, Combined, Discover, Dns, InvalidEndpoint, ListError, NameError, OwnEndpoint, Polled,
+    Register, Resolve, Resolved, first_of, union,
 };
 #[cfg(feature = "etcd")]
 pub use doudou_cluster::discover::{EtcdError, EtcdFormat, Registration};

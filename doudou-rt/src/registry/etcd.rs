@@ -4,18 +4,19 @@ use std::fmt;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use doudou_cluster::discover::{self, EtcdError, EtcdFormat, Registration};
+use doudou_cluster::discover::{self, Announce, EtcdError, EtcdFormat, OwnEndpoint, Registration};
 use doudou_cluster::{Discover, Endpoint, Endpoints};
 use tokio::sync::watch;
 
 use crate::config::process::{USES_ETCD, non_empty};
 use crate::config::{Config, Secret};
 
-/// Discovers services in etcd v3, and registers [a server](Self::announce) or [any
+/// Discovers services in etcd v3, and registers [a server](crate::Server::announce) or [any
 /// endpoint](Self::register) there.
 ///
 /// Suits fleets that are too large for gossip or use several languages. Each node holds the key
-/// `/doudou/<lower-case service>/<node name>` under a lease. The value is JSON:
+/// `/doudou/<lower-case service>/<node name>` under a lease. A server's node name is `GDD_MEM_NAME` or
+/// the host's name, followed by its port. The value is JSON:
 ///
 /// ```json
 /// { "host": "10.0.0.7", "port": 6060, "https": false, "root_path": "/api",
@@ -25,7 +26,7 @@ use crate::config::{Config, Secret};
 /// `host` and `port` are required. `weight` defaults to 1 and the other fields to `false`, empty or
 /// 0. An IPv6 address may be in brackets. Unknown fields are ignored. Invalid values are skipped,
 /// logged and counted in `gdd_discover_failures_total`. While a readiness check of the node fails,
-/// its value also has `"unready":true`. [`announce`](Self::announce) adds the number `callee`,
+/// its value also has `"unready":true`. An announced server adds the number `callee`,
 /// which clients send in the header `x-doudou-callee`, so that no other server answers them.
 ///
 /// Requests go to the first etcd member that responds. If it fails, a request is retried on the
@@ -36,7 +37,7 @@ use crate::config::{Config, Secret};
 /// leases plus 5 seconds, which gives it time to register again.
 ///
 /// ```no_run
-/// use doudou_rt::registry::{Etcd, Registry};
+/// use doudou_rt::registry::Etcd;
 /// # use doudou_rt::{Body, Config, Description, Response, Server, Service, http};
 /// # #[derive(Clone)] struct UsersvcServer;
 /// # impl Service for UsersvcServer {
@@ -47,14 +48,9 @@ use crate::config::{Config, Secret};
 ///
 /// #[tokio::main]
 /// async fn main() -> Result<(), Box<dyn std::error::Error>> {
-///     let config = Config::from_env()?;
-///     let etcd = Etcd::from_config(&config)?;
-///     let registry = Registry::new();
-///     let server = Server::new(UsersvcServer).config(config).registry(registry.clone());
-///     let announced = etcd.announce(server.handle(), registry)?;
-///     // A client of another service: `Client::discover("Ordersvc", etcd)`.
-///     server.run().await?;
-///     announced.await?;
+///     let etcd = Etcd::from_config(&Config::from_env()?)?;
+///     // A client of another service: `Client::discover("Ordersvc", etcd.clone())`.
+///     Server::new(UsersvcServer).announce(etcd).run().await?;
 ///     Ok(())
 /// }
 /// ```
@@ -157,6 +153,12 @@ impl Etcd {
 impl Discover for Etcd {
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
         self.0.watch(service)
+    }
+}
+
+impl Announce for Etcd {
+    fn announce(&self, own: watch::Receiver<Vec<OwnEndpoint>>) -> impl Future<Output = ()> + Send {
+        Announce::announce(&self.0, own)
     }
 }
 

@@ -17,7 +17,7 @@ pub(crate) use describe::{About, describe, service_name};
 #[cfg(feature = "srv")]
 pub use discover::Srv;
 pub use discover::{
-    Discover, Dns, Endpoint, EndpointState, Endpoints, ListError, NameError, StaticList,
+    Announce, Discover, Dns, Endpoint, EndpointState, Endpoints, ListError, NameError, StaticList,
 };
 #[cfg(feature = "etcd")]
 pub use discover::{Etcd, EtcdError, EtcdFormat, Registration};

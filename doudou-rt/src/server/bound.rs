@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use futures_util::future::join;
 use tokio::sync::{oneshot, watch};
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::timeout;
@@ -26,6 +27,7 @@ use super::pipeline::Pipeline;
 use super::pipeline::cors::Cors;
 use super::process::announce::Announcement;
 use super::process::unused::Usage;
+use super::registration::Registrations;
 use super::services::Services;
 use super::stack::Layers;
 use super::worker::cores::Workers;
@@ -106,11 +108,17 @@ pub(super) struct Listening {
     manage: Option<(Vec<TcpListener>, Arc<Shared>)>,
     hooks: Vec<Hook>,
     jobs: Jobs,
-    cluster: Option<Cluster>,
+    discovery: Discovery,
     /// They must live as long as the server.
     _observers: Observers,
     usage: Usage,
     overrides: Overrides,
+}
+
+/// The means by which clients find a server.
+struct Discovery {
+    cluster: Option<Cluster>,
+    registrations: Registrations,
 }
 
 impl Listening {
@@ -141,6 +149,7 @@ impl Listening {
         let usage = Usage {
             defaults,
             has_registry: options.metadata.registry.is_some(),
+            is_announced: !options.announcers.is_empty(),
             has_checks: !checks.is_empty(),
             has_tools: services.tool_route().is_some(),
             has_fallback: fallback.is_some(),
@@ -170,6 +179,8 @@ impl Listening {
 
         let Services { descriptions, router } = &services;
         let metadata = options.metadata;
+        let registrations =
+            Registrations::start(options.announcers, &end_guard.0, metadata.registry.as_ref());
         let (cluster, callees) =
             Cluster::bind(&config, &overrides, descriptions, metadata, address, manage_address)
                 .await?;
@@ -251,7 +262,7 @@ impl Listening {
             manage,
             hooks,
             jobs,
-            cluster,
+            discovery: Discovery { cluster, registrations },
             _observers: observers,
             usage,
             overrides,
@@ -281,7 +292,7 @@ impl Listening {
             scheme: self.shared.scheme(),
             addresses: self.listeners.distinct().iter().flat_map(TcpListener::local_addr).collect(),
             manage_address: self.end_guard.0.manage_addr(),
-            gossip_address: self.cluster.as_ref().map(Cluster::local_addr),
+            gossip_address: self.discovery.cluster.as_ref().map(Cluster::local_addr),
         };
         announcement.write(start);
     }
@@ -294,7 +305,8 @@ impl Listening {
 
     /// Serves until [`Handle::shutdown`] is called, then shuts down gracefully.
     pub(super) async fn serve(self) -> Result<(), ServeError> {
-        let Self { end_guard, listeners, layers, shared, manage, hooks, jobs, cluster, .. } = self;
+        let Self { end_guard, listeners, layers, shared, manage, hooks, jobs, discovery, .. } =
+            self;
         let handle = end_guard.0.clone();
         let work = async {
             match listeners {
@@ -319,7 +331,7 @@ impl Listening {
         tokio::select! {
             biased;
             () = handle.commanded(Command::StopAtOnce) => Err(ServeError::EndedAtOnce),
-            end = serve_and_stop(work, stop, &shared, &handle, cluster, jobs, hooks) => end,
+            end = serve_and_stop(work, stop, &shared, &handle, discovery, jobs, hooks) => end,
             error = serve_management(manage) => Err(ServeError::Listener(error)),
         }
     }
@@ -332,7 +344,7 @@ async fn serve_and_stop(
     stop: impl Future<Output = ()>,
     shared: &Shared,
     handle: &Handle,
-    cluster: Option<Cluster>,
+    discovery: Discovery,
     jobs: Jobs,
     hooks: Vec<Hook>,
 ) -> Result<(), ServeError> {
@@ -341,7 +353,7 @@ async fn serve_and_stop(
     let (serving, ended) = oneshot::channel::<()>();
     let serve = async {
         let _serving = serving;
-        serve_and_drain(work, stop, shared, handle, cluster, &mut drain_start).await
+        serve_and_drain(work, stop, shared, handle, discovery, &mut drain_start).await
     };
     let stop_jobs = async {
         tokio::select! {
@@ -362,10 +374,11 @@ async fn serve_and_drain(
     stop: impl Future<Output = ()>,
     shared: &Shared,
     handle: &Handle,
-    cluster: Option<Cluster>,
+    discovery: Discovery,
     drain_start: &mut Option<Instant>,
 ) -> Result<(), ServeError> {
-    let Config { shutdown_delay, grace_timeout, .. } = shared.config;
+    let Config { shutdown_delay, grace_timeout, mem_drain, .. } = shared.config;
+    let Discovery { cluster, registrations } = discovery;
     let mut work = pin!(work);
     let registry = cluster.as_ref().map(Cluster::registry);
     let membership = cluster.map(|cluster| cluster.start(!shared.health.has_announced_checks()));
@@ -384,9 +397,10 @@ async fn serve_and_drain(
     handle.enter(Stage::Leaving);
     // The systemd notification runs in this task, and must see this stage.
     yield_now().await;
+    let leave = join(cluster::leave(membership, shutdown_delay), registrations.leave(mem_drain));
     tokio::select! {
         biased;
-        () = cluster::leave(membership, shutdown_delay) => {}
+        _ = leave => {}
         end = &mut work => return end.map(drop).map_err(ServeError::Listener),
     }
 

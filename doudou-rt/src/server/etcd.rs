@@ -3,18 +3,16 @@
 use tokio::task::JoinHandle;
 
 use super::Handle;
+use super::registration::{follow_checks, has_started};
 use crate::registry::{Etcd, EtcdError, Registry};
 
 impl Etcd {
-    /// Registers a server under each of its service names and under `GDD_SERVICE_NAME`, or only
-    /// under `GDD_REGISTER_AS`. Pass the same `registry` as to
-    /// [`Server::registry`](crate::Server::registry). `GDD_MEM_HOST`, `GDD_MEM_NAME` and
-    /// `GDD_PUBLISHED_PORTS` also apply with `GDD_MODE=mono`. The node name in etcd is
-    /// `<name>-<port>`.
+    /// Registers a server as [`Server::announce`](crate::Server::announce) does, but withdraws it as
+    /// soon as the shutdown begins, which doesn't wait for etcd. Pass the same `registry` as to
+    /// [`Server::registry`](crate::Server::registry).
     ///
-    /// The registration starts when the server does, follows its readiness, and ends when it
-    /// drains or stops. Await the returned task to complete the withdrawal before exiting. Set
-    /// `GDD_SHUTDOWN_DELAY` to give clients time to see it.
+    /// Await the returned task to complete the withdrawal before exiting. Set `GDD_SHUTDOWN_DELAY`
+    /// to give clients time to see it.
     ///
     /// # Errors
     ///
@@ -24,20 +22,7 @@ impl Etcd {
         server: Handle,
         registry: Registry,
     ) -> Result<JoinHandle<()>, EtcdError> {
-        let (starting, first, later) = (server.clone(), registry.clone(), registry.clone());
-        let ready = async move {
-            if let (true, Some(health)) = (starting.ready().await, starting.health()) {
-                health.announce(&first).await;
-            }
-            starting.is_ready()
-        };
-        let stopping = async move {
-            let Some(health) = server.health() else { return };
-            tokio::select! {
-                () = server.stopping() => {}
-                _ = health.keep_announcing(Some(&later)) => {}
-            }
-        };
-        self.0.announce(ready, stopping, registry.0)
+        let ready = has_started(server.clone(), registry.clone());
+        self.0.announce(ready, follow_checks(server, registry.clone()), registry.0)
     }
 }

@@ -157,7 +157,6 @@ impl Handle {
         self.0.health.get_or_init(|| Arc::downgrade(health));
     }
 
-    #[cfg(feature = "etcd")]
     pub(super) fn health(&self) -> Option<Arc<Health>> {
         self.0.health.get()?.upgrade()
     }

@@ -14,6 +14,7 @@ mod observers;
 mod panic;
 mod pipeline;
 mod process;
+mod registration;
 mod request;
 mod services;
 mod stack;
@@ -115,7 +116,7 @@ use crate::{BoxError, Config, Service};
 ///
 /// With `GDD_MODE=micro` the server joins a cluster when it starts serving, and advertises its
 /// services and address. A [`Registry`] lists the other nodes. Cluster failures never stop the
-/// services.
+/// services. [`announce`](Self::announce) lists the server in an external registry.
 ///
 /// # Graceful shutdown
 ///
@@ -150,6 +151,7 @@ struct Options {
     address: Option<String>,
     cancel_on_disconnect: bool,
     metadata: NodeMetadata,
+    announcers: Vec<registration::Announcer>,
     overrides: Overrides,
     /// Whether [`Server::run`] has started the server.
     owns_process: bool,
@@ -169,6 +171,7 @@ impl Options {
             address: None,
             cancel_on_disconnect: false,
             metadata: NodeMetadata::default(),
+            announcers: Vec::new(),
             overrides: Overrides::default(),
             owns_process: false,
         }
@@ -524,7 +527,7 @@ impl<S> Server<S> {
     /// password, so results are cached for one second. Only callers with access to the other
     /// management pages see the error text. It is logged when a check starts failing.
     ///
-    /// A server that is announced by gossip or etcd runs the checks every second. While one fails,
+    /// A server that is announced by gossip or in a registry runs the checks every second. While one fails,
     /// clients call it only as a last resort.
     ///
     /// Checks do not run during shutdown, when readiness always fails.

@@ -55,11 +55,19 @@ impl Combined {
 
 impl Discover for Combined {
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
-        self.watched.watch(service, |service, publisher| {
-            let [first, second] = [&self.first, &self.second].map(|it| it.watch(&service));
-            combine(self.rule, first, second, publisher)
+        self.watched.watch(name_for(self, service), |service, publisher| {
+            let watch = |provider: &dyn Discover| provider.watch(&name_for(provider, &service));
+            combine(self.rule, watch(&*self.first), watch(&*self.second), publisher)
         })
     }
+
+    fn is_case_sensitive(&self) -> bool {
+        self.first.is_case_sensitive() || self.second.is_case_sensitive()
+    }
+}
+
+fn name_for(provider: &dyn Discover, service: &str) -> String {
+    if provider.is_case_sensitive() { service.to_owned() } else { service.to_ascii_lowercase() }
 }
 
 impl fmt::Debug for Combined {
@@ -130,6 +138,32 @@ mod tests {
         fn watch(&self, _: &str) -> watch::Receiver<Endpoints> {
             self.0.subscribe()
         }
+    }
+
+    /// Lists the name that it is asked for.
+    #[derive(Debug)]
+    struct Echo {
+        is_case_sensitive: bool,
+    }
+
+    impl Discover for Echo {
+        fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
+            watch::channel(Endpoints::Known([Endpoint::new(service)].into())).1
+        }
+
+        fn is_case_sensitive(&self) -> bool {
+            self.is_case_sensitive
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_case_sensitive_provider_gets_the_name_as_written() {
+        let sensitive = first_of(Arc::new(Echo { is_case_sensitive: true }), Manual::default());
+        let both = union(sensitive, Echo { is_case_sensitive: false });
+        assert_eq!(
+            seen(&both.watch("orderService")).await.unwrap(),
+            ["orderService", "orderservice"]
+        );
     }
 
     async fn seen(receiver: &watch::Receiver<Endpoints>) -> Option<Vec<String>> {

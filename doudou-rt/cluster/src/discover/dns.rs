@@ -9,8 +9,8 @@ use tokio::net::lookup_host;
 use tokio::sync::watch;
 
 use super::base_url::{self, BaseUrl};
-use super::poll::{Found, Polled, Source};
-use super::{Discover, Endpoint, Endpoints};
+use super::poll::{Polled, Resolve, Resolved};
+use super::{BoxError, Discover, Endpoint, Endpoints};
 use crate::node::is_unknown_name;
 use crate::syntax::redact_url;
 
@@ -63,7 +63,7 @@ impl Dns {
 /// Watching needs a tokio runtime. Without one, it logs an error and reports no endpoints.
 impl Discover for Dns {
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
-        self.0.watch(service)
+        self.0.watch(&service.to_ascii_lowercase())
     }
 }
 
@@ -129,18 +129,21 @@ struct Addresses {
     base_url: Template,
 }
 
-impl Source for Addresses {
+impl Resolve for Addresses {
     const PROVIDER: &'static str = "dns";
+    // A name server keeps its records through a restart.
+    const GRACE_PERIOD: Duration = Duration::ZERO;
+    type State = ();
 
-    async fn find(&self, service: &str) -> Result<Found, String> {
+    async fn resolve(&self, service: &str, (): &mut ()) -> Result<Resolved, BoxError> {
         let host = self.base_url.host(service)?;
         let name = host.trim_start_matches('[').trim_end_matches(']');
         let base_url = &self.base_url.base_url;
         let port = base_url.port.unwrap_or_else(|| base_url.default_port());
         let found = match lookup_host((name, port)).await {
             Ok(found) => found,
-            Err(error) if is_unknown_name(&error) => return Ok(Found::NONE),
-            Err(error) => return Err(format!("the lookup of `{name}` failed: {error}")),
+            Err(error) if is_unknown_name(&error) => return Ok(Resolved::unknown_name()),
+            Err(error) => return Err(format!("the lookup of `{name}` failed: {error}").into()),
         };
         // The resolver may repeat an address for each socket type.
         let addresses: BTreeSet<IpAddr> = found.map(|it| it.ip().to_canonical()).collect();
@@ -148,7 +151,7 @@ impl Source for Addresses {
             let address = SocketAddr::new(address, port);
             Endpoint::new(&format!("{}://{address}{}", base_url.scheme(), base_url.root_path))
         };
-        Ok(Found { endpoints: addresses.into_iter().map(endpoint).collect(), valid: None })
+        Ok(addresses.into_iter().map(endpoint).collect())
     }
 }
 

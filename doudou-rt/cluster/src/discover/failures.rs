@@ -1,6 +1,7 @@
-//! Counts discovery failures.
+//! Counts the failures of providers, and lists their outages for the overview.
 
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
+use std::time::Instant;
 
 use prometheus::{IntCounterVec, Opts};
 
@@ -20,5 +21,61 @@ pub(super) fn count(provider: &str, failure: &str) {
     // Creating the counter cannot fail: its name and labels are constant.
     if let Ok(counter) = &*FAILURES {
         counter.with_label_values(&[provider, failure]).inc();
+    }
+}
+
+/// Each outage lasts as long as its reporter holds it.
+static OUTAGES: Mutex<Vec<Weak<Outage>>> = Mutex::new(Vec::new());
+
+/// Requests to a provider that keep failing.
+#[doc(hidden)]
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Outage {
+    /// The provider's name in lower case.
+    pub provider: &'static str,
+    /// The service whose discovery fails. `None` stands for the registration of this node.
+    pub service: Option<String>,
+    /// The latest error.
+    pub cause: String,
+    /// The time of the first error.
+    pub since: Instant,
+}
+
+/// Returns the current outages of this process.
+#[doc(hidden)]
+pub fn outages() -> Vec<Arc<Outage>> {
+    let outages = OUTAGES.lock().unwrap_or_else(PoisonError::into_inner);
+    outages.iter().filter_map(Weak::upgrade).collect()
+}
+
+/// Reports the outage of one background task. Dropping it ends the outage.
+pub(super) struct OutageReporter {
+    provider: &'static str,
+    service: Option<String>,
+    current: Option<Arc<Outage>>,
+}
+
+impl OutageReporter {
+    pub(super) fn of_discovery(provider: &'static str, service: &str) -> Self {
+        Self { provider, service: Some(service.to_owned()), current: None }
+    }
+
+    pub(super) fn of_registration(provider: &'static str) -> Self {
+        Self { provider, service: None, current: None }
+    }
+
+    /// Begins an outage, or updates its cause.
+    pub(super) fn report(&mut self, cause: String) {
+        let since = self.current.as_ref().map_or_else(Instant::now, |outage| outage.since);
+        let outage =
+            Outage { provider: self.provider, service: self.service.clone(), cause, since };
+        let mut outages = OUTAGES.lock().unwrap_or_else(PoisonError::into_inner);
+        outages.push(Arc::downgrade(self.current.insert(Arc::new(outage))));
+        outages.retain(|outage| outage.strong_count() > 0);
+    }
+
+    pub(super) fn end(&mut self) {
+        self.current = None;
     }
 }

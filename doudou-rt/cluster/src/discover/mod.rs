@@ -1,5 +1,6 @@
-//! Service discovery: the [`Discover`] trait and its providers.
+//! Service discovery: the traits [`Discover`] and [`Announce`], and their providers.
 
+mod address;
 mod backoff;
 mod base_url;
 mod combine;
@@ -7,8 +8,11 @@ mod dns;
 #[cfg(feature = "etcd")]
 mod etcd;
 mod failures;
+mod last_known;
 mod list;
+mod own;
 mod poll;
+mod register;
 #[cfg(feature = "srv")]
 mod srv;
 mod watched;
@@ -20,14 +24,20 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::{Endpoint, Endpoints, Registry};
+pub use address::InvalidEndpoint;
 pub use combine::{Combined, first_of, union};
 pub use dns::{Dns, NameError};
 #[cfg(feature = "etcd")]
 pub use etcd::{Etcd, EtcdError, EtcdFormat, Registration};
-pub use failures::failure_counter;
+pub use failures::{Outage, failure_counter, outages};
 pub use list::{ListError, StaticList};
+pub use own::{Announce, OwnEndpoint, announce_until};
+pub use poll::{Polled, Resolve, Resolved};
+pub use register::Register;
 #[cfg(feature = "srv")]
 pub use srv::Srv;
+
+type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 /// Upper limit of intervals and leases, so that deadlines cannot overflow.
 const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
@@ -41,11 +51,21 @@ pub trait Discover: Send + Sync + fmt::Debug + 'static {
     /// A client calls this once and keeps the receiver. Background work for a service should stop
     /// when its last receiver is dropped. If the sender is dropped, clients keep the last value.
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints>;
+
+    /// Returns whether [`first_of`] and [`union`] must pass service names on as they were written.
+    /// By default they pass them in lower case.
+    fn is_case_sensitive(&self) -> bool {
+        false
+    }
 }
 
 impl<D: Discover + ?Sized> Discover for Arc<D> {
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
         (**self).watch(service)
+    }
+
+    fn is_case_sensitive(&self) -> bool {
+        (**self).is_case_sensitive()
     }
 }
 

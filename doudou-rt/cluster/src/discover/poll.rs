@@ -1,125 +1,257 @@
-//! Polls sources that cannot push changes.
+//! Polls the sources of endpoints that cannot push changes.
 
+use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::backoff::Backoff;
+use super::failures::{self, OutageReporter};
+use super::last_known::LastKnown;
 use super::watched::{Publisher, Watched};
-use super::{Endpoint, Endpoints, failures};
+use super::{BoxError, Discover, Endpoint, Endpoints, InvalidEndpoint};
 
 const TARGET: &str = "doudou_rt::registry::discover::poll";
 
 /// Default polling interval.
 const INTERVAL: Duration = Duration::from_secs(30);
 
-/// Lower limit for a TTL.
-const SHORTEST: Duration = Duration::from_secs(5);
+/// Lower limit for a TTL of DNS.
+const SHORTEST_TTL: Duration = Duration::from_secs(5);
+
+/// Lower limit for the pause between two queries.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(100);
 
 /// Initial retry delay.
 const FIRST_RETRY: Duration = Duration::from_secs(1);
 
-/// Timeout of one query.
-const TIMEOUT: Duration = Duration::from_secs(10);
-
-/// A source of endpoints that must be polled.
-pub(super) trait Source: Send + Sync + 'static {
-    /// The provider's name, for logs and metrics.
+/// The query that lists the endpoints of a service. [`Polled`] makes a provider of it.
+pub trait Resolve: Send + Sync + fmt::Debug + 'static {
+    /// The source's name in lower case, for logs, metrics and the overview.
     const PROVIDER: &'static str;
 
-    /// Queries the endpoints of a service.
-    fn find(&self, service: &str) -> impl Future<Output = Result<Found, String>> + Send;
+    /// Time after which a query counts as failed. Default: 10 s.
+    const TIMEOUT: Duration = Duration::from_secs(10);
+
+    /// Time for which a node is still called if it is missing after an outage, or from a list that
+    /// [may be incomplete](Resolved::may_be_incomplete). Default: 20 s.
+    const GRACE_PERIOD: Duration = Duration::from_secs(20);
+
+    /// Data that one query of a service leaves for the next, such as the index of a long poll.
+    type State: Default + Send;
+
+    /// Queries the endpoints of a service, whose name is as the client wrote it. An error is logged
+    /// and shown in the overview, so it must have no secret.
+    fn resolve(
+        &self,
+        service: &str,
+        state: &mut Self::State,
+    ) -> impl Future<Output = Result<Resolved, BoxError>> + Send;
 }
 
-/// The endpoints that one query of a source returned.
+/// The result of one query. Collect it from endpoints, or from results of [`Endpoint::at`]; invalid
+/// entries are then logged and skipped.
 #[derive(Debug)]
-pub(super) struct Found {
-    pub(super) endpoints: Vec<Endpoint>,
-    /// Time to live, if the source gives one.
-    pub(super) valid: Option<Duration>,
+#[non_exhaustive]
+pub struct Resolved {
+    /// The listed endpoints.
+    pub endpoints: Vec<Endpoint>,
+    /// The pause before the next query, from 100 ms to the polling interval. Default: that interval.
+    pub pause: Option<Duration>,
+    /// Whether the source may have lost nodes that still run, so that missing ones get the grace
+    /// period. Default: whether the list is empty.
+    pub may_be_incomplete: bool,
+    invalid: Vec<InvalidEndpoint>,
 }
 
-impl Found {
-    /// No endpoints. Calls fail meanwhile, so the next query is made as early as possible.
-    pub(super) const NONE: Self = Self { endpoints: Vec::new(), valid: Some(SHORTEST) };
+impl Resolved {
+    /// Returns no endpoints. Calls fail meanwhile, so DNS is asked again as early as possible.
+    pub(super) fn unknown_name() -> Self {
+        Self::from_iter(None::<Endpoint>).with_ttl(Duration::ZERO)
+    }
+
+    pub(super) fn with_ttl(self, ttl: Duration) -> Self {
+        Self { pause: Some(ttl.max(SHORTEST_TTL)), ..self }
+    }
 }
 
-/// Polls a source for each watched service.
-pub(super) struct Polled<S> {
-    source: Arc<S>,
+impl FromIterator<Endpoint> for Resolved {
+    fn from_iter<I: IntoIterator<Item = Endpoint>>(endpoints: I) -> Self {
+        endpoints.into_iter().map(Ok).collect()
+    }
+}
+
+impl FromIterator<Result<Endpoint, InvalidEndpoint>> for Resolved {
+    fn from_iter<I: IntoIterator<Item = Result<Endpoint, InvalidEndpoint>>>(entries: I) -> Self {
+        let mut endpoints = Vec::new();
+        let mut invalid = Vec::new();
+        for entry in entries {
+            match entry {
+                Ok(endpoint) => endpoints.push(endpoint),
+                Err(error) => invalid.push(error),
+            }
+        }
+        Self { may_be_incomplete: endpoints.is_empty(), endpoints, pause: None, invalid }
+    }
+}
+
+/// A provider that repeats a query for each watched service. Clones share their queries.
+///
+/// A failed query is retried with backoff, starting within a second, and clients keep the last
+/// endpoints meanwhile. An outage is logged once, and is shown in the overview.
+pub struct Polled<R> {
+    source: Arc<R>,
     interval: Duration,
     watched: Watched,
 }
 
-impl<S: Source> Polled<S> {
-    pub(super) fn new(source: S) -> Self {
+impl<R: Resolve> Polled<R> {
+    /// Creates a provider. It sends no query until a client watches a service.
+    pub fn new(source: R) -> Self {
         Self { source: Arc::new(source), interval: INTERVAL, watched: Watched::default() }
     }
 
-    pub(super) fn source(&self) -> &S {
+    /// Returns the value that was given to [`new`](Self::new).
+    #[must_use]
+    pub fn source(&self) -> &R {
         &self.source
     }
 
-    /// Sets the polling interval, from one second to a year.
-    pub(super) fn every(self, interval: Duration) -> Self {
+    /// Sets the polling interval, which is also the longest retry delay. Default: 30 s. Range: 1 s
+    /// to a year.
+    #[must_use]
+    pub fn every(self, interval: Duration) -> Self {
         Self { interval: interval.clamp(Duration::from_secs(1), super::YEAR), ..self }
-    }
-
-    /// Returns a receiver for the endpoints of a service, which is polled while it is watched.
-    pub(super) fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
-        let (source, interval) = (self.source.clone(), self.interval);
-        self.watched.watch(service, |service, publisher| poll(source, interval, service, publisher))
     }
 }
 
-async fn poll<S: Source>(
-    source: Arc<S>,
+/// Watching needs a tokio runtime. Without one, it logs an error and reports no endpoints.
+impl<R: Resolve> Discover for Polled<R> {
+    fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
+        self.watched.watch(service.to_owned(), |service, publisher| {
+            Poller::new(self, service, publisher).run()
+        })
+    }
+
+    fn is_case_sensitive(&self) -> bool {
+        true
+    }
+}
+
+impl<R> Clone for Polled<R> {
+    fn clone(&self) -> Self {
+        Self { source: self.source.clone(), interval: self.interval, watched: self.watched.clone() }
+    }
+}
+
+impl<R: fmt::Debug> fmt::Debug for Polled<R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.source.fmt(f)
+    }
+}
+
+/// The background task of one service.
+struct Poller<R> {
+    source: Arc<R>,
     interval: Duration,
     service: String,
     publisher: Publisher,
-) {
-    let provider = S::PROVIDER;
-    let mut backoff = Backoff::new(FIRST_RETRY, interval);
-    let mut was_empty = false;
-    loop {
-        let answer = timeout(TIMEOUT, source.find(&service)).await;
-        let wait = match answer.unwrap_or_else(|_| Err("the query timed out".to_owned())) {
-            Ok(found) => {
-                if backoff.succeeded() {
-                    tracing::info!(
-                        target: TARGET, provider, service,
-                        "service discovery recovered"
-                    );
-                }
-                if found.endpoints.is_empty() && !was_empty {
-                    tracing::warn!(
-                        target: TARGET, provider, service,
-                        "DNS lists no nodes of the service; check its name and that a node is ready"
-                    );
-                }
-                was_empty = found.endpoints.is_empty();
-                publisher.publish(found.endpoints);
-                let shortest = SHORTEST.min(interval);
-                let wait = found.valid.map_or(interval, |valid| valid.clamp(shortest, interval));
-                backoff.jittered(wait)
-            }
-            Err(error) => {
-                failures::count(provider, "look_up");
-                if !backoff.is_failing() {
-                    tracing::warn!(
-                        target: TARGET,
-                        provider,
-                        service,
-                        error,
-                        "service discovery failed; keeping the last endpoints and retrying"
-                    );
-                }
-                backoff.failed()
-            }
-        };
-        sleep(wait).await;
+    known: LastKnown,
+    backoff: Backoff,
+    outage: OutageReporter,
+    /// These two keep the same warning from being logged after each query.
+    was_empty: bool,
+    invalid: Vec<InvalidEndpoint>,
+}
+
+impl<R: Resolve> Poller<R> {
+    fn new(polled: &Polled<R>, service: String, publisher: Publisher) -> Self {
+        Self {
+            source: polled.source.clone(),
+            interval: polled.interval,
+            outage: OutageReporter::of_discovery(R::PROVIDER, &service),
+            service,
+            publisher,
+            known: LastKnown::new(R::GRACE_PERIOD.min(super::YEAR)),
+            backoff: Backoff::new(FIRST_RETRY, polled.interval),
+            was_empty: false,
+            invalid: Vec::new(),
+        }
+    }
+
+    async fn run(mut self) {
+        let mut state = R::State::default();
+        loop {
+            let query = timeout(R::TIMEOUT, self.source.resolve(&self.service, &mut state));
+            let pause = match query.await {
+                Ok(Ok(resolved)) => self.accept(resolved),
+                Ok(Err(error)) => self.fail(error.to_string()),
+                Err(_) => self.fail("the query timed out".to_owned()),
+            };
+            sleep(pause).await;
+        }
+    }
+
+    /// Publishes a result, and returns the pause before the next query.
+    fn accept(&mut self, resolved: Resolved) -> Duration {
+        let follows_outage = self.backoff.succeeded();
+        self.outage.end();
+        self.log(&resolved, follows_outage);
+        self.was_empty = resolved.endpoints.is_empty();
+        self.invalid = resolved.invalid;
+
+        let mut nodes = BTreeMap::new();
+        for endpoint in resolved.endpoints {
+            nodes.entry(endpoint.base_url.to_string()).or_insert(endpoint);
+        }
+        let now = Instant::now();
+        if follows_outage {
+            self.known.restart_grace(now);
+        }
+        if follows_outage || resolved.may_be_incomplete {
+            self.known.replace(nodes, now);
+        } else {
+            self.known.update(nodes);
+        }
+        self.known.expire(now);
+        self.publisher.publish(self.known.endpoints());
+
+        let pause = resolved.pause.unwrap_or(self.interval);
+        self.backoff.jittered(pause.clamp(SHORTEST_PAUSE, self.interval))
+    }
+
+    fn log(&self, resolved: &Resolved, follows_outage: bool) {
+        let provider = R::PROVIDER;
+        let service = &self.service;
+        if follows_outage {
+            tracing::info!(target: TARGET, provider, service, "service discovery recovered");
+        }
+        if resolved.endpoints.is_empty() && !self.was_empty {
+            tracing::warn!(
+                target: TARGET, provider, service,
+                "no node of the service is listed; check its name and that a node is ready"
+            );
+        }
+        for error in resolved.invalid.iter().filter(|error| !self.invalid.contains(error)) {
+            failures::count(provider, "value");
+            tracing::warn!(target: TARGET, provider, service, "skipping {error}");
+        }
+    }
+
+    /// Reports a failed query, and returns the retry delay.
+    fn fail(&mut self, error: String) -> Duration {
+        failures::count(R::PROVIDER, "look_up");
+        if !self.backoff.is_failing() {
+            tracing::warn!(
+                target: TARGET, provider = R::PROVIDER, service = self.service, error,
+                "service discovery failed; keeping the last endpoints and retrying"
+            );
+        }
+        self.outage.report(error);
+        self.backoff.failed()
     }
 }
 
@@ -128,14 +260,15 @@ async fn poll<S: Source>(
 mod tests {
     use std::sync::{Mutex, PoisonError};
 
-    use tokio::time::Instant;
-
     use super::*;
+    use crate::EndpointState;
+    use crate::discover::outages;
 
     /// A scripted source that records the time of each query.
-    #[derive(Clone)]
+    #[derive(Debug, Clone)]
     struct Scripted(Arc<Mutex<Script>>);
 
+    #[derive(Debug)]
     struct Script {
         answer: Result<(Vec<&'static str>, Option<Duration>), &'static str>,
         hangs: bool,
@@ -166,10 +299,12 @@ mod tests {
         }
     }
 
-    impl Source for Scripted {
+    impl Resolve for Scripted {
         const PROVIDER: &'static str = "scripted";
+        const GRACE_PERIOD: Duration = Duration::ZERO;
+        type State = ();
 
-        async fn find(&self, _service: &str) -> Result<Found, String> {
+        async fn resolve(&self, _service: &str, (): &mut ()) -> Result<Resolved, BoxError> {
             let (answer, hangs) = {
                 let mut script = self.0.lock().unwrap_or_else(PoisonError::into_inner);
                 script.asked.push(Instant::now());
@@ -179,8 +314,74 @@ mod tests {
                 std::future::pending::<()>().await;
             }
             let (urls, valid) = answer?;
-            Ok(Found { endpoints: urls.into_iter().map(Endpoint::new).collect(), valid })
+            let resolved: Resolved = urls.into_iter().map(Endpoint::new).collect();
+            Ok(if let Some(ttl) = valid { resolved.with_ttl(ttl) } else { resolved })
         }
+    }
+
+    /// The same source with the default grace period. The node `leaving` is draining.
+    #[derive(Debug)]
+    struct WithGrace(Scripted);
+
+    impl Resolve for WithGrace {
+        const PROVIDER: &'static str = "with-grace";
+        type State = ();
+
+        async fn resolve(&self, service: &str, (): &mut ()) -> Result<Resolved, BoxError> {
+            let mut resolved = self.0.resolve(service, &mut ()).await?;
+            for endpoint in resolved.endpoints.iter_mut().filter(|it| &*it.id == "leaving") {
+                endpoint.state = EndpointState::Draining;
+            }
+            Ok(resolved)
+        }
+    }
+
+    /// Returns the endpoints after this many seconds. A suspect has a question mark.
+    async fn seen_after(receiver: &watch::Receiver<Endpoints>, wait: u64) -> String {
+        sleep(seconds(wait)).await;
+        let Endpoints::Known(known) = receiver.borrow().clone() else { panic!("no list") };
+        let shown = known.iter().map(|endpoint| match endpoint.state {
+            EndpointState::Suspect => format!("{}?", endpoint.id),
+            _ => endpoint.id.to_string(),
+        });
+        shown.collect::<Vec<_>>().join(" ")
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_missing_node_goes_at_once_unless_the_list_is_empty() {
+        let source = Scripted::new();
+        let receiver = Polled::new(WithGrace(source.clone())).every(seconds(1)).watch("users");
+        source.answer(&["a", "b", "c", "leaving"]);
+        assert_eq!(seen_after(&receiver, 2).await, "a b c leaving");
+        source.answer(&["a", "b", "leaving"]);
+        assert_eq!(seen_after(&receiver, 2).await, "a b leaving");
+        source.answer(&[]);
+        assert_eq!(seen_after(&receiver, 2).await, "a? b?");
+        source.answer(&["a"]);
+        assert_eq!(seen_after(&receiver, 17).await, "a b?");
+        assert_eq!(seen_after(&receiver, 4).await, "a");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn each_outage_is_reported_and_gives_missing_nodes_a_whole_grace_period() {
+        let cause = || {
+            let is_own = |service: &Option<String>| service.as_deref() == Some("Flapping");
+            let outage = outages().into_iter().find(|outage| is_own(&outage.service));
+            outage.map(|outage| outage.cause.clone())
+        };
+        let source = Scripted::new();
+        let receiver = Polled::new(WithGrace(source.clone())).every(seconds(1)).watch("Flapping");
+        source.answer(&["a", "b"]);
+        assert_eq!(seen_after(&receiver, 2).await, "a b");
+        for during_outage in ["a b", "a b?"] {
+            source.change(|script| script.answer = Err("away"));
+            assert_eq!(seen_after(&receiver, 600).await, during_outage);
+            assert_eq!(cause().unwrap(), "away");
+            source.answer(&["a"]);
+            assert_eq!(seen_after(&receiver, 19).await, "a b?");
+            assert_eq!(cause(), None);
+        }
+        assert_eq!(seen_after(&receiver, 4).await, "a");
     }
 
     fn known(urls: &[&str]) -> Endpoints {

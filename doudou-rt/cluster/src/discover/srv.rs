@@ -17,8 +17,8 @@ use tokio::task::JoinSet;
 
 use super::base_url;
 use super::dns::{NameError, Template};
-use super::poll::{Found, Polled, Source};
-use super::{Discover, Endpoint, Endpoints};
+use super::poll::{Polled, Resolve, Resolved};
+use super::{BoxError, Discover, Endpoint, Endpoints};
 
 /// Maximum concurrent queries for the addresses of targets.
 const PARALLEL: usize = 16;
@@ -79,7 +79,7 @@ impl Srv {
 /// Watching needs a tokio runtime. Without one, it logs an error and reports no endpoints.
 impl Discover for Srv {
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
-        self.0.watch(service)
+        self.0.watch(&service.to_ascii_lowercase())
     }
 }
 
@@ -90,6 +90,7 @@ impl fmt::Debug for Srv {
 }
 
 /// Queries name servers for SRV records.
+#[derive(Debug)]
 struct Records {
     template: Template,
     /// The name servers to query. An empty list selects those of the system.
@@ -193,10 +194,13 @@ fn target(record: &SRV) -> String {
     record.target.to_ascii().trim_end_matches('.').to_ascii_lowercase()
 }
 
-impl Source for Records {
+impl Resolve for Records {
     const PROVIDER: &'static str = "srv";
+    // A name server keeps its records through a restart.
+    const GRACE_PERIOD: Duration = Duration::ZERO;
+    type State = ();
 
-    async fn find(&self, service: &str) -> Result<Found, String> {
+    async fn resolve(&self, service: &str, (): &mut ()) -> Result<Resolved, BoxError> {
         let host = self.template.host(service)?;
         let answer = match self.resolver() {
             Ok(resolver) => resolver.lookup(host.as_str(), RecordType::SRV).await,
@@ -204,10 +208,10 @@ impl Source for Records {
         };
         let answer = match answer {
             Ok(answer) => answer,
-            Err(NetError::Dns(DnsError::NoRecordsFound(_))) => return Ok(Found::NONE),
+            Err(NetError::Dns(DnsError::NoRecordsFound(_))) => return Ok(Resolved::unknown_name()),
             Err(error) => {
                 *self.lock() = None;
-                return Err(format!("the SRV query for `{host}` failed: {error}"));
+                return Err(format!("the SRV query for `{host}` failed: {error}").into());
             }
         };
         let mut by_priority: BTreeMap<u16, Vec<&SRV>> = BTreeMap::new();
@@ -226,9 +230,9 @@ impl Source for Records {
         let addresses = addresses.map_err(|error| {
             format!("the address query for a target of `{host}` failed: {error}")
         })?;
-        let endpoints =
+        let resolved: Resolved =
             records.iter().map(|it| self.endpoint(it, addresses.get(&it.target))).collect();
-        Ok(Found { endpoints, valid: Some(Duration::from_secs(valid.into())) })
+        Ok(resolved.with_ttl(Duration::from_secs(valid.into())))
     }
 }
 
@@ -355,7 +359,7 @@ mod tests {
         ] {
             let source = Records::new(&format!("{scheme}://{NAME}"), vec![server.address]).unwrap();
             let expected = hosts.map(|host| Endpoint::new(&format!("{scheme}://{host}:6060")));
-            assert_eq!(source.find("users").await.unwrap().endpoints, expected);
+            assert_eq!(source.resolve("users", &mut ()).await.unwrap().endpoints, expected);
         }
     }
 
@@ -379,17 +383,17 @@ mod tests {
             17,
             &[(10, 3, 6060, "B.users."), (20, 1, 6060, "c."), (10, 0, 80, "a.users.")],
         );
-        let mut found = source.find("users").await.unwrap();
+        let mut found = source.resolve("users", &mut ()).await.unwrap();
         found.endpoints.sort_by(|a, b| a.id.cmp(&b.id));
         let expected = [("http://a.users/api", 0), ("http://b.users:6060/api", 3)];
         assert_eq!(urls(&found.endpoints), expected);
-        assert_eq!(found.valid, Some(Duration::from_secs(17)));
+        assert_eq!(found.pause, Some(Duration::from_secs(17)));
         // The target `.` means no service, and port 0 is unusable.
         server.answers(17, &[(10, 1, 6060, "."), (10, 1, 0, "a."), (20, 1, 6060, "c.")]);
-        let found = source.find("users").await.unwrap();
+        let found = source.resolve("users", &mut ()).await.unwrap();
         assert_eq!(urls(&found.endpoints), [("http://c:6060/api", 1)]);
         server.answers(17, &[(0, 0, 0, ".")]);
-        assert_eq!(source.find("users").await.unwrap().endpoints, []);
+        assert_eq!(source.resolve("users", &mut ()).await.unwrap().endpoints, []);
     }
 
     #[tokio::test]
@@ -398,7 +402,7 @@ mod tests {
         let records: Vec<_> =
             (1..=500).map(|port| (0, 1, port, "a-rather-long-name.users.")).collect();
         server.answers(1, &records);
-        let found = source(&server).find("users").await.unwrap();
+        let found = source(&server).resolve("users", &mut ()).await.unwrap();
         assert_eq!(found.endpoints.len(), 500);
     }
 
@@ -407,16 +411,16 @@ mod tests {
         let server = NameServer::start().await;
         let source = source(&server);
         server.answers(1, &[]);
-        assert_eq!(source.find("users").await.unwrap().endpoints, []);
-        assert_eq!(source.find("orders").await.unwrap().endpoints, []);
+        assert_eq!(source.resolve("users", &mut ()).await.unwrap().endpoints, []);
+        assert_eq!(source.resolve("orders", &mut ()).await.unwrap().endpoints, []);
         for code in [ResponseCode::ServFail, ResponseCode::Refused] {
             server.fails(code);
-            let error = source.find("users").await.unwrap_err();
+            let error = source.resolve("users", &mut ()).await.unwrap_err().to_string();
             assert!(error.starts_with(&format!("the SRV query for `{NAME}` failed")), "{error}");
         }
         server.fails(ResponseCode::NXDomain);
-        assert_eq!(source.find("users").await.unwrap().endpoints, []);
-        assert!(source.find("a/b").await.is_err());
+        assert_eq!(source.resolve("users", &mut ()).await.unwrap().endpoints, []);
+        assert!(source.resolve("a/b", &mut ()).await.is_err());
     }
 
     #[tokio::test]

@@ -16,21 +16,9 @@ const TARGET: &str = "doudou_rt::registry::discover::watched";
 pub(super) struct Watched(Arc<Mutex<HashMap<String, Publisher>>>);
 
 impl Watched {
-    /// Subscribes to a service. The first subscriber spawns `work`, which is cancelled when the
-    /// last one is dropped.
+    /// Subscribes to a service by its case-sensitive name. The first subscriber spawns `work`, which
+    /// is cancelled when the last one is dropped.
     pub(super) fn watch<F>(
-        &self,
-        service: &str,
-        work: impl FnOnce(String, Publisher) -> F,
-    ) -> watch::Receiver<Endpoints>
-    where
-        F: Future<Output = ()> + Send + 'static,
-    {
-        self.watch_exact(service.to_ascii_lowercase(), work)
-    }
-
-    /// Subscribes to a service by its case-sensitive name. The first subscriber spawns `work`.
-    pub(super) fn watch_exact<F>(
         &self,
         service: String,
         work: impl FnOnce(String, Publisher) -> F,
@@ -131,7 +119,7 @@ mod tests {
         count: &Arc<AtomicUsize>,
         name: &str,
     ) -> watch::Receiver<Endpoints> {
-        watched.watch(name, |_, publisher| {
+        watched.watch(name.to_owned(), |_, publisher| {
             let working = Working::new(count);
             async move {
                 let _working = working;
@@ -144,7 +132,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn watchers_of_a_service_share_one_task_until_all_are_dropped() {
         let (watched, count) = (Watched::default(), Arc::default());
-        let mut first = watch(&watched, &count, "Users");
+        let mut first = watch(&watched, &count, "users");
         let second = watch(&watched, &count, "users");
         let other = watch(&watched, &count, "orders");
         assert_eq!(*second.borrow(), Endpoints::Unknown);

@@ -65,7 +65,7 @@ impl Registry {
         move || shared.upgrade().map(Self)
     }
 
-    /// Sets the readiness that gossip and etcd announce for the local node. Default: ready.
+    /// Sets the readiness that gossip and registries announce for the local node. Default: ready.
     pub fn set_ready(&self, is_ready: bool) {
         self.0.is_ready.send_if_modified(|known| std::mem::replace(known, is_ready) != is_ready);
     }

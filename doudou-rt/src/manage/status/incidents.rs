@@ -19,6 +19,7 @@ enum Role {
     NoLogin,
     Unjoined,
     Rejected,
+    NoRegistry,
     Absent,
     NoWorker,
     Gone,
@@ -50,6 +51,7 @@ impl Finding {
             ("overload", "database" | "login") => Role::NoLogin,
             ("unjoined", _) => Role::Unjoined,
             ("rejected", _) => Role::Rejected,
+            ("discovery", _) => Role::NoRegistry,
             ("absent", _) => Role::Absent,
             (_, UNATTENDED) => Role::NoWorker,
             ("gone" | "restarted", _) => Role::Gone,
@@ -79,6 +81,9 @@ impl Finding {
         }
         Some(match (&*self.kind, &*self.clues.variant) {
             ("earlier", _) => "look again in a minute, when its symptoms no longer count",
+            ("discovery", _) => {
+                "check its servers, the network, and the address and login in the settings"
+            }
             ("absent", _) => "start the service",
             ("late", UNATTENDED) => "start a worker that has this job, or cancel the jobs",
             ("lag", UNATTENDED) => "start its worker, unless you have removed the subscription",
@@ -128,6 +133,7 @@ fn explains_nearby(cause: &Finding, symptom: &Finding) -> bool {
         (Role::BusyCpu, _) => blames.contains(&Dependency::Cpu),
         (Role::Unjoined, _) => blames.iter().any(|blame| matches!(blame, Dependency::Service(_))),
         (Role::NoRoute, Role::Failing | Role::FailingJob)
+        | (Role::NoRegistry, Role::NoAnswer)
         | (Role::NoAnswer | Role::BusyCallee, _) => !blames.is_disjoint(&cause.clues.blames),
         (Role::Failing, Role::Failing) => {
             has_same_nodes || cause.cause.is_some() && cause.cause == symptom.cause
@@ -170,6 +176,7 @@ fn explains_caller(cause: &Finding, symptom: &Finding) -> bool {
 fn is_shared(cause: &Finding, symptom: &Finding) -> bool {
     match (cause.role(), symptom.role()) {
         (Role::Outage | Role::Earlier, Role::Outage | Role::Earlier)
+        | (Role::NoRegistry, Role::NoRegistry)
         | (Role::NoAnswer, Role::NoAnswer) => cause.subject == symptom.subject,
         (Role::Lock, Role::Lock) => cause.cause == symptom.cause,
         (Role::NoWorker, Role::NoWorker) => symptom.clues.blames.is_subset(&cause.clues.blames),

@@ -13,6 +13,7 @@ mod map;
 mod membership;
 mod onsets;
 mod recorded;
+mod registries;
 mod report;
 mod restarts;
 mod routes;

@@ -12,7 +12,7 @@ use tokio::sync::watch::Receiver;
 use super::onsets::Onsets;
 use super::report::{Finding, Report};
 use super::restarts::Restarts;
-use super::{Failures, MINUTE, counters, membership, recorded};
+use super::{Failures, MINUTE, counters, membership, recorded, registries};
 use crate::config::host_name;
 use crate::context::blame::Dependency;
 use crate::manage::Health;
@@ -145,6 +145,7 @@ impl Watch {
         report.findings.extend(membership::own_join(&join_status, &report.node, has_seeds));
         let plaintext = peers.as_ref().map(|peers| peers.plaintext);
         report.findings.extend(plaintext.and_then(membership::encryption_step));
+        report.findings.extend(registries::findings());
         #[cfg(feature = "client")]
         report.findings.extend(missing_routes());
         if let Some(records) = records {

@@ -17,6 +17,8 @@ use crate::server::pipeline::ACCESS;
 pub(crate) struct Usage {
     pub(crate) defaults: Defaults,
     pub(crate) has_registry: bool,
+    /// Whether `Server::announce` was called.
+    pub(crate) is_announced: bool,
     pub(crate) has_checks: bool,
     pub(crate) has_tools: bool,
     pub(crate) has_fallback: bool,
@@ -71,7 +73,7 @@ fn of_server(name: &str, config: &Config, usage: Usage) -> Option<&'static str> 
 fn of_cluster(name: &str, config: &Config, usage: Usage) -> Option<&'static str> {
     const STANDALONE: &str = ": with GDD_MODE=mono there is no cluster";
     let gossips = config.mode == Mode::Micro || USES_CLUSTER.load(Relaxed);
-    // A standalone server publishes its record to its registry, and through that to etcd.
+    // A standalone server publishes its record to its registry, and through that to external ones.
     let has_record = gossips || usage.has_registry;
     let sets_all_timings = config.mem_probe_interval.is_some()
         && config.mem_probe_timeout.is_some()
@@ -86,6 +88,7 @@ fn of_cluster(name: &str, config: &Config, usage: Usage) -> Option<&'static str>
         "SERVICE_NAME" | "REGISTER_AS" | "PUBLISHED_PORTS" | "WEIGHT" | "MEM_WEIGHT"
         | "MEM_NAME" | "MEM_HOST" | "MEM_ZONE" => (!has_record).then_some(STANDALONE),
         "MEM_CLUSTER" if USES_ETCD.load(Relaxed) => None,
+        "MEM_CLUSTER" | "MEM_DRAIN" if usage.is_announced => None,
         _ if name.starts_with("MEM_") && !gossips => Some(STANDALONE),
         "MEM_JOIN_WAIT" if config.mode == Mode::Mono => Some(" without GDD_MODE=micro"),
         "MEM_JOIN_WAIT" if !has_seeds => Some(" without GDD_MEM_SEED or GDD_MEM_SNAPSHOT"),
@@ -120,6 +123,7 @@ mod tests {
         for (usage, used, unused) in [
             (plain, "", record),
             (full, record, "MEM_SEED=a MEM_PORT=1"),
+            (Usage { is_announced: true, ..full }, "MEM_CLUSTER=a MEM_DRAIN=9", "MEM_SEED=a"),
             (plain, "", pages),
             (plain, &format!("MANAGE_ENABLE=on SERVICE_NAME=a {pages}"), ""),
             (plain, "BANNER=off TRUSTED_PROXIES=::1", "BANNER_TEXT=a READY_TIMEOUT=2"),

@@ -9,11 +9,12 @@ use etcd_client::{GetOptions, KeyValue, WatchOptions};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::super::backoff::Backoff;
-use super::super::failures;
+use super::super::failures::{self, OutageReporter};
+use super::super::last_known::LastKnown;
 use super::super::watched::Publisher;
 use super::connection::{Connected, Connection, within};
 use super::{EtcdFormat, Settings, value};
-use crate::{Endpoint, EndpointState};
+use crate::Endpoint;
 
 const TARGET: &str = "doudou_rt::registry::discover::etcd::follow";
 
@@ -36,9 +37,11 @@ pub(super) async fn follow(
     let mut follower = Follower {
         keys: settings.keys_of(&service),
         format: settings.format,
+        outage: OutageReporter::of_discovery("etcd", &service),
         service,
         publisher,
-        view: View::new(settings.lease),
+        // A node needs time to notice its lost lease, and to back off.
+        view: LastKnown::new(settings.lease * 2 + RETRY.1),
         backoff: Backoff::new(RETRY.0, RETRY.1),
     };
     loop {
@@ -59,6 +62,7 @@ pub(super) async fn follow(
                 "the etcd watch failed; keeping the last endpoints and retrying"
             );
         }
+        follower.outage.report(error);
         sleep(follower.backoff.failed()).await;
     }
 }
@@ -68,8 +72,9 @@ struct Follower {
     service: String,
     keys: String,
     publisher: Publisher,
-    view: View,
+    view: LastKnown,
     backoff: Backoff,
+    outage: OutageReporter,
 }
 
 impl Follower {
@@ -98,6 +103,7 @@ impl Follower {
                 if message.canceled() {
                     return Err(format!("etcd cancelled the watch: {}", message.cancel_reason()));
                 }
+                self.outage.end();
                 if self.backoff.succeeded() {
                     tracing::info!(
                         target: TARGET, service = self.service,
@@ -215,99 +221,9 @@ async fn at(moment: Option<Instant>) {
     }
 }
 
-/// The known nodes of one service, by node name.
-#[derive(Debug)]
-struct View {
-    /// Time that a node has to register again after an etcd outage.
-    grace: Duration,
-    nodes: BTreeMap<String, Endpoint>,
-    /// Nodes missing after an outage, with their removal times.
-    suspects: BTreeMap<String, (Endpoint, Instant)>,
-}
-
-impl View {
-    fn new(lease: Duration) -> Self {
-        // Allow time for the node to notice the lost lease and to back off.
-        let grace = lease * 2 + RETRY.1;
-        Self { grace, nodes: BTreeMap::new(), suspects: BTreeMap::new() }
-    }
-
-    /// Replaces the node list. Missing nodes become suspects, because no deletion was observed.
-    fn replace(&mut self, nodes: BTreeMap<String, Endpoint>, now: Instant) {
-        for (name, endpoint) in std::mem::replace(&mut self.nodes, nodes) {
-            self.suspects.insert(name, (endpoint, now + self.grace));
-        }
-        self.suspects.retain(|name, _| !self.nodes.contains_key(name));
-    }
-
-    fn put(&mut self, name: String, endpoint: Endpoint) {
-        self.suspects.remove(&name);
-        self.nodes.insert(name, endpoint);
-    }
-
-    fn remove(&mut self, name: &str) {
-        self.suspects.remove(name);
-        self.nodes.remove(name);
-    }
-
-    fn next_expiry(&self) -> Option<Instant> {
-        self.suspects.values().map(|(_, until)| *until).min()
-    }
-
-    /// Removes suspects whose grace period has ended.
-    fn expire(&mut self, now: Instant) {
-        self.suspects.retain(|_, (_, until)| *until > now);
-    }
-
-    fn endpoints(&self) -> Vec<Endpoint> {
-        let suspects = self.suspects.values().map(|(endpoint, _)| match endpoint.state {
-            EndpointState::Unready => endpoint.clone(),
-            _ => Endpoint { state: EndpointState::Suspect, ..endpoint.clone() },
-        });
-        self.nodes.values().cloned().chain(suspects).collect()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn nodes(names: &[&str]) -> BTreeMap<String, Endpoint> {
-        let node = |name: &&str| ((*name).to_owned(), Endpoint::new(&format!("http://{name}")));
-        names.iter().map(node).collect()
-    }
-
-    fn seen(view: &View) -> Vec<String> {
-        let mark = |it: Endpoint| match it.state {
-            EndpointState::Suspect => format!("{}?", it.base_url),
-            _ => it.base_url.to_string(),
-        };
-        view.endpoints().into_iter().map(mark).collect()
-    }
-
-    #[test]
-    fn nodes_missing_after_a_resync_are_suspect_for_a_grace_period() {
-        let start = Instant::now();
-        let mut view = View::new(Duration::from_secs(5));
-        let grace = Duration::from_secs(15);
-        view.replace(nodes(&["a", "b", "c"]), start);
-        assert_eq!(view.next_expiry(), None);
-        view.replace(nodes(&["a", "d"]), start);
-        assert_eq!(seen(&view), ["http://a", "http://d", "http://b?", "http://c?"]);
-        // Registering again clears the suspicion. A deletion takes effect immediately.
-        view.put("b".to_owned(), Endpoint::new("http://b"));
-        view.remove("a");
-        assert_eq!(seen(&view), ["http://b", "http://d", "http://c?"]);
-        // A second outage does not extend the grace period.
-        view.replace(nodes(&["d"]), start + grace / 2);
-        assert_eq!(seen(&view), ["http://d", "http://b?", "http://c?"]);
-        assert_eq!(view.next_expiry(), Some(start + grace));
-        view.expire(start + grace);
-        assert_eq!(seen(&view), ["http://d", "http://b?"]);
-        view.expire(start + grace * 2);
-        assert_eq!(seen(&view), ["http://d"]);
-        assert_eq!(view.next_expiry(), None);
-    }
 
     #[test]
     fn the_range_of_a_service_ends_where_its_keys_do() {

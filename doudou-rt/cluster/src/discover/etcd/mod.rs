@@ -20,7 +20,7 @@ pub use register::Registration;
 
 use super::combine::{combine, take_both};
 use super::watched::Watched;
-use super::{Discover, Endpoint, Endpoints, base_url};
+use super::{Discover, Endpoint, Endpoints, announce_until, base_url};
 use crate::Registry;
 use crate::syntax::redact_url;
 use connection::Connection;
@@ -212,8 +212,12 @@ impl Etcd {
         stopping: impl Future<Output = ()> + Send + 'static,
         registry: Registry,
     ) -> Result<JoinHandle<()>, EtcdError> {
-        let runtime = runtime()?;
-        Ok(runtime.spawn(announce::announce(self.clone(), ready, stopping, registry)))
+        let etcd = self.clone();
+        Ok(runtime()?.spawn(async move {
+            if ready.await {
+                announce_until(&etcd, &registry, stopping, Duration::ZERO).await;
+            }
+        }))
     }
 
     /// Keeps an endpoint registered. Fails on invalid arguments or outside a tokio runtime.
@@ -273,7 +277,7 @@ impl Settings {
 impl Discover for Etcd {
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
         let follow = |name| {
-            self.watched.watch_exact(name, |name, publisher| {
+            self.watched.watch(name, |name, publisher| {
                 follow::follow(self.connection.clone(), self.settings.clone(), name, publisher)
             })
         };
@@ -282,7 +286,7 @@ impl Discover for Etcd {
         if written == lower {
             return follow(lower);
         }
-        self.merged.watch_exact(written, |written, publisher| {
+        self.merged.watch(written, |written, publisher| {
             combine(take_both, follow(written), follow(lower), publisher)
         })
     }

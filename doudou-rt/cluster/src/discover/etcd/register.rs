@@ -11,7 +11,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::super::backoff::Backoff;
-use super::super::failures;
+use super::super::failures::{self, OutageReporter};
 use super::EtcdError;
 use super::connection::{Connected, Connection, within};
 use super::follow::RETRY;
@@ -54,6 +54,7 @@ impl Registration {
             lease: None,
             is_written: false,
             status,
+            outage: OutageReporter::of_registration("etcd"),
         };
         let task = runtime.spawn(registrar.work(stopped));
         Self { stop, task, registered }
@@ -113,6 +114,7 @@ struct Registrar {
     /// earlier process.
     is_written: bool,
     status: watch::Sender<bool>,
+    outage: OutageReporter,
 }
 
 impl Registrar {
@@ -134,6 +136,7 @@ impl Registrar {
                     "the etcd registration failed; retrying"
                 );
             }
+            self.outage.report(error);
             tokio::select! {
                 _ = &mut stopped => break,
                 () = sleep(backoff.failed()) => {}
@@ -182,6 +185,7 @@ impl Registrar {
             within(connected.client.lease_keep_alive(lease)).await?
         };
         self.status.send_replace(true);
+        self.outage.end();
         if backoff.succeeded() {
             tracing::info!(target: TARGET, key = self.key, "the node is registered in etcd again");
         } else {

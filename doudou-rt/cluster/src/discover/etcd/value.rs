@@ -1,18 +1,15 @@
 //! The JSON value stored for a node. Other programs may write it, so it is validated.
 
-use std::net::Ipv6Addr;
-
 use serde::{Deserialize, Serialize};
 
-use super::super::base_url::{self, BaseUrl};
+use super::super::base_url;
 use super::{EtcdFormat, go_doudou};
-use crate::syntax::is_root_path;
 use crate::{Endpoint, EndpointState};
 
 /// The largest value that is read, in bytes.
 const LARGEST: usize = 64 << 10;
 
-/// The longest name, zone or root path, in bytes.
+/// The longest name or zone, in bytes.
 const LONGEST: usize = 255;
 
 /// The stored fields, named as in [`Record`](crate::Record).
@@ -100,31 +97,12 @@ pub(super) fn read(format: EtcdFormat, name: &str, value: &[u8]) -> Result<Endpo
         EtcdFormat::Doudou => serde_json::from_slice(value).map_err(|error| error.to_string())?,
         EtcdFormat::GoDoudou => go_doudou::decode(value)?,
     };
-    let host = match value.host.parse::<Ipv6Addr>() {
-        Ok(address) => format!("[{address}]"),
-        Err(_) => value.host,
-    };
-    if !base_url::is_host(&host) {
-        return Err("`host` isn't the name of a host or an address".to_owned());
-    }
-    if value.port == 0 {
-        return Err("`port` is 0".to_owned());
-    }
-    let root_path = value.root_path.strip_suffix('/').unwrap_or(&value.root_path);
-    if value.root_path.len() > LONGEST || !is_root_path(root_path) {
-        return Err("`root_path` isn't a path like `/api`".to_owned());
-    }
+    let scheme = if value.https { "https" } else { "http" };
+    let address = Endpoint::at(scheme, &value.host, value.port, &value.root_path);
+    let mut endpoint = address.map_err(|error| error.reason)?;
     if value.zone.len() > LONGEST || value.zone.contains(char::is_control) {
         return Err("`zone` has more than 255 bytes, or control characters".to_owned());
     }
-    let url = BaseUrl {
-        https: value.https,
-        user: None,
-        host: host.to_ascii_lowercase(),
-        port: Some(value.port),
-        root_path: root_path.to_owned(),
-    };
-    let mut endpoint = Endpoint::new(&url.text());
     endpoint.id = format!("{name}#{}", value.registered_at).into();
     endpoint.weight = value.weight;
     endpoint.zone = value.zone.into();

@@ -1,0 +1,109 @@
+//! Lists a server in external registries for as long as it serves.
+
+use std::time::Duration;
+
+use doudou_cluster::discover::announce_until;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use super::{Handle, Server};
+use crate::registry::{Announce, Registry};
+use crate::service::BoxFuture;
+
+/// Time for which a stopping server is listed as draining. Clients that poll learn of it meanwhile,
+/// and of the server that replaces it.
+const NOTICE_TIME: Duration = Duration::from_secs(2);
+
+/// Maximum time for that notice and the deregistration together.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(4);
+
+impl<S> Server<S> {
+    /// Lists the server in a registry, such as Nacos, Consul or etcd. This method may be called
+    /// several times.
+    ///
+    /// ```no_run
+    /// # use doudou_rt::{ServeError, Server, Service, registry::Announce};
+    /// # async fn serve(service: impl Service, nacos: impl Announce) -> Result<(), ServeError> {
+    /// Server::new(service).announce(nacos).run().await
+    /// # }
+    /// ```
+    ///
+    /// The server is listed under the names of its traits and under `GDD_SERVICE_NAME`, or only
+    /// under `GDD_REGISTER_AS`. `GDD_MEM_HOST`, `GDD_PUBLISHED_PORTS`, `GDD_WEIGHT` and
+    /// `GDD_MEM_ZONE` also apply with `GDD_MODE=mono`.
+    ///
+    /// The entry follows the [readiness checks](Self::ready_check). Startup doesn't wait for the
+    /// registry. At shutdown, the server is listed as draining for 2 s, and then deregisters, which
+    /// may take 2 s more. It accepts requests until `GDD_MEM_DRAIN` after that.
+    #[must_use]
+    #[doc(alias("Nacos", "Consul", "service registration"))]
+    pub fn announce(mut self, registry: impl Announce) -> Self {
+        // The node's address and record are published there.
+        self.options.metadata.registry.get_or_insert_default();
+        self.options.announcers.push(Box::new(move |server, own| {
+            Box::pin(async move {
+                if has_started(server.clone(), own.clone()).await {
+                    let stopping = follow_checks(server, own.clone());
+                    announce_until(&registry, &own.0, stopping, NOTICE_TIME).await;
+                }
+            })
+        }));
+        self
+    }
+}
+
+/// Lists a server in one registry, given the view in which its node is published.
+pub(super) type Announcer = Box<dyn FnOnce(Handle, Registry) -> BoxFuture<()> + Send>;
+
+/// Waits until the server serves and its readiness is known. Returns `false` if it stops first.
+pub(super) async fn has_started(server: Handle, own: Registry) -> bool {
+    if server.ready().await
+        && let Some(health) = server.health()
+    {
+        health.announce(&own).await;
+    }
+    server.is_ready()
+}
+
+/// Publishes the result of the readiness checks until the shutdown begins.
+pub(super) async fn follow_checks(server: Handle, own: Registry) {
+    let Some(health) = server.health() else { return };
+    tokio::select! {
+        () = server.stopping() => {}
+        _ = health.keep_announcing(Some(&own)) => {}
+    }
+}
+
+/// The tasks of a server's announcers. Dropping it stops them without a deregistration.
+pub(super) struct Registrations(JoinSet<()>);
+
+impl Registrations {
+    /// Spawns the tasks, which wait until the server serves.
+    pub(super) fn start(
+        announcers: Vec<Announcer>,
+        server: &Handle,
+        own: Option<&Registry>,
+    ) -> Self {
+        let mut tasks = JoinSet::new();
+        if let Some(own) = own {
+            for announcer in announcers {
+                tasks.spawn(announcer(server.clone(), own.clone()));
+            }
+        }
+        Self(tasks)
+    }
+
+    /// Waits until the server has left its registries, if it has any, and then for the time `drain`.
+    pub(super) async fn leave(mut self, drain: Duration) {
+        if self.0.is_empty() {
+            return;
+        }
+        let all_left = async { while self.0.join_next().await.is_some() {} };
+        if timeout(LEAVE_TIMEOUT, all_left).await.is_err() {
+            tracing::warn!(
+                "couldn't deregister the node in time; its entry stays until it expires"
+            );
+        }
+        sleep(drain).await;
+    }
+}

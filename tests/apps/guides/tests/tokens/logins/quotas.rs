@@ -133,7 +133,7 @@ async fn fallbacks(quota: &str) -> f64 {
 }
 
 #[tokio::test]
-async fn a_crowd_shares_statements_and_is_no_outage() {
+async fn timed_a_crowd_shares_statements_and_is_no_outage() {
     for db in databases().await {
         let rate = Rate::new(1, Duration::from_hours(24)).burst(2);
         let quota = || Quota::new(&db, "crowd", rate).with_timeout(Duration::from_secs(5));

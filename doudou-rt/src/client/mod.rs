@@ -174,7 +174,8 @@ impl Client {
         Ok(Self { base_url, has_slash, transport, identity, mock: None, outbox: None })
     }
 
-    /// Starts building a load-balanced client. `service` is the trait's name, ignoring case.
+    /// Starts building a load-balanced client. `service` is the trait's name. Most providers ignore
+    /// its case.
     ///
     /// ```
     /// use doudou_rt::client::Client;

@@ -33,8 +33,8 @@ impl<S> Server<S> {
     /// `GDD_MEM_ZONE` also apply with `GDD_MODE=mono`.
     ///
     /// The entry follows the [readiness checks](Self::ready_check). Startup doesn't wait for the
-    /// registry. At shutdown, the server is listed as draining for 2 s, and then deregisters, which
-    /// may take 2 s more. It accepts requests until `GDD_MEM_DRAIN` after that.
+    /// registry. At shutdown, the server is draining for 2 s, and then deregisters, which may take
+    /// 2 s more. It accepts requests until `GDD_MEM_DRAIN` after that.
     #[must_use]
     #[doc(alias("Nacos", "Consul", "service registration"))]
     pub fn announce(mut self, registry: impl Announce) -> Self {

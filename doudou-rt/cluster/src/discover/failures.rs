@@ -1,9 +1,10 @@
 //! Counts the failures of providers, and lists their outages for the overview.
 
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
-use std::time::Instant;
+use std::time::Duration;
 
 use prometheus::{IntCounterVec, Opts};
+use tokio::time::Instant;
 
 static FAILURES: LazyLock<prometheus::Result<IntCounterVec>> = LazyLock::new(|| {
     let text = "Service discovery failures, by provider and operation.";
@@ -75,7 +76,8 @@ impl OutageReporter {
         outages.retain(|outage| outage.strong_count() > 0);
     }
 
-    pub(super) fn end(&mut self) {
-        self.current = None;
+    /// Returns the duration of the outage, which is zero if there was none.
+    pub(super) fn end(&mut self) -> Duration {
+        self.current.take().map(|outage| outage.since.elapsed()).unwrap_or_default()
     }
 }

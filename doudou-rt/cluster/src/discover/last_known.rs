@@ -38,10 +38,10 @@ impl LastKnown {
         self.nodes = nodes;
     }
 
-    /// Starts the grace period of the suspects again, because they couldn't register meanwhile.
-    pub(super) fn restart_grace(&mut self, now: Instant) {
+    /// Gives the suspects more time, for an outage in which they couldn't register.
+    pub(super) fn extend_grace(&mut self, outage: Duration) {
         for (_, until) in self.suspects.values_mut() {
-            *until = now + self.grace;
+            *until += outage;
         }
     }
 

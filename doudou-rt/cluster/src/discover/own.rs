@@ -28,7 +28,8 @@ pub trait Announce: Send + Sync + 'static {
 pub struct OwnEndpoint {
     /// The name of a trait, `GDD_SERVICE_NAME` or `GDD_REGISTER_AS`, in lower case.
     pub service: String,
-    /// That name in lower case and as it was written, for a registry with case-sensitive names.
+    /// That name as it was written, for a registry with case-sensitive names. There are two if
+    /// `GDD_SERVICE_NAME` differs from a trait's name only in case.
     pub spellings: BTreeSet<String>,
     /// `GDD_MEM_NAME`, or the host's name. Several processes may share it.
     pub node: String,
@@ -110,8 +111,7 @@ fn own_endpoints(
     let mut names = BTreeMap::<String, BTreeSet<String>>::new();
     // Without GDD_SERVICE_NAME, the record's own name only lists those of the traits.
     for name in record.names().filter(|name| !name.is_empty() && !name.contains(',')) {
-        let lower = name.to_ascii_lowercase();
-        names.entry(lower.clone()).or_default().extend([lower, name.to_owned()]);
+        names.entry(name.to_ascii_lowercase()).or_default().insert(name.to_owned());
     }
     let endpoints = names.into_iter().map(|(service, spellings)| OwnEndpoint {
         callee: callee_of(&service),
@@ -159,10 +159,9 @@ pub(super) mod tests {
             let endpoints = endpoints_of(service).into_iter();
             endpoints.map(|own| own.spellings.into_iter().collect()).collect()
         };
-        let traits = [["Ordersvc", "ordersvc"], ["Usersvc", "usersvc"]];
-        assert_eq!(spellings("Usersvc, Ordersvc"), traits);
-        assert_eq!(spellings("usersvc"), traits);
-        assert_eq!(spellings("Shop"), [traits[0], ["Shop", "shop"], traits[1]]);
+        assert_eq!(spellings("Usersvc, Ordersvc"), [["Ordersvc"], ["Usersvc"]]);
+        assert_eq!(spellings("usersvc"), [&["Ordersvc"][..], &["Usersvc", "usersvc"]]);
+        assert_eq!(spellings("Shop"), [["Ordersvc"], ["Shop"], ["Usersvc"]]);
 
         let own = &endpoints_of("Shop")[1];
         assert_eq!((&*own.service, &*own.node), ("shop", "host"));

@@ -198,7 +198,7 @@ impl<R: Resolve> Poller<R> {
     /// Publishes a result, and returns the pause before the next query.
     fn accept(&mut self, resolved: Resolved) -> Duration {
         let follows_outage = self.backoff.succeeded();
-        self.outage.end();
+        self.known.extend_grace(self.outage.end());
         self.log(&resolved, follows_outage);
         self.was_empty = resolved.endpoints.is_empty();
         self.invalid = resolved.invalid;
@@ -208,9 +208,6 @@ impl<R: Resolve> Poller<R> {
             nodes.entry(endpoint.base_url.to_string()).or_insert(endpoint);
         }
         let now = Instant::now();
-        if follows_outage {
-            self.known.restart_grace(now);
-        }
         if follows_outage || resolved.may_be_incomplete {
             self.known.replace(nodes, now);
         } else {
@@ -363,7 +360,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn each_outage_is_reported_and_gives_missing_nodes_a_whole_grace_period() {
+    async fn an_outage_is_reported_and_only_pauses_the_grace_period() {
         let cause = || {
             let is_own = |service: &Option<String>| service.as_deref() == Some("Flapping");
             let outage = outages().into_iter().find(|outage| is_own(&outage.service));
@@ -378,10 +375,10 @@ mod tests {
             assert_eq!(seen_after(&receiver, 600).await, during_outage);
             assert_eq!(cause().unwrap(), "away");
             source.answer(&["a"]);
-            assert_eq!(seen_after(&receiver, 19).await, "a b?");
+            assert_eq!(seen_after(&receiver, 9).await, "a b?");
             assert_eq!(cause(), None);
         }
-        assert_eq!(seen_after(&receiver, 4).await, "a");
+        assert_eq!(seen_after(&receiver, 7).await, "a");
     }
 
     fn known(urls: &[&str]) -> Endpoints {

@@ -8,6 +8,7 @@ use tokio::time::timeout;
 use super::backoff::Backoff;
 use super::failures::{self, OutageReporter};
 use super::{Announce, BoxError, OwnEndpoint};
+use crate::EndpointState;
 
 const TARGET: &str = "doudou_rt::registry::discover::register";
 
@@ -42,6 +43,12 @@ pub trait Register: Send + Sync + 'static {
 
     /// Removes an endpoint.
     fn deregister(&self, own: &OwnEndpoint) -> impl Future<Output = Result<(), BoxError>> + Send;
+
+    /// Returns whether a later process has registered the same entry, as when it has taken over
+    /// the socket. A stopping server then leaves the entry alone. Default: `false`.
+    fn is_replaced(&self, _own: &OwnEndpoint) -> impl Future<Output = bool> + Send {
+        std::future::ready(false)
+    }
 }
 
 impl<R: Register> Announce for R {
@@ -91,6 +98,10 @@ fn is_same_entry(old: &OwnEndpoint, new: &OwnEndpoint) -> bool {
     old.service == new.service && old.host == new.host && old.port == new.port
 }
 
+async fn belongs_to_successor(registry: &impl Register, own: &OwnEndpoint) -> bool {
+    own.state == EndpointState::Draining && registry.is_replaced(own).await
+}
+
 /// Registers or renews each endpoint, even if another is refused. Returns the first error.
 async fn register_all(
     registry: &impl Register,
@@ -99,6 +110,9 @@ async fn register_all(
 ) -> Result<(), String> {
     let mut first_error = None;
     for own in endpoints {
+        if belongs_to_successor(registry, own).await {
+            continue;
+        }
         let result =
             if is_renewal { registry.renew(own).await } else { registry.register(own).await };
         if let Err(error) = result {
@@ -111,6 +125,9 @@ async fn register_all(
 async fn deregister_all<R: Register>(registry: &R, endpoints: impl Iterator<Item = &OwnEndpoint>) {
     let provider = R::PROVIDER;
     for own in endpoints {
+        if belongs_to_successor(registry, own).await {
+            continue;
+        }
         let service = &own.service;
         match registry.deregister(own).await {
             Ok(()) => tracing::info!(target: TARGET, provider, service, "the node is deregistered"),
@@ -139,7 +156,6 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::EndpointState;
     use crate::discover::outages;
     use crate::discover::own::tests::endpoints_of;
 

@@ -24,9 +24,9 @@ fn finding(outages: &[Arc<Outage>]) -> Option<Finding> {
     let text = if services.is_empty() {
         "fails, so callers may not find this node"
     } else if services.len() == outages.len() {
-        "fails, so calls use the last known nodes"
+        "fails, so clients learn of no changes"
     } else {
-        "fails, so calls use the last known nodes, and callers may not find this node"
+        "fails, so clients learn of no changes, and callers may not find this node"
     };
     let subject = format!("Service discovery through {}", oldest.provider);
     let finding = Finding::new("discovery", &subject, text, "config")

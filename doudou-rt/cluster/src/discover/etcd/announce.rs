@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::pin::pin;
 
 use tokio::sync::watch;
+use tokio::sync::watch::error::RecvError;
 use tokio::task::JoinSet;
 
 use super::{Etcd, EtcdError, Registration};
-use crate::Endpoint;
 use crate::discover::{Announce, OwnEndpoint};
+use crate::{Endpoint, EndpointState};
 
 const TARGET: &str = "doudou_rt::registry::discover::etcd::announce";
 
@@ -29,7 +30,13 @@ impl Announce for Etcd {
                     registration.registered().await;
                 }
                 replaced.clear();
-                own.changed().await
+                own.changed().await?;
+                // A successor may have the key already. Unlike a write, revoking the own lease
+                // can't harm it, so a draining node keeps its value until it withdraws.
+                if own.borrow().iter().any(|endpoint| endpoint.state == EndpointState::Draining) {
+                    std::future::pending::<()>().await;
+                }
+                Ok::<(), RecvError>(())
             };
             tokio::select! {
                 () = &mut stopping => break,
@@ -46,10 +53,13 @@ impl Announce for Etcd {
 }
 
 impl Etcd {
-    /// Registers an endpoint under each spelling of its name that the format distinguishes.
+    /// Registers an endpoint under its name in lower case, and also as written if the format
+    /// distinguishes that.
     fn register_own(&self, own: &OwnEndpoint) -> Vec<Registration> {
         let format = self.settings.format;
-        let names: BTreeSet<_> = own.spellings.iter().map(|name| format.spelling(name)).collect();
+        let mut names: BTreeSet<_> =
+            own.spellings.iter().map(|name| format.spelling(name)).collect();
+        names.insert(own.service.clone());
         // Several processes on a host may use the host name.
         let node = format!("{}-{}", own.node, own.port);
         let register = |service: &str| {

@@ -11,6 +11,8 @@ mod layers;
 mod log;
 #[cfg(all(feature = "client", feature = "otel"))]
 mod otel;
+#[cfg(feature = "client")]
+mod registries;
 mod registry;
 mod replaced_files;
 mod server;

@@ -4,6 +4,7 @@
 ACTIONLINT=1.7
 CARGO_DENY=0.19.0
 CONNECTOR_J=9.1.0
+CONSUL=1.7
 GO=1.24
 GRPCURL=1.9
 KUBERNETES=1.34
@@ -15,6 +16,7 @@ UV=0.9
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/doudou
 tools=$target/tools
 actionlint=$cache/actionlint-$ACTIONLINT
+consul=$cache/consul-$CONSUL
 deny=$cache/cargo-deny-$CARGO_DENY
 grpcurl=$cache/grpcurl-$GRPCURL
 kubernetes=$cache/kubernetes-$KUBERNETES

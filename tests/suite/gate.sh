@@ -31,7 +31,7 @@ part_mysql-orm() { on_servers orm --skip={batches::history,sqlite::,search_scrip
 part_mysql-sync() { sample migrations apply:: cases:: cli:: names:: spelling:: edits::{consent,order,saved}:: releases::third::; }
 
 part_http() {
-    local slow=(etcd:: decompression_bomb schema::deserialisation compat::{no_document,pathological} endless:: fuzzing::)
+    local slow=(etcd:: registries::real:: decompression_bomb schema::deserialisation compat::{no_document,pathological} endless:: fuzzing::)
     run_tests 'contract runtime' "${slow[@]/#/--skip=}"
 }
 

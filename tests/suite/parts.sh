@@ -64,6 +64,7 @@ download() {
     documents | typescript) install_tools validate ;;
     clients | import | schemathesis) install_tools "$1" ;;
     grpc) install_grpc_tools ;;
+    runtime) PATH=$consul/bin:$PATH type consul &>/dev/null || conda_install "$consul" "consul=$CONSUL" ;;
     tokens)
         install_tools provider
         install_tools mcp
@@ -108,7 +109,7 @@ part_defaults() {
 
 # A new test program runs here, unless another part names it.
 part_runtime() {
-    run_tests_except 'command conduit contract distributed grpc guide guides limits migrations orm processes projects'
+    PATH=$consul/bin:$PATH run_tests_except 'command conduit contract distributed grpc guide guides limits migrations orm processes projects'
 }
 
 part_contract() { run_tests 'contract limits'; }

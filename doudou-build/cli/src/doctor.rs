@@ -101,7 +101,12 @@ fn versions(workspace: &Workspace, package: &Package) -> Result<String> {
 
 fn settings(package: &Package) -> Result<String> {
     let config = package.settings()?;
-    let unknown = package.in_folder(doudou_rt::config::unknown_variables)?;
+    let mut unknown = package.in_folder(doudou_rt::config::unknown_variables)?;
+    // Only the running service knows the variables of that package.
+    if package.doudou_crates().any(|dependency| dependency.name == "doudou-registries") {
+        let prefixes = ["GDD_NACOS_", "GDD_CONSUL_"];
+        unknown.retain(|variable| !prefixes.iter().any(|prefix| variable.name.starts_with(prefix)));
+    }
     if !unknown.is_empty() {
         return Err(failure!("{}: {}", package.name, output::list(unknown)));
     }

@@ -25,6 +25,7 @@ pub(crate) const CRATES: &[(&str, &str)] = &[
     ("doudou-link", "doudou-build/link"),
     ("doudou-cluster", "doudou-rt/cluster"),
     ("doudou-db", "doudou-rt/db"),
+    ("doudou-registries", "doudou-rt/registries"),
 ];
 
 /// The keys of a git dependency that select a commit.

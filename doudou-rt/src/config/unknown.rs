@@ -6,12 +6,17 @@ use std::fmt;
 
 use doudou_text::dotenv::Files;
 
-use super::{Origin, Setting, VARIABLES, all_settings};
+use super::{Origin, Setting, VARIABLES, all_settings, own};
 
-/// Prefixes of the variables of go-doudou 2, and their replacements. The first match applies.
-const REPLACED: [(&str, &str); 14] = [
+/// Prefixes of the variables of go-doudou 2 and of other packages, with advice. The first match applies.
+const REPLACED: [(&str, &str); 16] = [
     ("GDD_REGISTER_HOST", "GDD_MEM_HOST"),
-    ("GDD_SERVICE_DISCOVERY_MODE", "GDD_MODE=micro for gossip, or GDD_ETCD_ENDPOINTS"),
+    (
+        "GDD_SERVICE_DISCOVERY_MODE",
+        "GDD_MODE=micro for gossip, or `Server::announce` for a registry",
+    ),
+    ("GDD_NACOS_SERVER_ADDR", "`Nacos::from_env` of the package doudou-registries, which reads it"),
+    ("GDD_CONSUL_ADDR", "`Consul::from_env` of the package doudou-registries, which reads it"),
     ("GDD_GRPC_PORT", "GDD_PORT, which also serves gRPC"),
     ("GDD_LOG_REQ_ENABLE", "GDD_ACCESS_LOG and GDD_LOG_BODIES"),
     ("GDD_RETRY_COUNT", "`retries` on the client's builder"),
@@ -55,6 +60,7 @@ impl fmt::Display for UnknownVariable {
 /// Returns the unknown `GDD_*` variables of the environment and the `.env` files, sorted by name.
 /// [`Server::run`](crate::Server::run) logs a warning for each.
 ///
+/// The variables of the [`Settings`](trait@crate::Settings) that the process has read are known too.
 /// A file that can't be read counts as empty.
 #[must_use]
 pub fn unknown_variables() -> Vec<UnknownVariable> {
@@ -79,14 +85,29 @@ fn misspelled(names: impl Iterator<Item = String>, known: &[Setting]) -> Vec<Unk
         let meant = unset().find(|it| strsim::osa_distance(&name.to_uppercase(), it.name) <= 1)?;
         Some(UnknownVariable { name, meant: Some(meant.name) })
     };
-    names.filter(|name| known.iter().all(|it| it.name != name)).filter_map(near).collect()
+    // `unknown` reports the names with the prefix.
+    let is_other = |name: &String| !has_prefix(name) && known.iter().all(|it| it.name != name);
+    names.filter(is_other).filter_map(near).collect()
+}
+
+fn has_prefix(name: &str) -> bool {
+    name.to_ascii_uppercase().starts_with("GDD_")
+}
+
+/// Returns the `GDD_*` variables of the runtime, and those of the settings that have been read.
+fn known_names() -> Vec<&'static str> {
+    let own =
+        own::settings().into_iter().map(|setting| setting.name).filter(|name| has_prefix(name));
+    VARIABLES.iter().map(|variable| variable.name).chain(own).collect()
 }
 
 fn unknown(names: impl Iterator<Item = String>) -> Vec<UnknownVariable> {
-    let is_known = |name: &str| VARIABLES.iter().any(|variable| variable.name == name);
-    let mut names: Vec<String> = names
-        .filter(|name| name.to_ascii_uppercase().starts_with("GDD_") && !is_known(name))
-        .collect();
+    let known = known_names();
+    // A secret may be given as the name of a file.
+    let own = own::settings();
+    let is_file = |name: &str| own.iter().any(|it| name.strip_suffix("_FILE") == Some(it.name));
+    let is_known = |name: &str| known.contains(&name) || is_file(name);
+    let mut names: Vec<String> = names.filter(|name| has_prefix(name) && !is_known(name)).collect();
     names.sort_unstable();
     names.dedup();
     names.into_iter().map(|name| UnknownVariable { meant: nearest(&name), name }).collect()
@@ -100,10 +121,9 @@ fn nearest(name: &str) -> Option<&'static str> {
     }
     let name = name.to_ascii_uppercase().replace("PWD", "PASS");
     let distance = |known: &&str| strsim::damerau_levenshtein(&name, known);
-    let known = || VARIABLES.iter().map(|variable| variable.name);
     let overlaps = |known: &&str| name.starts_with(known) || known.starts_with(&name);
     let is_close = |known: &&str| distance(known) * 3 <= known.len() - "GDD_".len();
-    known().filter(|it| overlaps(it) || is_close(it)).min_by_key(distance)
+    known_names().into_iter().filter(|it| overlaps(it) || is_close(it)).min_by_key(distance)
 }
 
 #[cfg(test)]

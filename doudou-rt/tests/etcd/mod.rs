@@ -4,7 +4,7 @@
 
 mod failover;
 mod go_doudou;
-mod process;
+pub(crate) mod process;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -29,7 +29,7 @@ const PATIENCE: Duration = Duration::from_secs(90);
 /// Long enough for keep-alives to arrive on an overloaded machine.
 const LEASE: Duration = Duration::from_secs(6);
 
-fn etcd(address: &impl ToString) -> Etcd {
+pub(crate) fn etcd(address: &impl ToString) -> Etcd {
     Etcd::new([address.to_string()]).unwrap().with_lease(LEASE)
 }
 

@@ -7,4 +7,4 @@ pub(crate) mod readiness;
 mod records;
 mod refusals;
 #[cfg(feature = "client")]
-mod rollouts;
+pub(crate) mod rollouts;

@@ -130,7 +130,8 @@ impl Package {
     }
 
     pub(crate) fn doudou_crates(&self) -> impl Iterator<Item = &Dependency> {
-        let names = ["doudou-rt", "doudou-build", "doudou-ddl", "doudou-ddl-codegen"];
+        let names =
+            ["doudou-rt", "doudou-build", "doudou-ddl", "doudou-ddl-codegen", "doudou-registries"];
         self.dependencies.iter().filter(move |dependency| names.contains(&&*dependency.name))
     }
 

@@ -4,4 +4,4 @@ mod encryption;
 mod joins;
 mod names;
 mod routes;
-mod system;
+pub(crate) mod system;

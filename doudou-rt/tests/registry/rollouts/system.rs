@@ -20,7 +20,7 @@ use crate::registry::node::{self, Node, PATIENCE};
 
 /// Answers with its node's name. Only the next release has `POST /discount`.
 #[derive(Clone)]
-pub(super) struct Stock<const IS_NEXT: bool>(pub(super) &'static str);
+pub(crate) struct Stock<const IS_NEXT: bool>(pub(crate) &'static str);
 
 impl<const IS_NEXT: bool> Stock<IS_NEXT> {
     const ROUTES: &[Route] = {
@@ -49,7 +49,7 @@ impl<const IS_NEXT: bool> Service for Stock<IS_NEXT> {
 
 /// Has the routes of the next stock, and passes each call on to a stock node.
 #[derive(Clone)]
-pub(super) struct Orders(pub(super) Client);
+pub(crate) struct Orders(pub(crate) Client);
 
 impl Service for Orders {
     fn descriptions() -> impl Iterator<Item = Description> {
@@ -68,32 +68,32 @@ impl Service for Orders {
     }
 }
 
-pub(super) async fn call(client: &Client, path: &str) -> Result<String, ClientError<Error>> {
+pub(crate) async fn call(client: &Client, path: &str) -> Result<String, ClientError<Error>> {
     let method = if path == "/price" { Method::GET } else { Method::POST };
     client.request(method).literal(path).send().await
 }
 
 /// Calls a node directly.
-pub(super) async fn call_node(node: &Node, path: &str) -> Result<String, ClientError<Error>> {
+pub(crate) async fn call_node(node: &Node, path: &str) -> Result<String, ClientError<Error>> {
     call(&Client::new(&format!("http://{}", node.address)).unwrap(), path).await
 }
 
 /// Returns settings with the management pages.
-pub(super) fn config(name: &str, seeds: &[SocketAddr]) -> Config {
+pub(crate) fn config(name: &str, seeds: &[SocketAddr]) -> Config {
     Config { manage_enable: true, ..node::config(name, seeds) }
 }
 
-pub(super) async fn start_stock(label: &'static str, config: Config) -> Node {
+pub(crate) async fn start_stock(label: &'static str, config: Config) -> Node {
     Node::run(Server::new(Stock::<false>(label)), config).await
 }
 
-pub(super) async fn start_orders(config: Config) -> Node {
+pub(crate) async fn start_orders(config: Config) -> Node {
     let registry = Registry::new();
     let stock = Client::discover("Stock", registry.clone()).unwrap();
     Node::run_with(Server::new(Orders(stock)), config, registry).await
 }
 
-pub(super) async fn until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
+pub(crate) async fn until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
     let wait = async {
         while !condition().await {
             sleep(Duration::from_millis(20)).await;
@@ -103,24 +103,24 @@ pub(super) async fn until(what: &str, mut condition: impl AsyncFnMut() -> bool) 
 }
 
 /// Returns the body of a management page, whatever its status.
-pub(super) async fn page(node: &Node, name: &str) -> String {
+pub(crate) async fn page(node: &Node, name: &str) -> String {
     let response = node::get(node.address, &format!("/go-doudou/{name}")).await.unwrap();
     response.split_once("\r\n\r\n").unwrap().1.to_owned()
 }
 
-pub(super) async fn is_ready(node: &Node) -> bool {
+pub(crate) async fn is_ready(node: &Node) -> bool {
     page(node, "health/ready").await.contains(r#""state":"ready""#)
 }
 
 /// Returns the findings of the overview in order, without the note that nothing is recorded.
-pub(super) async fn findings(node: &Node) -> Vec<Value> {
+pub(crate) async fn findings(node: &Node) -> Vec<Value> {
     let status: Value = serde_json::from_str(&page(node, "status.json").await).unwrap();
     let all = status["findings"].as_array().unwrap().iter();
     all.filter(|finding| finding["kind"] != "unrecorded").cloned().collect()
 }
 
 /// Waits until the overview begins with a finding of this kind, and returns them all.
-pub(super) async fn findings_from(node: &Node, kind: &str) -> Vec<Value> {
+pub(crate) async fn findings_from(node: &Node, kind: &str) -> Vec<Value> {
     let mut found = Vec::new();
     until(kind, async || {
         found = findings(node).await;
@@ -131,13 +131,13 @@ pub(super) async fn findings_from(node: &Node, kind: &str) -> Vec<Value> {
 }
 
 /// Calls that go on until one fails.
-pub(super) struct Traffic {
+pub(crate) struct Traffic {
     calls: Arc<AtomicUsize>,
     task: JoinHandle<ClientError<Error>>,
 }
 
 impl Traffic {
-    pub(super) fn start(client: Client, path: &'static str) -> Self {
+    pub(crate) fn start(client: Client, path: &'static str) -> Self {
         let calls = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&calls);
         let task = tokio::spawn(async move {
@@ -153,12 +153,12 @@ impl Traffic {
     }
 
     /// Starts calls of the stock, as a node makes them.
-    pub(super) fn from(caller: &Node, path: &'static str) -> Self {
+    pub(crate) fn from(caller: &Node, path: &'static str) -> Self {
         Self::start(Client::discover("Stock", caller.registry.clone()).unwrap(), path)
     }
 
     /// Waits for 30 more calls, and asserts that none has failed so far.
-    pub(super) async fn assert_flows(&mut self) {
+    pub(crate) async fn assert_flows(&mut self) {
         let goal = self.calls.load(Relaxed) + 30;
         tokio::select! {
             biased;

@@ -1,0 +1,131 @@
+//! Lists the instances of a service in Nacos.
+
+use std::time::Duration;
+
+use doudou_rt::BoxError;
+use doudou_rt::registry::Endpoint;
+use doudou_rt::registry::discover::{InvalidEndpoint, OwnEndpoint, Resolve, Resolved};
+use serde::Deserialize;
+
+use super::api::{Api, PROVIDER};
+use super::server::{Operation, Parameters};
+use crate::metadata::Metadata;
+
+/// The HTTP API has no long poll for instances.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Instance {
+    ip: String,
+    /// Nacos accepts any number.
+    port: i64,
+    weight: f64,
+    healthy: bool,
+    enabled: bool,
+    cluster_name: String,
+    metadata: Option<Metadata>,
+}
+
+struct Listing {
+    instances: Vec<Instance>,
+    origin: Origin,
+}
+
+/// Facts about a listing by which the next one is judged.
+#[derive(Default)]
+pub(super) struct Origin {
+    /// The index of the server that answered.
+    server: Option<usize>,
+    /// The parameters that select one of the instances.
+    sample: Option<Parameters>,
+}
+
+impl Resolve for Api {
+    const PROVIDER: &'static str = PROVIDER;
+    // Each request has its own timeout, and a query may need one for each server.
+    const TIMEOUT: Duration = Duration::MAX;
+    type State = Origin;
+
+    async fn resolve(&self, service: &str, previous: &mut Origin) -> Result<Resolved, BoxError> {
+        let mut listing = self.list(service).await?;
+        let mut may_be_incomplete = listing.instances.is_empty();
+        // The list omits disabled instances. If a missing one still exists, nothing was lost.
+        if may_be_incomplete && self.has_sample(previous).await {
+            // Or it was lost, and is the first to have registered again.
+            listing = self.list(service).await?;
+            may_be_incomplete = !listing.instances.is_empty();
+        }
+        // Another server may not know yet what the last one knew.
+        may_be_incomplete |= listing.origin.server != previous.server;
+        *previous = listing.origin;
+
+        let enabled: Vec<_> = listing.instances.into_iter().filter(|it| it.enabled).collect();
+        // Nacos has weights from 0.01, but an endpoint's is a whole number.
+        let has_fractions = enabled.iter().any(|instance| instance.weight.fract() != 0.0);
+        let scale = if has_fractions { 100.0 } else { 1.0 };
+        let mut resolved: Resolved =
+            enabled.into_iter().map(|it| it.into_endpoint(scale)).collect();
+        resolved.may_be_incomplete = may_be_incomplete;
+        resolved.pause = Some(POLL_INTERVAL);
+        Ok(resolved)
+    }
+}
+
+impl Api {
+    /// Returns the metadata with which Nacos lists the address of this server.
+    pub(super) async fn listed_metadata(&self, own: &OwnEndpoint) -> Option<Metadata> {
+        let listing = self.list(own.spellings.first()?).await.ok()?;
+        let is_own =
+            |it: &Instance| it.ip.trim_matches(['[', ']']) == own.host && it.port() == own.port;
+        listing.instances.into_iter().find(is_own)?.metadata
+    }
+
+    async fn list(&self, service: &str) -> Result<Listing, BoxError> {
+        #[derive(Deserialize)]
+        struct Body {
+            /// v1 has `hosts`, and v3 has `data`.
+            #[serde(alias = "data")]
+            hosts: Vec<Instance>,
+        }
+
+        let name = self.naming.apply(service);
+        let mut query = self.service_query(&name);
+        // This is an empty list of clusters, which selects all. Without it, or with an empty value,
+        // the v3 of Nacos 3.0 lists only the cluster `DEFAULT`.
+        query.push(("clusterName", ",".to_owned()));
+        let reply = self.send(Operation::List, &query).await?;
+        let Ok(Body { hosts }) = serde_json::from_slice(&reply.body) else {
+            return Err(self.not_understood(&reply));
+        };
+        let sample =
+            hosts.first().map(|it| self.instance_query(&name, &it.cluster_name, &it.ip, it.port()));
+        Ok(Listing { instances: hosts, origin: Origin { server: Some(reply.server), sample } })
+    }
+
+    /// Whether Nacos confirms that an instance of an earlier listing exists. Version 3 tells that
+    /// only to a user with write permission.
+    async fn has_sample(&self, origin: &Origin) -> bool {
+        let Origin { server: Some(server), sample: Some(sample) } = origin else { return false };
+        self.servers[*server].send(Operation::Describe, sample).await.is_ok()
+    }
+}
+
+impl Instance {
+    /// Returns 0 for a number that is no port.
+    fn port(&self) -> u16 {
+        self.port.try_into().unwrap_or_default()
+    }
+
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "`as` saturates")]
+    fn into_endpoint(self, weight_scale: f64) -> Result<Endpoint, InvalidEndpoint> {
+        let port = self.port();
+        let mut endpoint =
+            self.metadata.unwrap_or_default().endpoint(&self.ip, port, self.healthy)?;
+        endpoint.weight = (self.weight * weight_scale).round() as u32;
+        if endpoint.zone.is_empty() {
+            endpoint.zone = self.cluster_name.into();
+        }
+        Ok(endpoint)
+    }
+}

@@ -1,0 +1,339 @@
+//! An imitation of Nacos, for what a real one can't be made to do, and for machines without one.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use axum::extract::State;
+use axum::http::{HeaderMap, Method, StatusCode, Uri};
+use doudou_cluster::discover::outages;
+use doudou_registries::Nacos;
+use doudou_rt::Server;
+use doudou_rt::client::Client;
+use doudou_rt::registry::discover::first_of;
+use doudou_rt::registry::{Discover, Endpoint, EndpointState, StaticList};
+use doudou_test_support::ran_with_variables;
+use serde_json::{Value, json};
+use tracing::Level;
+
+use super::{alone, listed};
+use crate::log::Log;
+use crate::registry::node::{Node, Ping};
+use crate::registry::rollouts::system::*;
+
+#[derive(Clone, Copy, Default, PartialEq)]
+enum Version {
+    #[default]
+    Two,
+    /// It has v1 but for the description of an instance. A write of v3 isn't replicated.
+    ThreeZero,
+    /// It has no v1.
+    ThreeTwo,
+}
+
+#[derive(Default)]
+struct Script {
+    version: Version,
+    /// Each has its service in `serviceName`.
+    instances: Vec<Value>,
+    /// The token that requests need, if any.
+    token: Option<&'static str>,
+    /// Answers every request but a login with a page that repeats it.
+    is_broken: bool,
+    refuses_login: bool,
+    login_time: Duration,
+    logins: usize,
+    writes_of_v3: usize,
+}
+
+struct Imitation {
+    address: String,
+    script: Arc<Mutex<Script>>,
+    _server: Node,
+}
+
+impl Imitation {
+    async fn start(script: Script) -> Self {
+        let script = Arc::new(Mutex::new(script));
+        let router = axum::Router::new().fallback(respond).with_state(script.clone());
+        let server = Node::run(Server::new(Ping).fallback(router), alone("nacos")).await;
+        Self { address: server.address.to_string(), script, _server: server }
+    }
+
+    fn script(&self) -> MutexGuard<'_, Script> {
+        self.script.lock().unwrap()
+    }
+
+    fn provider(&self) -> Nacos {
+        provider(&self.address)
+    }
+}
+
+fn provider(addresses: &str) -> Nacos {
+    let login = [("GDD_NACOS_USERNAME", "app"), ("GDD_NACOS_PASSWORD", "hunter2")];
+    Nacos::from_values([("GDD_NACOS_SERVER_ADDR", addresses)].into_iter().chain(login)).unwrap()
+}
+
+async fn respond(
+    State(script): State<Arc<Mutex<Script>>>,
+    method: Method,
+    uri: Uri,
+    headers: HeaderMap,
+    body: String,
+) -> (StatusCode, String) {
+    if uri.path().ends_with("/login") {
+        let time = script.lock().unwrap().login_time;
+        tokio::time::sleep(time).await;
+    }
+    let mut script = script.lock().unwrap();
+    let (api, path) = uri.path().strip_prefix("/nacos/").unwrap().split_at(2);
+    let is_v1 = api == "v1";
+    let is_description = method == Method::GET && path.ends_with("/instance");
+    let has_route = match script.version {
+        Version::Two => is_v1,
+        Version::ThreeZero => !(is_v1 && is_description),
+        Version::ThreeTwo => !is_v1,
+    };
+    if !has_route {
+        return (StatusCode::NOT_FOUND, String::new());
+    }
+    if !is_v1 && method != Method::GET {
+        script.writes_of_v3 += 1;
+    }
+    let bearer = headers.get("authorization").map(|value| value.to_str().unwrap());
+    let echo = format!("{bearer:?} {body}");
+    if path.ends_with("/login") {
+        script.logins += 1;
+        if script.refuses_login {
+            return (StatusCode::FORBIDDEN, echo);
+        }
+        return (StatusCode::OK, json!({ "accessToken": script.token }).to_string());
+    }
+    if script.token.is_some_and(|token| bearer != Some(&format!("Bearer {token}"))) {
+        return (StatusCode::FORBIDDEN, String::new());
+    }
+    if script.is_broken {
+        return (StatusCode::BAD_GATEWAY, echo);
+    }
+    let query = form_urlencoded::parse(uri.query().unwrap().as_bytes()).into_owned().collect();
+    script.apply(is_v1, &method, path, &query)
+}
+
+impl Script {
+    fn apply(
+        &mut self,
+        is_v1: bool,
+        method: &Method,
+        path: &str,
+        query: &HashMap<String, String>,
+    ) -> (StatusCode, String) {
+        let service = &query["serviceName"];
+        if path.ends_with("/list") {
+            let is_listed = |it: &&Value| it["serviceName"] == *service && it["enabled"] == true;
+            let hosts: Vec<_> = self.instances.iter().filter(is_listed).collect();
+            let body =
+                if is_v1 { json!({ "hosts": hosts }) } else { json!({ "code": 0, "data": hosts }) };
+            return (StatusCode::OK, body.to_string());
+        }
+        let port: u16 = query["port"].parse().unwrap();
+        let is_meant = |it: &Value| it["serviceName"] == *service && it["port"] == port;
+        let exists = self.instances.iter().any(is_meant);
+        if method == Method::GET {
+            return (if exists { StatusCode::OK } else { StatusCode::NOT_FOUND }, String::new());
+        }
+        if query.contains_key("heartBeat") {
+            let (known, unknown) = if is_v1 { (10200, 20404) } else { (0, 21003) };
+            return (
+                StatusCode::OK,
+                json!({ "code": if exists { known } else { unknown } }).to_string(),
+            );
+        }
+        self.instances.retain(|it| !is_meant(it));
+        if method == Method::POST {
+            let mut own = instance(service, port);
+            own["ip"] = query["ip"].clone().into();
+            own["healthy"] = (query["healthy"] == "true").into();
+            own["metadata"] = serde_json::from_str(&query["metadata"]).unwrap();
+            self.instances.push(own);
+        }
+        (StatusCode::OK, if is_v1 { "ok" } else { r#"{"code":0,"data":"ok"}"# }.to_owned())
+    }
+}
+
+fn instance(service: &str, port: u16) -> Value {
+    json!({
+        "serviceName": service, "ip": "127.0.0.1", "port": port, "weight": 1.0, "healthy": true,
+        "enabled": true, "clusterName": "DEFAULT", "metadata": {},
+    })
+}
+
+#[tokio::test]
+async fn a_server_stays_listed_through_an_upgrade_of_nacos_and_a_new_token() {
+    let nacos = Imitation::start(Script { token: Some("first"), ..Script::default() }).await;
+    let provider = nacos.provider();
+    let server = Server::new(Stock::<false>("stock")).announce(provider.clone());
+    let stock = Node::run(server, alone("stock")).await;
+    let mut endpoints = provider.watch("Stock");
+    listed(&mut endpoints, |all| all.len() == 1).await;
+    let mut traffic = Traffic::start(Client::discover("Stock", provider).unwrap(), "/price");
+    traffic.assert_flows().await;
+    assert_eq!(nacos.script().logins, 1);
+
+    *nacos.script() =
+        Script { version: Version::ThreeTwo, token: Some("second"), ..Script::default() };
+    until("the server is back", async || nacos.script().instances.len() == 1).await;
+    listed(&mut endpoints, |all| all[0].state == EndpointState::Alive).await;
+    traffic.assert_flows().await;
+
+    drop(traffic);
+    stock.stop().await;
+    assert_eq!(nacos.script().instances, [(); 0].map(Value::from));
+}
+
+#[tokio::test]
+async fn foreign_instances_keep_their_weights_and_a_broken_one_is_skipped() {
+    let with = |port, field: &str, value: Value| {
+        let mut changed = instance("orderService_rest", port);
+        changed[field] = value;
+        changed
+    };
+    let instances = vec![
+        with(1, "weight", 0.25.into()),
+        with(
+            2,
+            "metadata",
+            json!({ "secure": "true", "rootPath": "/api/", "zone": "z", "a": null }),
+        ),
+        with(3, "healthy", false.into()),
+        with(4, "ip", "a/b".into()),
+        with(5, "port", (-1).into()),
+    ];
+    let nacos = Imitation::start(Script { instances, ..Script::default() }).await;
+    let fallback = StaticList::new(["http://unused"]).unwrap();
+    let mut endpoints = first_of(nacos.provider(), fallback).watch("orderService");
+    let found = listed(&mut endpoints, |all| all.len() > 1).await;
+    let found: Vec<_> =
+        found.iter().map(|it| (&*it.base_url, it.weight, &*it.zone, it.state)).collect();
+    assert_eq!(
+        found,
+        [
+            ("http://127.0.0.1:1", 25, "DEFAULT", EndpointState::Alive),
+            ("http://127.0.0.1:3", 100, "DEFAULT", EndpointState::Unready),
+            ("https://127.0.0.1:2/api", 100, "z", EndpointState::Alive),
+        ]
+    );
+}
+
+#[tokio::test]
+async fn the_last_instance_goes_at_once_if_it_is_disabled_but_not_if_it_is_lost() {
+    let instances = vec![instance("disabled_rest", 1), instance("lost_rest", 2)];
+    let nacos = Imitation::start(Script { instances, ..Script::default() }).await;
+    let [mut disabled, mut lost] = ["disabled", "lost"].map(|name| nacos.provider().watch(name));
+    listed(&mut disabled, |all| all.len() == 1).await;
+    listed(&mut lost, |all| all.len() == 1).await;
+    nacos.script().instances[0]["enabled"] = false.into();
+    nacos.script().instances.pop();
+    let has_changed = |all: &[Endpoint]| all.iter().all(|it| it.state != EndpointState::Alive);
+    assert_eq!(listed(&mut disabled, has_changed).await, []);
+    assert_eq!(listed(&mut lost, has_changed).await[0].state, EndpointState::Suspect);
+}
+
+#[tokio::test]
+async fn nacos_three_gets_its_writes_through_v1_while_it_has_that() {
+    let instances = vec![instance("disabled_rest", 1)];
+    let nacos =
+        Imitation::start(Script { version: Version::ThreeZero, instances, ..Script::default() })
+            .await;
+    let provider = nacos.provider();
+    let mut disabled = provider.watch("disabled");
+    listed(&mut disabled, |all| all.len() == 1).await;
+    // Only v3 can tell that it is disabled.
+    nacos.script().instances[0]["enabled"] = false.into();
+    assert_eq!(
+        listed(&mut disabled, |all| all.iter().all(|it| it.state != EndpointState::Alive)).await,
+        []
+    );
+
+    let _ping = Node::run(Server::new(Ping).announce(provider), alone("ping")).await;
+    until("the server is listed", async || nacos.script().instances.len() == 2).await;
+    assert_eq!(nacos.script().writes_of_v3, 0);
+}
+
+#[tokio::test]
+async fn a_login_may_take_longer_than_other_requests() {
+    let script =
+        Script { token: Some("t"), login_time: Duration::from_secs(4), ..Script::default() };
+    let nacos = Imitation::start(script).await;
+    listed(&mut nacos.provider().watch("stock"), <[_]>::is_empty).await;
+}
+
+#[tokio::test]
+async fn a_refused_login_is_not_repeated_for_each_request() {
+    let nacos =
+        Imitation::start(Script { token: Some("t"), refuses_login: true, ..Script::default() })
+            .await;
+    let provider = nacos.provider();
+    let services: Vec<_> = (0..20).map(|number| format!("refused-{number}")).collect();
+    let _endpoints: Vec<_> = services.iter().map(|service| provider.watch(service)).collect();
+    let has_failed =
+        |service: &String| outages().iter().any(|it| it.service.as_ref() == Some(service));
+    until("each query has failed", async || services.iter().all(has_failed)).await;
+    assert!(nacos.script().logins < services.len() / 2);
+}
+
+#[tokio::test]
+async fn a_node_that_the_next_server_does_not_know_yet_gets_a_grace_period() {
+    let with_ports = |ports: &[u16]| Script {
+        instances: ports.iter().map(|port| instance("stock_rest", *port)).collect(),
+        ..Script::default()
+    };
+    let first = Imitation::start(with_ports(&[1, 2])).await;
+    let second = Imitation::start(with_ports(&[1, 3])).await;
+    let mut endpoints = provider(&format!("{},{}", first.address, second.address)).watch("stock");
+    listed(&mut endpoints, |all| all.len() == 2).await;
+    first.script().is_broken = true;
+    let found =
+        listed(&mut endpoints, |all| all.iter().any(|it| it.base_url.ends_with(":3"))).await;
+    let states: Vec<_> = found.iter().map(|endpoint| endpoint.state).collect();
+    assert_eq!(states, [EndpointState::Alive, EndpointState::Suspect, EndpointState::Alive]);
+}
+
+#[tokio::test]
+async fn no_password_or_token_reaches_a_log_a_page_or_an_error() {
+    if ran_with_variables(&[
+        ("GDD_NACOS_SERVER_ADDR", "unused.invalid"),
+        ("GDD_NACOS_USERNAME", "app"),
+        ("GDD_NACOS_PASSWORD", "hunter2"),
+    ]) {
+        return;
+    }
+    // This puts the variables on the page of the settings.
+    Nacos::from_env().unwrap();
+    let log = Log::collect(Level::TRACE);
+    let script = Script {
+        token: Some("t0ken-t0ken"),
+        refuses_login: true,
+        is_broken: true,
+        ..Script::default()
+    };
+    let nacos = Imitation::start(script).await;
+    let stock = Client::builder("Stock").discover(nacos.provider());
+    let stock = stock.timeout(Duration::from_millis(200)).build().unwrap();
+    let orders =
+        Node::run(Server::new(Orders(stock)).announce(nacos.provider()), alone("orders")).await;
+    let mut shown = String::new();
+    for cause in ["the login of `app` failed", "502"] {
+        until(cause, async || page(&orders, "status.json").await.contains(cause)).await;
+        let error = async || call_node(&orders, "/price").await.unwrap_err().to_string();
+        until(cause, async || error().await.contains(cause)).await;
+        shown += &error().await;
+        for name in ["", "status.json", "config", "prometheus"] {
+            shown += &page(&orders, name).await;
+        }
+        nacos.script().refuses_login = false;
+    }
+    assert_eq!(findings(&orders).await[0]["subject"], "Service discovery through nacos");
+    shown += &log.text();
+    assert!(shown.contains("GDD_NACOS_SERVER_ADDR") && shown.contains("the registration failed"));
+    assert!(!shown.contains("hunter2") && !shown.contains("t0ken"), "{shown}");
+}

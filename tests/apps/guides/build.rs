@@ -1,7 +1,8 @@
 fn main() {
     for service in [
         "svc", "accounts", "apps", "billing", "catalog", "checkout", "chores", "covers", "desk",
-        "greeter", "orders", "quotes", "reports", "sales", "shelves", "stock", "visits", "wishes",
+        "greeter", "offers", "orders", "quotes", "reports", "sales", "shelves", "stock", "visits",
+        "wishes",
     ] {
         doudou_build::compile(format!("{service}.rs"));
     }

@@ -14,6 +14,7 @@ pub mod domain;
 #[cfg(test)]
 mod excerpts;
 pub mod greeter;
+pub mod offers;
 pub mod orders;
 pub mod quotes;
 pub mod reports;

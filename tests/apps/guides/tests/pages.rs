@@ -30,7 +30,8 @@ const PAGES: [&str; 17] = [
 
 /// Returns the pages that show files of this package.
 pub(crate) fn pages_with_files() -> impl Iterator<Item = &'static str> {
-    PAGES.into_iter().chain(["docs/guides/tenants.md", "docs/guides/webhooks.md"])
+    let others = ["docs/guides/registries.md", "docs/guides/tenants.md", "docs/guides/webhooks.md"];
+    PAGES.into_iter().chain(others)
 }
 
 /// Returns whether a block begins with a comment that names its file.

@@ -104,9 +104,11 @@ fn both_readmes_have_the_same_code_and_links() {
 }
 
 #[test]
-fn the_chinese_tutorial_has_the_code_of_the_english_one() {
-    for name in ["first-service", "reviews", "login", "deploy"] {
-        let pages = ["", "_zh"].map(|suffix| read(format!("docs/tutorial/{name}{suffix}.md")));
+fn the_chinese_pages_have_the_code_of_the_english_ones() {
+    let tutorial =
+        ["first-service", "reviews", "login", "deploy"].map(|name| format!("tutorial/{name}"));
+    for name in tutorial.into_iter().chain(["guides/registries".to_owned()]) {
+        let pages = ["", "_zh"].map(|suffix| read(format!("docs/{name}{suffix}.md")));
         let [english, chinese] = pages.each_ref().map(|page| page.split("```").skip(1).step_by(2));
         assert_eq!(Vec::from_iter(english), Vec::from_iter(chinese), "{name}");
     }

@@ -1,1 +1,3 @@
 //! Excerpts from the pages on running services.
+
+mod registries;

@@ -10,8 +10,8 @@ use super::{Handle, Server};
 use crate::registry::{Announce, Registry};
 use crate::service::BoxFuture;
 
-/// Time for which a stopping server is listed as draining. Clients that poll learn of it meanwhile,
-/// and of the server that replaces it.
+/// Time for which a stopping server keeps its entry. Clients learn meanwhile that it is draining, and
+/// of the server that replaces it.
 const NOTICE_TIME: Duration = Duration::from_secs(2);
 
 /// Maximum time for that notice and the deregistration together.
@@ -33,8 +33,9 @@ impl<S> Server<S> {
     /// `GDD_MEM_ZONE` also apply with `GDD_MODE=mono`.
     ///
     /// The entry follows the [readiness checks](Self::ready_check). Startup doesn't wait for the
-    /// registry. At shutdown, the server is draining for 2 s, and then deregisters, which may take
-    /// 2 s more. It accepts requests until `GDD_MEM_DRAIN` after that.
+    /// registry. At shutdown, the server keeps its entry for 2 s, so that callers can find its
+    /// replacement; Nacos and Consul list it as unhealthy meanwhile. It then deregisters, which may
+    /// take 2 s more, and accepts requests until `GDD_MEM_DRAIN` after that.
     #[must_use]
     #[doc(alias("Nacos", "Consul", "service registration"))]
     pub fn announce(mut self, registry: impl Announce) -> Self {

@@ -94,6 +94,11 @@ impl<R: Register> Announce for R {
     }
 }
 
+/// Returns the name for messages. In some registries, callers must use this spelling.
+fn written_name(own: &OwnEndpoint) -> &str {
+    own.spellings.first().unwrap_or(&own.service)
+}
+
 fn is_same_entry(old: &OwnEndpoint, new: &OwnEndpoint) -> bool {
     old.service == new.service && old.host == new.host && old.port == new.port
 }
@@ -116,7 +121,7 @@ async fn register_all(
         let result =
             if is_renewal { registry.renew(own).await } else { registry.register(own).await };
         if let Err(error) = result {
-            first_error.get_or_insert_with(|| format!("{}: {error}", own.service));
+            first_error.get_or_insert_with(|| format!("{}: {error}", written_name(own)));
         }
     }
     first_error.map_or(Ok(()), Err)
@@ -128,7 +133,7 @@ async fn deregister_all<R: Register>(registry: &R, endpoints: impl Iterator<Item
         if belongs_to_successor(registry, own).await {
             continue;
         }
-        let service = &own.service;
+        let service = written_name(own);
         match registry.deregister(own).await {
             Ok(()) => tracing::info!(target: TARGET, provider, service, "the node is deregistered"),
             Err(error) => {
@@ -143,7 +148,9 @@ async fn deregister_all<R: Register>(registry: &R, endpoints: impl Iterator<Item
 }
 
 fn log_registered(provider: &str, endpoints: &[OwnEndpoint]) {
-    for OwnEndpoint { service, host, port, .. } in endpoints {
+    for own in endpoints {
+        let OwnEndpoint { host, port, .. } = own;
+        let service = written_name(own);
         tracing::info!(target: TARGET, provider, service, host, port, "the node is registered");
     }
 }
@@ -232,7 +239,7 @@ mod tests {
         let _own = recorder.start(endpoints_of(""));
         let both = ["register ordersvc 10.0.0.7 Alive", "register usersvc 10.0.0.7 Alive"];
         assert_eq!(recorder.requests_within(1).await, both);
-        assert_eq!(cause().unwrap(), "ordersvc: refused by the recorder");
+        assert_eq!(cause().unwrap(), "Ordersvc: refused by the recorder");
 
         *recorder.refused.lock().unwrap() = None;
         assert_eq!(recorder.requests_within(500).await, both);

@@ -73,11 +73,15 @@ impl Resolve for Api {
 }
 
 impl Api {
-    /// Returns the metadata with which Nacos lists the address of this server.
+    /// Returns the metadata with which Nacos lists the address of this server. The list lags about half
+    /// a second behind a registration.
     pub(super) async fn listed_metadata(&self, own: &OwnEndpoint) -> Option<Metadata> {
         let listing = self.list(own.spellings.first()?).await.ok()?;
-        let is_own =
-            |it: &Instance| it.ip.trim_matches(['[', ']']) == own.host && it.port() == own.port;
+        let is_own = |instance: &Instance| {
+            instance.ip.trim_matches(['[', ']']) == own.host
+                && instance.port() == own.port
+                && instance.cluster_name == self.cluster
+        };
         listing.instances.into_iter().find(is_own)?.metadata
     }
 

@@ -1,4 +1,5 @@
-//! The metadata of an instance. The keys are those of go-doudou and Spring Cloud where these have one.
+//! The metadata of an instance. The keys are those of go-doudou and Spring Cloud where these have
+//! one.
 
 use std::collections::BTreeMap;
 

@@ -8,7 +8,8 @@ use doudou_text::dotenv::Files;
 
 use super::{Origin, Setting, VARIABLES, all_settings, own};
 
-/// Prefixes of the variables of go-doudou 2 and of other packages, with advice. The first match applies.
+/// Prefixes of the variables of go-doudou 2 and of other packages, with advice. The first match
+/// applies.
 const REPLACED: [(&str, &str); 16] = [
     ("GDD_REGISTER_HOST", "GDD_MEM_HOST"),
     (
@@ -60,8 +61,8 @@ impl fmt::Display for UnknownVariable {
 /// Returns the unknown `GDD_*` variables of the environment and the `.env` files, sorted by name.
 /// [`Server::run`](crate::Server::run) logs a warning for each.
 ///
-/// The variables of the [`Settings`](trait@crate::Settings) that the process has read are known too.
-/// A file that can't be read counts as empty.
+/// The variables of the [`Settings`](trait@crate::Settings) that the process has read are known
+/// too. A file that can't be read counts as empty.
 #[must_use]
 pub fn unknown_variables() -> Vec<UnknownVariable> {
     unknown(set_names())

@@ -15,8 +15,8 @@ use crate::config::{Config, Secret};
 /// endpoint](Self::register) there.
 ///
 /// Suits fleets that are too large for gossip or use several languages. Each node holds the key
-/// `/doudou/<lower-case service>/<node name>` under a lease. A server's node name is `GDD_MEM_NAME` or
-/// the host's name, followed by its port. The value is JSON:
+/// `/doudou/<lower-case service>/<node name>` under a lease. A server's node name is `GDD_MEM_NAME`
+/// or the host's name, followed by its port. The value is JSON:
 ///
 /// ```json
 /// { "host": "10.0.0.7", "port": 6060, "https": false, "root_path": "/api",

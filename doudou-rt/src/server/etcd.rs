@@ -7,8 +7,8 @@ use super::registration::{follow_checks, has_started};
 use crate::registry::{Etcd, EtcdError, Registry};
 
 impl Etcd {
-    /// Registers a server as [`Server::announce`](crate::Server::announce) does, but withdraws it as
-    /// soon as the shutdown begins, which doesn't wait for etcd. Pass the same `registry` as to
+    /// Registers a server as [`Server::announce`](crate::Server::announce) does, but withdraws it
+    /// as soon as the shutdown begins, which doesn't wait for etcd. Pass the same `registry` as to
     /// [`Server::registry`](crate::Server::registry).
     ///
     /// Await the returned task to complete the withdrawal before exiting. Set `GDD_SHUTDOWN_DELAY`

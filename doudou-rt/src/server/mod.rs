@@ -527,8 +527,8 @@ impl<S> Server<S> {
     /// password, so results are cached for one second. Only callers with access to the other
     /// management pages see the error text. It is logged when a check starts failing.
     ///
-    /// A server that is announced by gossip or in a registry runs the checks every second. While one fails,
-    /// clients call it only as a last resort.
+    /// A server that is announced by gossip or in a registry runs the checks every second. While
+    /// one fails, clients call it only as a last resort.
     ///
     /// Checks do not run during shutdown, when readiness always fails.
     ///

@@ -10,8 +10,8 @@ use super::{Handle, Server};
 use crate::registry::{Announce, Registry};
 use crate::service::BoxFuture;
 
-/// Time for which a stopping server keeps its entry. Clients learn meanwhile that it is draining, and
-/// of the server that replaces it.
+/// Time for which a stopping server keeps its entry. Clients learn meanwhile that it is draining,
+/// and of the server that replaces it.
 const NOTICE_TIME: Duration = Duration::from_secs(2);
 
 /// Maximum time for that notice and the deregistration together.
@@ -94,7 +94,8 @@ impl Registrations {
         Self(tasks)
     }
 
-    /// Waits until the server has left its registries, if it has any, and then for the time `drain`.
+    /// Waits until the server has left its registries, if it has any, and then for the time
+    /// `drain`.
     pub(super) async fn leave(mut self, drain: Duration) {
         if self.0.is_empty() {
             return;

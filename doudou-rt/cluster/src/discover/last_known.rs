@@ -22,7 +22,8 @@ impl LastKnown {
         Self { grace, nodes: BTreeMap::new(), suspects: BTreeMap::new() }
     }
 
-    /// Takes a list that may be incomplete. A missing node becomes a suspect, unless it was draining.
+    /// Takes a list that may be incomplete. A missing node becomes a suspect, unless it was
+    /// draining.
     pub(super) fn replace(&mut self, nodes: BTreeMap<String, Endpoint>, now: Instant) {
         for (key, endpoint) in std::mem::take(&mut self.nodes) {
             if endpoint.state != EndpointState::Draining {

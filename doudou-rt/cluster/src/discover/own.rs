@@ -16,9 +16,10 @@ use crate::{EndpointState, Members, Registry};
 pub trait Announce: Send + Sync + 'static {
     /// Keeps the server's endpoints registered, and follows their changes.
     ///
-    /// This is called when the server begins to serve. When its shutdown begins, the endpoints become
-    /// [`Draining`](EndpointState::Draining), and the channel closes 2 s later. Then deregister them
-    /// and return. The server accepts requests until then, but waits for at most 2 s more.
+    /// This is called when the server begins to serve. When its shutdown begins, the endpoints
+    /// become [`Draining`](EndpointState::Draining), and the channel closes 2 s later. Then
+    /// deregister them and return. The server accepts requests until then, but waits for at most 2
+    /// s more.
     fn announce(&self, own: watch::Receiver<Vec<OwnEndpoint>>) -> impl Future<Output = ()> + Send;
 }
 
@@ -54,8 +55,8 @@ pub struct OwnEndpoint {
     pub started_at: u64,
 }
 
-/// Gives `announcer` the local node of `registry`. After `stopping`, the node is draining for the time
-/// `notice`, and then the channel closes.
+/// Gives `announcer` the local node of `registry`. After `stopping`, the node is draining for the
+/// time `notice`, and then the channel closes.
 #[doc(hidden)]
 pub async fn announce_until(
     announcer: &impl Announce,

@@ -59,7 +59,8 @@ pub trait Resolve: Send + Sync + fmt::Debug + 'static {
 pub struct Resolved {
     /// The listed endpoints.
     pub endpoints: Vec<Endpoint>,
-    /// The pause before the next query, from 100 ms to the polling interval. Default: that interval.
+    /// The pause before the next query, from 100 ms to the polling interval. Default: that
+    /// interval.
     pub pause: Option<Duration>,
     /// Whether the source may have lost nodes that still run, so that missing ones get the grace
     /// period. Default: whether the list is empty.

@@ -18,7 +18,8 @@ const RENEW_INTERVAL: Duration = Duration::from_secs(5);
 /// Initial retry delay.
 const FIRST_RETRY: Duration = Duration::from_millis(500);
 
-/// The longest retry delay. After a restart of the registry, foreign callers have no node meanwhile.
+/// The longest retry delay. After a restart of the registry, foreign callers have no node
+/// meanwhile.
 const LONGEST_RETRY: Duration = Duration::from_secs(2);
 
 /// The requests that list a server in a registry. Each type with this trait has [`Announce`].

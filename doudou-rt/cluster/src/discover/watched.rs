@@ -16,8 +16,8 @@ const TARGET: &str = "doudou_rt::registry::discover::watched";
 pub(super) struct Watched(Arc<Mutex<HashMap<String, Publisher>>>);
 
 impl Watched {
-    /// Subscribes to a service by its case-sensitive name. The first subscriber spawns `work`, which
-    /// is cancelled when the last one is dropped.
+    /// Subscribes to a service by its case-sensitive name. The first subscriber spawns `work`,
+    /// which is cancelled when the last one is dropped.
     pub(super) fn watch<F>(
         &self,
         service: String,

@@ -73,8 +73,8 @@ impl Resolve for Api {
 }
 
 impl Api {
-    /// Returns the metadata with which Nacos lists the address of this server. The list lags about half
-    /// a second behind a registration.
+    /// Returns the metadata with which Nacos lists the address of this server. The list lags about
+    /// half a second behind a registration.
     pub(super) async fn listed_metadata(&self, own: &OwnEndpoint) -> Option<Metadata> {
         let listing = self.list(own.spellings.first()?).await.ok()?;
         let is_own = |instance: &Instance| {

@@ -1,8 +1,9 @@
 //! Sends requests to one Nacos server, in its version of the API and with its token.
 //!
-//! Nacos 2 has only the API v1, and Nacos 3.2 only v3. Both take the same parameters. v1 is preferred,
-//! because a cluster of Nacos 3.0 doesn't pass a write of v3 to the member that is responsible for the
-//! instance. That member alone replicates the instance, and checks its heartbeats.
+//! Nacos 2 has only the API v1, and Nacos 3.2 only v3. Both take the same parameters. v1 is
+//! preferred, because a cluster of Nacos 3.0 doesn't pass a write of v3 to the member that is
+//! responsible for the instance. That member alone replicates the instance, and checks its
+//! heartbeats.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;

@@ -30,7 +30,8 @@ macro_rules! on_each_registry {
             #[tokio::test]
             async fn on_consul() {
                 if !ran_in_own_process() {
-                    super::$scenario(Backend::new(Registry::Consul(Agent::start().await)).await).await;
+                    let agent = Agent::start().await;
+                    super::$scenario(Backend::new(Registry::Consul(agent)).await).await;
                 }
             }
 

@@ -72,7 +72,7 @@ fn doctor_accepts_the_variables_of_a_registry_only_beside_its_package() {
     let folder = Folder::project("shop");
     let doctor = "GDD_NACOS_SERVER_ADDR=nacos GDD_PORT=0 doudou doctor";
     folder.expect(1, doctor, &["`Nacos::from_env` of the package doudou-registries"]);
-    let package = doudou_test_support::repository().join("doudou-rt/registries");
+    let package = repository().join("doudou-rt/registries");
     let dependency = format!("[dependencies]\ndoudou-registries.path = {:?}", package.display());
     folder
         .write("Cargo.toml", &folder.read("Cargo.toml").replacen("[dependencies]", &dependency, 1));

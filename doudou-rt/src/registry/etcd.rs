@@ -157,8 +157,12 @@ impl Discover for Etcd {
 }
 
 impl Announce for Etcd {
-    fn announce(&self, own: watch::Receiver<Vec<OwnEndpoint>>) -> impl Future<Output = ()> + Send {
-        Announce::announce(&self.0, own)
+    fn announce(
+        &self,
+        own: watch::Receiver<Vec<OwnEndpoint>>,
+        has_registered: watch::Sender<bool>,
+    ) -> impl Future<Output = ()> + Send {
+        Announce::announce(&self.0, own, has_registered)
     }
 }
 

@@ -133,7 +133,7 @@ impl Listening {
         config.check()?;
         services.check()?;
         let timeouts = services.timeouts()?;
-        let Options { end_guard, defaults, layered, mut hooks, checks, per_core, .. } = options;
+        let Options { end_guard, defaults, layered, mut hooks, mut checks, per_core, .. } = options;
         let cancel_on_disconnect = options.cancel_on_disconnect;
         let overrides = options.overrides;
         #[cfg(feature = "mcp")]
@@ -181,6 +181,7 @@ impl Listening {
         let metadata = options.metadata;
         let registrations =
             Registrations::start(options.announcers, &end_guard.0, metadata.registry.as_ref());
+        checks.extend(registrations.check(&config));
         let (cluster, callees) =
             Cluster::bind(&config, &overrides, descriptions, metadata, address, manage_address)
                 .await?;

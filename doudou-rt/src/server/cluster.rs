@@ -17,8 +17,8 @@ use crate::registry::{
 };
 use crate::{Config, Description};
 
-/// The default of `GDD_MEM_JOIN_WAIT` for a node whose calls fail until it has joined.
-const JOIN_WAIT: Duration = Duration::from_secs(30);
+/// The default of `GDD_MEM_JOIN_WAIT` where calls fail until a node has joined or is registered.
+pub(super) const JOIN_WAIT: Duration = Duration::from_secs(30);
 
 /// Node metadata set by the program.
 #[derive(Default)]

@@ -3,10 +3,14 @@
 use std::time::Duration;
 
 use doudou_cluster::discover::announce_until;
+use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
+use super::cluster::JOIN_WAIT;
 use super::{Handle, Server};
+use crate::Config;
+use crate::manage::Check;
 use crate::registry::{Announce, Registry};
 use crate::service::BoxFuture;
 
@@ -32,20 +36,22 @@ impl<S> Server<S> {
     /// under `GDD_REGISTER_AS`. `GDD_MEM_HOST`, `GDD_PUBLISHED_PORTS`, `GDD_WEIGHT` and
     /// `GDD_MEM_ZONE` also apply with `GDD_MODE=mono`.
     ///
-    /// The entry follows the [readiness checks](Self::ready_check). Startup doesn't wait for the
-    /// registry. At shutdown, the server keeps its entry for 2 s, so that callers can find its
-    /// replacement; Nacos and Consul list it as unhealthy meanwhile. It then deregisters, which may
-    /// take 2 s more, and accepts requests until `GDD_MEM_DRAIN` after that.
+    /// The entry follows the [readiness checks](Self::ready_check). The server serves at once, but
+    /// its readiness probe fails until it is registered, for at most `GDD_MEM_JOIN_WAIT` (30 s).
+    ///
+    /// At shutdown, the server keeps its entry for 2 s, so that callers can find its replacement;
+    /// Nacos and Consul list it as unhealthy meanwhile. It then deregisters, which may take 2 s
+    /// more, and accepts requests until `GDD_MEM_DRAIN` after that.
     #[must_use]
     #[doc(alias("Nacos", "Consul", "service registration"))]
     pub fn announce(mut self, registry: impl Announce) -> Self {
         // The node's address and record are published there.
         self.options.metadata.registry.get_or_insert_default();
-        self.options.announcers.push(Box::new(move |server, own| {
+        self.options.announcers.push(Box::new(move |server, own, has_registered| {
             Box::pin(async move {
                 if has_started(server.clone(), own.clone()).await {
                     let stopping = follow_checks(server, own.clone());
-                    announce_until(&registry, &own.0, stopping, NOTICE_TIME).await;
+                    announce_until(&registry, &own.0, has_registered, stopping, NOTICE_TIME).await;
                 }
             })
         }));
@@ -54,7 +60,8 @@ impl<S> Server<S> {
 }
 
 /// Lists a server in one registry, given the view in which its node is published.
-pub(super) type Announcer = Box<dyn FnOnce(Handle, Registry) -> BoxFuture<()> + Send>;
+pub(super) type Announcer =
+    Box<dyn FnOnce(Handle, Registry, watch::Sender<bool>) -> BoxFuture<()> + Send>;
 
 /// Waits until the server serves and its readiness is known. Returns `false` if it stops first.
 pub(super) async fn has_started(server: Handle, own: Registry) -> bool {
@@ -76,7 +83,11 @@ pub(super) async fn follow_checks(server: Handle, own: Registry) {
 }
 
 /// The tasks of a server's announcers. Dropping it stops them without a deregistration.
-pub(super) struct Registrations(JoinSet<()>);
+pub(super) struct Registrations {
+    tasks: JoinSet<()>,
+    /// For each registry, whether it has ever listed the server.
+    have_registered: Vec<watch::Receiver<bool>>,
+}
 
 impl Registrations {
     /// Spawns the tasks, which wait until the server serves.
@@ -86,21 +97,48 @@ impl Registrations {
         own: Option<&Registry>,
     ) -> Self {
         let mut tasks = JoinSet::new();
+        let mut have_registered = Vec::new();
         if let Some(own) = own {
             for announcer in announcers {
-                tasks.spawn(announcer(server.clone(), own.clone()));
+                let (sender, receiver) = watch::channel(false);
+                have_registered.push(receiver);
+                tasks.spawn(announcer(server.clone(), own.clone(), sender));
             }
         }
-        Self(tasks)
+        Self { tasks, have_registered }
+    }
+
+    /// Returns a readiness check that fails until the server is registered or the wait has passed.
+    /// Otherwise a rollout would stop the old server while callers know no other.
+    pub(super) fn check(&self, config: &Config) -> Option<Check> {
+        if self.have_registered.is_empty() {
+            return None;
+        }
+        let have_registered = self.have_registered.clone();
+        let wait = config.given_join_wait().unwrap_or(JOIN_WAIT);
+        let start = Instant::now();
+        let check = move || {
+            let is_listed = have_registered.iter().all(|registry| *registry.borrow());
+            let result = if is_listed || start.elapsed() >= wait {
+                Ok(())
+            } else {
+                Err("the server isn't registered yet")
+            };
+            std::future::ready(result)
+        };
+        let mut check = Check::new("registration".to_owned(), check);
+        // The first entry must not say that the server is unready.
+        check.is_for_probes = true;
+        Some(check)
     }
 
     /// Waits until the server has left its registries, if it has any, and then for the time
     /// `drain`.
     pub(super) async fn leave(mut self, drain: Duration) {
-        if self.0.is_empty() {
+        if self.tasks.is_empty() {
             return;
         }
-        let all_left = async { while self.0.join_next().await.is_some() {} };
+        let all_left = async { while self.tasks.join_next().await.is_some() {} };
         if timeout(LEAVE_TIMEOUT, all_left).await.is_err() {
             tracing::warn!(
                 "couldn't deregister the node in time; its entry stays until it expires"

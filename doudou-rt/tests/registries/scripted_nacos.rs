@@ -321,6 +321,7 @@ async fn no_password_or_token_reaches_a_log_a_page_or_an_error() {
     let stock = stock.timeout(Duration::from_millis(200)).build().unwrap();
     let orders =
         Node::run(Server::new(Orders(stock)).announce(nacos.provider()), alone("orders")).await;
+    assert!(!is_ready(&orders).await, "the probe waits for the registration by default");
     let mut shown = String::new();
     for cause in ["the login of `app` failed", "502"] {
         until(cause, async || page(&orders, "status.json").await.contains(cause)).await;

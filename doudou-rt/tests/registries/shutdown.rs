@@ -14,7 +14,7 @@ use crate::registry::node::{Node, Ping};
 struct Hanging(mpsc::UnboundedSender<Option<EndpointState>>);
 
 impl Announce for Hanging {
-    async fn announce(&self, mut own: watch::Receiver<Vec<OwnEndpoint>>) {
+    async fn announce(&self, mut own: watch::Receiver<Vec<OwnEndpoint>>, _: watch::Sender<bool>) {
         own.mark_changed();
         while own.changed().await.is_ok() {
             self.0.send(Some(own.borrow()[0].state)).unwrap();

@@ -16,11 +16,17 @@ use crate::{EndpointState, Members, Registry};
 pub trait Announce: Send + Sync + 'static {
     /// Keeps the server's endpoints registered, and follows their changes.
     ///
-    /// This is called when the server begins to serve. When its shutdown begins, the endpoints
-    /// become [`Draining`](EndpointState::Draining), and the channel closes 2 s later. Then
-    /// deregister them and return. The server accepts requests until then, but waits for at most 2
-    /// s more.
-    fn announce(&self, own: watch::Receiver<Vec<OwnEndpoint>>) -> impl Future<Output = ()> + Send;
+    /// This is called when the server begins to serve. Set `has_registered` after the first
+    /// registration: the readiness probe fails until then, for at most `GDD_MEM_JOIN_WAIT` (30 s).
+    ///
+    /// When the shutdown begins, the endpoints become [`Draining`](EndpointState::Draining), and
+    /// `own` closes 2 s later. Then deregister them and return. The server accepts requests until
+    /// then, but waits for at most 2 s more.
+    fn announce(
+        &self,
+        own: watch::Receiver<Vec<OwnEndpoint>>,
+        has_registered: watch::Sender<bool>,
+    ) -> impl Future<Output = ()> + Send;
 }
 
 /// The address and the state of this server, under one of its service names.
@@ -61,6 +67,7 @@ pub struct OwnEndpoint {
 pub async fn announce_until(
     announcer: &impl Announce,
     registry: &Registry,
+    has_registered: watch::Sender<bool>,
     stopping: impl Future<Output = ()>,
     notice: Duration,
 ) {
@@ -96,7 +103,7 @@ pub async fn announce_until(
             sleep(notice).await;
         }
     };
-    tokio::join!(announcer.announce(receiver), follow);
+    tokio::join!(announcer.announce(receiver, has_registered), follow);
 }
 
 /// Returns one endpoint per name of the local node, or none if it hasn't started or has no service.

@@ -53,7 +53,11 @@ pub trait Register: Send + Sync + 'static {
 }
 
 impl<R: Register> Announce for R {
-    async fn announce(&self, mut own: watch::Receiver<Vec<OwnEndpoint>>) {
+    async fn announce(
+        &self,
+        mut own: watch::Receiver<Vec<OwnEndpoint>>,
+        has_registered: watch::Sender<bool>,
+    ) {
         let mut backoff = Backoff::new(FIRST_RETRY, LONGEST_RETRY);
         let mut outage = OutageReporter::of_registration(R::PROVIDER);
         let mut sent: Vec<OwnEndpoint> = Vec::new();
@@ -67,6 +71,7 @@ impl<R: Register> Announce for R {
             let wait = match result {
                 Ok(()) => {
                     outage.end();
+                    has_registered.send_replace(true);
                     let has_recovered = backoff.succeeded();
                     if has_recovered || sent.is_empty() {
                         log_registered(R::PROVIDER, &current);
@@ -190,7 +195,9 @@ mod tests {
         fn start(&self, endpoints: Vec<OwnEndpoint>) -> watch::Sender<Vec<OwnEndpoint>> {
             let (sender, receiver) = watch::channel(endpoints);
             let recorder = self.clone();
-            tokio::spawn(async move { recorder.announce(receiver).await });
+            tokio::spawn(
+                async move { recorder.announce(receiver, watch::Sender::default()).await },
+            );
             sender
         }
     }

@@ -88,7 +88,7 @@ fn of_cluster(name: &str, config: &Config, usage: Usage) -> Option<&'static str>
         "SERVICE_NAME" | "REGISTER_AS" | "PUBLISHED_PORTS" | "WEIGHT" | "MEM_WEIGHT"
         | "MEM_NAME" | "MEM_HOST" | "MEM_ZONE" => (!has_record).then_some(STANDALONE),
         "MEM_CLUSTER" if USES_ETCD.load(Relaxed) => None,
-        "MEM_CLUSTER" | "MEM_DRAIN" if usage.is_announced => None,
+        "MEM_CLUSTER" | "MEM_DRAIN" | "MEM_JOIN_WAIT" if usage.is_announced => None,
         _ if name.starts_with("MEM_") && !gossips => Some(STANDALONE),
         "MEM_JOIN_WAIT" if config.mode == Mode::Mono => Some(" without GDD_MODE=micro"),
         "MEM_JOIN_WAIT" if !has_seeds => Some(" without GDD_MEM_SEED or GDD_MEM_SNAPSHOT"),
@@ -123,7 +123,11 @@ mod tests {
         for (usage, used, unused) in [
             (plain, "", record),
             (full, record, "MEM_SEED=a MEM_PORT=1"),
-            (Usage { is_announced: true, ..full }, "MEM_CLUSTER=a MEM_DRAIN=9", "MEM_SEED=a"),
+            (
+                Usage { is_announced: true, ..full },
+                "MEM_CLUSTER=a MEM_DRAIN=9 MEM_JOIN_WAIT=1",
+                "MEM_SEED=a",
+            ),
             (plain, "", pages),
             (plain, &format!("MANAGE_ENABLE=on SERVICE_NAME=a {pages}"), ""),
             (plain, "BANNER=off TRUSTED_PROXIES=::1", "BANNER_TEXT=a READY_TIMEOUT=2"),

@@ -88,11 +88,15 @@ impl Discover for Provider {
 }
 
 impl Announce for Provider {
-    async fn announce(&self, own: watch::Receiver<Vec<OwnEndpoint>>) {
+    async fn announce(
+        &self,
+        own: watch::Receiver<Vec<OwnEndpoint>>,
+        has_registered: watch::Sender<bool>,
+    ) {
         match self {
-            Self::Etcd(etcd) => Announce::announce(etcd, own).await,
-            Self::Consul(consul) => consul.announce(own).await,
-            Self::Nacos(nacos) => nacos.announce(own).await,
+            Self::Etcd(etcd) => Announce::announce(etcd, own, has_registered).await,
+            Self::Consul(consul) => consul.announce(own, has_registered).await,
+            Self::Nacos(nacos) => nacos.announce(own, has_registered).await,
         }
     }
 }

@@ -1,5 +1,7 @@
 //! The promises of every registry. No call may fail while a ready node exists.
 
+use std::time::Duration;
+
 use doudou_rt::registry::{Discover, EndpointState};
 use doudou_rt::{Config, Server};
 
@@ -7,7 +9,9 @@ use super::backend::{Backend, Registry};
 use super::instance::{Instance, Users, answering, client, count_alive, standalone};
 use crate::registries::listed;
 use crate::registry::node::Node;
-use crate::registry::rollouts::system::{Orders, Stock, Traffic, findings, findings_from, until};
+use crate::registry::rollouts::system::{
+    Orders, Stock, Traffic, findings, findings_from, is_ready, until,
+};
 
 /// Makes a test of each scenario for each registry. Each has a process of its own, because an
 /// overview shows the outages of the whole process.
@@ -47,6 +51,7 @@ macro_rules! on_each_registry {
 
 on_each_registry!(
     an_endpoint_arrives_whole,
+    the_probe_waits_for_the_registration,
     a_single_replica_is_replaced,
     a_successor_keeps_its_entry,
     a_crashed_node_is_removed,
@@ -73,6 +78,22 @@ async fn an_endpoint_arrives_whole(backend: Backend) {
         assert_eq!((found.len(), found[0].weight, &*found[0].zone), (1, 3, "eu-1"));
     }
     assert_eq!(answering(&provider).await, ["a"]);
+}
+
+async fn the_probe_waits_for_the_registration(backend: Backend) {
+    let start = async |name, mem_join_wait| {
+        let server = Server::new(Stock::<true>(name)).announce(backend.provider());
+        Node::run(server, Config { mem_join_wait, ..standalone(name) }).await
+    };
+    backend.proxy.cut();
+    let patient = start("patient", Duration::from_hours(1)).await;
+    let hasty = start("hasty", Duration::from_secs(1)).await;
+    until("the wait has passed", async || is_ready(&hasty).await).await;
+    assert!(!is_ready(&patient).await);
+
+    backend.proxy.open();
+    until("the server is registered", async || is_ready(&patient).await).await;
+    listed(&mut backend.provider().watch("Stock"), |all| count_alive(all) == 2).await;
 }
 
 async fn a_single_replica_is_replaced(backend: Backend) {
@@ -150,7 +171,7 @@ async fn an_unready_node_gets_no_calls(backend: Backend) {
     // A heartbeat, which is due every 5 s, must not bring it back.
     for _ in 0..8 {
         assert_eq!(answering(&provider).await, ["a"]);
-        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        tokio::time::sleep(Duration::from_secs(1)).await;
     }
     b.is_ready.send_replace(true);
     listed(&mut endpoints, |all| count_alive(all) == 2).await;

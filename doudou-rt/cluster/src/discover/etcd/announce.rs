@@ -14,7 +14,11 @@ use crate::{Endpoint, EndpointState};
 const TARGET: &str = "doudou_rt::registry::discover::etcd::announce";
 
 impl Announce for Etcd {
-    async fn announce(&self, mut own: watch::Receiver<Vec<OwnEndpoint>>) {
+    async fn announce(
+        &self,
+        mut own: watch::Receiver<Vec<OwnEndpoint>>,
+        has_registered: watch::Sender<bool>,
+    ) {
         let mut until_closed = own.clone();
         let mut stopping = pin!(async { while until_closed.changed().await.is_ok() {} });
         let mut registrations = Vec::new();
@@ -29,6 +33,7 @@ impl Announce for Etcd {
                 for registration in &registrations {
                     registration.registered().await;
                 }
+                has_registered.send_replace(true);
                 replaced.clear();
                 own.changed().await?;
                 // A successor may have the key already. Unlike a write, revoking the own lease

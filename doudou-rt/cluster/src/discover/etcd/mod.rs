@@ -215,7 +215,9 @@ impl Etcd {
         let etcd = self.clone();
         Ok(runtime()?.spawn(async move {
             if ready.await {
-                announce_until(&etcd, &registry, stopping, Duration::ZERO).await;
+                // The caller's readiness doesn't wait for etcd.
+                let has_registered = watch::Sender::default();
+                announce_until(&etcd, &registry, has_registered, stopping, Duration::ZERO).await;
             }
         }))
     }

@@ -251,6 +251,9 @@ class Scenario:
         run("kubectl", "create", "-f", definition)
         wait_until("the server knows routes", lambda: not subprocess.run(["kubectl", "get", "httproutes"], capture_output=True).returncode)
         shell("doudou routes --format kubernetes | kubectl apply --dry-run=server -f -", "stock-public-2 created")
+        # A default that the server adds would keep Argo CD out of sync.
+        specs = "doudou routes --format kubernetes | kubectl create -f - -o jsonpath={.spec} --dry-run="
+        shell(f'written=$({specs}client) && test -n "$written" && test "$written" = "$({specs}server)"')
         shell("doudou deploy -p stock", "stock-public-2 created")
         assert len(many := paths()) == 52
 

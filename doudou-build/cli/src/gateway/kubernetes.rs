@@ -36,7 +36,8 @@ pub(crate) fn rules(routes: &[&Route], service: &str, port: u16) -> Vec<Value> {
             "filters": [{"type": "RequestHeaderModifier", "requestHeaderModifier": headers}],
             // The service has its own limits. A controller's default would end events and uploads.
             "timeouts": {"request": "0s"},
-            "backendRefs": [{"name": service, "port": port}],
+            // The server would add the defaults, and a GitOps tool would then see a difference.
+            "backendRefs": [{"group": "", "kind": "Service", "name": service, "port": port, "weight": 1}],
         })
     }));
     rules.chunks(RULES_PER_ROUTE).map(Value::from).collect()

@@ -344,6 +344,11 @@ fn each_profile_has_its_own_files_for_gitops() {
     assert!(calls_of(&folder, "kubectl get deployment").is_empty());
     let production = folder.read("kubernetes/prod/shop.yaml");
     assert!(!production.contains("hunter2"));
+    // Flux must keep the settings, and prune everything else.
+    let kept: Vec<_> =
+        production.split("---").filter(|it| it.contains("fluxcd.io/prune")).collect();
+    assert_eq!(kept.len(), 1, "{production}");
+    assert_has(kept[0], &["kind: ConfigMap", "immutable: true", "prune: disabled"]);
 
     folder.expect(0, "doudou push -r team --ver 3 --env staging", &["commit the manifests"]);
     assert_has(&folder.read("kubernetes/staging/shop.yaml"), &["shop:3", "namespace: staging"]);

@@ -20,6 +20,7 @@ use crate::project::Workspace;
 use crate::{files, output};
 
 const HEADER: &str = "# Written by `doudou manifests`.";
+const FLUX_PRUNE: &str = "kustomize.toolkit.fluxcd.io/prune";
 
 pub(in crate::production) fn manifests(arguments: &Manifests) -> Result<()> {
     let workspace = Workspace::load()?;
@@ -67,7 +68,11 @@ pub(in crate::production) fn write<'a>(
             output::note(format_args!("{name} in `{}` moves from {old} to {new}", system.profile));
         }
     }
-    profile::adapt(system, service, kind, &mut manifest, &routes)?;
+    let adapted = profile::adapt(system, service, kind, &mut manifest, &routes)?;
+    if adapted.settings.is_some() {
+        // Flux prunes before the new pods are ready, and an old pod needs its settings to restart.
+        set(&mut manifest.documents[0], &["metadata", "annotations", FLUX_PRUNE], "disabled");
+    }
     let has_own_key =
         service.settings.value(OWN_KEY).is_some() || identity::sets_key(manifest.workload());
     if keys::are_used(system.workspace) && !has_own_key {

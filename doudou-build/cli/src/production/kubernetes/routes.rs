@@ -51,7 +51,7 @@ pub(in crate::production) fn objects(
             failure!("the routes of {} need a Gateway and a host name", service.name).help(SETTINGS)
         })?;
     let is_valid = gateway.split('/').all(is_dns_name);
-    let parent = match Vec::from_iter(gateway.split('/'))[..] {
+    let mut parent = match Vec::from_iter(gateway.split('/'))[..] {
         [name] if is_valid => json!({"name": name}),
         [namespace, name] if is_valid => json!({"namespace": namespace, "name": name}),
         [namespace, name, listener] if is_valid => {
@@ -62,6 +62,9 @@ pub(in crate::production) fn objects(
                 .help("write NAME, NAMESPACE/NAME or NAMESPACE/NAME/LISTENER"));
         }
     };
+    // The server would add these defaults, and a GitOps tool would then see a difference.
+    parent["group"] = "gateway.networking.k8s.io".into();
+    parent["kind"] = "Gateway".into();
     let (rpcs, routes): (Vec<_>, Vec<_>) =
         table.of(&service.package.name).partition(|route| route.is_rpc);
     let mut rules = gateway::kubernetes::rules(&routes, &service.name, http_port);

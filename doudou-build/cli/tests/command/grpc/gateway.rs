@@ -1,7 +1,7 @@
 //! The gRPC paths of the public address.
 
 use doudou_build::tooling::yaml_documents;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::SCRIPT;
 use crate::support::{Folder, assert_has};
@@ -54,7 +54,12 @@ fn each_form_passes_only_the_exposed_rpcs_and_uses_http2() {
     }
     for route in documents(&folder, "kubernetes") {
         let port = if route.to_string().contains(PATH) { 50051 } else { 6060 };
-        assert_eq!(route["spec"]["rules"][0]["backendRefs"][0]["port"], port);
+        // The server has no default left to add.
+        let backend =
+            json!({"group": "", "kind": "Service", "name": "wares", "port": port, "weight": 1});
+        assert_eq!(route["spec"]["rules"][0]["backendRefs"], json!([backend]));
+        let parent = &route["spec"]["parentRefs"][0];
+        assert_eq!([&parent["group"], &parent["kind"]], ["gateway.networking.k8s.io", "Gateway"]);
     }
 
     folder.write("wares/build.rs", "fn main() { doudou_build::compile(\"svc.rs\"); }");

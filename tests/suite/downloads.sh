@@ -23,6 +23,7 @@ kubernetes=$cache/kubernetes-$KUBERNETES
 mdbook=$cache/mdbook-$MDBOOK
 mysql=$cache/mysql-$MYSQL
 pgbouncer=$cache/pgbouncer
+router=$cache/mysql-router
 traefik=$cache/traefik-$TRAEFIK
 uv=$cache/uv-$UV
 export DOUDOU_MYSQLD=${DOUDOU_MYSQLD:-$mysql/bin/mysqld}
@@ -74,7 +75,7 @@ install_mysql() {
 # unpack PACKAGE FOLDER SERVER [OPTION...]: unpacks a server of Debian's unstable suite with its
 # libraries from the archive that apt already uses, as FOLDER/bin/SERVER. It installs nothing.
 unpack() {
-    local state archive package loader folder=$2 server=$3 options=("${@:4}")
+    local state archive package loader libraries program folder=$2 server=$3 options=("${@:4}")
     command -v apt-get >/dev/null || return
     state=$(mktemp -d "$scratch/apt.XXXXXX")
     local apt=(apt-get -qq -o "Dir::Etc::SourceList=$state/sources.list" -o Dir::Etc::SourceParts=-
@@ -89,8 +90,10 @@ unpack() {
         dpkg-deb --extract "$package" "$folder/root" || return
     done
     loader=$(find "$folder/root" -type f -name 'ld-linux-*' -print -quit)
+    program=$(find "$folder"/root/usr/{sbin,bin} -name "$server" -print -quit)
+    libraries=${loader%/*}:$folder/root/usr/lib/mysql/private:$folder/root/usr/lib/mysql-router
     printf '#!/usr/bin/env bash\nexec %q --library-path %q %q "$@" %s\n' "$loader" \
-        "${loader%/*}:$folder/root/usr/lib/mysql/private" "$folder/root/usr/sbin/$server" "${options[*]@Q}" >"$state/$server"
+        "$libraries" "$program" "${options[*]@Q}" >"$state/$server"
     bash "$state/$server" --version && install "$state/$server" "$folder/bin"
 }
 

@@ -4,7 +4,7 @@
 
 SOAK_PARTS=(benches server simulator growth features layouts sqlx systems manual packaging protocols gateway tokens large-table edits
     edits-{1..4} routes tools killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers cancels
-    history zones citus clusters failover replicas direct pooler{,-sqlx} mysql-{8.0,9.6} postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
+    history zones citus clusters failover replicas direct pooler{,-sqlx} router mysql-{8.0,9.6} postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
 # The duration of the tests that run until they are stopped, in seconds.
 SOAK=300
 # The slowest tests of `edits`, which run in batches.
@@ -90,6 +90,11 @@ soak() {
         ;;
     direct) with_orm run_tests ;;
     pooler) DOUDOU_PRODUCTION=1 DOUDOU_CURRENT_POOLER=1 with_orm run_tests ;;
+    router)
+        [[ -x $router/bin/mysqlrouter ]] || unpack mysql-router "$router" mysqlrouter
+        export DOUDOU_ROUTER=$router/bin/mysqlrouter DOUDOU_DATABASES=mysql
+        on_servers orm --skip=sqlite::
+        ;;
     mysql-*)
         [[ -x $cache/$1/bin/mysqld ]] || conda_install "$cache/$1" "mysql-server=$database"
         DOUDOU_MYSQLD=$cache/$1/bin/mysqld run_tests orm batches:: dates:: read_back:: single_statements:: unprepared::

@@ -7,7 +7,7 @@ use crate::Error;
 use crate::mysql::Tls;
 
 /// The TLS flags of a command line. `None` keeps the URL's value.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TlsFlags {
     /// `--tls`.
     pub mode: Option<Tls>,

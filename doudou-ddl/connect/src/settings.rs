@@ -6,7 +6,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 pub use crate::declaration::is_local;
-use crate::{Error, Replicas, Zone};
+use crate::{Error, Replicas, Target, Zone};
 
 /// The limits of `DB_ROLLBACK_WINDOW`.
 pub const WINDOWS: RangeInclusive<Duration> =
@@ -107,6 +107,8 @@ settings! {
         "whether the service removes an old name once no version needs it"),
     ("DB_BLOCKING_ROWS", "a whole number", "100000", BLOCKING_ROWS: u64 = number,
         "most rows of a table whose writers a start may block"),
+    ("DB_DIRECT_URL", "a `postgres:`, `mysql:`, `mariadb:` or `jdbc:mysql:` URL", "", DIRECT_URL: Option<Target> = server,
+        "the same database without its proxy or pooler, for migrations; shown without the password"),
     ("DB_BACKFILL_REPLICAS", "database URLs, separated by spaces or commas", "", BACKFILL_REPLICAS: Replicas = replicas,
         "replicas for which a backfill pauses; shown without the passwords"),
     ("DB_REPLICAS", "database URLs, separated by spaces or commas", "", REPLICAS: Replicas = replicas,
@@ -116,7 +118,7 @@ settings! {
     ("DB_TENANT_ROLE", "a role of PostgreSQL", "", TENANT_ROLE: String = text,
         "turns on row-level security for a tenant's raw SQL"),
     ("DB_ALLOW_UNSAFE_TOPOLOGY", SWITCH, "false", ALLOW_UNSAFE_TOPOLOGY: bool = switch,
-        "whether a cluster on which a guarantee doesn't hold only causes a warning"),
+        "whether a cluster or a proxy on which a guarantee doesn't hold only causes a warning"),
     ("DB_KEEPALIVES", SWITCH, "false", KEEPALIVES: bool = switch,
         "whether the pool sends TCP keepalives"),
     ("DB_PIPELINE", SWITCH, if cfg!(feature = "pipeline") { "true" } else { "false" }, PIPELINE: bool = switch,
@@ -151,6 +153,17 @@ fn switch(text: &str) -> Result<bool, String> {
 
 fn replicas(text: &str) -> Result<Replicas, String> {
     Replicas::parse(text).map_err(|error| format!(": {error}"))
+}
+
+fn server(text: &str) -> Result<Option<Target>, String> {
+    if text.is_empty() {
+        return Ok(None);
+    }
+    let (target, _) = Target::parse(text).map_err(|error| format!(": {error}"))?;
+    if target.parts().0.is_empty() {
+        return Err(" names a file; remove it, because only a server can have a proxy".to_owned());
+    }
+    Ok(Some(target))
 }
 
 fn zone(text: &str) -> Result<Option<Zone>, String> {

@@ -214,17 +214,19 @@ impl Target {
         Ok(None)
     }
 
-    /// Gives a read replica the time zone of its primary.
+    /// Gives a read replica, or a direct URL, the time zone of the main URL.
     pub fn adopt_zone(&mut self, primary: &Self) {
         match (self, primary) {
             #[cfg(feature = "mysql")]
             (Self::MySql(own), Self::MySql(primary)) => {
                 own.client_zone.clone_from(&primary.client_zone);
                 own.session_zone.clone_from(&primary.session_zone);
+                own.declaration.clone_from(&primary.declaration);
             }
             #[cfg(feature = "postgres")]
             (Self::Postgres(own), Self::Postgres(primary)) => {
                 own.time_zone.clone_from(&primary.time_zone);
+                own.declaration.clone_from(&primary.declaration);
             }
             #[allow(unreachable_patterns, reason = "there may be only one database")]
             _ => {}

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::hash::{BuildHasher as _, RandomState};
 use std::time::{Duration, Instant};
 
 use doudou_connect::Target;
@@ -110,6 +111,49 @@ impl Connection {
         })
     }
 
+    /// Connects to `direct`, which is `DB_DIRECT_URL`, in place of `target`. It takes the time zone of
+    /// `target`.
+    ///
+    /// # Errors
+    /// As [`open`](Self::open) for either URL, or they lead to different databases.
+    pub async fn open_direct(
+        target: &Target,
+        direct: &Target,
+        waits: Waits,
+    ) -> Result<Self, Error> {
+        let mut direct = direct.clone();
+        direct.adopt_zone(target);
+        let opened = Self::open(&direct, waits).await;
+        let mut connection =
+            opened.map_err(|error| Error::Options(format!("DB_DIRECT_URL: {error}")))?;
+        if !connection.is_reached_by(target).await? {
+            return Err(Error::Options(format!(
+                "DB_DIRECT_URL is {}, but {} is another database; both must lead to the same \
+                 database on the same server, or DB_DIRECT_URL must be empty",
+                direct.place(),
+                target.place()
+            )));
+        }
+        Ok(connection)
+    }
+
+    /// Whether `other` leads to the database of this connection.
+    #[cfg_attr(
+        not(any(feature = "mysql", feature = "postgres")),
+        expect(unused_variables, clippy::unused_async)
+    )]
+    async fn is_reached_by(&mut self, other: &Target) -> Result<bool, Error> {
+        let nonce = RandomState::new().hash_one(());
+        match (self, other) {
+            #[cfg(feature = "mysql")]
+            (Self::MySql(own), Target::MySql(other)) => own.0.is_reached_by(other, nonce).await,
+            #[cfg(feature = "postgres")]
+            (Self::Postgres(own), Target::Postgres(other)) => own.is_reached_by(other, nonce).await,
+            #[allow(unreachable_patterns, reason = "there may be only one database")]
+            _ => Ok(false),
+        }
+    }
+
     /// Returns the server's properties, or `None` for a database without a server.
     #[must_use]
     pub fn server(&self) -> Option<Server> {
@@ -155,6 +199,18 @@ impl Connection {
     /// lock for too long. `doing` names the work in an error.
     pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
         each!(self, own => own.attempt(doing, sql).await)
+    }
+
+    /// Fails or warns if a proxy denies a migration the session that it needs. On PostgreSQL, all its
+    /// state belongs to transactions.
+    #[cfg_attr(not(feature = "mysql"), allow(clippy::unused_async))]
+    pub(crate) async fn require_own_session(&mut self) -> Result<(), Error> {
+        #[cfg(feature = "mysql")]
+        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
+        if let Self::MySql(own) = self {
+            return own.0.require_own_session().await;
+        }
+        Ok(())
     }
 
     /// Fails or warns if a table lock can't keep all writers away from `work`, as in some clusters.

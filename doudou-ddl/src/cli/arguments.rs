@@ -40,6 +40,7 @@ Environment variables (DATABASE_URL and DB_* are also read from `.env`):
   DB_PREFIX     the prefix of the tables; without the edition, it needs `--pre`
   DB_TIME_ZONE  the time zone of the stored times, also with `--url`
   DB_TIME_ZONE_CONFIRMED  the same zone, to end the warnings about it
+  DB_DIRECT_URL  the same database without its proxy; not with `--url`
   DB_BACKFILL_REPLICAS  the URLs of the replicas for which a backfill pauses
   NO_COLOR      disables colours; `CLICOLOR_FORCE=1` forces them"
     };

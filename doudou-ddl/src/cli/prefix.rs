@@ -4,7 +4,7 @@
 //! they are the only ones, or the command may be meant for another program's structs or database.
 
 use doudou_ddl::parse::has_edition;
-use doudou_schema::connection::{Connection, Waits};
+use doudou_schema::connection::Waits;
 use doudou_schema::declared::Table;
 
 use super::domain;
@@ -26,11 +26,11 @@ pub(crate) async fn exception(session: &Session<'_>, prefix: &str) -> Option<&'s
 
 /// Returns `None` if the database can't be read, which the command then reports.
 async fn has_only_bare_tables(session: &Session<'_>, prefix: &str) -> Option<bool> {
-    let target = session.database().ok()?;
+    session.database().ok()?;
     // The structs come first, so that invalid ones create no database file.
     let bare = domain::tables_if_valid(session, "")?;
     let prefixed = domain::tables_if_valid(session, prefix)?;
-    let mut connection = Connection::open(target, Waits::default()).await.ok()?;
+    let mut connection = session.connect(Waits::default()).await.ok()?;
     let existing = connection.table_names().await;
     let _ = connection.close().await;
     let existing = Vec::from_iter(existing.ok()?.iter().map(|name| local(name).to_lowercase()));

@@ -119,13 +119,21 @@ impl<'a> Session<'a> {
         Ok(self.chosen()?.doubt.is_some())
     }
 
+    /// Connects, past the proxy if there is a direct URL.
+    pub(crate) async fn connect(&self, waits: Waits) -> Result<Connection, Failure> {
+        let Database { target, direct, .. } = self.chosen()?;
+        let Some(direct) = direct else { return Ok(Connection::open(target, waits).await?) };
+        self.detail(&format!("connecting directly to {direct}, from DB_DIRECT_URL"));
+        Ok(Connection::open_direct(target, direct, waits).await?)
+    }
+
     /// Connects, does the work, and closes the connection.
     pub(crate) async fn connected<T>(
         &self,
         waits: Waits,
         work: impl AsyncFnOnce(&mut Connection) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        let mut connection = Connection::open(self.database()?, waits).await?;
+        let mut connection = self.connect(waits).await?;
         connection.allow_unsafe_topology(self.variables.setting(&ALLOW_UNSAFE_TOPOLOGY)?);
         warn(connection.take_warnings());
         if let Some(server) = connection.server() {

@@ -5,7 +5,7 @@ use std::env;
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
 
-use doudou_connect::settings::Setting;
+use doudou_connect::settings::{DIRECT_URL, Setting};
 use doudou_connect::{Error, Target, TlsFlags, Variable};
 use doudou_text::dotenv::{self, Files, Selection};
 
@@ -101,6 +101,8 @@ pub(crate) fn prefix(
 #[derive(Debug)]
 pub(crate) struct Database {
     pub(crate) target: Target,
+    /// The same database without its proxy, to which the command connects.
+    pub(crate) direct: Option<Target>,
     /// The flag, or the variable and its file.
     pub(crate) origin: String,
     /// A sign that another database or prefix is meant.
@@ -137,9 +139,14 @@ pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Databas
         certificate: common.tls_cert.clone(),
         key: common.tls_key.clone(),
     };
-    flags.apply(&mut target).map_err(failed)?;
+    // The variable belongs to the service's database, and `--url` may name another one.
+    let mut direct =
+        if common.url.is_some() { None } else { variables.setting(&DIRECT_URL).map_err(failed)? };
+    for url in [&mut target].into_iter().chain(&mut direct) {
+        flags.clone().apply(url).map_err(failed)?;
+    }
     let other_prefix = variables.other_prefix().filter(|_| common.pre == Some(None));
-    Ok(Database { target, origin, doubt: doubt.or(other_prefix) })
+    Ok(Database { target, direct, origin, doubt: doubt.or(other_prefix) })
 }
 
 #[cfg(test)]

@@ -180,7 +180,8 @@ async fn a_trial_returns_the_servers_spelling() {
             assert_eq!(names, ["named"]);
         }
         assert_eq!(database.definitions().await.len(), 1, "no table stays behind");
-        assert!(connection.round_trips() <= 5, "{}", connection.round_trips());
+        // Seven of them check that the session stays the same.
+        assert!(connection.round_trips() <= 13, "{}", connection.round_trips());
     }
 }
 

@@ -84,6 +84,7 @@ mod outer_row;
 mod pitfalls;
 mod pool;
 mod postgres;
+mod proxies;
 mod proxy;
 mod read_back;
 mod recording;

@@ -13,6 +13,8 @@ pub mod ddl_program;
 pub mod growth;
 mod isolation;
 #[cfg(all(unix, feature = "servers"))]
+mod mysql_router;
+#[cfg(all(unix, feature = "servers"))]
 pub mod mysql_server;
 pub mod numbers;
 #[cfg(feature = "orm")]
@@ -25,6 +27,8 @@ pub mod program;
 pub mod provider;
 pub mod selection;
 mod skip;
+#[cfg(all(unix, feature = "orm"))]
+pub mod sql_proxy;
 pub mod table;
 
 use std::path::{Path, PathBuf};

@@ -54,10 +54,14 @@ pub fn mariadb() -> &'static TestServer {
     &SERVER
 }
 
-/// Like [`mariadb`], for MySQL.
+/// Like [`mariadb`], for MySQL. With `DOUDOU_ROUTER`, its URL leads through MySQL Router.
 pub fn mysql() -> &'static TestServer {
     static SERVER: LazyLock<TestServer> = LazyLock::new(|| private_mysql("-mysql", &[]));
-    &SERVER
+    static ROUTED: LazyLock<Option<TestServer>> = LazyLock::new(|| {
+        let (url, guard) = crate::mysql_router::start(&SERVER.url)?;
+        Some(TestServer { _guard: Some(guard), ..TestServer::at(url) })
+    });
+    ROUTED.as_ref().unwrap_or(&SERVER)
 }
 
 /// Returns the URLs in `DOUDOU_TEST_URLS`, each without a database and with a final `/`.
@@ -485,7 +489,8 @@ async fn connect(url: &str) -> Result<MySqlConnection, sqlx::Error> {
     }
 }
 
-async fn execute(url: &str, sql: &str) -> Result<(), sqlx::Error> {
+/// Runs statements on a new connection.
+pub async fn execute(url: &str, sql: &str) -> Result<(), sqlx::Error> {
     let mut connection = connect(url).await?;
     sqlx::raw_sql(AssertSqlSafe(sql.to_owned())).execute(&mut connection).await?;
     connection.close().await

@@ -9,6 +9,9 @@ use crate::network;
 /// The driver's message, and the relay's, for a server without TLS.
 pub(super) const NO_TLS: &str = "server does not support TLS";
 
+/// `ER_NO_SUCH_TABLE`.
+pub(super) const NO_SUCH_TABLE: u16 = 1146;
+
 impl Error {
     /// Describes a query that failed on MySQL or MariaDB while `doing` something.
     pub fn server(doing: impl Into<String>, error: &sqlx::Error) -> Self {

@@ -1,21 +1,35 @@
 //! Chooses the writer among the hosts of a URL, and sets up a session on it.
 
+use std::marker::PhantomData;
+
 use sqlx::Connection as _;
 use sqlx::mysql::{MySqlConnectOptions, MySqlConnection};
 
-use super::ConnectOptions;
 use super::batch::Batcher;
-use super::session::{self, Session};
+use super::{ConnectOptions, Node, product};
 use crate::Error;
 use crate::topology::{self, Rank};
 
+/// What a new connection reads and sets for its purpose: much for a migration, little for queries.
+pub trait SetUp: Sized + Send + 'static {
+    /// Prepares a session. Settings that the server rejects are added to `warnings`.
+    fn set_up(
+        batcher: &mut Batcher,
+        options: &ConnectOptions,
+        warnings: &mut Vec<String>,
+    ) -> impl Future<Output = Result<Self, Error>> + Send;
+
+    /// Returns the server's role, by which the writer is chosen.
+    fn node(&self) -> &Node;
+}
+
 /// An open connection.
 #[derive(Debug)]
-pub struct Opened {
+pub struct Opened<S> {
     /// The connection.
     pub batcher: Batcher,
     /// The properties of the server and the session.
-    pub session: Session,
+    pub session: S,
     /// The options that name only the chosen host.
     pub options: ConnectOptions,
     /// Warnings about TLS, and about settings that the server has rejected.
@@ -24,7 +38,7 @@ pub struct Opened {
     pub is_listed: bool,
 }
 
-impl Opened {
+impl<S> Opened<S> {
     /// Returns the driver's connection, and the options that opened it.
     #[must_use]
     pub fn into_driver(self) -> (MySqlConnection, MySqlConnectOptions) {
@@ -32,14 +46,15 @@ impl Opened {
     }
 }
 
-/// Connects, configures the session and reads the server's properties.
+/// Connects, and sets up the session.
 ///
 /// # Errors
 /// Fails if the options are invalid, or with the cause for each host if none can be used.
-pub async fn open(options: &ConnectOptions) -> Result<Opened, Error> {
+pub async fn open<S: SetUp>(options: &ConnectOptions) -> Result<Opened<S>, Error> {
     let hosts = options.hosts()?;
     let is_listed = hosts.len() > 1;
-    let hosts = Vec::from_iter(hosts.into_iter().map(|options| Candidate { options, is_listed }));
+    let candidate = |options| Candidate { options, is_listed, purpose: PhantomData };
+    let hosts: Vec<_> = hosts.into_iter().map(candidate).collect();
     let failures = match Box::pin(topology::choose(&hosts)).await {
         Ok((connection, _)) => return Ok(connection),
         Err(failures) => failures,
@@ -56,29 +71,34 @@ pub async fn open(options: &ConnectOptions) -> Result<Opened, Error> {
     Err(Error::Connect { to: options.to_string(), message: topology::list_causes(&causes) })
 }
 
-#[derive(Clone)]
-struct Candidate {
+struct Candidate<S> {
     options: ConnectOptions,
     is_listed: bool,
+    purpose: PhantomData<fn() -> S>,
 }
 
-impl topology::Host for Candidate {
-    type Connection = Opened;
+impl<S> Clone for Candidate<S> {
+    fn clone(&self) -> Self {
+        Self { options: self.options.clone(), ..*self }
+    }
+}
+
+impl<S: SetUp> topology::Host for Candidate<S> {
+    type Connection = Opened<S>;
     type Failure = Error;
 
     fn key(&self) -> String {
         self.options.address()
     }
 
-    async fn open(&self) -> Result<(Opened, Rank), Error> {
-        let Self { options, is_listed } = self.clone();
+    async fn open(&self) -> Result<(Opened<S>, Rank), Error> {
+        let Self { options, is_listed, .. } = self.clone();
         let mut warnings = Vec::new();
         let mut batcher = Batcher::open(&options, &mut warnings).await?;
-        let mut session =
-            session::configure(&mut batcher, options.lock_wait_timeout, &mut warnings).await?;
-        session.clock = super::zone::apply(&mut batcher, &options).await?;
+        product::refuse_sharding_proxy(&mut batcher).await?;
+        let session = S::set_up(&mut batcher, &options, &mut warnings).await?;
         let connection = Opened { batcher, session, options, warnings, is_listed };
-        match connection.session.node.rank(is_listed) {
+        match connection.session.node().rank(is_listed) {
             Ok(rank) => Ok((connection, rank)),
             Err(cause) => {
                 Self::close(connection).await;
@@ -87,7 +107,7 @@ impl topology::Host for Candidate {
         }
     }
 
-    async fn close(connection: Opened) {
+    async fn close(connection: Opened<S>) {
         let _ = connection.batcher.inner.close().await;
     }
 

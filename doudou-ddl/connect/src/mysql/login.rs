@@ -124,7 +124,7 @@ fn account(options: &ConnectOptions) -> MySqlConnectOptions {
     let driver = MySqlConnectOptions::new()
         .username(&options.user)
         .database(&options.schema)
-        // `session::configure` sets these itself.
+        // The set-up of a session sets these itself.
         .pipes_as_concat(false)
         .no_engine_substitution(false)
         .timezone(None)

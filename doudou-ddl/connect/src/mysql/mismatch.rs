@@ -7,8 +7,7 @@ use doudou_model::mysql::sql::{identifier, string};
 
 use super::ConnectOptions;
 use super::batch::Batcher;
-use super::session::Session;
-use super::zone::offsets;
+use super::zone::{Clock, offsets};
 use crate::Zone;
 use crate::mismatch::{Mismatch, STAMPS};
 use crate::zone::{UNKNOWN_NAME, coming_year, offset_text, offsets_text};
@@ -17,9 +16,12 @@ use crate::zone::{UNKNOWN_NAME, coming_year, offset_text, offsets_text};
 const MOVES: &str = "which moves the times that they have written into `timestamp` columns";
 
 /// Returns a warning if they contradict the zone, unless it is confirmed. A failed query is no sign.
+///
+/// `usual_zone` is the `time_zone` that the session had after its login.
 pub async fn zone_mismatch(
     batcher: &mut Batcher,
-    session: &Session,
+    clock: Option<&Clock>,
+    usual_zone: &str,
     options: &ConnectOptions,
 ) -> Option<String> {
     let zone = &options.time_zone().cloned().unwrap_or(Zone::UTC);
@@ -27,7 +29,7 @@ pub async fn zone_mismatch(
         return None;
     }
     let mut mismatch = Mismatch::new(zone, &options.declaration);
-    let has_wrong_clock = session.clock.as_ref().is_some_and(|clock| clock.is_wrong);
+    let has_wrong_clock = clock.is_some_and(|clock| clock.is_wrong);
     if options.declaration.lacks_loc && !zone.is_utc() {
         mismatch.add(
             "Go's driver writes UTC with `time_zone` and without `loc`".to_owned(),
@@ -42,7 +44,7 @@ pub async fn zone_mismatch(
             [format!("Give the sessions of all programs `time_zone=%27{name}%27`, {MOVES}.")],
         );
     } else {
-        compare_clock(&mut mismatch, batcher, session, options, zone).await;
+        compare_clock(&mut mismatch, batcher, clock, usual_zone, options, zone).await;
     }
     mismatch.add_rows(newest_times(batcher).await.unwrap_or_default());
     if mismatch.is_empty() {
@@ -55,14 +57,15 @@ pub async fn zone_mismatch(
 async fn compare_clock(
     mismatch: &mut Mismatch<'_>,
     batcher: &mut Batcher,
-    Session { clock, usual_zone, .. }: &Session,
+    clock: Option<&Clock>,
+    usual_zone: &str,
     options: &ConnectOptions,
     zone: &Zone,
 ) -> Option<()> {
-    let setting = Some(&**usual_zone).filter(|setting| !setting.is_empty())?;
+    let setting = Some(usual_zone).filter(|setting| !setting.is_empty())?;
     let usual = offsets(batcher, &string(setting)).await.ok()?;
     let differs = !coming_year().map(|time| zone.offset_at(time)).eq(usual.iter().copied());
-    if !differs && clock.as_ref().is_none_or(|clock| !clock.is_wrong) {
+    if !differs && clock.is_none_or(|clock| !clock.is_wrong) {
         return None;
     }
     let zone = zone.setting();
@@ -131,10 +134,16 @@ async fn newest_times(batcher: &mut Batcher) -> Option<Vec<(String, i64)>> {
         )
     });
     // A table that is being changed must not delay the start.
-    let wait = "SET @doudou_wait = @@lock_wait_timeout, lock_wait_timeout = 1";
-    let answer =
-        batcher.query(format!("{wait}; {}", Vec::from_iter(newest).join(" UNION ALL "))).await;
-    batcher.query("SET lock_wait_timeout = @doudou_wait".to_owned()).await;
+    let usual_wait = batcher
+        .query("SELECT @@lock_wait_timeout".to_owned())
+        .await
+        .sets
+        .pop()?
+        .pop()?
+        .number(0)?;
+    let query = Vec::from_iter(newest).join(" UNION ALL ");
+    let answer = batcher.query(format!("SET lock_wait_timeout = 1; {query}")).await;
+    batcher.query(format!("SET lock_wait_timeout = {usual_wait}")).await;
     let times = answer.sets.iter().flatten().filter_map(|row| {
         let table = tables.get(row.number(0)? as usize)?;
         Some((format!("{}.{}", table.text(0), table.text(2)), row.text(1).parse().ok()?))

@@ -2,6 +2,7 @@
 
 use sqlx::{Executor as _, MySqlConnection, Row as _};
 
+use super::variables::find;
 use crate::Error;
 use crate::topology::{READ_ONLY, Rank, refuse_or_warn};
 
@@ -40,6 +41,8 @@ pub struct Galera {
     index: Rank,
     is_ready: bool,
     is_synced: bool,
+    /// The session's `wsrep_sync_wait`, which has one bit for each kind of statement.
+    sync_wait: u32,
 }
 
 /// A server that is configured for Group Replication.
@@ -54,8 +57,8 @@ impl Node {
     /// The variables that [`read`](Self::read) needs, as a list in SQL.
     pub const VARIABLES: &str = "\
         'read_only', 'innodb_read_only', 'tx_read_only', 'transaction_read_only', 'wsrep_on', \
-        'wsrep_provider', 'group_replication_group_name', 'group_replication_single_primary_mode', \
-        'group_replication_consistency'";
+        'wsrep_provider', 'wsrep_sync_wait', 'group_replication_group_name', \
+        'group_replication_single_primary_mode', 'group_replication_consistency'";
 
     /// Completes the picture that the variables give. Only a member of a cluster costs a query.
     ///
@@ -65,12 +68,14 @@ impl Node {
         connection: &mut MySqlConnection,
         variables: &[(String, String)],
     ) -> sqlx::Result<Self> {
-        let value = |name: &str| variables.iter().find(|it| it.0 == name).map(|it| &*it.1);
+        let value = |name: &str| find(variables, name);
         let is_on = |name: &str| value(name).is_some_and(|value| !matches!(value, "OFF" | "0"));
         let is_read_only = variables.iter().any(|it| it.0.ends_with("read_only") && is_on(&it.0));
         let mut node = Self { is_read_only, ..Self::default() };
         if is_on("wsrep_on") && value("wsrep_provider") != Some("none") {
             let galera = node.galera.insert(Galera::default());
+            galera.sync_wait =
+                value("wsrep_sync_wait").and_then(|bits| bits.parse().ok()).unwrap_or(0);
             for row in connection.fetch_all(GALERA_STATUS).await? {
                 let value: &str = row.try_get_unchecked(1)?;
                 match row.try_get_unchecked(0)? {
@@ -125,9 +130,9 @@ impl Node {
     /// `SHOW` waits for them only `with_definitions`.
     #[must_use]
     pub fn current_reads(&self, with_definitions: bool) -> Option<String> {
-        if self.galera.is_some() {
+        if let Some(galera) = &self.galera {
             let kinds = if with_definitions { 15 } else { 7 };
-            return Some(format!("wsrep_sync_wait = @@wsrep_sync_wait | {kinds}"));
+            return Some(format!("wsrep_sync_wait = {}", galera.sync_wait | kinds));
         }
         let group = self.group.as_ref().filter(|group| group.is_online)?;
         let level = match &*group.consistency {

@@ -1,12 +1,13 @@
-//! Reads the server's properties and configures the session.
+//! Reads the server's properties, and configures the session of a migration.
 
 use std::time::Duration;
 
-use doudou_model::mysql::model::{Charsets, Flavor, Server};
+use doudou_model::mysql::model::{Charsets, Server};
 
 use super::batch::{Batcher, Row};
-use super::zone::Clock;
-use super::{Node, error};
+use super::hosts::SetUp;
+use super::zone::{self, Clock};
+use super::{ConnectOptions, NO_SELECT_LIMIT, Node, Product, error};
 use crate::Error;
 
 /// The `sql_mode` of every session: truncation is an error, zero dates are accepted, and 0 in an
@@ -51,7 +52,7 @@ const PROPERTIES: [&str; 10] = [
 const GENERATE_KEYS: &str = "sql_generate_invisible_primary_key";
 /// Makes the server create `timestamp` columns as they are declared.
 pub const SET_EXPLICIT: &str = "SET explicit_defaults_for_timestamp = ON";
-const READING: &str = "reading the server's settings";
+pub(super) const READING: &str = "reading the server's settings";
 /// The largest `lock_wait_timeout`, in seconds.
 const MAX_LOCK_WAIT: u64 = 31_536_000;
 
@@ -71,6 +72,8 @@ pub struct Policy {
 pub struct Session {
     /// The server's version and defaults.
     pub server: Server,
+    /// The product that it claims to be.
+    pub product: Product,
     /// The name of the database, as the server spells it.
     pub database: String,
     /// The result of `CONNECTION_ID()`.
@@ -87,9 +90,23 @@ pub struct Session {
     pub usual_zone: String,
 }
 
-/// Sets up a new session in two round trips. Settings that the server rejects are added to
-/// `warnings`.
-pub(super) async fn configure(
+impl SetUp for Session {
+    async fn set_up(
+        batcher: &mut Batcher,
+        options: &ConnectOptions,
+        warnings: &mut Vec<String>,
+    ) -> Result<Self, Error> {
+        let session = configure(batcher, options.lock_wait_timeout, warnings).await?;
+        Ok(Self { clock: zone::apply(batcher, options).await?, ..session })
+    }
+
+    fn node(&self) -> &Node {
+        &self.node
+    }
+}
+
+/// Sets up a new session in UTC, in two round trips.
+async fn configure(
     batcher: &mut Batcher,
     lock_wait: Duration,
     warnings: &mut Vec<String>,
@@ -98,9 +115,8 @@ pub(super) async fn configure(
     // The limits are lifted first, because they apply to the queries of this batch too. MariaDB
     // skips comments with a MySQL 5.7 version number.
     let limits = format!(
-        "SET sql_select_limit = {} /*!50708 , max_execution_time = 0 */ \
-         /*M!100101 , max_statement_time = 0 */, sql_big_selects = 1",
-        i64::MAX
+        "SET sql_select_limit = {NO_SELECT_LIMIT} /*!50708 , max_execution_time = 0 */ \
+         /*M!100101 , max_statement_time = 0 */, sql_big_selects = 1"
     );
     let batch = format!(
         "SET NAMES utf8mb4; \
@@ -138,7 +154,8 @@ pub(super) async fn configure(
     let value = |name: &str| pairs.iter().find(|it| it.0 == name).map(|it| it.1.clone());
     let is_on = |name: &str| value(name).is_some_and(|value| value == "ON");
 
-    let mut server = read_server(facts, read_charsets(charsets, collations, variables))?;
+    let product = Product::supported(&facts.text(0), &facts.text(1))?;
+    let mut server = read_server(product, facts, read_charsets(charsets, collations, variables));
     if server.mariadb(10, 6, 1)
         && value("old_mode").is_some_and(|mode| !mode.contains("UTF8_IS_UTF8MB3"))
     {
@@ -176,6 +193,7 @@ pub(super) async fn configure(
     server.explicit_timestamps |= overrides_timestamps;
     Ok(Session {
         server,
+        product,
         database: facts.text(2),
         id: facts.number(9).unwrap_or(0),
         policy,
@@ -210,25 +228,17 @@ async fn set(
     Ok(())
 }
 
-fn read_server(facts: &Row, charsets: Charsets) -> Result<Server, Error> {
-    let version = facts.text(0);
-    let mariadb = [0, 1].iter().any(|&n| facts.text(n).to_lowercase().contains("mariadb"));
-    let server = Server {
-        flavor: if mariadb { Flavor::MariaDb } else { Flavor::MySql },
-        version: read_version(&version),
+fn read_server(product: Product, facts: &Row, charsets: Charsets) -> Server {
+    Server {
+        flavor: product.flavor,
+        version: product.version,
         charset: facts.text(3),
         collation: facts.text(4),
         engine: facts.text(5),
         explicit_timestamps: facts.number(6) != Some(0),
         lower_case_tables: facts.number(7) != Some(0),
         charsets,
-    };
-    if !(server.mysql(5, 7, 0) || server.mariadb(10, 3, 0)) {
-        return Err(Error::TooOld(format!(
-            "server version {version} is not supported: use at least MySQL 5.7 or MariaDB 10.3"
-        )));
     }
-    Ok(server)
 }
 
 fn incomplete() -> Error {
@@ -237,14 +247,6 @@ fn incomplete() -> Error {
         code: None,
         message: "the response is incomplete; check that the server is MySQL or MariaDB".to_owned(),
     }
-}
-
-/// Parses a version: `10.11.19-MariaDB-0+deb12u1` → 10, 11, 19.
-fn read_version(text: &str) -> (u16, u16, u16) {
-    let mut numbers =
-        text.split(|c: char| !c.is_ascii_digit()).map(|number| number.parse().unwrap_or(0));
-    let mut next = || numbers.next().unwrap_or(0);
-    (next(), next(), next())
 }
 
 fn read_charsets(charsets: &[Row], collations: &[Row], variables: &[Row]) -> Charsets {
@@ -275,16 +277,4 @@ fn read_charsets(charsets: &[Row], collations: &[Row], variables: &[Row]) -> Cha
         }
     }
     known
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn versions_are_read() {
-        assert_eq!(read_version("10.11.19-MariaDB-0+deb12u1"), (10, 11, 19));
-        assert_eq!(read_version("8.0.46"), (8, 0, 46));
-        assert_eq!(read_version("9.7"), (9, 7, 0));
-    }
 }

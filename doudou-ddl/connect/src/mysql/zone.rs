@@ -48,34 +48,45 @@ pub(super) async fn offsets(batcher: &mut Batcher, zone: &str) -> Result<Vec<i32
 }
 
 /// Sets the zone of a new session, which is UTC so far.
-pub(super) async fn apply(
+///
+/// # Errors
+/// The server doesn't know the zone, or a query fails.
+pub async fn apply(
     batcher: &mut Batcher,
     options: &ConnectOptions,
 ) -> Result<Option<Clock>, Error> {
     let Some(zone) = options.time_zone().cloned() else { return Ok(None) };
     let mut timestamps = zone.clone();
-    let set = |value: &str| format!("SET time_zone = {value}; SELECT @@session.time_zone");
-    let answer = match &options.session_zone {
-        None => batcher.query(set("@@global.time_zone")).await,
+    // A proxy that repeats a setting in its pooled sessions accepts only a literal.
+    let set = |value: &str| format!("SET time_zone = {}", string(value));
+    let mut session = match &options.session_zone {
+        None => global_zone(batcher).await?,
         Some(own) if own.is_utc() && zone.is_utc() => return Ok(None),
-        Some(own) => match batcher.query(set(&string(&own.to_string()))).await {
-            answer if answer.error.as_ref().and_then(error::code) == Some(UNKNOWN_ZONE) => {
-                let offset = own.lasting_offset().ok_or_else(|| unknown(own))?;
-                if options.client_zone.is_none() {
-                    timestamps = Zone(TimeZone::fixed(offset));
-                }
-                batcher.query(set(&string(&offset_text(offset.seconds())))).await
-            }
-            answer => answer,
-        },
+        Some(own) => own.to_string(),
     };
-    let session = answer.complete(SETTING)?.iter().flatten().map(|row| row.text(0)).collect();
+    let mut answer = batcher.query(set(&session)).await;
+    if let Some(own) = &options.session_zone
+        && answer.error.as_ref().and_then(error::code) == Some(UNKNOWN_ZONE)
+    {
+        let offset = own.lasting_offset().ok_or_else(|| unknown(own))?;
+        if options.client_zone.is_none() {
+            timestamps = Zone(TimeZone::fixed(offset));
+        }
+        session = offset_text(offset.seconds());
+        answer = batcher.query(set(&session)).await;
+    }
+    answer.complete(&format!("{SETTING} to {session}"))?;
     let found = offsets(batcher, "@@session.time_zone").await?;
     let is_wrong = !coming_year().map(|time| zone.offset_at(time)).eq(found.iter().copied());
     let mut offsets = Vec::from_iter(found.into_iter().map(offset_text));
     offsets.sort();
     offsets.dedup();
     Ok(Some(Clock { zone, timestamps, session, offsets, is_wrong }))
+}
+
+async fn global_zone(batcher: &mut Batcher) -> Result<String, Error> {
+    let sets = batcher.query("SELECT @@global.time_zone".to_owned()).await.complete(SETTING)?;
+    Ok(sets.iter().flatten().map(|row| row.text(0)).collect())
 }
 
 /// The server's error for a zone that its tables lack.

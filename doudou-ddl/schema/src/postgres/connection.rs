@@ -88,6 +88,35 @@ impl Connection {
         postgres::zone_mismatch(&mut self.session.connection, &self.options).await
     }
 
+    /// Whether `other` leads to this server, database and schema.
+    ///
+    /// A pooler may rename a database, and a copy of a server has its ids. But an advisory lock, here
+    /// with the key `nonce`, excludes only the sessions of one database.
+    pub(crate) async fn is_reached_by(
+        &mut self,
+        other: &postgres::Options,
+        nonce: u64,
+    ) -> Result<bool, Error> {
+        let mut other = Self::open(other).await?;
+        let query = format!(
+            "SELECT pg_try_advisory_xact_lock({}) AS is_taken, current_schema() AS schema",
+            nonce >> 1
+        );
+        let mut rows = Vec::new();
+        for session in [&mut self.session, &mut other.session] {
+            let failed = |fault: Fault| fault.during("comparing the two database URLs");
+            session.begin("READ COMMITTED").await.map_err(failed)?;
+            rows.extend(session.query(&query).await.map_err(failed)?);
+        }
+        self.end().await;
+        other.end().await;
+        other.close().await?;
+        let [own, other] = &rows[..] else { return Ok(false) };
+        Ok(own.flag("is_taken")
+            && !other.flag("is_taken")
+            && own.text("schema") == other.text("schema"))
+    }
+
     /// Returns the major and the minor version of the server.
     #[must_use]
     pub fn version(&self) -> (u32, u32) {

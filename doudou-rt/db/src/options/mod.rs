@@ -103,6 +103,8 @@ pub struct Options {
     /// `DB_BLOCKING_ROWS`: the most rows that a table may have if [`Db::release`](crate::Db::release)
     /// blocks its writers to copy or scan it. Default: 100,000.
     pub blocking_rows: u64,
+    /// `DB_DIRECT_URL`: the same database without its proxy, for migrations. Default: none.
+    pub(crate) direct: Option<Target>,
     /// `DB_BACKFILL_REPLICAS`: the replicas for which a backfill pauses. Default: none.
     pub(crate) backfill_replicas: Replicas,
     /// `DB_REPLICAS`: the servers for [`Db::replica`](crate::Db::replica). Default: none.
@@ -117,7 +119,7 @@ pub struct Options {
     /// `DB_TENANT_ROLE`: a role of PostgreSQL that row-level security limits to one tenant, and under
     /// which a tenant's raw SQL runs. Default: none.
     pub tenant_role: Option<String>,
-    /// `DB_ALLOW_UNSAFE_TOPOLOGY`: whether a cluster or a load balancer on which a guarantee doesn't
+    /// `DB_ALLOW_UNSAFE_TOPOLOGY`: whether a cluster or a proxy on which a guarantee doesn't
     /// hold only causes a warning. Default: `false`, which refuses it.
     pub allow_unsafe_topology: bool,
     /// Whether the tables follow the structs at once, as the checked-out branch has them. Default: in
@@ -191,6 +193,7 @@ impl Options {
             rollback_window: declared::ROLLBACK_WINDOW.read(values)?,
             finish_renames: declared::FINISH_RENAMES.read(values)?,
             blocking_rows: declared::BLOCKING_ROWS.read(values)?,
+            direct: declared::DIRECT_URL.read(values)?,
             backfill_replicas: declared::BACKFILL_REPLICAS.read(values)?,
             replicas: declared::REPLICAS.read(values)?,
             replica_max_lag: declared::REPLICA_MAX_LAG.read(values)?,

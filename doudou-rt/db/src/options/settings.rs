@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 
 use doudou_connect::settings::{
     ALLOW_UNSAFE_TOPOLOGY, About, BACKFILL_REPLICAS, BATCH_READS, BLOCKING_ROWS, DATABASE_URL,
-    FINISH_RENAMES, KEEPALIVES, PIPELINE, POOL_SIZE, PREFIX, REPLICA_MAX_LAG, REPLICAS,
+    DIRECT_URL, FINISH_RENAMES, KEEPALIVES, PIPELINE, POOL_SIZE, PREFIX, REPLICA_MAX_LAG, REPLICAS,
     ROLLBACK_WINDOW, SHARE_READS, SLOW_MS, SYNC, TENANT_ROLE, TIME_ZONE, TIME_ZONE_CONFIRMED,
     TIMEOUT_MS, WAIT_MS,
 };
@@ -99,6 +99,7 @@ pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Ve
         (ROLLBACK_WINDOW.about, format!("{}s", options.window().as_secs())),
         (FINISH_RENAMES.about, options.finish_renames.to_string()),
         (BLOCKING_ROWS.about, options.blocking_rows.to_string()),
+        (DIRECT_URL.about, options.direct.as_ref().map(Target::to_string).unwrap_or_default()),
         (BACKFILL_REPLICAS.about, options.backfill_replicas.to_string()),
         (REPLICAS.about, options.replicas.to_string()),
         (REPLICA_MAX_LAG.about, format!("{:?}", options.replica_max_lag)),

@@ -43,6 +43,11 @@ pub(crate) async fn lock(
     connection: &mut Connection,
     wait: Duration,
 ) -> Result<Option<Lease>, Error> {
+    // The lock would stay with a session of the proxy's pool, and block all later syncs.
+    if connection.is_pooled().await? {
+        let admitted = connection.require_own_session().await;
+        return admitted.map(|()| None).map_err(|error| Error::LockUnavailable(error.to_string()));
+    }
     let start = Instant::now();
     let taken = lock_node(connection, wait).await;
     let Some(galera) = connection.session.node.galera.clone() else { return taken.map(|()| None) };

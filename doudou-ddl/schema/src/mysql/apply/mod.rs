@@ -67,6 +67,9 @@ pub async fn apply_without_lock(
 ) -> Result<Report, Error> {
     let (plan, _) = typed_plan(connection, desired, options).await?;
     admit(&plan, options, apply)?;
+    if !plan.is_empty() {
+        connection.require_own_session().await?;
+    }
     cluster::admit(connection, &plan, desired)?;
     leftovers::clear(connection, &plan).await?;
     rights::check(connection, &plan, apply).await?;

@@ -79,6 +79,7 @@
 //! - `utf8`: means `utf8mb3` or `utf8mb4`, as the server defines it.
 //! - Galera: the lock is also a row of `doudou_locks`, and costs are estimates.
 //! - No `GET_LOCK` on another server: use `sync --no-advisory-lock`, one run at a time.
+//! - A proxy that gives each statement to another session: planning works, applying is refused.
 //! - Vitess: optional session variables that it rejects are skipped with a warning.
 //! - TiDB: tables with `AUTO_RANDOM`, `TTL` or other TiDB-only clauses are reported as unsupported.
 //!

@@ -177,6 +177,9 @@ async fn store_in_copy(
     column: &str,
     values: &[String],
 ) -> Result<Option<Vec<String>>, Error> {
+    if connection.is_pooled().await? {
+        return Ok(None);
+    }
     let (table, column) = (identifier(table), identifier(column));
     let rows: Vec<_> =
         values.iter().enumerate().map(|(n, value)| format!("({n}, {value})")).collect();

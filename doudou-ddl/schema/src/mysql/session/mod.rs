@@ -1,5 +1,6 @@
 //! A configured connection to one database.
 
+mod proxy;
 mod queries;
 mod waits;
 mod zone;
@@ -40,6 +41,8 @@ pub struct Connection {
     /// Whether the server was chosen from a host list.
     pub(super) is_listed: bool,
     pub(crate) allows_unsafe_topology: bool,
+    /// Whether a proxy gives its statements to different sessions. `None` until that matters.
+    is_pooled: Option<bool>,
     /// The holder of the lease under which this session works, while there is one.
     pub(super) lease: Weak<String>,
 }
@@ -77,6 +80,7 @@ impl Connection {
             warnings,
             is_listed,
             allows_unsafe_topology: false,
+            is_pooled: None,
             lease: Weak::new(),
         })
     }

@@ -25,6 +25,8 @@ impl Connection {
         wait: Duration,
     ) -> Result<(Option<Lease>, Self), Error> {
         let mut holder = Self::connect(&self.target).await?;
+        holder.is_pooled = Some(self.is_pooled().await?);
+        holder.allows_unsafe_topology = self.allows_unsafe_topology;
         // It is idle for as long as the sync takes, which may be days.
         holder.query("SET wait_timeout = 2147483".to_owned()).await;
         let lease = Box::pin(lock::lock(&mut holder, wait)).await?;

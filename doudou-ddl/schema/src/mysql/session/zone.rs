@@ -51,6 +51,7 @@ impl Connection {
     }
 
     pub(crate) async fn zone_mismatch(&mut self) -> Option<String> {
-        zone_mismatch(&mut self.batcher, &self.session, &self.target).await
+        let clock = self.session.clock.as_ref();
+        zone_mismatch(&mut self.batcher, clock, &self.session.usual_zone, &self.target).await
     }
 }

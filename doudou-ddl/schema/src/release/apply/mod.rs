@@ -177,6 +177,9 @@ impl Release {
     ) -> Result<Pass, Error> {
         let has_steps = self.steps.iter().any(|step| !pass.survey.has_finished(step));
         let has_work = has_steps || self.mode == Mode::Apply && !pass.is_empty();
+        if has_work {
+            connection.require_own_session().await?;
+        }
         // If there are no records and the work is a single plan, applying that plan takes the lock
         // on its own connection. Taking it here would need a second connection.
         let is_single = !pass.survey.has_records() && pass.survey.has_only_statements();

@@ -5,9 +5,9 @@
 //! of deadlocking.
 
 use doudou_connect::Zone;
+use doudou_connect::mysql::Product;
 use doudou_connect::mysql::zone::Clock;
 use doudou_model::declared;
-use doudou_model::mysql::model::Server;
 use sea_query::{
     BinOper, Expr, ExprTrait as _, Func, InsertStatement, OnConflict, QueryStatement,
     SqlWriterValues, Value,
@@ -38,8 +38,8 @@ pub(super) struct MySqlDialect {
 
 impl MySqlDialect {
     /// Without a server, it is the dialect of MySQL.
-    pub(super) fn new(server: Option<&Server>, packet: usize, clock: Option<Clock>) -> Self {
-        let is_mariadb = |minor| server.is_some_and(|server| server.mariadb(10, minor, 0));
+    pub(super) fn new(server: Option<Product>, packet: usize, clock: Option<Clock>) -> Self {
+        let is_mariadb = |minor| server.is_some_and(|server| server.is_mariadb_from(10, minor));
         let can = Capabilities {
             name: if is_mariadb(0) { "MariaDB" } else { "MySQL" },
             insert_returns: is_mariadb(5),

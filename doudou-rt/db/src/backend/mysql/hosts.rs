@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use doudou_connect::mysql::{self, ConnectOptions, Opened, connect_with_keepalives};
+use doudou_connect::mysql::{
+    self, ConnectOptions, Opened, SessionVariables, connect_with_keepalives,
+};
 use doudou_connect::topology::{self, READ_ONLY, Rank};
 use sqlx::mysql::MySqlConnectOptions;
 use sqlx::{ConnectOptions as _, MySqlConnection};
@@ -57,7 +59,8 @@ impl topology::Host for Host {
 
     async fn open(&self) -> Result<(Self::Connection, Rank), Refusal> {
         let Address { options, driver, is_listed, sends_keepalives, zone } = &*self.address;
-        let negotiate = async || mysql::open(options).await.map(Opened::into_driver);
+        let negotiate =
+            async || mysql::open::<SessionVariables>(options).await.map(Opened::into_driver);
         let driver = driver.get_or_try_init(async || {
             let (first, driver) = Box::pin(negotiate()).await.map_err(|it| it.to_string())?;
             remote::close(first).await;

@@ -77,13 +77,15 @@ async fn is_proxied(physical: &mut MySqlPhysical) -> sqlx::Result<bool> {
     // ProxySQL answers exactly this text with its own name.
     let row = physical.inner.fetch_all("select @@version_comment limit 1").await?.pop();
     let comment = row.and_then(|row| row.try_get_unchecked::<String, _>(0).ok());
-    if physical.variables.is_vitess || comment.is_some_and(|text| text.contains("ProxySQL")) {
+    if physical.variables.product.is_vitess || comment.is_some_and(|text| text.contains("ProxySQL"))
+    {
         return Ok(true);
     }
     // No session has the id 2^32, or 0 if that is truncated. A server says so, while MaxScale
     // reports a success for every id.
     match physical.inner.execute("KILL QUERY 4294967296").await {
-        Ok(_) => Ok(!physical.variables.ignores_unknown_kills),
+        // TiDB does so too, although the ids are its own sessions'.
+        Ok(_) => Ok(!physical.variables.product.is_tidb),
         Err(sqlx::Error::Database(error)) => {
             let error = error.try_downcast_ref::<MySqlDatabaseError>();
             Ok(error.is_none_or(|error| error.number() != UNKNOWN_SESSION))

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use doudou_connect::mysql::SessionVariables;
 use doudou_model::lexer::Syntax;
 use futures_util::future::BoxFuture;
 use sea_query::Value;
@@ -16,7 +17,7 @@ use sqlx::{AssertSqlSafe, Connection as _, Executor as _, MySqlConnection, SqlSa
 use super::fence::Fence;
 use super::identity::{self, Identity};
 use super::server::Server;
-use super::session::{self, Variables};
+use super::session::Variables;
 use super::statements::Request;
 use super::{batch, errors, position, raw_sql, state};
 use crate::driver::remote::{self, Activity, Tenure};
@@ -136,8 +137,9 @@ impl MySqlPhysical {
             self.send(AssertSqlSafe(sql)).await?;
         }
         let begun = self.send("START TRANSACTION").await;
-        // The level must not reach a later transaction.
-        self.tenure.is_spoiled |= level.is_some() && (begun.is_err() || self.variables.is_vitess);
+        // The level must not reach a later transaction. Vitess keeps it for the session.
+        let keeps_level = begun.is_err() || self.variables.product.is_vitess;
+        self.tenure.is_spoiled |= level.is_some() && keeps_level;
         begun.map(|()| self.transaction = Some(level))
     }
 
@@ -309,7 +311,7 @@ impl PhysicalConnection for MySqlPhysical {
 
     fn check(&mut self) -> Attempt<'_, ()> {
         Box::pin(async move {
-            let now = session::variables(&mut self.inner).await;
+            let now = SessionVariables::read(&mut self.inner).await;
             let now = now.map_err(|error| self.failure(error, None))?;
             // Outside its cluster, a Galera node still answers `SELECT 1`.
             let admitted = now.node.admit(self.server.allows_unsafe_topology);
@@ -335,8 +337,9 @@ impl PhysicalConnection for MySqlPhysical {
         };
         let server = &**server;
         Some(Box::pin(async move {
-            let rank =
-                async { session::variables(inner).await.ok()?.node.rank(server.is_listed()).ok() };
+            let rank = async {
+                SessionVariables::read(inner).await.ok()?.node.rank(server.is_listed()).ok()
+            };
             role.confirm(&server.remote, rank).await
         }))
     }

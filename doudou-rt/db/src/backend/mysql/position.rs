@@ -1,5 +1,6 @@
 //! Reads the log position of a server: its GTIDs, or the sequence number of a Galera node.
 
+use doudou_model::mysql::model::Flavor;
 use sqlx::mysql::MySqlRow;
 use sqlx::{Executor as _, MySqlConnection, Row as _};
 
@@ -33,10 +34,10 @@ pub(super) async fn read(
     variables: &mut Variables,
     is_replica: bool,
 ) -> sqlx::Result<Result<Position>> {
-    let (query, settings) = match &*variables {
+    let (query, settings) = match variables.product.flavor {
         _ if variables.node.galera.is_some() => (GALERA, ""),
-        Variables { is_mariadb: true, .. } => (MARIADB, "`log_bin`"),
-        _ => (MYSQL, "`log_bin`, `gtid_mode = ON` and `enforce_gtid_consistency = ON`"),
+        Flavor::MariaDb => (MARIADB, "`log_bin`"),
+        Flavor::MySql => (MYSQL, "`log_bin`, `gtid_mode = ON` and `enforce_gtid_consistency = ON`"),
     };
     let counters = if is_replica && query == MARIADB { COUNTERS } else { &[] };
     let mut rows = Vec::new();
@@ -57,7 +58,7 @@ pub(super) async fn read(
         ))));
     } else if !is_replica && is_on(3)? {
         return Ok(Err(Error::ReadOnly));
-    } else if variables.is_mariadb {
+    } else if variables.product.flavor == Flavor::MariaDb {
         let server = text(0, 5)?;
         let is_own = |entry: &&str| !is_replica && entry.split('-').nth(1) == Some(server);
         parse_list(entries(text(0, 1)?).chain(entries(text(0, 4)?).filter(is_own)))

@@ -17,7 +17,7 @@ mod zone;
 use std::time::Duration;
 
 use doudou_model::declared::Table;
-use doudou_schema::plan::{self, ApplyOptions};
+use doudou_schema::plan::{self, ApplyOptions, Waits};
 use doudou_schema::release::{
     DEVELOPMENT, Difference, Entry, Locking, MigrationLock, Mode, Release, Role, Survey, Verdict,
     Version, protection,
@@ -32,7 +32,7 @@ use super::handle::Db;
 use crate::backend;
 use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
-use crate::options::SyncMode;
+use crate::options::{SyncMode, Target};
 use crate::table::Tables;
 
 /// The longest time between two looks at the tables while a change is unfinished.
@@ -192,7 +192,10 @@ impl Db {
     /// Returns a connection that reads and changes tables. It may be the pool's only one.
     async fn admin(&self) -> Result<Connection> {
         let options = &self.0.shared.options;
-        let mut connection = backend::admin(&options.target)?.connect(&self.0.shared.pool).await?;
+        let mut connection = match &options.direct {
+            Some(direct) => Box::pin(connect_directly(&options.target, direct)).await?,
+            None => backend::admin(&options.target)?.connect(&self.0.shared.pool).await?,
+        };
         connection.allow_unsafe_topology(options.allow_unsafe_topology);
         Ok(connection)
     }
@@ -405,6 +408,14 @@ impl Db {
         Box::pin(self.check_rows(doubts, refuses)).await?;
         self.admin().await
     }
+}
+
+/// Opens a connection to `DB_DIRECT_URL`.
+async fn connect_directly(target: &Target, direct: &Target) -> Result<Connection> {
+    let opened = Connection::open_direct(target, direct, Waits::default()).await;
+    let mut connection = opened.map_err(|error| Error::Connection(error.to_string()))?;
+    connection.take_warnings().into_iter().for_each(warn_once);
+    Ok(connection)
 }
 
 /// Makes inserts write the defaults that the tables don't have for this version.

@@ -18,8 +18,12 @@ pub(crate) const SCRATCH: &str = "_doudou_ddl_scratch";
 const DOING: &str = "validating partitions and table options";
 
 /// Keeps other sessions away from [`SCRATCH`], because a plan takes no other lock. Returns `false`
-/// if one still uses it after 30 s. A server without such locks allows only one run anyway.
+/// if one still uses it after 30 s, or if a proxy's pooled session would keep the lock. A server
+/// without such locks allows only one run anyway.
 pub(super) async fn reserve(connection: &mut Connection) -> bool {
+    if connection.is_pooled().await.unwrap_or(true) {
+        return false;
+    }
     let query = format!("SELECT GET_LOCK({}, 30)", lock::name_for(connection, SCRATCH));
     connection.rows(query).await.iter().all(|row| row.number(0) != Some(0))
 }

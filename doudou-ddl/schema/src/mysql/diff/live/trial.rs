@@ -68,6 +68,9 @@ pub(super) async fn check_omitted_parts(
 ) -> Result<Vec<Refusal>, Error> {
     /// Errors about syntax, index columns, partition definitions and unknown options.
     const INVALID: [u16; 10] = [1064, 1252, 1283, 1479, 1480, 1484, 1492, 1687, 1911, 1912];
+    if connection.is_pooled().await? {
+        return Ok(Vec::new());
+    }
     let tables: Vec<_> = tables.iter().filter(|table| has_omitted_parts(table)).collect();
     let statements: Vec<_> = tables
         .iter()
@@ -99,6 +102,15 @@ async fn try_each(
     connection: &mut Connection,
     tables: &[Table],
 ) -> Result<Vec<Result<Option<Table>, Refusal>>, Error> {
+    // Another pooled session may still have the temporary table of an earlier trial.
+    if connection.is_pooled().await? {
+        connection.warn(
+            "definitions are not validated in advance, because a proxy gives the statements of one \
+             connection to different sessions"
+                .to_owned(),
+        );
+        return Ok(tables.iter().map(|_| Ok(None)).collect());
+    }
     let server = connection.server().clone();
     let show = format!("SHOW CREATE TABLE {TRIAL}");
     let trial = |table| [drop_trial(), create(as_temporary(table, &server), &server), show.clone()];

@@ -10,6 +10,8 @@ pub mod client;
 pub mod codec;
 pub mod config;
 mod context;
+#[doc(hidden)]
+pub mod envelope;
 mod error;
 #[cfg(feature = "grpc")]
 #[doc(hidden)]
@@ -71,6 +73,8 @@ pub use doudou_db::{self as db, include_tables};
 #[cfg(feature = "jobs")]
 pub use doudou_macros::jobs;
 pub use doudou_macros::{Problem, Schema, Settings, Table, service};
+#[doc(inline)]
+pub use envelope::set_message;
 pub use error::{BoxError, Error, Problem, ProblemType, Result};
 #[cfg(feature = "garde")]
 pub use garde;

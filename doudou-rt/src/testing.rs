@@ -86,6 +86,7 @@ pub fn client<S: Service>(service: S) -> Client {
                 None => work.as_mut().poll(context),
             })
             .await;
+            crate::envelope::hide_status(&mut response);
             announce_length(&mut response);
             if is_head { response.map(|_| Body::empty()) } else { response }
         })

@@ -9,6 +9,13 @@ fn main() {
         .client(false)
         .proto("proto/feed/v1/feed.proto")
         .compile("svc.rs");
+    doudou_build::configure()
+        .root("tests/envelope")
+        .module("crate::envelope::svc")
+        .name("wrapped")
+        .client(false)
+        .proto("proto/wrapped/v1/wrapped.proto")
+        .compile("svc.rs");
     doudou_ddl::compile("domain");
     doudou_build::configure()
         .root("tests/mirror")

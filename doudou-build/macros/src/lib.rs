@@ -253,7 +253,7 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
                        help: write a prefix in each route, or set `GDD_ROUTE_ROOT_PATH`; other options are in build.rs";
         errors.push(syn::Error::new_spanned(arguments, message).to_compile_error());
     }
-    let mentions = [mentions::envelope(&item), mentions::constants(&item)];
+    let mentions = [mentions::error_format(&item), mentions::constants(&item)];
     strip_attributes(&mut item);
     explain_missing_impl(&mut item);
     make_shareable(&mut item);

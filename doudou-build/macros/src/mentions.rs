@@ -7,7 +7,7 @@ use syn::punctuated::Punctuated;
 use syn::{Attribute, Expr, FnArg, Ident, Item, ItemTrait, Lit, Token, TraitItem};
 
 /// Returns an item that uses the type in `#[errors(T)]`.
-pub(crate) fn envelope(item: &ItemTrait) -> TokenStream {
+pub(crate) fn error_format(item: &ItemTrait) -> TokenStream {
     let attributes = item.attrs.iter().filter(|attribute| attribute.path().is_ident("errors"));
     let types = attributes.filter_map(|attribute| attribute.parse_args::<syn::Type>().ok());
     quote!(#(const _: ::core::marker::PhantomData<#types> = ::core::marker::PhantomData;)*)

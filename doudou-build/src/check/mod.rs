@@ -1,5 +1,6 @@
 //! Checks that need the whole model.
 
+mod envelope;
 mod headers;
 mod idempotency;
 mod request;
@@ -69,6 +70,7 @@ pub(crate) fn check(
     }
     callers(service, &mut diagnostics);
     responses::check(service, &mut diagnostics, &mut client_only);
+    envelope::check(service, &mut diagnostics);
     tools::check(service, &mut diagnostics);
     types::check(service, &mut diagnostics);
     usage::check(service, sides, &mut diagnostics, &mut client_only);

@@ -51,8 +51,8 @@ pub(super) fn check(
             earlier.push(variant.response());
         }
     }
-    if let Some(envelope) = service.envelope.as_ref().and_then(|ty| service.reply_of(ty)) {
-        reply(envelope, false, diagnostics);
+    if let Some(format) = service.error_format.as_ref().and_then(|ty| service.reply_of(ty)) {
+        reply(format, false, diagnostics);
     }
 }
 

@@ -84,7 +84,7 @@ pub(crate) fn omit_uncompilable(service: &mut Service, sides: Sides) {
 fn roots<'a>(service: &'a Service, methods: &'a [Method]) -> [Vec<&'a TypeRef>; 2] {
     let requests = methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
     let outputs =
-        methods.iter().filter_map(|method| method.output.as_ref()).chain(&service.envelope);
+        methods.iter().filter_map(|method| method.output.as_ref()).chain(&service.error_format);
     let replies = outputs.clone().filter_map(|output| service.reply_of(output));
     let bodies = replies.flat_map(Reply::fields).map(|field| &field.ty);
     let errors: BTreeSet<_> = methods.iter().filter_map(|method| method.error).collect();

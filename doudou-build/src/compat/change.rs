@@ -120,6 +120,8 @@ pub enum ChangeKind {
     ParameterDefault,
     /// An MCP tool was added, removed or renamed, or its arguments or result changed.
     Tool,
+    /// A code of the envelope changed, or the status with which its errors travel.
+    Envelope,
 }
 
 impl fmt::Display for ChangeKind {

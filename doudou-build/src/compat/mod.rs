@@ -42,6 +42,7 @@ mod constraints;
 mod content;
 mod document;
 mod endpoint;
+mod envelope;
 mod error;
 mod fields;
 mod graph;

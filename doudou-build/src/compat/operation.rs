@@ -139,6 +139,7 @@ fn compare_operations<'a>(
     parameters::compare(comparison, old, new, same_route);
     body(comparison, old, new);
     super::tools::compare(comparison, old, new);
+    super::envelope::compare(comparison, old, new);
     responses::compare(comparison, old, new);
     security::compare(comparison, old, new);
 }

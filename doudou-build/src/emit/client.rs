@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
-use super::{Products, envelope, push_deprecation, replies};
+use super::{Products, envelope, error_format, push_deprecation, replies};
 use crate::model::{Method, Param, Place, Scheme, Service, Type, pascal};
 
 /// The name of the client's type.
@@ -145,7 +145,7 @@ fn push_method(service: &Service, method: &Method, rivalled: &BTreeSet<&str>, co
         code.push("#[deprecated]");
     }
     let output = method.output.as_ref().map_or("()", |output| &output.rust);
-    let error = envelope::client_error(service, method);
+    let error = error_format::client_error(service, method);
     let params = method.params.iter().map(|param| format!(", {}: {}", param.ident, param.ty.rust));
     let signature = format!("{}(&self{})", method.ident, params.collect::<String>());
     lines!(code, "pub fn {signature} -> ::doudou_rt::client::Call<{output}, {error}> {{");
@@ -162,6 +162,9 @@ fn push_method(service: &Service, method: &Method, rivalled: &BTreeSet<&str>, co
         }
     }
     push_annotations(method, code);
+    if let Some(constant) = envelope::constant(service, method) {
+        lines!(code, ".enveloped(&{constant})");
+    }
     let mut arguments = Vec::from_iter(method.params.iter().filter(|it| it.place != Place::Path));
     // The parts decide whether such a body is JSON.
     arguments.sort_by_key(|param| param.takes_parts());

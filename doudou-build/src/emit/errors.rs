@@ -69,7 +69,7 @@ fn push_read_declared(service: &Service, mut variants: Vec<&ErrorVariant>, code:
     }
     for (variant, is_strict) in variants.iter().zip(strict) {
         // For these, the service itself sends no problem details.
-        let is_converted = service.envelope.is_some()
+        let is_converted = service.error_format.is_some()
             || variant.from_problem && matches!(variant.statuses, Statuses::Exact(_));
         let function = match is_strict {
             true => "is",

@@ -1,7 +1,7 @@
 //! Generates the server's part of `#[idempotency_key]`.
 
 use super::code::{Code, lines};
-use super::envelope;
+use super::error_format;
 use crate::model::{Method, Place, Service};
 
 const MODULE: &str = "::doudou_rt::idempotency";
@@ -44,7 +44,7 @@ pub(super) fn push_key(service: &Service, method: &Method, body: &str, code: &mu
             keep: ::core::time::Duration::from_secs({keep}),
             headers: &{headers:?},
             cookies: &{cookies:?},
-            envelope: {envelope},
+            envelope: {format},
         }}
         .read({caller}, parts, {body})?;",
         name = service.name,
@@ -52,7 +52,7 @@ pub(super) fn push_key(service: &Service, method: &Method, body: &str, code: &mu
         keep = key.keep.as_secs(),
         headers = names(Place::Header),
         cookies = names(Place::Cookie),
-        envelope = envelope::option(service, "Some(operation)"),
+        format = error_format::of_request(service, "Some(operation)"),
     );
 }
 

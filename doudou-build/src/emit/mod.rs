@@ -9,6 +9,7 @@ pub(crate) mod code;
 mod decode;
 mod decoder;
 mod envelope;
+mod error_format;
 mod errors;
 mod fields;
 pub(crate) mod frame;
@@ -131,7 +132,10 @@ pub(crate) fn rust(
         server::emit(service, products, &mut code);
     }
     errors::emit(service, errors, products.server, &mut code);
-    envelope::emit(service, products, &mut code);
+    error_format::emit(service, products, &mut code);
+    if products.server || products.client {
+        envelope::emit(service, &mut code);
+    }
     shapes::emit(service, products.server, &mut code);
     if products.client {
         client::emit(service, products, &mut code);

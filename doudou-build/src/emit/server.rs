@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
 use super::fields::{self, Table};
-use super::{Products, decode, envelope, idempotency, replies, survey, wire_names};
+use super::{Products, decode, envelope, error_format, idempotency, replies, survey, wire_names};
 use crate::model::names::unique;
 use crate::model::{BodyFormat, Method, Place, Scheme, Service, Type};
 
@@ -246,8 +246,8 @@ impl<'a> Server<'a> {
             false => ("::std::sync::Arc<S>", "service", "::std::sync::Arc::clone(&self.service)"),
         };
         let fields = if self.secured { "service, auth" } else { "service" };
-        let enable = if envelope::is_used(service) {
-            "::doudou_rt::codec::Envelope::enable();\n"
+        let enable = if error_format::is_used(service) {
+            "::doudou_rt::codec::ErrorFormat::enable();\n"
         } else {
             ""
         };
@@ -290,7 +290,7 @@ impl<'a> Server<'a> {
 
                 fn route(method: &::doudou_rt::http::Method, path: &str) -> ::core::option::Option<usize> {{
                     LOOKUP.route(method, path)
-                }}{envelope}{tools}{rpcs}
+                }}{error_format}{tools}{rpcs}
 
                 fn call(
                     self,
@@ -333,7 +333,7 @@ impl<'a> Server<'a> {
             }}",
             name = service.name,
             only_json = if sends_only_json(service) { "\nconst SENDS_ONLY_JSON: bool = true;" } else { "" },
-            envelope = envelope::service_function(service),
+            error_format = error_format::service_function(service),
             tools = super::tools::service_function(service),
             dispatch = self.dispatch(),
             rpcs = if service.has_rpcs { RPCS } else { "" },
@@ -385,8 +385,14 @@ impl<'a> Server<'a> {
             }
             false => (before, after.to_owned()),
         };
+        let (before, after, choose) = if service.envelope.is_some() {
+            let choose = format!("\nlet {} = ENVELOPE.unless_bridged(&head);", envelope::LOCAL);
+            (format!("::doudou_rt::envelope::scope({before}"), format!("{after})"), choose)
+        } else {
+            (before, after, String::new())
+        };
         let find = "\nlet route = route.or_else(|| LOOKUP.route(&head.method, head.uri.path()));";
-        let find = if envelope::depends_on_route(service) { find } else { "" };
+        let find = if error_format::depends_on_route(service) { find } else { "" };
         lines!(
             code,
             "#[inline]
@@ -398,12 +404,12 @@ impl<'a> Server<'a> {
             ) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response>
             {bounds}
             {{
-                let server = ::core::clone::Clone::clone(server);{find}
-                ::doudou_rt::tower::allocate().respond({envelope}, {before}async move {{
+                let server = ::core::clone::Clone::clone(server);{find}{choose}
+                ::doudou_rt::tower::allocate().respond({format}, {before}async move {{
                     let ({}service, parts, {}body) = (&*server.service, &mut head, &mut body);",
             unused_unless(!methods.is_empty()),
             unused_unless(reads),
-            envelope = envelope::option(service, "route"),
+            format = error_format::of_request(service, "route"),
         );
         if methods.is_empty() {
             lines!(code, "LOOKUP.operation(route, parts)?;\n{NOT_FOUND}");
@@ -527,6 +533,7 @@ impl<'a> Server<'a> {
         let mut locals = vec!["service", "parts", &encode];
         let rpc = method.writes_message(self.service).then_some("rpc");
         locals.extend(rpc);
+        locals.extend(method.has_envelope.then_some(envelope::LOCAL));
         if method.context.is_some() {
             locals.extend(["caller", "context", "headers", "operation"]);
         }
@@ -593,13 +600,16 @@ impl<'a> Server<'a> {
             Some(_) if rpc.is_some() => format!("rpc.answer({status}, result, parts)"),
             Some(_) => format!("{CODEC}::Answer::json({status}, result)"),
         };
+        if is_plain(self.service, method) && !is_answer(self.service, method) && rpc.is_none() {
+            response =
+                format!("Ok({response}?.into_response(::doudou_rt::http::HeaderMap::new()))");
+        }
+        if method.has_envelope {
+            response = format!("{response}.map(|response| {})", envelope::wrap("response"));
+        }
         if method.idempotency_key.is_none() {
             lines!(code, "let result = {call}.await;");
             return response;
-        }
-        if is_plain(self.service, method) {
-            response =
-                format!("Ok({response}?.into_response(::doudou_rt::http::HeaderMap::new()))");
         }
         idempotency::run(&call, &response)
     }
@@ -629,7 +639,10 @@ fn sends_only_json(service: &Service) -> bool {
 
 /// Whether the method's arm gives an `Answer` instead of a response.
 fn is_answer(service: &Service, method: &Method) -> bool {
-    is_plain(service, method) && method.idempotency_key.is_none() && !method.writes_message(service)
+    is_plain(service, method)
+        && method.idempotency_key.is_none()
+        && !method.has_envelope
+        && !method.writes_message(service)
 }
 
 /// Whether the response is empty or JSON, without custom headers.

@@ -120,7 +120,7 @@ pub(super) fn emit(service: &Service, has_server: bool, code: &mut Code) {
     let params = service.methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
     let outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
     let variants = service.errors.iter().flat_map(|error| &error.variants);
-    let outputs = outputs.chain(&service.envelope);
+    let outputs = outputs.chain(&service.error_format);
     let replies = outputs.clone().filter_map(|output| service.reply_of(output));
     let members = variants
         .flat_map(ErrorVariant::all_fields)

@@ -7,6 +7,7 @@ pub(crate) mod buffering;
 mod credentials;
 mod definitions;
 mod enums;
+mod envelope;
 mod exposure;
 mod externs;
 pub(crate) mod formats;
@@ -28,6 +29,7 @@ use std::sync::OnceLock;
 pub use definitions::{Field, Fields, TypeDef, TypeKind};
 pub(crate) use definitions::{Form, GardeOptions, OpenField, Openings};
 pub use enums::{Data, Enum, Tagging, Variant};
+pub(crate) use envelope::{Envelope, EnvelopeCode, ErrorDefault, NoData};
 pub(crate) use exposure::Exposure;
 pub use externs::ExternType;
 pub(crate) use externs::MacroType;
@@ -76,7 +78,9 @@ pub struct Service {
     /// The error types, in order of first use.
     pub errors: Vec<ErrorDef>,
     /// The type of `#[errors(…)]`, which replaces problem details.
-    pub(crate) envelope: Option<TypeRef>,
+    pub(crate) error_format: Option<TypeRef>,
+    /// The declaration of `#[envelope(…)]`.
+    pub(crate) envelope: Option<Envelope>,
     /// The status for invalid requests: that of `#[invalid(…)]`, or 400.
     pub(crate) invalid_status: u16,
     /// Whether the trait has `#[lenient]`.
@@ -191,6 +195,8 @@ pub struct Method {
     /// Whether the method is omitted from the OpenAPI document.
     pub hidden: bool,
     pub(crate) exposure: Exposure,
+    /// Whether its answers are in the envelope of the service.
+    pub(crate) has_envelope: bool,
     /// Whether the method has `#[grpc(skip)]`.
     pub(crate) skips_grpc: bool,
     /// Whether the method has `#[deprecated]`.
@@ -423,6 +429,8 @@ pub struct ErrorVariant {
     pub span: Span,
     /// The value of `code` in the problem details.
     pub code: String,
+    /// The value of `code = …` in `#[status]`, which an envelope sends.
+    pub(crate) envelope_code: Option<EnvelopeCode>,
     /// The HTTP status of the response, or the first status of its class.
     pub status: u16,
     pub(crate) statuses: Statuses,

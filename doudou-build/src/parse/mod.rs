@@ -136,6 +136,7 @@ fn assemble(
         methods,
         types: Vec::new(),
         errors: Vec::new(),
+        error_format: types.read_error_format(root, &item.attrs),
         envelope: types.read_envelope(root, &item.attrs),
         invalid_status: types.read_invalid_status(root, &item.attrs).unwrap_or(400),
         is_lenient: types.read_lenient(root, &item.attrs),
@@ -147,7 +148,7 @@ fn assemble(
         query_keys: OnceLock::new(),
         nested_keys: OnceLock::new(),
         may_lack_garde: false,
-        // The envelope may have added some.
+        // The error format may have added some.
         generated_types: std::mem::take(&mut types.generated),
     }
 }

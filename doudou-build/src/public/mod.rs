@@ -66,7 +66,7 @@ impl PublicApi {
         version.clone_into(&mut service.package.version);
         let mut owners = identity::Owners::default();
         let mut groups = Vec::new();
-        let mut envelopes = Vec::new();
+        let mut formats = Vec::new();
         for (member, name) in members.iter().zip(trait_names(&members)) {
             let part = exposed_part(member, &service);
             let methods = service.methods.len()..service.methods.len() + part.methods.len();
@@ -75,17 +75,17 @@ impl PublicApi {
             service.errors.extend(part.errors);
             owners.types.resize(service.types.len(), name.clone());
             owners.errors.resize(service.errors.len(), name.clone());
-            envelopes.push((part.envelope, part.invalid_status));
+            formats.push((part.error_format, part.invalid_status, part.envelope));
             groups.push(Group { name, docs: part.docs, methods });
         }
         let classes = identity::classes(&service.types);
-        let forms = Vec::from_iter(envelopes.iter().map(|(envelope, status)| {
-            (envelope.as_ref().map(|envelope| identity::of_use(envelope, &classes)), status)
+        let forms = Vec::from_iter(formats.iter().map(|(errors, status, envelope)| {
+            (errors.as_ref().map(|errors| identity::of_use(errors, &classes)), status, envelope)
         }));
         if let Some(other) = forms.iter().position(|form| *form != forms[0]) {
             return Err(format!(
-                "{} and {} differ in `#[errors]` or `#[invalid]`, but one API has one form of \
-                 error: give both traits the same attributes",
+                "{} and {} differ in `#[errors]`, `#[invalid]` or `#[envelope]`, but one API has \
+                 one form of error: give both traits the same attributes",
                 groups[0].name, groups[other].name
             ));
         }

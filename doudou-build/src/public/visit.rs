@@ -27,7 +27,7 @@ pub(super) fn roots(service: &mut Service, renumber: Renumber<'_>) {
     let of_methods = service.methods.iter_mut().flat_map(|method| {
         method.params.iter_mut().map(|param| &mut param.ty).chain(&mut method.output)
     });
-    of_methods.chain(&mut service.envelope).for_each(|used| ty(&mut used.ty, renumber));
+    of_methods.chain(&mut service.error_format).for_each(|used| ty(&mut used.ty, renumber));
     for variant in service.errors.iter_mut().flat_map(|error| &mut error.variants) {
         fields(&mut variant.fields, renumber);
         reply(&mut variant.reply, renumber);

@@ -3,7 +3,8 @@
 use super::{ClientError, redirect};
 use crate::Problem;
 pub(super) use crate::body::media_type::of as media_type;
-use crate::error::Message;
+use crate::envelope::real_status;
+use crate::error::{Message, PROBLEM_JSON};
 use bytes::{Bytes, BytesMut};
 use http::{HeaderMap, StatusCode};
 use reqwest::Response;
@@ -36,7 +37,8 @@ pub(super) async fn body(response: &mut Response) -> reqwest::Result<Bytes> {
 /// Converts an unsuccessful response to an error.
 pub(super) async fn refusal(mut response: Response) -> ClientError<Problem> {
     let redirect = redirect::describe(&response);
-    let (status, headers) = (response.status(), std::mem::take(response.headers_mut()));
+    let headers = std::mem::take(response.headers_mut());
+    let status = real_status(response.status(), &headers);
     let (body, is_complete) = beginning(response).await;
     let problem = problem(status, &headers, &body, redirect);
     let body = is_complete.then(|| body.into());
@@ -63,7 +65,7 @@ fn problem(
     body: &[u8],
     redirect: Option<String>,
 ) -> Problem {
-    if media_type(headers).eq_ignore_ascii_case("application/problem+json")
+    if media_type(headers).eq_ignore_ascii_case(PROBLEM_JSON)
         && let Ok(mut members) = serde_json::from_slice::<Map<String, Value>>(body)
     {
         // The HTTP status is authoritative; the JSON member may be absent or stale.

@@ -14,7 +14,7 @@ use super::failure::Failure;
 use super::metrics::AttemptResult;
 use super::spec::CallSpec;
 use super::transport::Channel;
-use super::{Answer, ClientError, exchange, recorded};
+use super::{Answer, ClientError, envelope, exchange, recorded};
 use crate::Problem;
 use crate::context::callee::{self, X_CALLEE};
 use crate::context::{X_REQUEST_TIMEOUT, no_route};
@@ -114,7 +114,7 @@ impl CallSpec {
             // The head arrived, so the node has processed the request.
             failure = Some(Failure::of_body(error));
         }
-        Attempt::new(answer, failure)
+        Attempt::new(envelope::open(self.request.envelope, answer), failure)
     }
 
     /// Whether the mark of a missing route is that of this call's request.
@@ -131,7 +131,7 @@ impl CallSpec {
     /// Reads the router's 404 or 405, which is the call's result if no node has the route.
     async fn unrouted(&self, response: reqwest::Response) -> Attempt {
         let answer = exchange::read(response, self.mode, Some(self.idle_timeout)).await;
-        Attempt::new(answer, Some(Failure::NoRoute))
+        Attempt::new(envelope::open(self.request.envelope, answer), Some(Failure::NoRoute))
     }
 
     /// Treats a node whose address has a new owner like one that is gone.

@@ -164,7 +164,7 @@ impl<T, E> Call<T, E> {
     /// [`Problem`](ClientError::Problem), which has the headers and the body.
     pub fn raw(self) -> Call<Answer, crate::Error> {
         Call {
-            state: self.state,
+            state: self.change(Request::without_envelope).state,
             shape: None,
             keeps_response: false,
             substitute: None,

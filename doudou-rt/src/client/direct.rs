@@ -11,7 +11,7 @@ use super::failure::{Failure, Repeat};
 use super::pacing::backoff;
 use super::request::{Prepared, Request};
 use super::transport::Channel;
-use super::{Answer, ClientError, timeouts};
+use super::{Answer, ClientError, envelope, timeouts};
 use crate::Problem;
 
 /// Maximum number of attempts of a call with an idempotency key.
@@ -68,7 +68,8 @@ impl DirectCall {
             Ok(response) if !response.status().is_redirection() => response,
             other => Box::pin(self.recover(other)).await?,
         };
-        exchange::read(response, self.mode, self.idle_timeout).await
+        let answer = exchange::read(response, self.mode, self.idle_timeout).await;
+        envelope::open(self.request.envelope, answer)
     }
 
     /// Makes up to [`KEYED_ATTEMPTS`] attempts of a request that has an idempotency key.
@@ -104,7 +105,7 @@ impl DirectCall {
                 let failure = Failure::of_error(&error);
                 (Err(ClientError::Transport(error)), failure)
             }
-            answer => (answer, failure),
+            answer => (envelope::open(self.request.envelope, answer), failure),
         }
     }
 

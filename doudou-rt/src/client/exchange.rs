@@ -3,6 +3,7 @@
 use std::future::ready;
 use std::time::Duration;
 
+use http::StatusCode;
 use http::header::{ACCEPT, HeaderMap, HeaderValue};
 
 use super::call::Exchange;
@@ -12,6 +13,7 @@ use super::spec::CallSpec;
 use super::transport::Transport;
 use super::{Answer, ClientError, Expected, answer, direct};
 use crate::context::{X_REQUEST_TIMEOUT, bookmark};
+use crate::envelope::real_status;
 use crate::{Body, Problem};
 
 /// The part of a response that a call waits for.
@@ -31,9 +33,9 @@ impl ReadMode {
 
     /// Returns the index of a response's variant, and whether it is streamed. The result is small
     /// because the future of each call holds it.
-    pub(super) fn variant(self, response: &reqwest::Response) -> Option<(u16, bool)> {
+    pub(super) fn variant(self, status: StatusCode, headers: &HeaderMap) -> Option<(u16, bool)> {
         let Self::Declared(expected) = self else { return None };
-        let index = expected.select(response.status(), response.headers())?;
+        let index = expected.select(status, headers)?;
         Some((index.try_into().ok()?, expected.variants[index].streamed))
     }
 }
@@ -87,8 +89,9 @@ pub(super) async fn read(
     idle_timeout: Option<Duration>,
 ) -> Result<Answer, ClientError<Problem>> {
     bookmark::receive(response.headers_mut());
-    let variant = mode.variant(&response);
-    if !response.status().is_success() && variant.is_none() {
+    let status = real_status(response.status(), response.headers());
+    let variant = mode.variant(status, response.headers());
+    if !status.is_success() && variant.is_none() {
         return Err(Box::pin(answer::refusal(response)).await);
     }
     let index = variant.map(|(index, _)| index);

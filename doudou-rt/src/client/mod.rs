@@ -29,6 +29,7 @@ mod connections;
 mod credentials;
 mod direct;
 pub(crate) mod discovery;
+mod envelope;
 mod error;
 mod exchange;
 mod expected;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use doudou_cluster::hash::{Fnv1a, GOLDEN, fnv1a};
 
 use super::failure::{self, Repeat};
+use crate::envelope::Envelope;
 
 /// Overrides for a single call.
 #[derive(Debug, Clone, Copy, Default)]
@@ -22,6 +23,8 @@ pub(super) struct Options {
     pub(super) key: Option<u64>,
     /// Hash of the HTTP method and the literal parts of the path. It identifies the service method.
     pub(super) route: u64,
+    /// The envelope around the result and the errors.
+    pub(super) envelope: Option<&'static Envelope>,
 }
 
 impl Options {

@@ -44,7 +44,8 @@ pub(super) async fn follow(
         || request.method == Method::HEAD;
     let (mut count, mut is_temporary) = (0, false);
     let refusal = loop {
-        let Some(url) = target(&response).filter(|_| mode.variant(&response).is_none()) else {
+        let is_result = mode.variant(response.status(), response.headers()).is_some();
+        let Some(url) = target(&response).filter(|_| !is_result) else {
             return Ok(response);
         };
         let status = response.status().as_u16();

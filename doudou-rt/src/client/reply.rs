@@ -149,6 +149,26 @@ impl Answer {
         }
     }
 
+    /// Like [`into_bytes`](Self::into_bytes), but keeps the answer.
+    pub(super) fn whole_body(&self) -> Bytes {
+        if let Content::Whole(bytes) = &self.content { bytes.clone() } else { Bytes::new() }
+    }
+
+    pub(super) fn with_body(self, bytes: Bytes) -> Self {
+        Self { content: Content::Whole(bytes), ..self }
+    }
+
+    /// Returns the error for a body that lacks the declared envelope.
+    #[cold]
+    pub(super) fn without_envelope<E>(&self, code_key: &str) -> ClientError<E> {
+        match self.json::<IgnoredAny, E>() {
+            Ok(_) => {
+                self.wrong(Error::custom(format!("the body has no envelope with `{code_key}`")))
+            }
+            Err(not_json) => not_json,
+        }
+    }
+
     pub(super) fn into_body(self) -> Body {
         self.content.into_stream().0
     }

@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use super::reply::with_status;
 use super::{Rejection, Shape, text};
 use crate::body::{media_type, shape};
-use crate::error::Message;
+use crate::error::{Message, PROBLEM_JSON};
 use crate::{Body, Problem, Response};
 
 /// Builds a response with a text or binary body.
@@ -71,10 +71,13 @@ impl Problem {
 
     /// Like [`is`](Self::is), but tolerates the wrong media types that many servers send.
     pub fn may_be(&self, statuses: RangeInclusive<u16>, declared: &str) -> bool {
-        const PROBLEM: &str = "application/problem+json";
         // The runtime's own errors must not be mistaken for a variant with the same status.
-        self.fits(statuses, declared)
-            && (declared == PROBLEM || !self.media_type().eq_ignore_ascii_case(PROBLEM))
+        self.fits(statuses, declared) && (declared == PROBLEM_JSON || !self.is_problem_details())
+    }
+
+    /// Whether the received response is labelled as problem details.
+    pub(crate) fn is_problem_details(&self) -> bool {
+        self.media_type().eq_ignore_ascii_case(PROBLEM_JSON)
     }
 
     /// Like [`may_be`](Self::may_be), where problem details can't be the runtime's own.

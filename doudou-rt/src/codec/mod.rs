@@ -46,7 +46,7 @@ pub use crate::body::BodyError;
 #[doc(hidden)]
 pub use crate::body::shape::{Shape, member_limited};
 #[doc(hidden)]
-pub use crate::error::Envelope;
+pub use crate::error::ErrorFormat;
 #[doc(hidden)]
 pub use crate::path::canonical;
 pub use crate::service::RouteError;
@@ -114,3 +114,14 @@ pub type Takes = BodyKind;
 
 /// The former name of [`RouteError`]. A type alias would break `use Miss::NotFound`.
 pub use crate::service::RouteError as Miss;
+
+/// [`ErrorFormat`] in the generated code of earlier releases.
+#[doc(hidden)]
+pub type Envelope = ErrorFormat;
+
+/// [`ErrorFormat::Custom`] in the generated code of earlier releases.
+#[doc(hidden)]
+#[expect(non_snake_case, reason = "that code calls it as the constructor of a tuple struct")]
+pub const fn Envelope(encode: fn(crate::Problem) -> crate::Response) -> ErrorFormat {
+    ErrorFormat::Custom(encode)
+}

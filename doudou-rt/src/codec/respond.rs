@@ -5,7 +5,7 @@ use std::task::{Context, Poll};
 
 use pin_project_lite::pin_project;
 
-use super::{Envelope, Rejection};
+use super::{ErrorFormat, Rejection};
 use crate::Response;
 use crate::service::{Allocation, BoxFuture};
 
@@ -15,15 +15,15 @@ pin_project! {
     pub struct Respond<F> {
         #[pin]
         answer: F,
-        envelope: Option<Envelope>,
+        format: Option<ErrorFormat>,
     }
 }
 
 impl<F: Future<Output = Result<Response, Rejection>> + Send + 'static> Allocation<Respond<F>> {
-    /// Stores the future of a method, whose errors are sent in `envelope`.
+    /// Stores the future of a method, whose errors are sent in `format`.
     #[inline]
-    pub fn respond(self, envelope: Option<Envelope>, answer: F) -> BoxFuture<Response> {
-        self.pin(Respond { answer, envelope })
+    pub fn respond(self, format: Option<ErrorFormat>, answer: F) -> BoxFuture<Response> {
+        self.pin(Respond { answer, format })
     }
 }
 
@@ -33,18 +33,18 @@ impl<F: Future<Output = Result<Response, Rejection>>> Future for Respond<F> {
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Response> {
         let this = self.project();
         match this.answer.poll(context) {
-            Poll::Ready(Ok(response)) if this.envelope.is_none() => Poll::Ready(response),
-            Poll::Ready(answer) => Poll::Ready(convert(answer, *this.envelope)),
+            Poll::Ready(Ok(response)) if this.format.is_none() => Poll::Ready(response),
+            Poll::Ready(answer) => Poll::Ready(convert(answer, *this.format)),
             Poll::Pending => Poll::Pending,
         }
     }
 }
 
 #[inline(never)]
-fn convert(answer: Result<Response, Rejection>, envelope: Option<Envelope>) -> Response {
+fn convert(answer: Result<Response, Rejection>, format: Option<ErrorFormat>) -> Response {
     let response = answer.unwrap_or_else(Rejection::into_response);
-    match envelope {
-        Some(envelope) => envelope.apply(response),
+    match format {
+        Some(format) => format.apply(response),
         None => response,
     }
 }

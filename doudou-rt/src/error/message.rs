@@ -1,7 +1,7 @@
 //! The headers and body that a [`Problem`] was declared or received with.
 //!
 //! The problem carries them so that layers and `Authenticate` can send a variant's own response
-//! too. An error envelope replaces problem details only afterwards.
+//! too. An error format replaces problem details only afterwards.
 
 use std::fmt;
 

@@ -1,13 +1,14 @@
 //! Service errors and their conversion to problem details (RFC 9457).
 
 mod cause;
-mod envelope;
+mod format;
 mod message;
 mod problem;
 
 pub use cause::of_cause;
-pub use envelope::Envelope;
+pub use format::ErrorFormat;
 pub(crate) use message::Message;
+pub(crate) use problem::{ENVELOPE_CODE, PROBLEM_JSON};
 pub use problem::{Problem, ProblemType};
 
 use http::StatusCode;

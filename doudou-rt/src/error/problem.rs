@@ -12,12 +12,18 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 
 use super::message::Attached;
-use super::{Chain, envelope};
+use super::{Chain, format};
 use crate::context::{Current, input};
 use crate::{Body, Response};
 
 /// The default problem type, which adds no meaning to the status.
 const BLANK: &str = "about:blank";
+
+/// The media type of problem details.
+pub(crate) const PROBLEM_JSON: &str = "application/problem+json";
+
+/// The member with the code for an envelope.
+pub(crate) const ENVELOPE_CODE: &str = "envelopeCode";
 
 /// Reserved member names. An extension with such a name gets an underscore appended.
 const RESERVED: [&str; 6] = ["type", "title", "status", "detail", "instance", "code"];
@@ -120,6 +126,26 @@ impl Problem {
         self
     }
 
+    /// Sets the code, a number or a text, that a trait with `#[envelope(…)]` sends for this problem.
+    /// The code of success is ignored. Without an envelope, it is the member `envelopeCode`.
+    ///
+    /// ```
+    /// # use doudou_rt::Problem;
+    /// let problem = Problem::new(409).with_envelope_code(1001).with_detail("sold out");
+    /// assert_eq!(problem.envelope_code().unwrap(), 1001);
+    /// ```
+    #[must_use]
+    pub fn with_envelope_code(mut self, code: impl Into<Value>) -> Self {
+        self.insert(ENVELOPE_CODE.to_owned(), code.into());
+        self
+    }
+
+    /// Returns the code of the envelope in which a client received this problem, or the one that
+    /// [`with_envelope_code`](Self::with_envelope_code) has set.
+    pub fn envelope_code(&self) -> Option<&Value> {
+        self.extensions.as_ref()?.get(ENVELOPE_CODE)
+    }
+
     /// Adds a member.
     ///
     /// A name that has a meaning in problem details (`type`, `title`, `status`, `detail`,
@@ -194,9 +220,9 @@ impl Problem {
         }
         // A map of strings and values always serialises.
         *response.body_mut() = serde_json::to_vec(&self).unwrap_or_default().into();
-        let content_type = HeaderValue::from_static("application/problem+json");
+        let content_type = HeaderValue::from_static(PROBLEM_JSON);
         response.headers_mut().insert(CONTENT_TYPE, content_type);
-        envelope::mark(&mut response, self);
+        format::mark(&mut response, self);
         response
     }
 

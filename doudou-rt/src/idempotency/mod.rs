@@ -21,7 +21,7 @@ use http::HeaderName;
 use http::request::Parts;
 
 use crate::codec::warnings::KeyedDecoding;
-use crate::codec::{Envelope, Rejection};
+use crate::codec::{ErrorFormat, Rejection};
 use crate::context::idempotency_key::{self, IDEMPOTENCY_KEY};
 use crate::db::Db;
 use crate::{Problem, Route};
@@ -155,7 +155,7 @@ pub struct Policy {
     pub headers: &'static [&'static str],
     /// The names of the method's cookie parameters.
     pub cookies: &'static [&'static str],
-    pub envelope: Option<Envelope>,
+    pub envelope: Option<ErrorFormat>,
 }
 
 impl Policy {

@@ -163,7 +163,7 @@ impl Keyed {
                     return Ok(*response);
                 }
                 match self.policy.envelope {
-                    Some(envelope) => envelope.apply(*response),
+                    Some(format) => format.apply(*response),
                     None => *response,
                 }
             }

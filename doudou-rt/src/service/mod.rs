@@ -56,7 +56,11 @@ pub fn call<S: Service, B: RequestBody>(
     request: http::Request<B>,
 ) -> BoxFuture<Result<Response, Infallible>> {
     let answer = service.call(request.map(Body::new));
-    Box::pin(async move { Ok(answer.await) })
+    Box::pin(async move {
+        let mut response = answer.await;
+        crate::envelope::hide_status(&mut response);
+        Ok(response)
+    })
 }
 
 /// An HTTP method and path of a service, with its attributes from `svc.rs`.
@@ -246,9 +250,9 @@ pub trait Service: Clone + Send + Sync + 'static {
         Self::descriptions().flat_map(|description| description.routes).nth(index)
     }
 
-    /// Returns the `#[errors(…)]` of the service that is responsible for a request.
+    /// Returns the error format of the service that is responsible for a request.
     #[doc(hidden)]
-    fn envelope(_method: &http::Method, _path: &str) -> Option<crate::error::Envelope> {
+    fn envelope(_method: &http::Method, _path: &str) -> Option<crate::error::ErrorFormat> {
         None
     }
 

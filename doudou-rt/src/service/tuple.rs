@@ -6,7 +6,7 @@ use futures_util::future::Either;
 use http::{Method, Request};
 
 use super::{RouteError, Router, other_methods};
-use crate::error::Envelope;
+use crate::error::ErrorFormat;
 use crate::{Body, Description, Response, Route, Service};
 
 /// The HTTP methods that routes can have, probed to build the `allow` header.
@@ -34,7 +34,7 @@ impl<A: Service, B: Service> Service for (A, B) {
         A::find(method, path).or_else(|| B::find(method, path))
     }
 
-    fn envelope(method: &Method, path: &str) -> Option<Envelope> {
+    fn envelope(method: &Method, path: &str) -> Option<ErrorFormat> {
         let (first, second) = (A::envelope(method, path), B::envelope(method, path));
         let any = first.or(second)?;
         let of_owner = std::iter::once(method).chain(&METHODS).find_map(|method| {
@@ -80,7 +80,7 @@ fn unmatched<S: Service>(method: &Method, path: &str) -> Response {
         other_methods(*method == Method::OPTIONS, allow.join(", ").into())
     };
     match S::envelope(method, path) {
-        Some(envelope) => envelope.apply(response),
+        Some(format) => format.apply(response),
         None => response,
     }
 }
@@ -101,7 +101,7 @@ macro_rules! longer {
                 <($first, ($($other),+))>::find(method, path)
             }
 
-            fn envelope(method: &Method, path: &str) -> Option<Envelope> {
+            fn envelope(method: &Method, path: &str) -> Option<ErrorFormat> {
                 <($first, ($($other),+))>::envelope(method, path)
             }
 

@@ -1,8 +1,8 @@
 fn main() {
     for service in [
         "svc", "accounts", "apps", "billing", "catalog", "checkout", "chores", "covers", "desk",
-        "greeter", "offers", "orders", "quotes", "reports", "sales", "shelves", "stock", "visits",
-        "wishes",
+        "greeter", "offers", "orders", "quotes", "reports", "sales", "shelves", "stock", "store",
+        "visits", "wishes",
     ] {
         doudou_build::compile(format!("{service}.rs"));
     }
@@ -14,6 +14,11 @@ fn main() {
             .client(false)
             .compile(format!("{name}.rs"));
     }
+    doudou_build::configure()
+        .root("tests/envelope")
+        .module("crate::envelope::svc")
+        .name("till")
+        .compile("svc.rs");
     doudou_build::compile("drill.rs");
     doudou_ddl::compile("domain");
     compile_excerpts();

@@ -69,10 +69,11 @@ fn run(name: &str) -> ([Option<String>; 2], String) {
 }
 
 /// The cases whose documents are written in both versions of OpenAPI.
-const IN_BOTH_VERSIONS: [&str; 11] = [
+const IN_BOTH_VERSIONS: [&str; 12] = [
     "constraints",
     "defaults",
     "enums",
+    "envelope",
     "external",
     "flatten",
     "generics",

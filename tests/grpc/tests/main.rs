@@ -6,6 +6,7 @@
 #[path = "../src/domain.rs"]
 mod domain;
 mod encoding;
+mod envelope;
 mod guards;
 mod limits;
 mod mirror;

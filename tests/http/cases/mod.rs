@@ -31,6 +31,7 @@ case!(defaults);
 case!(docs);
 case!(empty);
 case!(enums);
+case!(envelope);
 case!(external);
 case!(flatten);
 case!(generics);

@@ -3,6 +3,7 @@
 mod alternatives;
 mod bodies;
 mod enums;
+mod envelope;
 mod idempotency;
 mod node;
 mod numeric;
@@ -45,7 +46,10 @@ pub(super) fn emit_yaml(service: &Service, version: OpenApiVersion, audience: Au
 
 fn document(service: &Service, version: OpenApiVersion, audience: Audience) -> Node {
     if audience == Audience::Mock {
-        return exact_document(service, version, audience);
+        // A mock returns results. The server adds their envelope.
+        let mut service = service.clone();
+        service.methods.iter_mut().for_each(|method| method.has_envelope = false);
+        return exact_document(&service, version, audience);
     }
     let service = &portable::require_written_fields(service);
     let mut document = exact_document(service, version, audience);
@@ -128,7 +132,10 @@ fn tags(service: &Service, methods: &[&Method]) -> Node {
 }
 
 fn components(schemas: Schemas<'_>, methods: &[&Method], paths: &Node) -> Node {
-    let responses = shared_responses(schemas, methods);
+    let mut responses = shared_responses(schemas, methods);
+    if let Some(declared) = methods.iter().find_map(|method| schemas.service.envelope_of(method)) {
+        responses.set(envelope::FAILURE, envelope::failure(schemas, declared));
+    }
     let components = object()
         .with("schemas", schemas.components(&[paths, &responses]))
         .with("responses", responses);
@@ -160,7 +167,12 @@ fn operation(schemas: Schemas<'_>, method: &Method) -> Node {
     if let Some(body) = request_body(schemas, method) {
         operation.set("requestBody", body);
     }
-    operation.set("responses", responses(schemas, method));
+    if let Some(declared) = schemas.service.envelope_of(method) {
+        operation.set("responses", envelope::responses(schemas, declared, method));
+        operation.set("x-envelope", envelope::extension(schemas, declared, method));
+    } else {
+        operation.set("responses", responses(schemas, method));
+    }
     if method.is_exposed() {
         operation.set("x-expose", true);
     }

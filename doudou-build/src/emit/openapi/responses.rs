@@ -14,7 +14,10 @@ const PROBLEM: &str = "application/problem+json";
 const RUNTIME_STATUSES: [u16; 8] = [400, 401, 403, 408, 413, 415, 500, 503];
 
 pub(super) fn responses(schemas: Schemas<'_>, method: &Method) -> Node {
-    let mut responses = successes(schemas, method);
+    let mut responses = object();
+    for (statuses, description, alternatives) in successes(schemas, method) {
+        responses.set(&statuses.to_string(), merged(schemas, &description, &alternatives));
+    }
     if method.may_send(schemas.service, BodyFormat::Download) {
         add_download_statuses(schemas, method, &mut responses);
     }
@@ -29,14 +32,14 @@ pub(super) fn responses(schemas: Schemas<'_>, method: &Method) -> Node {
 /// Returns the responses under `components`.
 pub(super) fn shared_responses(schemas: Schemas<'_>, methods: &[&Method]) -> Node {
     let is_used = |statuses: Statuses| {
-        methods.iter().any(|method| {
+        methods.iter().filter(|method| !method.has_envelope).any(|method| {
             variants_for(schemas, statuses, method).is_empty()
                 && (statuses == Statuses::Default
                     || expected(schemas, method).any(|it| it == statuses.first()))
         })
     };
     let described = |text: &str, of_problem: &str| {
-        let more = if schemas.service.envelope.is_some() { "" } else { of_problem };
+        let more = if schemas.service.error_format.is_some() { "" } else { of_problem };
         generic(schemas, &format!("{text}{more}"))
     };
     let mut responses = object();
@@ -62,14 +65,14 @@ fn generic(schemas: Schemas<'_>, description: &str) -> Node {
     merged(schemas, description, &[problem(schemas, reference("Problem"))])
 }
 
-/// Returns problem details with this schema, or the envelope that replaces them.
+/// Returns problem details with this schema, or the type of `#[errors]` that replaces them.
 fn problem(schemas: Schemas<'_>, schema: Node) -> Alternative<'_> {
-    let Some(envelope) = &schemas.service.envelope else {
+    let Some(format) = &schemas.service.error_format else {
         return Alternative::body(PROBLEM, schema);
     };
-    match schemas.service.reply_of(envelope) {
+    match schemas.service.reply_of(format) {
         Some(reply) => Alternative::of(schemas, reply),
-        None => Alternative::body(JSON, schemas.schema(&envelope.ty)),
+        None => Alternative::body(JSON, schemas.schema(&format.ty)),
     }
 }
 
@@ -100,25 +103,27 @@ fn expected(schemas: Schemas<'_>, method: &Method) -> impl Iterator<Item = u16> 
     refusals.into_iter().filter(|(_, expected)| *expected).map(|(status, _)| status)
 }
 
-fn successes(schemas: Schemas<'_>, method: &Method) -> Node {
-    let (declared, mut responses) = (method.responses(schemas.service), object());
-    for statuses in declared.iter().map(|it| it.statuses).collect::<BTreeSet<_>>() {
-        let same = || declared.iter().filter(|it| it.statuses == statuses);
-        let all: Vec<_> = same().map(|it| Alternative::of(schemas, it.reply)).collect();
-        let description = description(statuses, same().map(|it| it.docs));
-        responses.set(&statuses.to_string(), merged(schemas, &description, &all));
-    }
+/// Returns each status of a method's result, with its description and its responses.
+pub(super) fn successes<'a>(
+    schemas: Schemas<'a>,
+    method: &'a Method,
+) -> Vec<(Statuses, String, Vec<Alternative<'a>>)> {
+    let declared = method.responses(schemas.service);
     if declared.is_empty() {
         let description = match method.may_send(schemas.service, BodyFormat::Events) {
             true => "Server-sent events; an `error` event ends the stream",
             false => reason(method.status),
         };
-        responses.set(
-            &method.status.to_string(),
-            merged(schemas, description, &[plain(schemas, method)]),
-        );
+        let statuses = Statuses::Exact(method.status);
+        return vec![(statuses, description.to_owned(), vec![plain(schemas, method)])];
     }
-    responses
+    let mut successes = Vec::new();
+    for statuses in declared.iter().map(|it| it.statuses).collect::<BTreeSet<_>>() {
+        let same = || declared.iter().filter(|it| it.statuses == statuses);
+        let alternatives = same().map(|it| Alternative::of(schemas, it.reply)).collect();
+        successes.push((statuses, description(statuses, same().map(|it| it.docs)), alternatives));
+    }
+    successes
 }
 
 /// Describes a result that is only a body.
@@ -201,7 +206,7 @@ fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
 }
 
 /// Joins the doc comments of variants. Without any, names the status.
-fn description<'a>(statuses: Statuses, docs: impl Iterator<Item = &'a str>) -> String {
+pub(super) fn description<'a>(statuses: Statuses, docs: impl Iterator<Item = &'a str>) -> String {
     let docs: Vec<&str> = docs.filter(|docs| !docs.is_empty()).collect();
     // The last status of a class is unassigned, so its phrase is that of the class.
     if docs.is_empty() { reason(*statuses.range().end()).to_owned() } else { docs.join(" ") }

@@ -80,7 +80,8 @@ impl Emitter<'_> {
             signature = format!("{name}({}): {result}", lines(&parameters, ","));
         }
         let (function, operation) = (self.import(function), lines(&operation, ","));
-        let body = format!("return {function}(this._options, options, () => ({{{operation}}}));");
+        let client = self.client_options(method);
+        let body = format!("return {function}({client}, options, () => ({{{operation}}}));");
         Docs::of(method.summary.as_deref().unwrap_or_default())
             .text(&method.docs)
             .text(&format!("`{} {}`", method.verb.as_str(), method.path))

@@ -15,10 +15,10 @@ impl Emitter<'_> {
         method.error.map(|error| &*self.names.errors[error])
     }
 
-    /// Returns the variants that a client can recognize. An envelope replaces the others.
+    /// Returns the variants that a client can recognize. `#[errors]` replaces the others.
     fn variants(&self, error: usize) -> Vec<&ErrorVariant> {
         let all = self.service.errors[error].variants.iter();
-        all.filter(|variant| !variant.is_problem || self.service.envelope.is_none()).collect()
+        all.filter(|variant| !variant.is_problem || self.service.error_format.is_none()).collect()
     }
 
     pub(super) fn error_types(&self) -> Vec<String> {
@@ -30,10 +30,14 @@ impl Emitter<'_> {
             let union = syntax::union(name, &Vec::from_iter(variants.chain([plain(UNDECLARED)])));
             blocks.push(Docs::of(&self.service.errors[index].docs).on(&union));
         }
-        let body = self.service.envelope.as_ref().map_or("Problem".to_owned(), |envelope| {
-            let reply = self.service.reply_of(envelope).map(|reply| self.body_type(reply));
-            reply.unwrap_or_else(|| self.type_of(&envelope.ty, Direction::Response))
-                + " | undefined"
+        let problem = if self.service.envelope.is_some() {
+            "Problem & { envelopeCode?: number | string }"
+        } else {
+            "Problem"
+        };
+        let body = self.service.error_format.as_ref().map_or(problem.to_owned(), |format| {
+            let reply = self.service.reply_of(format).map(|reply| self.body_type(reply));
+            reply.unwrap_or_else(|| self.type_of(&format.ty, Direction::Response)) + " | undefined"
         });
         blocks.push(
             Docs::of("Any other error response, such as a 400 for an invalid request.")
@@ -72,15 +76,15 @@ impl Emitter<'_> {
             let (name, cases) = (&self.names.errors[index], lines(&cases, ","));
             format!("const casesOf{name}: ApiErrorCase[] = [{cases}];")
         });
-        let envelope = self.service.envelope.as_ref().map_or("undefined".to_owned(), |envelope| {
+        let format = self.service.error_format.as_ref().map_or("undefined".to_owned(), |format| {
             let mut case = vec!["status: \"default\"".to_owned()];
-            case.extend(match self.service.reply_of(envelope) {
+            case.extend(match self.service.reply_of(format) {
                 Some(reply) => self.body_case(reply, false),
-                None => self.json_case(&envelope.ty, false),
+                None => self.json_case(&format.ty, false),
             });
             object(&case)
         });
-        tables.chain([format!("const envelope: ApiErrorCase | undefined = {envelope};")]).collect()
+        tables.chain([format!("const errorFormat: ApiErrorCase | undefined = {format};")]).collect()
     }
 
     fn case(&self, variant: &ErrorVariant, is_ambiguous: bool) -> String {

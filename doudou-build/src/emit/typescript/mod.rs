@@ -3,6 +3,7 @@
 
 mod auth;
 mod client;
+mod envelope;
 mod errors;
 mod externs;
 mod names;
@@ -75,6 +76,7 @@ fn file(service: &Service, source: &str, groups: &[Group], whole: Option<&str>) 
     if !service.methods.is_empty() {
         blocks.extend(emitter.result_decoders());
         blocks.extend(emitter.error_tables());
+        blocks.extend(emitter.envelope_tables());
         blocks.push(emitter.auth_schemes());
         blocks.extend(emitter.rivals.table.clone());
     }

@@ -36,7 +36,8 @@ impl Names {
         let prefix = if whole.is_some() { "Public".to_owned() } else { capitalized(&service.name) };
         let classes = Vec::from_iter(groups.iter().map(class));
         let classes = classes.iter().map(String::as_str).chain(whole);
-        let reserved = BTreeSet::from_iter(RESERVED.split(' ').chain(classes));
+        let of_envelope = service.envelope.as_ref().map(|_| "ApiEnvelope");
+        let reserved = BTreeSet::from_iter(RESERVED.split(' ').chain(of_envelope).chain(classes));
         let wanted = service.types.iter().map(|it| &*it.name);
         let wanted = Vec::from_iter(wanted.chain(service.errors.iter().map(|it| &*it.name)));
         // A changed name must not displace a name that can stay.
@@ -54,7 +55,7 @@ impl Names {
         let outputs = service.methods.iter().filter_map(|method| method.output.as_ref());
         let variants = service.errors.iter().flat_map(|error| &error.variants);
         let members = variants.flat_map(|variant| variant.all_fields().map(|field| &field.ty));
-        let roots = outputs.chain(members).chain(&service.envelope);
+        let roots = outputs.chain(members).chain(&service.error_format);
         let in_responses = reachable(roots.map(|root| &root.ty), &service.types);
         let inputs = asymmetric(&service.types)
             .into_iter()

@@ -1,6 +1,7 @@
 //! The table of svc.rs attributes, and parsers for route and parameter attributes.
 
 pub(super) mod body;
+pub(super) mod envelope;
 pub(super) mod example;
 mod expose;
 pub(super) mod garde;
@@ -100,6 +101,13 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         &[Target::Method, Target::Variant, Target::Field],
         "#[status(201)]",
         "The HTTP status of a result or an error. A class such as `\"4XX\"` takes it from a field.",
+    ),
+    spec(
+        "envelope",
+        &[Target::Trait, Target::Method],
+        envelope::FORM,
+        "Puts every result and error into a JSON object with a code. `#[envelope(false)]` excepts \
+         a method.",
     ),
     spec(
         "errors",

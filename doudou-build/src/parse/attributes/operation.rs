@@ -6,6 +6,7 @@ use syn::punctuated::Punctuated;
 use syn::spanned::Spanned;
 use syn::{Attribute, Ident, LitInt, LitStr, Meta, Token};
 
+use super::envelope::EnvelopeSyntax;
 use crate::model::names::is_token;
 use crate::model::{Exposure, IdempotencyKey, Scheme, annotation, closest, ident_text};
 use crate::parse::finding::Finding;
@@ -32,6 +33,7 @@ pub(crate) struct OperationSyntax {
     reach_at: Option<Span>,
     pub(crate) tags: Vec<String>,
     pub(crate) exposure: Option<Exposure>,
+    pub(crate) envelope: Option<EnvelopeSyntax>,
     pub(crate) annotations: Vec<(String, String)>,
     pub(crate) idempotency_key: Option<IdempotencyKey>,
     /// The argument of `#[tool]`; empty if it has none.
@@ -91,6 +93,7 @@ impl OperationSyntax {
                 self.tags.push(text(attribute)?);
                 Ok(())
             }
+            "envelope" => once(&mut self.envelope, attribute, super::envelope::read(attribute)?),
             "expose" => once(&mut self.exposure, attribute, super::expose::read(attribute)?),
             "annotation" => {
                 for (key, value) in pairs(attribute)? {
@@ -141,6 +144,7 @@ impl OperationSyntax {
             tags: if self.tags.is_empty() { inherited.tags.clone() } else { self.tags },
             annotations,
             exposure: self.exposure.or(inherited.exposure),
+            envelope: self.envelope.or_else(|| inherited.envelope.clone()),
             ..self
         }
     }

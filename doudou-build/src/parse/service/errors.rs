@@ -6,8 +6,7 @@ use syn::{Ident, Item};
 use crate::diagnostics::{Diagnostic, Reporter};
 use crate::model::{ErrorDef, ErrorVariant, Fields, ident_text};
 use crate::parse::attributes::serde::{self, On, SerdeAttributes};
-use crate::parse::attributes::statuses;
-use crate::parse::attributes::{self, Target};
+use crate::parse::attributes::{self, Target, envelope, statuses};
 use crate::parse::cfg;
 use crate::parse::definitions::enums::{of_variant, variant_name};
 use crate::parse::finding::Finding;
@@ -189,6 +188,9 @@ impl Types<'_> {
         container: &SerdeAttributes,
     ) -> Option<ErrorVariant> {
         self.check_single_status(module, &variant.attrs, "first");
+        let (status, envelope_code) = &envelope::split_code(status)
+            .map_err(|finding| self.modules.found(module, finding, Reporter::Build))
+            .ok()?;
         let variant = &self.without_idle_status(module, variant, status);
         let statuses = self.read_statuses(module, variant, status, statuses::ERRORS)?;
         let reply = self.read_reply_fields(module, &variant.fields, is_marked);
@@ -263,6 +265,7 @@ impl Types<'_> {
             schema: format!("{error}{}", ident_text(&variant.ident)),
             span: self.modules.span(module, variant.ident.span()),
             code: variant_name(variant, &serde, container),
+            envelope_code: envelope_code.clone(),
             status: statuses.first(),
             statuses,
             reply,

@@ -2,7 +2,6 @@
 
 mod access;
 mod anyhow;
-mod envelope;
 mod errors;
 mod implementations;
 mod keep;
@@ -14,6 +13,7 @@ mod result;
 mod rows;
 mod unused;
 mod warnings;
+mod wire_format;
 
 use std::collections::HashMap;
 
@@ -234,7 +234,11 @@ fn read_method(
     });
     let (output, error) = result?;
     let operation = &syntax.operation;
+    let has_envelope = types.has_envelope(module, syntax, verb, output.as_ref());
+    // An envelope needs a body, even without a result.
+    let declared_status = syntax.status.or((has_envelope && output.is_none()).then_some(200));
     Some(Method {
+        has_envelope,
         kept: types.kept_names(span, &params),
         ident: sig.ident.to_string(),
         span,
@@ -263,7 +267,7 @@ fn read_method(
         path,
         route_span,
         params,
-        status: success_status(types, syntax.status, output.as_ref()),
+        status: success_status(types, declared_status, output.as_ref()),
         output,
         error,
         name,

@@ -42,7 +42,7 @@ impl Types<'_> {
             let variants = method.error.iter().flat_map(|error| &self.errors[*error].variants);
             let members = variants.flat_map(ErrorVariant::all_fields).filter(|it| !it.write_only);
             let roots =
-                members.map(|field| &field.ty).chain(&method.output).chain(&service.envelope);
+                members.map(|field| &field.ty).chain(&method.output).chain(&service.error_format);
             roots.map(move |root| (method, &root.ty))
         });
         let leaks = self.uses(self.secrets(), sent, |field| field.write_only);

@@ -98,9 +98,12 @@ pub fn outbox<C: From<Client> + Into<Client>>(name: &str, client: C) -> (C, Work
 
 /// Returns the job that makes a call.
 pub(super) fn job(request: Request, mode: ReadMode, reads: Reads, decode: Decode<'_>) -> Job {
+    let envelope = request.options().envelope;
     match store(request, mode) {
         Ok((name, scope, request)) => {
-            let payload = Payload { request, result: Outline::new(mode, reads, decode) };
+            let result =
+                envelope.map_or_else(|| Outline::new(mode, reads, decode), Outline::enveloped);
+            let payload = Payload { request, result };
             Job::new(name, &payload).within(scope)
         }
         Err(reason) => refused(&reason),

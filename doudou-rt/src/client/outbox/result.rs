@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use http::{HeaderMap, StatusCode};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use serde_json::value::RawValue;
 
 use crate::Problem;
@@ -15,6 +16,7 @@ use crate::body::media_type;
 use crate::client::Answer;
 use crate::client::call::Reads;
 use crate::client::exchange::ReadMode;
+use crate::envelope::{Envelope, code_text};
 
 /// Decodes a response as the method's result, and returns the error.
 pub(in crate::client) type Decode<'a> = &'a dyn Fn(Answer) -> Option<String>;
@@ -45,6 +47,9 @@ pub(super) struct Outline {
     /// Whether the method has no result.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_empty: bool,
+    /// The key of the code in the result's envelope, and the code of success.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    envelope: Option<(String, Value)>,
 }
 
 impl Outline {
@@ -72,11 +77,20 @@ impl Outline {
         outline
     }
 
+    /// Returns the outline of a result in an envelope, whose code tells enough.
+    pub(super) fn enveloped(envelope: &Envelope) -> Self {
+        let success = (envelope.code_key().to_owned(), envelope.success_code());
+        Self { envelope: Some(success), ..Self::default() }
+    }
+
     /// Fails with the reason if a response can't be the method's result.
     ///
     /// Other callees may send a body that the method ignores, so only a method that `has_key` must
     /// answer without one.
     pub(super) fn check(&self, answer: &Answer, has_key: bool) -> Result<(), String> {
+        if let Some((key, success)) = &self.envelope {
+            return check_code(answer, key, success);
+        }
         if answer.headers.contains_key(crate::idempotency::REPLAYED) {
             return Ok(());
         }
@@ -119,5 +133,18 @@ impl Outline {
             }
             _ => Ok(()),
         }
+    }
+}
+
+/// Fails unless an envelope has the code of success, or the response can't have a body.
+fn check_code(answer: &Answer, key: &str, success: &Value) -> Result<(), String> {
+    if !answer.status.is_success() || matches!(answer.status.as_u16(), 204 | 205) {
+        return Ok(());
+    }
+    let body = answer.json::<Value, Problem>().map_err(|error| error.to_string())?;
+    match body.get(key) {
+        Some(code) if code_text(code) == code_text(success) => Ok(()),
+        Some(code) => Err(format!("its `{key}` is {code}")),
+        None => Err(format!("it lacks the member `{key}`")),
     }
 }

@@ -5,6 +5,7 @@ use http::StatusCode;
 use super::{Prepared, Request};
 use crate::client::failure::{self, Failure};
 use crate::context::idempotency_key::{self, IDEMPOTENCY_KEY};
+use crate::envelope::real_status;
 
 impl Request {
     /// Sets the header `Idempotency-Key`, which a service uses to recognise a repeated request.
@@ -43,7 +44,8 @@ impl Prepared {
 
     /// Classifies a response to this request. Returns `None` if a retry would not help.
     pub(in crate::client) fn failure(&self, response: &reqwest::Response) -> Option<Failure> {
-        let (status, headers) = (response.status(), response.headers());
+        let headers = response.headers();
+        let status = real_status(response.status(), headers);
         if status == StatusCode::CONFLICT && self.has_idempotency_key() {
             // An earlier attempt is still running, and all nodes would say so.
             return failure::retry_after(headers).map(Failure::TooMany);

@@ -104,6 +104,7 @@ pub(super) struct Prepared {
     body: Option<Source>,
     /// Whether the total timeout of a custom HTTP client is disabled.
     pub(super) overrides_timeout: bool,
+    pub(super) envelope: Option<&'static crate::envelope::Envelope>,
 }
 
 impl Prepared {
@@ -381,6 +382,7 @@ impl Request {
             headers: self.inner.headers,
             body,
             overrides_timeout: false,
+            envelope: self.inner.options.envelope,
         })
     }
 

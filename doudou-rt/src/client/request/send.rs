@@ -5,6 +5,7 @@ use crate::client::call::Reads;
 use crate::client::exchange::ReadMode;
 use crate::client::reply::EVENTS;
 use crate::client::{Answer, Call, ClientError, Expected, Variant};
+use crate::envelope::Envelope;
 use crate::{Download, EventStream};
 use serde::de::DeserializeOwned;
 
@@ -16,6 +17,18 @@ const fn streamed(media_type: &'static str) -> Variant {
 }
 
 impl Request {
+    /// Declares the envelope around the result and the errors. For generated code.
+    #[doc(hidden)]
+    pub fn enveloped(mut self, envelope: &'static Envelope) -> Self {
+        self.inner.options.envelope = Some(envelope);
+        self
+    }
+
+    pub(in crate::client) fn without_envelope(mut self) -> Self {
+        self.inner.options.envelope = None;
+        self
+    }
+
     /// Sends the request and decodes the response body as JSON.
     ///
     /// # Errors

@@ -31,7 +31,7 @@ use crate::server::connection::port::Shared;
 use crate::server::pipeline::Arrival;
 use crate::server::pipeline::headers::Present;
 use crate::service::{BoxFuture, Match, Router};
-use crate::{Body, BoxError, Problem, Response, Route};
+use crate::{Body, BoxError, Problem, Response, Route, envelope};
 
 /// The headers that describe only the outer message.
 static OUTER_HEADERS: [HeaderName; 6] = [
@@ -77,6 +77,7 @@ impl Bridge {
             recording: None,
             special: None,
             ticket: Ticket::NONE,
+            is_bridged: true,
         };
         let body = Body::new(Incoming::new(body, steps.connection.clone(), None, None));
         let work = Box::pin(work(Self { steps: steps.clone(), head }, body));
@@ -140,6 +141,7 @@ impl Bridge {
             {
                 return Box::pin(ready(other_route(route).into_response()));
             }
+            envelope::mark_bridged(&mut head);
             let Some(passed) = passed else { return call(&router, found, head, body) };
             Box::pin(async move {
                 // Reading the body applies its limit, and shows its secrets to the redaction.

@@ -139,7 +139,8 @@ impl hyper::service::Service<Request> for Dispatcher {
             pipeline.router.call(Some(found), parts, Body::new(body))
         };
         let (ticket, work) = pipeline.admit(arrival.route, &method, false, work);
-        let state = State { method, input, arrival, recording, special: None, ticket };
+        let state =
+            State { method, input, arrival, recording, special: None, ticket, is_bridged: false };
         Exchange::new(work, InFlight::begin(self.steps.connection.clone()), state)
     }
 }
@@ -243,7 +244,9 @@ impl Steps {
         };
         let special = (refusal.is_some() || cors.is_some() || is_management)
             .then(|| Box::new(Special { refusal, cors, is_bad_head, is_management }));
-        Exchange::new(work, in_flight, State { method, input, arrival, recording, special, ticket })
+        let is_bridged = B::HAS_RECEIVER;
+        let state = State { method, input, arrival, recording, special, ticket, is_bridged };
+        Exchange::new(work, in_flight, state)
     }
 
     /// Returns the head of a request, and its body with the server's limits.

@@ -19,7 +19,7 @@ use crate::body::media_type;
 use crate::codec::disable_buffering;
 use crate::context::input::Input;
 use crate::context::{Current, X_REQUEST_ID, bookmark, no_route};
-use crate::error::Envelope;
+use crate::error::ErrorFormat;
 use crate::server::connection::Connection;
 use crate::server::connection::port::Shared;
 use crate::server::panic::catch_panic_now;
@@ -28,7 +28,7 @@ use crate::server::pipeline::{Arrival, Pipeline};
 use crate::server::stack::handler::after_panic;
 use crate::server::stack::refusal;
 use crate::service::BoxFuture;
-use crate::{Problem, Response, overload};
+use crate::{Problem, Response, envelope, overload};
 
 /// The `x-request-id` header name. It is a static so that comparisons need no temporary value.
 static ID_NAME: HeaderName = X_REQUEST_ID;
@@ -49,6 +49,8 @@ pub(crate) struct State {
     pub(crate) recording: Option<Root>,
     pub(crate) special: Option<Box<Special>>,
     pub(crate) ticket: Ticket,
+    /// Whether this is a call of gRPC or MCP, or the request that stands for one.
+    pub(crate) is_bridged: bool,
 }
 
 /// The facts about a request that is refused, subject to CORS, or meant for the management.
@@ -195,8 +197,8 @@ impl State {
                 recording.as_mut(),
             );
         }
-        if Envelope::applies_to(response) && !self.is_management() {
-            self.apply_envelope(response, shared);
+        if ErrorFormat::applies_to(response) && !self.is_management() {
+            self.apply_error_format(response, shared);
         }
         if no_route::has_status(response.status()) {
             no_route::update_mark(response, &self.method, self.input.path());
@@ -229,6 +231,7 @@ impl State {
         let is_multiplexed = activity.is_multiplexed();
         let is_observed = self.arrival.notes.is_some() || !response.body().is_in_memory();
         let observers = is_observed.then(|| self.observers(response, in_flight));
+        envelope::hide_status(response);
         if is_multiplexed && !self.allows_body(response.status()) {
             remove_body(response);
         }
@@ -247,18 +250,19 @@ impl State {
             && !matches!(status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED)
     }
 
-    /// Puts the problem details of a layer or of the server into the service's envelope.
-    /// If the conversion panics, the response is a 500 without an envelope.
+    /// Converts the problem details of a layer or of the server to the service's error format.
+    /// If the conversion panics, the response is a 500 with problem details.
     #[cold]
-    fn apply_envelope(&mut self, response: &mut Response, shared: &Shared) {
+    fn apply_error_format(&mut self, response: &mut Response, shared: &Shared) {
         let (path, id) = (self.input.path().to_owned(), self.arrival.current.id.clone());
         let path = shared.config.route_root_path.strip(&path).unwrap_or_default();
         self.swap(true);
-        let converted = catch_panic_now(|| {
-            if let Some(envelope) = shared.pipeline.router.envelope(&self.method, &path) {
-                envelope.convert(response, id);
-            }
-        });
+        let converted =
+            catch_panic_now(|| match shared.pipeline.router.error_format(&self.method, &path) {
+                Some(ErrorFormat::Envelope(_)) if self.is_bridged => {}
+                Some(format) => format.convert(response, id),
+                None => {}
+            });
         if let Err(panic) = converted {
             *response = after_panic(&panic);
         }

@@ -15,7 +15,7 @@ use self::paths::{Paths, TextMap};
 use super::tuple::METHODS;
 use super::{BoxFuture, Response, Route, Service};
 use crate::Body;
-use crate::error::Envelope;
+use crate::error::ErrorFormat;
 use crate::path::canonical;
 
 /// A matched route.
@@ -31,7 +31,7 @@ pub(crate) struct Match {
 trait DynService: Send + Sync {
     fn route(&self, method: &Method, path: &str) -> Option<usize>;
 
-    fn envelope(&self, method: &Method, path: &str) -> Option<Envelope>;
+    fn error_format(&self, method: &Method, path: &str) -> Option<ErrorFormat>;
 
     fn call(&self, route: Option<usize>, parts: Parts, body: Body) -> BoxFuture<Response>;
 }
@@ -43,7 +43,7 @@ impl<T: Service> DynService for Erased<T> {
         T::route(method, path)
     }
 
-    fn envelope(&self, method: &Method, path: &str) -> Option<Envelope> {
+    fn error_format(&self, method: &Method, path: &str) -> Option<ErrorFormat> {
         T::envelope(method, path)
     }
 
@@ -194,10 +194,10 @@ impl Router {
         first
     }
 
-    /// Returns the `#[errors(…)]` of the service that is responsible for a request.
-    pub(crate) fn envelope(&self, method: &Method, path: &str) -> Option<Envelope> {
+    /// Returns the error format of the service that is responsible for a request.
+    pub(crate) fn error_format(&self, method: &Method, path: &str) -> Option<ErrorFormat> {
         let found = self.uses_matches().then(|| self.find(method, path)).flatten();
-        self.service(found).envelope(method, path)
+        self.service(found).error_format(method, path)
     }
 
     /// Returns the index of a match among the routes of all services.

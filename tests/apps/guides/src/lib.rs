@@ -21,6 +21,7 @@ pub mod reports;
 pub mod sales;
 pub mod shelves;
 pub mod stock;
+pub mod store;
 pub mod svc;
 pub mod visits;
 pub mod webhooks;

@@ -36,6 +36,7 @@ async fn serve() -> doudou_rt::Result<()> {
         bookshop::shelves::server(db.clone())?,
         (quotes::server()?, sales::server(shared), stock::server(), visits::server()),
         (chores::server(db.clone()), billing::server(db.clone()), checkout),
+        bookshop::store::server(),
     ));
     let server = server.jobs(delivery, db.clone());
     let server = server.jobs(chores::ChoresWorker::new(chores::App { db: db.clone() }), db.clone());

@@ -1,6 +1,7 @@
 //! The code and the commands of the manual's guides.
 #![allow(clippy::unwrap_used, reason = "a test that fails panics")]
 
+mod envelope;
 mod examples;
 mod pages;
 mod requests;

@@ -8,11 +8,12 @@ use std::process::Command;
 
 use doudou_test_support::program;
 
-const PAGES: [&str; 17] = [
+const PAGES: [&str; 18] = [
     "docs/guides/accounts.md",
     "docs/guides/apps.md",
     "docs/guides/calling-by-url.md",
     "docs/guides/deploying.md",
+    "docs/guides/envelope.md",
     "docs/guides/errors.md",
     "docs/guides/events.md",
     "docs/guides/exactly-once.md",

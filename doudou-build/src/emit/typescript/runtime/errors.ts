@@ -82,7 +82,7 @@ function toError(response: Response, bytes: ArrayBuffer, declared: ApiErrorCase[
   const problem = { title: statusText || "Error", ...(sent ?? { detail }), status };
 
   const bodies = { json, text, bytes: new Blob([bytes]) };
-  const candidates = declared.concat(envelope ?? []).filter((it) => {
+  const candidates = declared.concat(errorFormat ?? []).filter((it) => {
     if (!it.status) return sent && sent.code === it.code;
     if (!hasStatus(response, it.status) || (sent && !it.types?.includes(problemType))) return false;
     return it.body ? fits(bodies[it.body], it.shape ?? "any") : !text;
@@ -96,7 +96,7 @@ function toError(response: Response, bytes: ArrayBuffer, declared: ApiErrorCase[
       // A required header is missing, so the response is another error.
     }
   }
-  return new ApiErrorOf(response, problem, undefined, envelope ? undefined : problem, {});
+  return new ApiErrorOf(response, problem, undefined, errorFormat ? undefined : problem, {});
 }
 
 function fits(value: unknown, shape: ApiShape): boolean {

@@ -5,12 +5,13 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-const FILES: [&str; 10] = [
+const FILES: [&str; 11] = [
     include_str!("call.ts"),
     include_str!("redirects.ts"),
     include_str!("renewal.ts"),
     include_str!("retries.ts"),
     include_str!("errors.ts"),
+    include_str!("envelope.ts"),
     include_str!("json.ts"),
     include_str!("request.ts"),
     include_str!("parts.ts"),

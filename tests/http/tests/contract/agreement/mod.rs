@@ -16,6 +16,7 @@ use std::net::SocketAddr;
 
 use doudou_rt::client::reqwest;
 use doudou_rt::config::RootPath;
+use doudou_rt::server::Stack;
 use doudou_rt::{Config, Server, Service};
 use tokio::sync::oneshot;
 
@@ -40,7 +41,21 @@ impl Running {
             route_root_path: root,
             ..Config::default()
         };
-        let bound = Server::new(service).config(config).bind().await.unwrap();
+        Self::serve(Server::new(service).config(config)).await
+    }
+
+    /// Starts a server with these environment variables.
+    async fn with(server: Server<impl Stack + Sync>, settings: &[(&str, &str)]) -> Self {
+        let usual = [("GDD_HOST", "127.0.0.1"), ("GDD_PORT", "0"), ("GDD_BANNER", "off")];
+        let config = Config::from_lookup(|name| {
+            let (_, value) = settings.iter().chain(&usual).find(|(key, _)| *key == name)?;
+            Some((*value).into())
+        });
+        Self::serve(server.config(config.unwrap())).await
+    }
+
+    async fn serve(server: Server<impl Stack + Sync>) -> Self {
+        let bound = server.bind().await.unwrap();
         let address = bound.local_addr();
         let (stop, stopped) = oneshot::channel::<()>();
         // Dropping the sender stops the server as well as sending does.

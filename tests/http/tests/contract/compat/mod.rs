@@ -4,6 +4,7 @@
 //! `operations.json` lists changes to paths. Each case names the expected kinds of change,
 //! with a `!` before the breaking ones. `*_spellings.yaml` list equivalent spellings.
 
+mod envelope;
 mod ordinary;
 
 use std::collections::BTreeSet;

@@ -3,7 +3,7 @@
 mod column_types;
 mod connections;
 pub mod declared_tables;
-pub mod envelope_svc;
+pub mod error_format_svc;
 pub mod export_svc;
 mod jobs;
 mod logins;
@@ -21,7 +21,7 @@ use doudou_rt::db::{self, Db};
 use dao::{team, user};
 
 doudou_rt::include_tables!(mod dao, "sample_tables");
-doudou_rt::include_service!(mod envelope_api, "excerpts_reference_envelope_svc");
+doudou_rt::include_service!(mod error_format_api, "excerpts_reference_error_format_svc");
 doudou_rt::include_service!(mod export_api, "excerpts_reference_export_svc");
 doudou_rt::include_service!(mod news_api, "excerpts_reference_news_svc");
 doudou_rt::include_service!(mod order_api, "excerpts_reference_order_svc");

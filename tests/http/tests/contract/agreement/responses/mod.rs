@@ -3,6 +3,7 @@
 mod declared;
 mod discord;
 mod envelope;
+mod error_format;
 mod foreign;
 mod github;
 mod go_doudou;

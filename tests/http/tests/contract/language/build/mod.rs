@@ -36,6 +36,7 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
     ] {
         services.push((name.to_owned(), fixture(name)?));
     }
+    services.push(("conformance_envelope".to_owned(), with_envelope(&fixture("conformance")?)));
     services.push(("strict_unions".to_owned(), unions::source("", unions::COUNT)));
     services.push(("lenient_unions".to_owned(), unions::source("#[lenient]", 0)));
     services.push((WITH_EDITION.to_owned(), unions::source("#[lenient]", unions::COUNT)));
@@ -63,6 +64,20 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
     }
     fs::write(out.join("calls.rs"), calls)?;
     fs::write(out.join("mod.rs"), modules)
+}
+
+/// Gives the service of the conformance cases an envelope.
+fn with_envelope(source: &str) -> String {
+    let declared = r#"#[doudou_rt::service]
+        #[envelope(
+            keys(code = "code", message = "msg", data = "data"),
+            success(code = 0, message = "ok"),
+            error(status = 401, code = 4010),
+            error_status = 200
+        )]"#;
+    source
+        .replace("#[doudou_rt::service]", declared)
+        .replace("#[status(409)]", "#[status(409, code = 1001)]")
 }
 
 /// Returns each Rust block of a page, named after its service trait in lower case.

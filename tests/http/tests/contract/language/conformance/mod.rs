@@ -7,18 +7,19 @@
 //! | `responses` | one for each attempt; `"closed"` breaks the connection |
 //! | `outcome` | a `result`, the `status` and `code` of an error, `"failed"`, or `"refused"` if nothing may be sent |
 //! | `typescript` | an exception: its `reason`, and the members that differ for that client |
+//! | `envelope` | the members that differ if the service has an envelope |
 
+mod envelope;
+mod rust;
 mod server;
 
 use std::collections::BTreeSet;
 use std::sync::mpsc::Receiver;
 
-use doudou_rt::client::ClientError;
-use serde_json::{Value, from_value, json};
+use futures_util::future::join_all;
+use serde_json::{Value, json};
 
 use self::server::Received;
-use crate::language::generated::conformance::api::ConformanceClient;
-use crate::language::generated::conformance::svc::{Failure, Outcome};
 
 fn cases() -> Vec<Value> {
     serde_json::from_str(include_str!("cases.json")).unwrap()
@@ -59,90 +60,52 @@ fn check(cases: &[Value], requests: &[Receiver<Received>], outcomes: Vec<Value>)
     assert!(failures.is_empty(), "{failures}");
 }
 
-fn failure<E>(error: &ClientError<E>) -> Value {
-    match error.last() {
-        ClientError::Problem(problem) => json!({"status": problem.status.as_u16(), "code": null}),
-        _ => json!("failed"),
-    }
-}
-
-async fn call_rust(url: &str, case: &Value) -> Value {
-    let client = ConformanceClient::new(url).unwrap();
-    macro_rules! call {
-        ($method:ident($($name:ident),*)) => {
-            client.$method($(from_value(case["args"][stringify!($name)].clone()).unwrap()),*).await
-        };
-        ($method:ident $names:tt, $convert:expr) => {
-            call!($method $names).map_or_else(|error| failure(&error), |value| json!({"result": $convert(value)}))
-        };
-    }
-    match case["call"].as_str().unwrap() {
-        "label" => call!(label(name), json_of),
-        "labels" => call!(labels(), json_of),
-        "remove" => call!(remove(name), json_of),
-        "clear" => call!(clear(), json_of),
-        "strip" => call!(strip(name, kind), json_of),
-        "retire" => call!(retire(number), json_of),
-        "store" => call!(store(path), json_of),
-        "lock" => call!(lock(path), json_of),
-        "describe" => call!(describe(path), json_of),
-        "search" => call!(search(text, ids, tags), json_of),
-        "mark" => call!(mark(note, flags, session), json_of),
-        "charge" => call!(charge(), json_of),
-        "decide" => call!(decide(), json_of_outcome),
-        "submit" => call!(submit(text, count))
-            .map_or_else(|error| failure(&error), |text| json!({"result": text.0})),
-        "add" => match call!(add(note)) {
-            Ok(note) => json!({"result": note}),
-            Err(ClientError::Service(Failure::Taken)) => json!({"status": 409, "code": "Taken"}),
-            Err(error) => failure(&error),
-        },
-        other => panic!("unknown method `{other}`"),
-    }
-}
-
-fn json_of(value: impl serde::Serialize) -> Value {
-    json!(value)
-}
-
-fn json_of_outcome(outcome: Outcome) -> Value {
-    match outcome {
-        Outcome::Made { total, ids } => {
-            json!({"kind": "Made", "status": 201, "total": total, "ids": ids})
-        }
-        Outcome::Same => json!({"kind": "Same", "status": 204}),
-    }
-}
-
 #[tokio::test]
 async fn the_rust_client_passes_every_case() {
     let cases = cases();
     let (urls, requests) = servers(&cases);
-    let calls = urls.iter().zip(&cases).map(|(url, case)| call_rust(url, case));
-    check(&cases, &requests, futures_util::future::join_all(calls).await);
+    let calls = urls.iter().zip(&cases).map(|(url, case)| rust::plain::call(url, case));
+    check(&cases, &requests, join_all(calls).await);
+}
+
+#[tokio::test]
+async fn the_rust_client_passes_every_case_with_an_envelope() {
+    let cases = envelope::cases();
+    let (urls, requests) = servers(&cases);
+    let calls = urls.iter().zip(&cases).map(|(url, case)| rust::enveloped::call(url, case));
+    check(&cases, &requests, join_all(calls).await);
 }
 
 mod typescript {
     use std::path::Path;
     use std::process::Command;
 
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     #[test]
     #[ignore = "needs `tests/run typescript`"]
     fn the_client_passes_every_case_or_its_exception() {
-        let mut cases = super::cases();
+        run("conformance", super::cases());
+    }
+
+    #[test]
+    #[ignore = "needs `tests/run typescript`"]
+    fn the_client_passes_every_case_with_an_envelope() {
+        run("conformance_envelope", super::envelope::cases());
+    }
+
+    /// Generates the client of a service that the build script has written, and makes the calls.
+    fn run(service: &str, mut cases: Vec<Value>) {
         for case in &mut cases {
             let Some(exception) = case["typescript"].as_object().cloned() else { continue };
             assert!(exception["reason"].is_string(), "{case}");
             case.as_object_mut().unwrap().extend(exception);
         }
         let folder = tempfile::tempdir().unwrap();
-        let services =
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/contract/language/services");
+        let root = Path::new(env!("OUT_DIR")).join("language").join(service);
         let builder =
-            doudou_build::configure().root(services).module("crate::svc").out_dir(folder.path());
-        builder.typescript(folder.path().join("client.ts")).try_compile("conformance.rs").unwrap();
+            doudou_build::configure().root(root).module("crate::svc").out_dir(folder.path());
+        builder.typescript(folder.path().join("client.ts")).try_compile("svc.rs").unwrap();
         std::fs::write(folder.path().join("run.mjs"), include_str!("run.mjs")).unwrap();
 
         let (urls, requests) = super::servers(&cases);

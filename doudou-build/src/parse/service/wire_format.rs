@@ -1,17 +1,73 @@
-//! Parsers for the attributes of a whole service's wire format: `#[errors]`, `#[invalid]`, `#[lenient]`.
+//! Parsers for the attributes of a whole service's wire format: `#[envelope]`, `#[errors]`,
+//! `#[invalid]` and `#[lenient]`.
 
 use syn::Attribute;
 use syn::spanned::Spanned;
 
-use crate::model::{Type, TypeKind, TypeRef};
+use crate::model::{BodyFormat, Envelope, Type, TypeKind, TypeRef, Verb};
+use crate::parse::attributes::envelope::EnvelopeSyntax;
+use crate::parse::attributes::operation::OperationSyntax;
 use crate::parse::attributes::statuses;
-use crate::parse::inspect::derives;
+use crate::parse::contract::MethodSyntax;
+use crate::parse::inspect::{derives, has};
 use crate::parse::modules::{ModuleId, Resolved, segments_of};
 use crate::parse::state::Types;
 
 impl Types<'_> {
-    /// Reads the envelope among the attributes of the trait.
+    /// Reads `#[envelope(…)]` among the attributes of the trait. `#[service]` reports its syntax.
     pub(crate) fn read_envelope(
+        &mut self,
+        module: ModuleId,
+        attrs: &[Attribute],
+    ) -> Option<Envelope> {
+        let span = attrs.iter().find(|own| own.path().is_ident("envelope"))?.span();
+        let EnvelopeSyntax::Declared(envelope) =
+            OperationSyntax::read(attrs, &mut Vec::new()).envelope?
+        else {
+            let help = Some("remove it, or move it to a method".into());
+            return self.refuse(module, span, "`#[envelope(false)]` belongs on a method", help);
+        };
+        if has(attrs, "errors") {
+            let message = "`#[envelope]` and `#[errors]` both declare the body of errors";
+            return self.refuse(module, span, message, Some("remove one of them".into()));
+        }
+        Some(envelope)
+    }
+
+    /// Whether the answers of a method are in the trait's envelope. Only JSON fits into one.
+    pub(super) fn has_envelope(
+        &mut self,
+        module: ModuleId,
+        syntax: &MethodSyntax<'_>,
+        verb: Verb,
+        output: Option<&TypeRef>,
+    ) -> bool {
+        if !matches!(syntax.operation.envelope, Some(EnvelopeSyntax::Declared(_))) {
+            return false;
+        }
+        if let Some(own) = syntax.function.attrs.iter().find(|own| own.path().is_ident("envelope"))
+        {
+            let message = "an envelope is declared on the trait";
+            let help = "move it there; a method takes only `#[envelope(false)]`";
+            self.refuse::<()>(module, own.span(), message, Some(help.into()));
+            return false;
+        }
+        verb != Verb::Head && output.is_none_or(|output| self.is_only_json(&output.ty))
+    }
+
+    /// Whether each body of a result is JSON.
+    fn is_only_json(&self, result: &Type) -> bool {
+        let fits = |format| matches!(format, BodyFormat::Json | BodyFormat::None);
+        if let Type::Named(id) = result
+            && let TypeKind::Reply(reply) = &self.defs[id.0].kind
+        {
+            return fits(reply.format) && reply.variants.iter().all(|it| fits(it.reply.format));
+        }
+        fits(BodyFormat::of(result))
+    }
+
+    /// Reads the type of `#[errors(…)]` among the attributes of the trait.
+    pub(crate) fn read_error_format(
         &mut self,
         module: ModuleId,
         attrs: &[Attribute],
@@ -31,8 +87,8 @@ impl Types<'_> {
             let message = "`#[errors]` takes the body of all errors, but this is an error enum";
             return self.refuse(module, ty.span(), message, Some(statuses::ERROR_HELP.into()));
         }
-        let envelope = self.read(module, &ty)?;
-        let is_valid = match &envelope.ty {
+        let format = self.read(module, &ty)?;
+        let is_valid = match &format.ty {
             Type::Named(id) => match &self.defs[id.0].kind {
                 TypeKind::Reply(reply) => reply.variants.is_empty() && !reply.format.is_streamed(),
                 _ => true,
@@ -46,7 +102,7 @@ impl Types<'_> {
                 "declare a struct for the JSON, or `struct Message(#[body(text)] pub String)`";
             return self.refuse(module, ty.span(), message, Some(help.into()));
         }
-        Some(envelope)
+        Some(format)
     }
 
     /// Reads the status of `#[invalid(…)]` among the attributes of the trait.

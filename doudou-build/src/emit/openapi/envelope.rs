@@ -1,0 +1,179 @@
+//! Describes the responses of a method with an envelope.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::JSON;
+use super::alternatives::{Alternative, merged};
+use super::node::{Node, object};
+use super::responses::{description, successes};
+use super::schema::Schemas;
+use crate::model::{Envelope, EnvelopeCode, ErrorVariant, Fields, Method, NoData, Statuses, Type};
+
+/// The name of the shared response for errors without a code of their own.
+pub(super) const FAILURE: &str = "EnvelopeFailure";
+
+const OK: Statuses = Statuses::Exact(200);
+
+pub(super) fn responses(schemas: Schemas<'_>, envelope: &Envelope, method: &Method) -> Node {
+    let mut by_status: BTreeMap<Statuses, Described<'_>> = BTreeMap::new();
+    for (statuses, description, mut alternatives) in successes(schemas, method) {
+        if (200..300).contains(&statuses.first()) && !matches!(statuses, Statuses::Exact(204 | 205))
+        {
+            alternatives.iter_mut().for_each(|result| wrap_result(schemas, envelope, result));
+        }
+        by_status.insert(statuses, Described { descriptions: vec![description], alternatives });
+    }
+    for variant in method.error_variants(schemas.service) {
+        let described = by_status.entry(sent_statuses(envelope, variant)).or_default();
+        let Some(code) = &variant.envelope_code else { continue };
+        let text = description(variant.statuses, [&*variant.docs].into_iter());
+        described.descriptions.push(format!("Code {code}: {text}"));
+        described.alternatives.push(declared_error(schemas, envelope, variant, code));
+    }
+    if envelope.sends_errors_as_ok {
+        by_status.entry(OK).or_default().descriptions.push("Any other code: a failure".to_owned());
+    }
+    let mut responses = object();
+    for (statuses, mut described) in by_status {
+        // The runtime can send any error status.
+        if statuses.first() >= 400 || statuses == OK && envelope.sends_errors_as_ok {
+            described.alternatives.push(other_error(schemas, envelope));
+        }
+        let description = described.descriptions.join("\n\n");
+        responses
+            .set(&statuses.to_string(), merged(schemas, &description, &described.alternatives));
+    }
+    if !responses.has("default") {
+        responses
+            .set("default", object().with("$ref", format!("#/components/responses/{FAILURE}")));
+    }
+    responses
+}
+
+/// The answers that share a status.
+#[derive(Default)]
+struct Described<'a> {
+    descriptions: Vec<String>,
+    alternatives: Vec<Alternative<'a>>,
+}
+
+/// Returns the shared response [`FAILURE`].
+pub(super) fn failure(schemas: Schemas<'_>, envelope: &Envelope) -> Node {
+    merged(schemas, "Any other failure", &[other_error(schemas, envelope)])
+}
+
+/// Returns the extension `x-envelope` of an operation: the codes on which callers rely. The keys of
+/// `errors` are the names of variants, and the statuses of other errors.
+pub(super) fn extension(schemas: Schemas<'_>, envelope: &Envelope, method: &Method) -> Node {
+    let mut errors = object();
+    for variant in method.error_variants(schemas.service) {
+        errors.set(
+            &variant.code,
+            variant.envelope_code.as_ref().map(EnvelopeCode::to_json).unwrap_or_default(),
+        );
+    }
+    let usual = [schemas.service.invalid_status, 401, 403, 500];
+    let declared = envelope.defaults.iter().filter_map(|default| default.status);
+    for status in declared.chain(usual).collect::<BTreeSet<_>>() {
+        errors.set(&status.to_string(), envelope.default_code(status).to_json());
+    }
+    let mut extension =
+        object().with("success", envelope.success_code.to_json()).with("errors", errors);
+    if envelope.sends_errors_as_ok {
+        extension.set("errorStatus", 200);
+    }
+    extension
+}
+
+/// Returns the statuses with which a variant travels.
+fn sent_statuses(envelope: &Envelope, variant: &ErrorVariant) -> Statuses {
+    let asks_for_retry =
+        Envelope::RETRY_STATUSES.iter().any(|it| variant.statuses == Statuses::Exact(*it))
+            || variant.reply.header("retry-after").is_some_and(|header| header.required);
+    if envelope.sends_errors_as_ok && !asks_for_retry { OK } else { variant.statuses }
+}
+
+fn wrap_result(schemas: Schemas<'_>, envelope: &Envelope, result: &mut Alternative<'_>) {
+    let wrapped = |data| {
+        let message = match envelope.success_message {
+            Some(_) => Type::String,
+            None => Type::Option(Box::new(Type::String)),
+        };
+        schema(schemas, envelope, Some(&envelope.success_code), &message, data)
+    };
+    if result.content.is_empty() {
+        result.content.push((JSON.to_owned(), wrapped(None)));
+        return;
+    }
+    for (_, data) in &mut result.content {
+        *data = wrapped(Some(data.clone()));
+    }
+}
+
+fn declared_error<'a>(
+    schemas: Schemas<'_>,
+    envelope: &Envelope,
+    variant: &'a ErrorVariant,
+    code: &EnvelopeCode,
+) -> Alternative<'a> {
+    let fields = Fields { fields: variant.fields.clone(), ..Fields::default() };
+    let data = (!fields.fields.is_empty()).then(|| schemas.fields_schema(&fields));
+    let mut error =
+        Alternative::body(JSON, schema(schemas, envelope, Some(code), &Type::String, data));
+    error.headers.extend(&variant.reply.headers);
+    error
+}
+
+fn other_error<'a>(schemas: Schemas<'_>, envelope: &Envelope) -> Alternative<'a> {
+    Alternative::body(JSON, schema(schemas, envelope, None, &Type::String, None))
+}
+
+/// Returns the schema of an envelope. Without `code`, it has any code.
+fn schema(
+    schemas: Schemas<'_>,
+    envelope: &Envelope,
+    code: Option<&EnvelopeCode>,
+    message: &Type,
+    data: Option<Node>,
+) -> Node {
+    let mut properties = object().with(&envelope.code_key, code_schema(schemas, envelope, code));
+    let mut required = vec![&envelope.code_key];
+    if let Some(key) = &envelope.message_key {
+        properties.set(key, schemas.schema(message));
+        required.push(key);
+    }
+    let data = data.or_else(|| match envelope.no_data {
+        NoData::Null => Some(super::enums::null(schemas)),
+        NoData::Absent => None,
+        NoData::EmptyObject => Some(object().with("type", "object").with("maxProperties", 0)),
+    });
+    if let Some(data) = data {
+        // A result of `null` is left out too.
+        if envelope.no_data != NoData::Absent || !may_be_null(&data) {
+            required.push(&envelope.data_key);
+        }
+        properties.set(&envelope.data_key, data);
+    }
+    object()
+        .with("type", "object")
+        .with("properties", properties)
+        .with("required", Node::list(required.into_iter().map(Node::from)))
+}
+
+/// Whether a schema isn't known to exclude `null`.
+fn may_be_null(schema: &Node) -> bool {
+    let has_one_type = matches!(schema.get("type"), Some(Node::Value(_))) || schema.has("$ref");
+    !has_one_type || schema.has("nullable")
+}
+
+fn code_schema(schemas: Schemas<'_>, envelope: &Envelope, code: Option<&EnvelopeCode>) -> Node {
+    let any_code = match envelope.success_code {
+        EnvelopeCode::Integer(_) => object().with("type", "integer"),
+        EnvelopeCode::Text(_) => object().with("type", "string"),
+    };
+    match code.map(EnvelopeCode::to_json) {
+        None => any_code,
+        Some(code) if schemas.is_3_1() => any_code.with("const", code),
+        Some(code) => any_code.with("enum", Node::list([code.into()])),
+    }
+}

@@ -1,0 +1,93 @@
+//! The declaration of `#[envelope(…)]`.
+
+use std::fmt;
+
+use serde_json::Value;
+
+use super::{Method, Service};
+
+/// The JSON object around every result and error of a service.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Envelope {
+    pub(crate) code_key: String,
+    pub(crate) message_key: Option<String>,
+    pub(crate) data_key: String,
+    pub(crate) success_code: EnvelopeCode,
+    /// The message of a result; `None` is sent as `null`.
+    pub(crate) success_message: Option<String>,
+    pub(crate) no_data: NoData,
+    /// Whether it has `error_status = 200`.
+    pub(crate) sends_errors_as_ok: bool,
+    /// The entries `error(…)`.
+    pub(crate) defaults: Vec<ErrorDefault>,
+}
+
+/// The value of an envelope's code.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum EnvelopeCode {
+    Integer(i64),
+    Text(String),
+}
+
+/// The data of an answer that has none.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub(crate) enum NoData {
+    #[default]
+    Null,
+    Absent,
+    EmptyObject,
+}
+
+/// The code and the message of the errors that have no code of their own.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct ErrorDefault {
+    /// `None` stands for every status.
+    pub(crate) status: Option<u16>,
+    pub(crate) code: Option<EnvelopeCode>,
+    pub(crate) message: Option<String>,
+}
+
+impl Envelope {
+    /// The statuses that the runtime never hides behind a 200, because they ask for another attempt.
+    pub(crate) const RETRY_STATUSES: [u16; 5] = [408, 421, 425, 429, 503];
+
+    /// Returns the code that the runtime sends for an error without one of its own.
+    pub(crate) fn default_code(&self, status: u16) -> EnvelopeCode {
+        let code_of = |status| self.defaults.iter().find(|it| it.status == status)?.code.clone();
+        code_of(Some(status)).or_else(|| code_of(None)).unwrap_or_else(|| match self.success_code {
+            EnvelopeCode::Integer(_) => EnvelopeCode::Integer(status.into()),
+            EnvelopeCode::Text(_) => EnvelopeCode::Text(status.to_string()),
+        })
+    }
+
+    /// Returns the reason why an error can't have this code, if there is one.
+    pub(crate) fn refusal_of(&self, code: &EnvelopeCode) -> Option<&'static str> {
+        if std::mem::discriminant(code) != std::mem::discriminant(&self.success_code) {
+            return Some("the codes of an envelope must be all numbers or all strings");
+        }
+        (*code == self.success_code).then_some("an error can't have the code of success")
+    }
+}
+
+impl EnvelopeCode {
+    pub(crate) fn to_json(&self) -> Value {
+        match self {
+            Self::Integer(number) => Value::from(*number),
+            Self::Text(text) => Value::from(text.as_str()),
+        }
+    }
+}
+
+/// Formats the code as JSON.
+impl fmt::Display for EnvelopeCode {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.to_json().fmt(f)
+    }
+}
+
+impl Service {
+    /// Returns the envelope around the answers of a method, if they have one.
+    pub(crate) fn envelope_of(&self, method: &Method) -> Option<&Envelope> {
+        self.envelope.as_ref().filter(|_| method.has_envelope)
+    }
+}

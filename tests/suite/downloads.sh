@@ -90,7 +90,7 @@ unpack() {
         dpkg-deb --extract "$package" "$folder/root" || return
     done
     loader=$(find "$folder/root" -type f -name 'ld-linux-*' -print -quit)
-    program=$(find "$folder"/root/usr/{sbin,bin} -name "$server" -print -quit)
+    program=$(find "$folder/root/usr" -path "*bin/$server" -print -quit)
     libraries=${loader%/*}:$folder/root/usr/lib/mysql/private:$folder/root/usr/lib/mysql-router
     printf '#!/usr/bin/env bash\nexec %q --library-path %q %q "$@" %s\n' "$loader" \
         "$libraries" "$program" "${options[*]@Q}" >"$state/$server"

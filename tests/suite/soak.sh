@@ -93,7 +93,9 @@ soak() {
     router)
         [[ -x $router/bin/mysqlrouter ]] || unpack mysql-router "$router" mysqlrouter
         export DOUDOU_ROUTER=$router/bin/mysqlrouter DOUDOU_DATABASES=mysql
-        on_servers orm --skip=sqlite::
+        # With connection sharing, the router garbles a negative id, and refuses several statements
+        # in one text.
+        on_servers orm --skip={sqlite::,values::mysql::types,a_transaction_that_sqlx_ends_or_leaves_open}
         ;;
     mysql-*)
         [[ -x $cache/$1/bin/mysqld ]] || conda_install "$cache/$1" "mysql-server=$database"

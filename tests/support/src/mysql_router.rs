@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use crate::mysql_server::{STARTING, execute, files_folder, free_port, on_a_thread};
@@ -17,6 +18,15 @@ const GUARD: &str = r#"
     wait $router
     rm -rf "$1"
 "#;
+
+/// The addresses of the router and of its server.
+static ADDRESSES: OnceLock<(String, String)> = OnceLock::new();
+
+/// Returns a URL that leads past the router. It refuses packets with several statements, with which
+/// tests prepare their databases.
+pub(crate) fn bypassed(url: &str) -> String {
+    ADDRESSES.get().map_or_else(|| url.to_owned(), |(router, server)| url.replace(router, server))
+}
 
 /// Starts the router for the server at `url`, if the variable names its program. Returns the URL
 /// through it, and its guard.
@@ -47,6 +57,7 @@ pub(crate) fn start(url: &str) -> Option<(String, Child)> {
         assert!(!is_gone && !is_late, "MySQL Router doesn't start: {error}\n{log}");
         std::thread::sleep(Duration::from_millis(50));
     }
+    ADDRESSES.set((format!("127.0.0.1:{port}"), server.to_owned())).unwrap();
     Some((url, guard))
 }
 

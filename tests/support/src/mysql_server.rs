@@ -491,7 +491,7 @@ async fn connect(url: &str) -> Result<MySqlConnection, sqlx::Error> {
 
 /// Runs statements on a new connection.
 pub async fn execute(url: &str, sql: &str) -> Result<(), sqlx::Error> {
-    let mut connection = connect(url).await?;
+    let mut connection = connect(&crate::mysql_router::bypassed(url)).await?;
     sqlx::raw_sql(AssertSqlSafe(sql.to_owned())).execute(&mut connection).await?;
     connection.close().await
 }

@@ -34,6 +34,8 @@ pub(super) fn compare<'a>(
         let now =
             if is.value["errorStatus"].is_null() { "their own statuses" } else { "status 200" };
         report("errorStatus", format!("the errors of {name} now have {now}"));
+    } else if was.value["keptStatuses"] != is.value["keptStatuses"] {
+        report("keptStatuses", format!("other errors of {name} now have status 200"));
     }
     let new_codes: Vec<&Value> = is.members_of("errors").map(|(_, code)| code.value).collect();
     for (error, old_code) in was.members_of("errors") {

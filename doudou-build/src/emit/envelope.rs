@@ -30,11 +30,16 @@ pub(super) fn wrap(response: &str) -> String {
 pub(super) fn emit(service: &Service, code: &mut Code) {
     let Some(envelope) = &service.envelope else { return };
     push_declaration(envelope, code);
+    let kept: Vec<_> = envelope.kept_statuses.iter().collect();
+    let status = if envelope.sends_errors_as_ok {
+        format!(".sending_errors_as_ok(&{kept:?})")
+    } else {
+        String::new()
+    };
     let enveloped = service.methods.iter().filter(|method| method.has_envelope);
     for error in enveloped.map(|method| method.error).collect::<BTreeSet<_>>() {
         let owner = error.map_or("doudou_rt::Error", |error| &service.errors[error].name);
         lines!(code, "\n/// The envelope of the methods that fail with `{owner}`.");
-        let status = if envelope.sends_errors_as_ok { ".sending_errors_as_ok()" } else { "" };
         let name = constant_for(error);
         let Some(error) = error else {
             lines!(code, "const {name}: {MODULE}::Envelope = ENVELOPE{status};");

@@ -1,5 +1,6 @@
 //! The declaration of `#[envelope(…)]`.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde_json::Value;
@@ -18,6 +19,8 @@ pub(crate) struct Envelope {
     pub(crate) no_data: NoData,
     /// Whether it has `error_status = 200`.
     pub(crate) sends_errors_as_ok: bool,
+    /// The statuses of `keep_status(…)`, which errors keep even so.
+    pub(crate) kept_statuses: BTreeSet<u16>,
     /// The entries `error(…)`.
     pub(crate) defaults: Vec<ErrorDefault>,
 }
@@ -49,7 +52,14 @@ pub(crate) struct ErrorDefault {
 
 impl Envelope {
     /// The statuses that the runtime never hides behind a 200, because they ask for another attempt.
-    pub(crate) const RETRY_STATUSES: [u16; 5] = [408, 421, 425, 429, 503];
+    const RETRY_STATUSES: [u16; 5] = [408, 421, 425, 429, 503];
+
+    /// Whether an error with this status travels with status 200.
+    pub(crate) fn hides(&self, status: u16) -> bool {
+        self.sends_errors_as_ok
+            && !self.kept_statuses.contains(&status)
+            && !Self::RETRY_STATUSES.contains(&status)
+    }
 
     /// Returns the code that the runtime sends for an error without one of its own.
     pub(crate) fn default_code(&self, status: u16) -> EnvelopeCode {

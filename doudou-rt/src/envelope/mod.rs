@@ -46,7 +46,8 @@ pub struct Envelope {
     success_code: Code,
     success_message: Option<&'static str>,
     no_data: NoData,
-    sends_errors_as_ok: bool,
+    /// The statuses that errors keep, if the others travel with status 200.
+    kept_statuses: Option<&'static [u16]>,
     defaults: &'static [ErrorDefault],
     variants: &'static [VariantCode],
 }
@@ -124,7 +125,7 @@ impl Envelope {
             success_code,
             success_message: None,
             no_data: NoData::Null,
-            sends_errors_as_ok: false,
+            kept_statuses: None,
             defaults: &[],
             variants: &[],
         }
@@ -154,10 +155,10 @@ impl Envelope {
         Self { variants, ..self }
     }
 
-    /// Makes errors travel with status 200.
+    /// Makes errors travel with status 200, unless they have one of these statuses.
     #[must_use]
-    pub const fn sending_errors_as_ok(self) -> Self {
-        Self { sends_errors_as_ok: true, ..self }
+    pub const fn sending_errors_as_ok(self, kept_statuses: &'static [u16]) -> Self {
+        Self { kept_statuses: Some(kept_statuses), ..self }
     }
 
     /// Returns the envelope, unless the request stands for a call of gRPC or MCP.

@@ -96,7 +96,7 @@ impl Envelope {
         let mut response = Response::new(body.into());
         *response.status_mut() = problem.status;
         response.headers_mut().insert(CONTENT_TYPE, JSON);
-        if self.sends_errors_as_ok {
+        if self.kept_statuses.is_some_and(|kept| !kept.contains(&problem.status.as_u16())) {
             response.headers_mut().insert(X_STATUS, problem.status.as_u16().into());
         }
         response

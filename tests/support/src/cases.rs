@@ -6,6 +6,7 @@ pub fn builder(cases: &std::path::Path, name: &str) -> doudou_build::Builder {
         doudou_build::configure().root(cases).module(format!("crate::cases::{name}::svc"));
     let mocked = [
         "docs",
+        "envelope",
         "kitchen_sink",
         "modules",
         "names",

@@ -37,7 +37,11 @@ pub(super) fn responses(schemas: Schemas<'_>, envelope: &Envelope, method: &Meth
     for (statuses, mut described) in by_status {
         // The runtime can send any error status.
         if statuses.first() >= 400 || statuses == OK && envelope.sends_errors_as_ok {
-            described.alternatives.push(other_error(schemas, envelope));
+            let mut error = other_error(schemas, envelope);
+            if envelope.no_data == NoData::Absent {
+                allow_data_of(described.alternatives.first(), envelope, &mut error);
+            }
+            described.alternatives.push(error);
         }
         let description = described.descriptions.join("\n\n");
         responses
@@ -82,15 +86,18 @@ pub(super) fn extension(schemas: Schemas<'_>, envelope: &Envelope, method: &Meth
     if envelope.sends_errors_as_ok {
         extension.set("errorStatus", 200);
     }
+    if !envelope.kept_statuses.is_empty() {
+        extension.set("keptStatuses", serde_json::json!(envelope.kept_statuses));
+    }
     extension
 }
 
 /// Returns the statuses with which a variant travels.
 fn sent_statuses(envelope: &Envelope, variant: &ErrorVariant) -> Statuses {
-    let asks_for_retry =
-        Envelope::RETRY_STATUSES.iter().any(|it| variant.statuses == Statuses::Exact(*it))
-            || variant.reply.header("retry-after").is_some_and(|header| header.required);
-    if envelope.sends_errors_as_ok && !asks_for_retry { OK } else { variant.statuses }
+    let asks_for_retry = variant.reply.header("retry-after").is_some_and(|header| header.required);
+    // The other statuses of a class are covered by the default response.
+    let is_hidden = variant.statuses.range().any(|status| envelope.hides(status));
+    if is_hidden && !asks_for_retry { OK } else { variant.statuses }
 }
 
 fn wrap_result(schemas: Schemas<'_>, envelope: &Envelope, result: &mut Alternative<'_>) {
@@ -126,6 +133,23 @@ fn declared_error<'a>(
 
 fn other_error<'a>(schemas: Schemas<'_>, envelope: &Envelope) -> Alternative<'a> {
     Alternative::body(JSON, schema(schemas, envelope, None, &Type::String, None))
+}
+
+/// Gives an error without data the optional data of the answer that shares its status. A document
+/// with one schema for both then stays compatible, because no field seems to be removed.
+fn allow_data_of(
+    answer: Option<&Alternative<'_>>,
+    envelope: &Envelope,
+    error: &mut Alternative<'_>,
+) {
+    let body = answer.and_then(|answer| answer.content.first());
+    let Some(data) = body.and_then(|(_, body)| body.get("properties")?.get(&envelope.data_key))
+    else {
+        return;
+    };
+    for properties in error.content.iter_mut().filter_map(|(_, body)| body.get_mut("properties")) {
+        properties.set(&envelope.data_key, data.clone());
+    }
 }
 
 /// Returns the schema of an envelope. Without `code`, it has any code.

@@ -1,5 +1,7 @@
 //! Parses `#[envelope(…)]`, and the `code` in the `#[status]` of an error variant.
 
+use std::collections::BTreeSet;
+
 use proc_macro2::{Span, TokenStream, TokenTree};
 use syn::meta::ParseNestedMeta;
 use syn::parse::{Parse, ParseStream, Parser};
@@ -82,6 +84,7 @@ struct Options {
     success_message: Option<String>,
     no_data: Option<NoData>,
     error_status: Option<u16>,
+    kept_statuses: Option<BTreeSet<u16>>,
     defaults: Vec<(Span, ErrorDefault)>,
 }
 
@@ -110,6 +113,7 @@ impl Options {
                         .error("`error_status` must be 200; without it, errors keep their own")),
                 }
             }
+            "keep_status" => once(&mut self.kept_statuses, option, statuses(option)?),
             "no_data" => match &*text(option)? {
                 "null" => once(&mut self.no_data, option, NoData::Null),
                 "absent" => once(&mut self.no_data, option, NoData::Absent),
@@ -117,7 +121,8 @@ impl Options {
                 _ => Err(option.error("`no_data` takes \"null\", \"absent\" or \"{}\"")),
             },
             _ => Err(option.error(
-                "`#[envelope]` takes `keys`, `success`, `error`, `error_status` and `no_data`",
+                "`#[envelope]` takes `keys`, `success`, `error`, `error_status`, `keep_status` and \
+                 `no_data`",
             )),
         }
     }
@@ -133,6 +138,7 @@ impl Options {
             success_message: self.success_message,
             no_data: self.no_data.unwrap_or_default(),
             sends_errors_as_ok: self.error_status.is_some(),
+            kept_statuses: self.kept_statuses.unwrap_or_default(),
             defaults: self.defaults.iter().map(|(_, default)| default.clone()).collect(),
         };
         let other_keys = [Some(&envelope.code_key), Some(&envelope.data_key)];
@@ -140,6 +146,9 @@ impl Options {
             || other_keys.contains(&envelope.message_key.as_ref())
         {
             return Err(missing("different keys"));
+        }
+        if !envelope.kept_statuses.is_empty() && !envelope.sends_errors_as_ok {
+            return Err(missing("`error_status = 200` for `keep_status`"));
         }
         let has_messages = envelope.success_message.is_some()
             || envelope.defaults.iter().any(|default| default.message.is_some());
@@ -169,10 +178,7 @@ impl Options {
 fn error_default(option: &ParseNestedMeta<'_>) -> syn::Result<ErrorDefault> {
     let mut default = ErrorDefault::default();
     option.parse_nested_meta(|part| match &*name(&part) {
-        "status" => match part.value()?.parse::<LitInt>()?.base10_parse()? {
-            status if ERRORS.contains(&status) => once(&mut default.status, &part, status),
-            _ => Err(part.error("the status of an error is a number from 400 to 599")),
-        },
+        "status" => once(&mut default.status, &part, error_status(part.value()?)?),
         "code" => once(&mut default.code, &part, part.value()?.parse()?),
         "message" => once(&mut default.message, &part, text(&part)?),
         _ => Err(part.error("`error` takes `status`, `code` and `message`")),
@@ -181,6 +187,21 @@ fn error_default(option: &ParseNestedMeta<'_>) -> syn::Result<ErrorDefault> {
         return Err(option.error("`error` needs a `code` or a `message`"));
     }
     Ok(default)
+}
+
+/// Reads the list of `keep_status(400, 401)`.
+fn statuses(option: &ParseNestedMeta<'_>) -> syn::Result<BTreeSet<u16>> {
+    let list;
+    syn::parenthesized!(list in option.input);
+    Ok(list.parse_terminated(error_status, Token![,])?.into_iter().collect())
+}
+
+fn error_status(input: ParseStream<'_>) -> syn::Result<u16> {
+    let number: LitInt = input.parse()?;
+    let status = number.base10_parse().ok().filter(|status| ERRORS.contains(status));
+    status.ok_or_else(|| {
+        Error::new(number.span(), "the status of an error is a number from 400 to 599")
+    })
 }
 
 fn name(option: &ParseNestedMeta<'_>) -> String {

@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
     keys(code = "code", message = "msg", data = "data"),
     success(code = 0, message = "ok"),
     error(status = 401, code = 4010, message = "请先登录"),
-    error_status = 200
+    error_status = 200,
+    keep_status(403, 413)
 )]
 #[security(none)]
 pub trait Shop {

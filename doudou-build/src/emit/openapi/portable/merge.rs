@@ -45,7 +45,7 @@ impl Object {
             // A map may use the name of another variant's property as a key.
             let maps = maps.iter().filter(|(own, _)| !own.contains(&name));
             schemas.extend(maps.map(|(_, values)| values.clone()));
-            let mut schema = common(components, &schemas);
+            let mut schema = common_or_null(components, schemas);
             // A client would send the default with every variant.
             schema.extract("default");
             merged.properties.push((name, schema));
@@ -154,6 +154,23 @@ impl<'a> Objects<'a> {
         self.depth -= 1;
         self.known.insert(name.to_owned(), read.clone());
         read
+    }
+}
+
+/// Like [`common`], but keeps the type of a property that is `null` in some variants, as the data
+/// of an envelope is beside an error.
+fn common_or_null(components: &Components, schemas: Vec<Node>) -> Node {
+    let (mut nulls, values): (Vec<_>, Vec<_>) = schemas.into_iter().partition(Node::is_null_schema);
+    if values.is_empty() {
+        return common(components, &nulls);
+    }
+    let value = common(components, &values);
+    let allows_null = value == object()
+        || value.has_nullable_type()
+        || value.items_of("anyOf").iter().any(Node::is_null_schema);
+    match nulls.pop() {
+        Some(null) if !allows_null => object().with("anyOf", Node::list([value, null])),
+        _ => value,
     }
 }
 

@@ -6,10 +6,11 @@ const SERVICE: &str = include_str!("../../../cases/envelope/svc.rs");
 
 fn document(source: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
+    let out = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("svc.rs"), source).unwrap();
-    let builder = doudou_build::configure().root(folder.path()).out_dir(folder.path());
+    let builder = doudou_build::configure().root(folder.path()).out_dir(out.path());
     builder.try_compile("svc.rs").unwrap();
-    std::fs::read_to_string(folder.path().join("svc.openapi.json")).unwrap()
+    std::fs::read_to_string(out.path().join("svc.openapi.json")).unwrap()
 }
 
 /// Returns the messages of the breaking changes after an edit of the service.
@@ -28,7 +29,12 @@ fn other_keys_codes_statuses_and_data_break_callers() {
         ("success(code = 0", "success(code = 200", "succeeds with the code 200 instead of 0"),
         ("code = 1001", "code = 1003", "has the code 1003 instead of 1001"),
         ("code = 4010", "code = 401", "has the code 401 instead of 4010"),
-        (",\n    error_status = 200", "", "now have their own statuses"),
+        (
+            ",\n    error_status = 200,\n    keep_status(403, 413)",
+            "",
+            "now have their own statuses",
+        ),
+        ("keep_status(403, 413)", "keep_status(413)", "now have status 200"),
         ("    #[envelope(false)]\n", "", "callback"),
         ("pub title: String", "pub name: String", "title"),
         ("pub id: u64", "pub id: String", "id"),

@@ -117,16 +117,16 @@ async fn results_and_errors_have_the_envelope_that_the_document_describes() {
         (get("/books/9"), one, r#"200 (404) {"code":1001,"msg":"no such book","data":null}"#),
         (get("/books/2"), one, r#"200 (409) {"code":1002,"msg":"only 3 left","data":{"left":3}}"#),
         (get("/books/3"), one, r#"503 {"code":-1,"msg":"the shop is closed","data":null}"#),
-        (get("/books/4"), one, r#"200 (500) {"code":500,"msg":"Internal Server Error","data":null}"#),
+        (get("/books/4"), one, r#"200 (500) {"code":500,"msg":"the service failed; its log has the cause","data":null}"#),
         (get("/books/0"), one, r#"200 (400) {"code":400,"#),
         (get("/books/x"), one, r#"200 (400) {"code":400,"#),
         (add("{"), "post /books", r#"200 (400) {"code":400,"#),
-        (add(&" ".repeat(65)), "post /books", r#"200 (413) {"code":413,"#),
+        (add(&" ".repeat(65)), "post /books", r#"413 {"code":413,"#),
         (remove(), "delete /books/{id}", r#"200 (401) {"code":4010,"msg":"请先登录","data":null}"#),
-        (get("/failure?how=other"), failure, r#"200 (403) {"code":403,"msg":"not yours","data":null}"#),
+        (get("/failure?how=other"), failure, r#"403 {"code":403,"msg":"not yours","data":null}"#),
         (get("/failure?how=coded"), failure, r#"200 (409) {"code":7,"msg":"late","data":null}"#),
         (get("/failure?how=success"), failure, r#"200 (409) {"code":409,"#),
-        (get("/failure?how=panic"), failure, r#"200 (500) {"code":500,"msg":"Internal Server Error","data":null}"#),
+        (get("/failure?how=panic"), failure, r#"200 (500) {"code":500,"msg":"the service failed; its log has the cause","data":null}"#),
         (get("/failure?how=endless"), failure, r#"200 (504) {"code":504,"#),
     ];
     for (request, operation, expected) in cases {
@@ -137,7 +137,7 @@ async fn results_and_errors_have_the_envelope_that_the_document_describes() {
 
 #[tokio::test]
 async fn answers_that_ask_for_another_attempt_keep_their_status() {
-    let limit = layer::rate_limit(Rate::new(3, Duration::from_hours(1)));
+    let limit = layer::rate_limit(Rate::new(3, Duration::from_hours(1)).burst(3));
     let server = Running::with(Server::new(service()).layer(limit), &[]).await;
     for (method, path, expected) in [
         ("GET", "/nowhere", r#"404 {"code":404,"#),

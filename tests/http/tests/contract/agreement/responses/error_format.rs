@@ -8,7 +8,7 @@ use doudou_http_tests::cases::api_omicron::svc::Error;
 use doudou_http_tests::cases::responses::api::ResponsesServer;
 use doudou_rt::layer::{self, Rate};
 use doudou_rt::server::Stack;
-use doudou_rt::{Response, Server, http::StatusCode, testing};
+use doudou_rt::{Server, http::StatusCode, testing};
 
 use super::declared::Results;
 use super::go_doudou::Users;
@@ -80,9 +80,9 @@ async fn the_format_applies_without_a_server() {
 #[tokio::test]
 async fn the_format_applies_after_a_layer_has_set_a_status() {
     for layers_status in [StatusCode::OK, StatusCode::IM_A_TEAPOT] {
-        let set_status = axum::middleware::map_response(async move |mut response: Response| {
+        let set_status = axum::middleware::map_response(move |mut response: http::Response<_>| {
             *response.status_mut() = layers_status;
-            response
+            std::future::ready(response)
         });
         let timeout = layer::timeout(Duration::from_millis(100));
         let server = Server::new(NexusServer::new(Projects)).layer(timeout).layer(set_status);

@@ -12,6 +12,7 @@ pub use crate::document::{
 use crate::model::MacroType;
 use crate::model::Service;
 pub use crate::model::formats::{FORMAT_ALIASES, FORMAT_TYPES};
+pub use crate::model::jackson::jackson_schema;
 use crate::parse::modules::{ItemId, ModuleId, Modules};
 use crate::project::Manifest;
 #[cfg(feature = "grpc")]

@@ -23,6 +23,7 @@ pub mod idempotency;
 pub mod identity;
 #[doc(hidden)]
 pub mod imported;
+pub mod jackson;
 #[cfg(feature = "jobs")]
 pub mod jobs;
 #[cfg(feature = "jwt")]

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use doudou_text::is_alike;
 
 use super::code::{Code, lines};
-use super::fields::{Table, is_opaque};
+use super::fields::{Table, fields, is_opaque};
+use super::shapes::of_lenient_text;
 use super::{decoder, fresh, push_deprecation, request, rules};
 use crate::model::names::unique;
 use crate::model::{Method, Param, Place, Scheme, Service, Type, Wrapper};
@@ -296,6 +297,11 @@ fn push_pairs(service: &Service, method: &Method, names: &Locals, code: &mut Cod
     for (param, slots) in &table.params {
         let slot = format!("{sent}[{}]", slots.start);
         let value = if param.place == Place::QueryFields {
+            for (field, index) in fields(service, param).zip(slots.clone()) {
+                if let Some(shape) = of_lenient_text(service, &field.ty) {
+                    lines!(code, "{sent}[{index}].convert({shape});");
+                }
+            }
             let flattens =
                 service.fields_of(&param.ty.ty).into_iter().flatten().any(|field| field.flatten);
             format!("{path}.structure(&{sent}, {slots:?}, {flattens})?")
@@ -350,7 +356,13 @@ fn decoded(service: &Service, param: &Param, text: &str) -> String {
     let place = rules::place(param.place);
     let collect = collect(param);
     let wire = &param.wire;
-    let strings = request::strings(param, text);
+    let mut strings = request::strings(param, text);
+    if matches!(param.place, Place::Query | Place::Form | Place::Part)
+        && let Some(shape) = of_lenient_text(service, &param.ty)
+    {
+        let single = if is_list(param) { "" } else { ".pop()" };
+        strings = format!("::doudou_rt::codec::lenient_texts({strings}, {shape}){single}");
+    }
     let (wrapper, unwrap) = request::union_wrapper(service, param);
     format!("::doudou_rt::codec::{decode}{wrapper}({place}, {wire:?}, {strings})?{unwrap}{collect}")
 }

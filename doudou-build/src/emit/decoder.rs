@@ -12,6 +12,9 @@ pub(super) fn of(service: &Service, method: &Method) -> String {
     if service.has_edition {
         calls += ".with_edition()";
     }
+    if service.is_lenient && method.params.iter().any(Param::converts_form) {
+        calls += ".lenient()";
+    }
     let files = method.params_in(Place::Path).filter(|param| names_file(service, method, param));
     for (function, names) in [
         ("keeping", BTreeSet::from_iter(method.kept.iter().map(String::as_str))),

@@ -138,7 +138,11 @@ pub(super) fn is_opaque(service: &Service, param: &Param) -> bool {
     matches!(param.ty.ty.without_option(), Type::Named(id) if service.type_def(*id).is_opaque)
 }
 
-fn fields<'a>(service: &'a Service, param: &Param) -> impl Iterator<Item = &'a Field> + use<'a> {
+/// Lists the fields of a struct parameter, in the order of their slots.
+pub(super) fn fields<'a>(
+    service: &'a Service,
+    param: &Param,
+) -> impl Iterator<Item = &'a Field> + use<'a> {
     flat_fields(&param.ty.ty, &service.types).into_iter().filter(|field| !field.read_only)
 }
 

@@ -71,6 +71,28 @@ pub(super) fn normalised(service: &Service, ty: &Type, bytes: &str) -> String {
     }
 }
 
+/// Returns an expression for the shape by which a `#[lenient]` service converts the texts of a query
+/// parameter or form field. A custom deserializer gets them as they were sent.
+pub(super) fn of_lenient_text(service: &Service, ty: &TypeRef) -> Option<String> {
+    let is_converted = service.is_lenient && !ty.is_declared && *ty.ty.item() != Type::String;
+    is_converted.then(|| format!("&json_shapes::{}", name(service, &ty.ty)))
+}
+
+/// Lists the types of a method's query parameters and form fields.
+fn text_types<'s>(service: &'s Service, method: &'s Method) -> Vec<&'s TypeRef> {
+    let mut types = Vec::new();
+    for param in &method.params {
+        match param.place {
+            Place::Query | Place::Form | Place::Part => types.push(&param.ty),
+            Place::QueryFields => {
+                types.extend(super::fields::fields(service, param).map(|field| &field.ty));
+            }
+            _ => {}
+        }
+    }
+    types
+}
+
 /// Returns the call that decodes the request body `bytes`.
 pub(super) fn read_body(service: &Service, ty: &Type, bytes: &str) -> String {
     let bytes = normalised(service, ty, bytes);
@@ -134,6 +156,8 @@ pub(super) fn emit(service: &Service, has_server: bool, code: &mut Code) {
         service.is_lenient || checked(service, &it.ty.ty).is_some() || it.converts_form()
     });
     let served = service.methods.iter().filter(|_| has_server);
+    let texts = served.clone().flat_map(|method| text_types(service, method));
+    pending.extend(texts.filter(|ty| of_lenient_text(service, ty).is_some()).map(|ty| &ty.ty));
     let examined = served.filter_map(|method| super::decoder::examined_body(service, method));
     pending.extend(json.chain(examined).map(|param| &param.ty.ty));
     if pending.is_empty() {

@@ -14,6 +14,7 @@ pub(crate) mod formats;
 pub(crate) mod graph;
 mod idempotency;
 pub(crate) mod identifiers;
+pub(crate) mod jackson;
 pub(crate) mod names;
 mod path;
 mod replies;

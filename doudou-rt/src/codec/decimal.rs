@@ -14,6 +14,14 @@ const MAX_SCALE: usize = 28;
 /// Maximum length and exponent of a `BigDecimal`, whose parsing and arithmetic take quadratic time.
 const MAX_DIGITS: usize = 1000;
 
+/// The name of the newtype in which `jackson::decimal` passes a `RawValue` with a JSON number.
+pub(crate) const JSON_NUMBER: &str = "$doudou::JsonNumber";
+
+/// Returns the digits in a newtype, if it is a [`JSON_NUMBER`]. Only JSON writers take it as it is.
+pub(crate) fn digits_in<T: serde::Serialize + ?Sized>(newtype: &str, value: &T) -> Option<String> {
+    if newtype == JSON_NUMBER { serde_json::to_string(value).ok() } else { None }
+}
+
 /// Returns whether a visitor is that of `BigDecimal` or of `Decimal`, or `None` for any other. The
 /// runtime doesn't depend on their crates, so it can match only names.
 #[inline]

@@ -14,6 +14,7 @@ thread_local! {
 pub struct Decoder {
     pub(super) method: &'static str,
     pub(super) has_edition: bool,
+    pub(super) is_lenient: bool,
     pub(super) kept: &'static [&'static str],
     pub(super) files: &'static [&'static str],
     pub(super) unread: &'static [&'static str],
@@ -36,13 +37,27 @@ impl Drop for Entered {
 impl Decoder {
     /// Creates the settings of the method with this name.
     pub const fn new(method: &'static str) -> Self {
-        Self { method, has_edition: false, kept: &[], files: &[], unread: &[], body: None }
+        Self {
+            method,
+            has_edition: false,
+            is_lenient: false,
+            kept: &[],
+            files: &[],
+            unread: &[],
+            body: None,
+        }
     }
 
     /// Applies the edition's rules, which refuse more ambiguous input.
     #[must_use]
     pub const fn with_edition(self) -> Self {
         Self { has_edition: true, ..self }
+    }
+
+    /// Lets a form that is converted to JSON separate the numbers of a list by commas.
+    #[must_use]
+    pub const fn lenient(self) -> Self {
+        Self { is_lenient: true, ..self }
     }
 
     /// Exempts the names in the method's comments `// doudou: keep`.

@@ -62,6 +62,9 @@ pub use body::{
     lenient, optional_json, read,
 };
 #[doc(hidden)]
+pub use conform::lenient_texts;
+pub(crate) use conform::times;
+#[doc(hidden)]
 pub use declared::{raw, set_content_type, status_in};
 #[doc(hidden)]
 pub use decoder::Decoder;

@@ -178,10 +178,13 @@ impl<'a> Serializer for Slot<'a> {
 
     fn serialize_newtype_struct<T: Serialize + ?Sized>(
         self,
-        _: Name,
+        name: Name,
         value: &T,
     ) -> Result<Written> {
-        value.serialize(self)
+        match crate::codec::decimal::digits_in(name, value) {
+            Some(digits) => self.serialize_f64(digits.parse().map_err(Error::new)?),
+            None => value.serialize(self),
+        }
     }
 
     fn serialize_newtype_variant<T: Serialize + ?Sized>(

@@ -402,6 +402,9 @@ impl Types<'_> {
                     let read = self.read_wire(module, field, serde, &Schema { wire, ..*schema })?;
                     Some(TypeRef { is_declared: false, ..read })
                 }
+                Some(path) if let Some(format) = path.strip_prefix("doudou_rt::jackson::") => {
+                    self.read_jackson(module, ty, format)
+                }
                 Some(path) if PATCH_MODULES.contains(&path) => self.read_patch(module, ty),
                 _ => self.read_custom_format(module, field, serde, schema, span),
             },

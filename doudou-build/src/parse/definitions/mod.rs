@@ -5,6 +5,7 @@ pub(super) mod enums;
 mod fields;
 mod formats;
 mod garde_rules;
+mod jackson;
 mod numeric;
 mod presence;
 mod reply;

@@ -9,9 +9,10 @@ use std::mem;
 
 use super::fault::{Fault, Mismatch};
 use super::object::{Entry, Object, has_name};
+use super::scalars::{converted, quoted};
 use super::times;
 use super::tokens::{REMOVED, Tokens};
-use super::walk::{LONGEST_NUMBER, accepts};
+use super::walk::accepts;
 use crate::body::shape::Shape;
 use crate::body::shape::cost::{MAX_DEPTH, TEXT_PER_STEP, steps_for};
 use crate::codec::Decoder;
@@ -247,38 +248,5 @@ fn is_blank(shape: &Shape, raw: &[u8]) -> bool {
             matches!(raw, [b'"', text @ .., b'"'] if text.trim_ascii().is_empty())
         }
         _ => false,
-    }
-}
-
-fn quoted(text: &str) -> String {
-    serde_json::Value::from(text).to_string()
-}
-
-/// Returns the JSON of a scalar that was sent as another type, if that keeps its value.
-fn converted(shape: &Shape, tokens: &Tokens<'_>, at: usize) -> Option<String> {
-    let raw = Some(tokens.raw(at)).filter(|raw| raw.len() <= LONGEST_NUMBER)?;
-    match (shape, raw) {
-        (Shape::Text, [b'-' | b'0'..=b'9' | b't' | b'f', ..]) => {
-            str::from_utf8(raw).ok().map(quoted)
-        }
-        (Shape::Bool, b"1" | br#""true""# | br#""True""# | br#""TRUE""#) => Some("true".into()),
-        (Shape::Bool, b"0" | br#""false""# | br#""False""# | br#""FALSE""#) => Some("false".into()),
-        (Shape::Integer(..) | Shape::Numbers(_) | Shape::WideInteger, _) => {
-            let text = tokens.text(at)?;
-            let text = str::from_utf8(&text).ok()?.trim_ascii();
-            let signed = text.parse().map(|number: i128| number.to_string());
-            signed.or_else(|_| text.parse().map(|number: u128| number.to_string())).ok()
-        }
-        (Shape::Float | Shape::Double, _) => {
-            let text = tokens.text(at)?;
-            let text = str::from_utf8(&text).ok()?.trim_ascii();
-            // The digits stay as they are, unless JSON forbids their spelling, such as `.5`.
-            let float = serde_json::Number::from_f64(text.parse().ok()?)?;
-            Some(
-                text.parse::<serde_json::Number>()
-                    .map_or_else(|_| float.to_string(), |_| text.to_owned()),
-            )
-        }
-        _ => None,
     }
 }

@@ -11,13 +11,16 @@ mod ignored;
 mod lenient;
 mod locate;
 mod object;
-mod times;
+mod scalars;
+pub(crate) mod times;
 mod tokens;
 mod walk;
 
 use super::{Decoder, Shape, strict, warnings};
 use crate::body::shape::without_bom;
 use fault::Mismatch;
+pub(super) use scalars::is_number;
+pub use scalars::lenient_texts;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use std::borrow::Cow;
 use tokens::Tokens;

@@ -6,6 +6,11 @@ use std::time::UNIX_EPOCH;
 
 use super::tokens::Tokens;
 
+/// The layout of chrono's `DateTime`.
+pub(crate) const WITH_OFFSET: &str = "0000-00-00T00:00:00Z";
+/// The layout of chrono's `NaiveDateTime`.
+pub(crate) const WITHOUT_OFFSET: &str = "0000-00-00T00:00:00";
+
 const DAY: i64 = 86_400;
 const UNCLEAR: &str =
     "this number may count days, seconds or milliseconds; send a text such as 2026-01-31T10:00:00Z";
@@ -71,6 +76,34 @@ pub(super) fn respelled(
     };
     let written = write(local, &sent.fraction, offset, layout)?;
     (written.as_bytes() != tokens.raw(at)).then_some(Ok(written))
+}
+
+/// Like [`respelled`], for the JSON of one value.
+pub(crate) fn respelled_json(json: &str, layout: &str) -> Option<Result<String, &'static str>> {
+    respelled(&Tokens::scan(json.as_bytes())?, 0, layout)
+}
+
+/// Returns the milliseconds since 1970 of a time as chrono writes it.
+pub(crate) fn to_millis(text: &str) -> Option<i64> {
+    let Sent { seconds, fraction, offset } = of_text(text)?;
+    let offset = offset.unwrap_or_else(|| zone_offset(seconds, true));
+    let millis = number(format!("{fraction:0<3}").get(..3)?)?;
+    Some((seconds - offset) * 1000 + millis)
+}
+
+/// Returns the JSON of an instant in UTC, such as `"2026-01-31T02:00:00.000+00:00"`.
+pub(crate) fn utc_json(millis: i64) -> Option<String> {
+    let fraction = format!("{:03}", millis.rem_euclid(1000));
+    write(millis.div_euclid(1000), &fraction, 0, WITH_OFFSET)
+}
+
+/// Returns the JSON of a time as chrono writes it, as local time in whole seconds.
+pub(crate) fn local_json(text: &str) -> Option<String> {
+    let Sent { mut seconds, offset, .. } = of_text(text)?;
+    if let Some(offset) = offset {
+        seconds += zone_offset(seconds - offset, false) - offset;
+    }
+    write(seconds, "", 0, "0000-00-00 00:00:00")
 }
 
 /// Returns the offset of the declared zone at an instant, or at a local time.

@@ -1,12 +1,13 @@
 //! Collects the values of each declared name, and compares those of its spellings.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::names::Found;
 use super::values::is_list;
 use super::{Fields, MOST_FIELDS};
 use crate::codec::parameter::invalid;
-use crate::codec::{Place, Rejection, Shape, warnings};
+use crate::codec::{Place, Rejection, Shape, lenient_texts, warnings};
 
 /// The error for a list in place of a single value.
 pub(in crate::codec) const NOT_A_LIST: &str = "it takes one value, but several were sent";
@@ -120,6 +121,15 @@ impl<T> Slot<T> {
             Self::Absent => None,
             Self::One(value) => Some(vec![value]),
             Self::Many(values, _) => Some(values),
+        }
+    }
+}
+
+impl Slot<Cow<'_, str>> {
+    /// Converts the values of a struct's field for a `#[lenient]` service.
+    pub fn convert(&mut self, shape: &Shape) {
+        if let Some(texts) = self.list() {
+            *self = Self::Many(lenient_texts(texts, shape), false);
         }
     }
 }

@@ -12,12 +12,13 @@ use bytes::Bytes;
 use doudou_text::is_alike;
 use serde_json::value::RawValue;
 
+use super::conform::is_number;
 use super::fields::MOST_FIELDS;
 use super::fields::names::refuse_json;
 use super::fields::slots::{GAP, NOT_A_LIST, conflict};
 use super::fields::values::{boolean, is_list};
 use super::parameter::invalid;
-use super::{Place, Rejection, Shape, form_fields, warnings};
+use super::{Decoder, Place, Rejection, Shape, form_fields, warnings};
 use crate::Problem;
 use crate::context::input::{self, Fields};
 use choices::{Choices, Members, is_container, is_text};
@@ -245,9 +246,23 @@ fn texts(
     {
         return Ok(Some(whole.to_owned()));
     }
+    if takes_separated_numbers(choices) {
+        let number = choices.item(0);
+        let item =
+            |text: &str| Field { name: String::new(), text: text.to_owned(), is_json: false };
+        let texts = entries.iter().flat_map(|(_, field)| field.text.split(','));
+        return array(texts.map(|text| scalar(&item(text), &number)).collect(), last).map(Some);
+    }
     let items = entries.iter().enumerate();
     let items = items.map(|(index, (_, field))| scalar(field, &choices.item(index)));
     array(items.collect(), last).map(Some)
+}
+
+/// Whether the value is a list of numbers in a `#[lenient]` service.
+fn takes_separated_numbers(choices: &Choices) -> bool {
+    Decoder::current().is_some_and(|decoder| decoder.is_lenient)
+        && !choices.has(|shape| !matches!(shape, Shape::List(_)))
+        && !choices.item(0).has(|item| !is_number(item))
 }
 
 /// Returns the value of one field. Text that fits no choice stays text, for the decoder to report.

@@ -114,10 +114,13 @@ impl Serializer for Writer<'_> {
 
     fn serialize_newtype_struct<T: Serialize + ?Sized>(
         self,
-        _name: &'static str,
+        name: &'static str,
         value: &T,
     ) -> Result<(), TextError> {
-        value.serialize(self)
+        match crate::codec::decimal::digits_in(name, value) {
+            Some(digits) => self.serialize_str(&digits),
+            None => value.serialize(self),
+        }
     }
 
     fn serialize_newtype_variant<T: Serialize + ?Sized>(

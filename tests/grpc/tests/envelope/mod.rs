@@ -35,6 +35,9 @@ async fn only_rest_has_the_envelope() {
     assert_eq!(rest(4).await, (200, json!({"errno": 0, "data": 2})));
     assert_eq!(rpc(4).await, (200, json!({"result": 2})));
     assert_eq!(tool(4).await["structuredContent"], json!({"result": 2}));
+    let sale = json!({"ids": ["9007199254740993"], "price": 19.9, "paid": "2026-01-31 10:00:00"});
+    let sold = post("/wrapped.v1.WrappedService/PostSale", json!({"sale": sale})).await;
+    assert_eq!(sold, (200, json!({"result": sale})));
     for (number, errno, code) in
         [(3, 1001, "not_found"), (102, 400, "invalid_argument"), (0, 500, "internal")]
     {

@@ -8,6 +8,21 @@ pub trait Wrapped {
     /// Halves an even number.
     #[tool]
     async fn get_half(&self, #[garde(range(max = 100))] number: u32) -> Result<u32, Refusal>;
+
+    /// Returns the sale.
+    async fn post_sale(&self, sale: Sale) -> Result<Sale> {
+        Ok(sale)
+    }
+}
+
+#[derive(serde::Serialize, serde::Deserialize)]
+pub struct Sale {
+    #[serde(with = "doudou_rt::jackson::long_as_string")]
+    pub ids: Vec<i64>,
+    #[serde(default, with = "doudou_rt::jackson::decimal")]
+    pub price: Option<rust_decimal::Decimal>,
+    #[serde(default, with = "doudou_rt::jackson::datetime")]
+    pub paid: Option<chrono::NaiveDateTime>,
 }
 
 #[derive(Debug, thiserror::Error, doudou_rt::Problem)]

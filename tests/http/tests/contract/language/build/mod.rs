@@ -26,7 +26,9 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
         "conformance",
         "contract",
         "forms",
+        "jackson",
         "lenient",
+        "lenient_texts",
         "names",
         "queries",
         "results",
@@ -37,6 +39,7 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
         services.push((name.to_owned(), fixture(name)?));
     }
     services.push(("conformance_envelope".to_owned(), with_envelope(&fixture("conformance")?)));
+    services.push(("strict_texts".to_owned(), fixture("lenient_texts")?.replace("#[lenient]", "")));
     services.push(("strict_unions".to_owned(), unions::source("", unions::COUNT)));
     services.push(("lenient_unions".to_owned(), unions::source("#[lenient]", 0)));
     services.push((WITH_EDITION.to_owned(), unions::source("#[lenient]", unions::COUNT)));

@@ -1,0 +1,91 @@
+//! The conversion of scalars in a `#[lenient]` service, for JSON, queries and forms.
+
+use std::borrow::Cow;
+
+use super::times;
+use super::tokens::Tokens;
+use super::walk::LONGEST_NUMBER;
+use crate::body::shape::Shape;
+
+/// Returns the values of a query parameter or form field in their strict spelling. A value of a
+/// list of numbers may hold several, separated by commas.
+pub fn lenient_texts<'a>(
+    texts: impl IntoIterator<Item = Cow<'a, str>>,
+    shape: &Shape,
+) -> Vec<Cow<'a, str>> {
+    let (scalar, is_list) = match unwrapped(shape) {
+        Shape::List(item) => (unwrapped(item), true),
+        scalar => (scalar, false),
+    };
+    let respelled = |text: Cow<'a, str>| strict_text(scalar, &text).map_or(text, Cow::Owned);
+    let mut values = Vec::new();
+    for text in texts {
+        if is_list && is_number(scalar) && text.contains(',') {
+            values.extend(text.split(',').map(|item| respelled(item.to_owned().into())));
+        } else {
+            values.push(respelled(text));
+        }
+    }
+    values
+}
+
+/// Whether the values of a shape are numbers, which have no commas.
+pub(in crate::codec) fn is_number(shape: &Shape) -> bool {
+    use Shape::{Decimal, Double, Float, Integer, Numbers, WideInteger};
+    matches!(shape, Decimal(_) | Double | Float | Integer(..) | Numbers(_) | WideInteger)
+}
+
+fn unwrapped(shape: &Shape) -> &Shape {
+    match shape.unrestricted() {
+        Shape::Optional(inner) | Shape::Newtype(inner) => unwrapped(inner),
+        shape => shape,
+    }
+}
+
+/// Converts a text as if it had been sent in JSON. Returns `None` if it stays as it is.
+fn strict_text(shape: &Shape, text: &str) -> Option<String> {
+    let json = match shape {
+        Shape::Bool if matches!(text, "0" | "1") => text.to_owned(),
+        Shape::Text | Shape::Any => return None,
+        _ => quoted(text),
+    };
+    let tokens = Tokens::scan(json.as_bytes())?;
+    let strict = match shape {
+        Shape::Time(layout) => times::respelled(&tokens, 0, layout)?.ok()?,
+        _ => converted(shape, &tokens, 0)?,
+    };
+    Some(strict.trim_matches('"').to_owned())
+}
+
+pub(super) fn quoted(text: &str) -> String {
+    serde_json::Value::from(text).to_string()
+}
+
+/// Returns the JSON of a scalar that was sent as another type, if that keeps its value.
+pub(super) fn converted(shape: &Shape, tokens: &Tokens<'_>, at: usize) -> Option<String> {
+    let raw = Some(tokens.raw(at)).filter(|raw| raw.len() <= LONGEST_NUMBER)?;
+    match (shape, raw) {
+        (Shape::Text, [b'-' | b'0'..=b'9' | b't' | b'f', ..]) => {
+            str::from_utf8(raw).ok().map(quoted)
+        }
+        (Shape::Bool, b"1" | br#""true""# | br#""True""# | br#""TRUE""#) => Some("true".into()),
+        (Shape::Bool, b"0" | br#""false""# | br#""False""# | br#""FALSE""#) => Some("false".into()),
+        (Shape::Integer(..) | Shape::Numbers(_) | Shape::WideInteger, _) => {
+            let text = tokens.text(at)?;
+            let text = str::from_utf8(&text).ok()?.trim_ascii();
+            let signed = text.parse().map(|number: i128| number.to_string());
+            signed.or_else(|_| text.parse().map(|number: u128| number.to_string())).ok()
+        }
+        (Shape::Float | Shape::Double, _) => {
+            let text = tokens.text(at)?;
+            let text = str::from_utf8(&text).ok()?.trim_ascii();
+            // The digits stay as they are, unless JSON forbids their spelling, such as `.5`.
+            let float = serde_json::Number::from_f64(text.parse().ok()?)?;
+            Some(
+                text.parse::<serde_json::Number>()
+                    .map_or_else(|_| float.to_string(), |_| text.to_owned()),
+            )
+        }
+        _ => None,
+    }
+}

@@ -52,7 +52,15 @@ fn document_client(file: PathBuf, client: &HttpClient) -> Result<Client> {
     }
     client.env.iter().for_each(|name| output::note(env_note(name)));
     let out = client.pkg.clone().unwrap_or_else(|| "client".into());
-    Ok(Client { file, only: Vec::new(), name: None, out: Some(out), doudou: None })
+    Ok(Client {
+        file,
+        only: Vec::new(),
+        infer: false,
+        jackson: Vec::new(),
+        name: None,
+        out: Some(out),
+        doudou: None,
+    })
 }
 
 fn env_note(name: &str) -> String {

@@ -53,6 +53,7 @@ fn execute(command: Command) -> Result<Outcome> {
     match command {
         Command::New(arguments) => new::new(&arguments),
         Command::Crud(arguments) => new::crud(&arguments),
+        Command::Import(arguments) => import::add(&arguments),
         Command::Link(arguments) => link::link(&arguments),
         Command::Source(arguments) => source::source(&arguments),
         Command::Run(arguments) => run::run(&arguments),

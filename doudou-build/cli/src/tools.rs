@@ -1,8 +1,12 @@
 //! Runs other programs, always without a shell.
 
+use std::fs::File;
 use std::io;
+use std::io::{Seek as _, Write as _};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
+use crate::files::TextFile;
 use crate::outcome::{Failure, Outcome, Result, failure};
 use crate::output;
 
@@ -77,4 +81,24 @@ pub(crate) fn shell_word(word: &str) -> String {
     } else {
         format!("'{}'", word.replace('\'', r"'\''"))
     }
+}
+
+/// Formats the edited text, if rustfmt is installed and wouldn't change the original.
+pub(crate) fn formatted(mut file: TextFile, edition: &str) -> TextFile {
+    let folder = file.path.parent().map(Path::to_owned).unwrap_or_default();
+    // From standard input, rustfmt doesn't follow `mod` items into other files.
+    let rustfmt = |text: &str| {
+        let mut input: File = tempfile::tempfile().ok()?;
+        input.write_all(text.as_bytes()).and_then(|()| input.rewind()).ok()?;
+        let mut command = Command::new("rustfmt");
+        let output =
+            command.args(["--edition", edition]).current_dir(&folder).stdin(input).output();
+        String::from_utf8(output.ok().filter(|it| it.status.success())?.stdout).ok()
+    };
+    if rustfmt(&file.text).as_ref() == Some(&file.text)
+        && let Some(text) = rustfmt(&file.edited())
+    {
+        file.set(&text);
+    }
+    file
 }

@@ -75,16 +75,20 @@ class Build:
         self.libraries[name] = f"lib{name}.rlib"
         return arguments
 
-    def client(self, name, document, emit):
+    def client(self, name, document, emit, *options):
         """Imports a client and compiles it."""
-        run(self.doudou, "client", document, "--name", name)
+        run(self.doudou, "client", document, "--name", name, *options)
         return self.library(f"{name}-client", emit)
 
     def service(self, name, document, emit, *options, bodies=None):
-        """Imports a service, writes the bodies of methods, runs its build script and compiles its library."""
+        """Imports a service and compiles it."""
         run(self.doudou, "new", name, "--from", document, *options)
-        app = Path(name, "src", f"{name}.rs")
-        app.write_text(re.sub(r'todo!\("(\w+)"\)', lambda it: (bodies or {}).get(it[1], it[0]), app.read_text()))
+        return self.project(name, emit, bodies or {})
+
+    def project(self, name, emit, bodies):
+        """Writes the bodies of a project's methods, runs its build script and compiles its library."""
+        for file in Path(name, "src").rglob("*.rs"):
+            file.write_text(re.sub(r'todo!\("(\w+)"\)', lambda it: bodies.get(it[1], it[0]), file.read_text()))
         os.mkdir(f"{name}/out")
         package = Path(name).resolve()
         env = os.environ | {"CARGO_MANIFEST_DIR": str(package), "OUT_DIR": f"{package}/out", "CARGO_PKG_NAME": name}
@@ -268,6 +272,46 @@ def a_service_takes_the_declared_formats(build):
             assert response.status == status and isinstance(error, str) and reason in error, (path, body, error)
 
 
+SPRING_BODIES = {
+    "goods_using_get": """Ok(Goods {
+        id: Some(id),
+        status: Some(1),
+        price: Some("19.90".parse()?),
+        created: Some("2026-01-31T10:00:00".parse()?),
+        ..Goods::default()
+    })""",
+    "orders_using_get": "Ok(vec![Order { paid: since, ..Order::default() }])",
+    "place_using_post": "Ok(PlaceUsingPostResponse(ids.iter().sum()))",
+}
+
+
+def a_spring_service_is_ported_in_two_steps(build):
+    document, jackson = DATA / "spring.yaml", ["--jackson", "datetime,long-as-string"]
+    run(build.doudou, "new", "shop", "--from", document, "--only", "商品接口", *jackson)
+    run(build.doudou, "import", document, cwd="shop")
+    for file, old, new in [
+        ("main", "new(App)", "new(App, shop::auth::Auth)"),
+        ("auth", 'Err(Error::unauthorized("authentication is not implemented"))', "Ok::<_, Error>(Principal)"),
+    ]:
+        path = Path(f"shop/src/{file}.rs")
+        path.write_text(path.read_text().replace(old, new))
+    build.project("shop", "link", SPRING_BODIES)
+    goods = '{"created":"2026-01-31 10:00:00","extra":null,"id":"7","price":19.90,"status":1,"weight":null}'
+    order = '{"coupons":null,"goods":null,"paid":"2026-03-01 00:00:00","state":null}'
+    with serving(build, "shop") as port:
+        for method, path, form, data in [
+            ("GET", "/api/goods/7", None, goods),
+            ("GET", "/api/orders?since=2026-03-01", None, f"[{order}]"),
+            ("POST", "/api/orders", "ids=1,2", '"3"'),
+            ("POST", "/api/orders?ids=1,2", None, '"3"'),
+        ]:
+            connection = HTTPConnection("127.0.0.1", port, timeout=120)
+            connection.request(method, path, form, {"content-type": "application/x-www-form-urlencoded", "token": "a"})
+            body = connection.getresponse().read().decode()
+            assert body == f'{{"resultCode":200,"message":"success","data":{data}}}', (path, body)
+    build.client("spring", document, "metadata", "--infer", *jackson)
+
+
 def awkward_documents_compile_without_doctests(build):
     build.service("awkward", DATA / "awkward.yaml", "metadata")
     listed = build.compile(*build.client("awkward", DATA / "awkward.yaml", "metadata"), "--test", "--test-args=--list", tool="rustdoc")
@@ -316,6 +360,7 @@ def main():
             generated_values_survive,
             an_imported_service_runs,
             a_service_takes_the_declared_formats,
+            a_spring_service_is_ported_in_two_steps,
             awkward_documents_compile_without_doctests,
             a_large_api_has_modules,
             *[a_client_calls_alertmanager_and_amtool_calls_a_service] * ("DOUDOU_ALERTMANAGER" in os.environ),

@@ -2,6 +2,7 @@
 
 pub(crate) mod crud;
 pub(crate) mod gateway;
+pub(crate) mod import;
 pub(crate) mod production;
 
 use std::ffi::OsString;
@@ -33,6 +34,8 @@ pub(crate) enum Command {
     New(New),
     /// Add CRUD methods for a table to this service
     Crud(crud::Crud),
+    /// Add more operations of an OpenAPI document to a service from `doudou new --from`
+    Import(import::Import),
     /// Let a service of the workspace call another
     Link(Link),
     /// Show or change where the project gets the doudou crates
@@ -102,6 +105,7 @@ pub(crate) struct Selection {
   doudou new blog --database sqlite://blog.db
   doudou new petshop --from openapi.yaml
   doudou new petshop --from openapi.yaml --database mysql://user:password@localhost/pets
+  doudou new shop --from api-docs.json --only orders --jackson datetime,long-as-string
   doudou new .          add the missing files to the current folder")]
 #[command(mut_group("Conventions", |group| group.requires("database")))]
 pub(crate) struct New {
@@ -126,6 +130,9 @@ pub(crate) struct New {
     /// Tags or operation ids to import, separated by commas [default: all]
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "from")]
     pub(crate) only: Vec<String>,
+    /// Jackson's settings in the old server, which its document doesn't show
+    #[arg(long, value_name = "SETTINGS", value_delimiter = ',', requires = "from")]
+    pub(crate) jackson: Vec<import::Jackson>,
     /// Checkout or git repository of the doudou crates [default: the source of this command]
     #[arg(long, value_name = "PATH|URL")]
     pub(crate) doudou: Option<String>,
@@ -168,6 +175,12 @@ pub(crate) struct Client {
     /// Tags or operation ids to import, separated by commas [default: all]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(crate) only: Vec<String>,
+    /// Infer what the document lacks: the types of a Spring service, and an envelope
+    #[arg(long)]
+    pub(crate) infer: bool,
+    /// Jackson's settings in the server, which its document doesn't show
+    #[arg(long, value_name = "SETTINGS", value_delimiter = ',')]
+    pub(crate) jackson: Vec<import::Jackson>,
     /// Name of the API; the crate is NAME-client [default: from the document's title]
     #[arg(long)]
     pub(crate) name: Option<String>,

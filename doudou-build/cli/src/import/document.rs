@@ -265,3 +265,11 @@ pub(super) fn items(value: &Value) -> &[Value] {
 pub(super) fn members(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
     value.as_object().into_iter().flatten()
 }
+
+/// Lists the members of an object in a value.
+pub(super) fn members_mut<'a>(
+    value: &'a mut Value,
+    name: &str,
+) -> impl Iterator<Item = (&'a String, &'a mut Value)> + use<'a> {
+    value.get_mut(name).and_then(Value::as_object_mut).into_iter().flatten()
+}

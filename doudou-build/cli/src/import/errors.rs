@@ -13,7 +13,8 @@ use super::usage::Usage;
 /// Depth to which a service's inline bodies are compared by their fields.
 const INLINE_DEPTH: usize = 3;
 
-pub(super) fn merge(api: &mut Api) {
+/// `existing` has the names of the types in the project that the operations are added to.
+pub(super) fn merge(api: &mut Api, existing: &BTreeSet<String>) {
     let is_service = api.target == Target::Service;
     // The indices of the methods and of their enums, by shape.
     let mut groups: BTreeMap<String, Vec<(usize, usize)>> = BTreeMap::new();
@@ -30,6 +31,7 @@ pub(super) fn merge(api: &mut Api) {
     }
     let names = kept.iter().map(|id| api.types[*id].name.clone());
     let mut taken = BTreeSet::from_iter(names.chain([api.name.clone()]));
+    taken.extend(existing.iter().cloned());
     for (rank, group) in groups.iter().enumerate() {
         let shared = group[0].1;
         let former = group.iter().filter(|_| !is_service).map(|it| api.types[it.1].name.clone());

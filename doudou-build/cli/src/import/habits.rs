@@ -2,14 +2,15 @@
 //!
 //! The corrected document is the one that is translated, saved and compared, so each correction gets
 //! a note. `doudou diff` and `compatible_with` make none of those that are specific to Go.
-
-use std::collections::BTreeSet;
+//! Those for Spring are in `spring`.
 
 use doudou_build::tooling::CORRECTIONS;
 use serde_json::{Value, json};
 
-use super::document::{items, members, reference_name, text};
-use super::model::{ALSO_IN_QUERY, FORM, Notes, Target, reachable};
+use super::document::{items, members, members_mut, text};
+use super::model::{ALSO_IN_QUERY, FORM, Notes, Target};
+use super::schemas::{is_bare_object, references, with_parts};
+use super::spring;
 
 const ANY_VALUE: &str = "any JSON value instead of an object without properties, which is how Go's \
     `interface{}` is described";
@@ -22,15 +23,17 @@ const WHOLE_BODY: &str = "the whole body is one JSON value; if swag's `@Param` m
 
 /// The program that wrote a document.
 #[derive(Clone, Copy, PartialEq)]
-enum Author {
+pub(super) enum Author {
     GoDoudou,
+    /// springdoc or springfox.
+    Spring,
     Swag,
     Other,
 }
 
 impl Author {
-    /// Neither program names itself, so their fixed parts must identify them.
-    fn of(document: &Value) -> Self {
+    /// No program names itself, so their fixed parts must identify them.
+    pub(super) fn of(document: &Value) -> Self {
         let info = &document["info"];
         let date = text(&info["version"]).strip_prefix('v').filter(|it| it.len() == 8);
         let names = Vec::from_iter(members(&document["components"]["schemas"]).map(|it| it.0));
@@ -42,15 +45,16 @@ impl Author {
             || info["contact"] == json!({}) && names.is_empty();
         match text(&document["openapi"]) {
             "3.0.2" if date.is_some_and(|it| it.parse::<u32>().is_ok()) => Self::GoDoudou,
+            _ if spring::has_written(document) => Self::Spring,
             version if version.starts_with("3.0") && has_swags_info => Self::Swag,
             _ => Self::Other,
         }
     }
 }
 
-/// Corrects a document, and adds notes for that and for the conversion from Swagger 2.
-pub(super) fn correct(document: &mut Value, target: Target, notes: &mut Notes) {
-    let (author, is_service) = (Author::of(document), target == Target::Service);
+/// Corrects a document of a Go program, and adds notes for that and for the conversion from Swagger 2.
+pub(super) fn correct(document: &mut Value, author: Author, target: Target, notes: &mut Notes) {
+    let is_service = target == Target::Service;
     let (mut used, mut sent) = (Vec::new(), Vec::new());
     for (path, item) in members_mut(document, "paths") {
         for (verb, operation) in item.as_object_mut().into_iter().flatten() {
@@ -59,7 +63,7 @@ pub(super) fn correct(document: &mut Value, target: Target, notes: &mut Notes) {
             items(&converted.unwrap_or_default())
                 .iter()
                 .for_each(|it| notes.add(&origin, text(it)));
-            if author == Author::Other || !operation.is_object() {
+            if matches!(author, Author::Spring | Author::Other) || !operation.is_object() {
                 continue;
             }
             references(operation, &mut used);
@@ -100,38 +104,9 @@ pub(super) fn correct(document: &mut Value, target: Target, notes: &mut Notes) {
     }
 }
 
-/// Lists the members of an object in a value.
-fn members_mut<'a>(
-    value: &'a mut Value,
-    name: &str,
-) -> impl Iterator<Item = (&'a String, &'a mut Value)> + use<'a> {
-    value.get_mut(name).and_then(Value::as_object_mut).into_iter().flatten()
-}
-
-/// Collects the names of the components that a value refers to.
-fn references(value: &Value, names: &mut Vec<String>) {
-    names.extend(value["$ref"].as_str().map(reference_name));
-    members(value).map(|it| it.1).chain(items(value)).for_each(|part| references(part, names));
-}
-
-/// Returns the names of some schemas, and of all that they contain.
-fn with_parts(document: &Value, roots: &[String]) -> BTreeSet<String> {
-    let schemas = document["components"]["schemas"].as_object();
-    let known = |name: &String| Some(schemas?.get_key_value(name)?.0);
-    let found = reachable(roots.iter().filter_map(known), |name| {
-        let mut parts = Vec::new();
-        references(&document["components"]["schemas"][name], &mut parts);
-        Vec::from_iter(parts.iter().filter_map(known))
-    });
-    found.into_iter().cloned().collect()
-}
-
 /// Lets a schema and its parts be any value where they are an object without further keywords.
 fn free_objects(schema: &mut Value, origin: &str, notes: &mut Notes) {
-    let is_bare = members(schema).all(|(name, _)| {
-        ["type", "description", "example"].contains(&&**name) || name.starts_with("x-")
-    });
-    if is_bare && schema["type"] == "object" {
+    if is_bare_object(schema) {
         schema.as_object_mut().map(|it| it.remove("type"));
         notes.add(origin, ANY_VALUE);
     }

@@ -1,8 +1,8 @@
-//! Imports an OpenAPI document, for `doudou new --from` and `doudou client`.
+//! Imports an OpenAPI document, for `doudou new --from`, `doudou import` and `doudou client`.
 //!
-//! `document` loads it, `habits` corrects it, `read` translates it to the `model`, `overlap` completes
-//! unions, `names` assigns identifiers, `errors` merges equal error enums, `write` produces the source,
-//! and `verify` simplifies what the generator refuses.
+//! `document` loads it, `habits`, `spring` and `jackson` correct it, `read` translates it to the
+//! `model`, `overlap` completes unions, `names` assigns identifiers, `errors` merges equal error enums,
+//! `write` produces the source, and `verify` simplifies what the generator refuses.
 //!
 //! # Translation
 //!
@@ -20,6 +20,7 @@
 //!   variant `Internal` takes any other error.
 //! - The body of a rejection: `#[errors]` for the most common one, and `#[from_problem]` on the
 //!   variants with another.
+//! - A code, a message and data around most results, in a document of Spring or Go: `#[envelope]`.
 //! - 422 responses, and no 400: `#[invalid(422)]`.
 //! - Bounds, lengths, patterns, `uniqueItems`, `email`, `uri`: garde rules.
 //! - `date-time`, `date`, `uuid`, `byte`, `ip`, `ipv4`, `ipv6`: types of chrono, uuid, doudou and
@@ -60,12 +61,14 @@
 //! - Subtypes that only a `discriminator` names: the parent, with their properties in `extra`.
 //! - A remote or missing `$ref`: `serde_json::Value` for a schema; other parts are left out.
 
+mod add;
 mod client;
 mod client_forms;
 mod client_methods;
 mod document;
 mod errors;
 mod habits;
+mod jackson;
 mod model;
 mod modules;
 mod names;
@@ -74,7 +77,9 @@ mod project;
 mod read;
 mod repeated;
 mod report;
+mod schemas;
 mod selection;
+mod spring;
 mod usage;
 mod verify;
 mod write;
@@ -84,9 +89,13 @@ use std::path::Path;
 use doudou_build::Builder;
 use serde_json::Value;
 
+use crate::arguments::import::Jackson;
 use crate::outcome::{Result, failure};
+pub(crate) use add::add;
 pub(crate) use client::client;
-use model::{Api, Notes, Target};
+use habits::Author;
+use model::{Api, Envelope, Notes, Target};
+use names::Taken;
 pub(crate) use project::{Database, Project, project};
 use usage::Usage;
 use verify::Verified;
@@ -99,6 +108,10 @@ const DEPENDENCIES: &[(&str, &str)] = &[
         "chrono::",
         r#"chrono = { version = "0.4", default-features = false, features = ["now", "serde"] }"#,
     ),
+    (
+        "rust_decimal::",
+        r#"rust_decimal = { version = "1", default-features = false, features = ["serde"] }"#,
+    ),
     ("serde::", SERDE),
     ("serde_json::", r#"serde_json = "1""#),
     ("serde_repr::", r#"serde_repr = "0.1""#),
@@ -109,30 +122,73 @@ const DEPENDENCIES: &[(&str, &str)] = &[
 const SERDE: &str = r#"serde = { version = "1", features = ["derive"] }"#;
 const REGEX: &str = r#"regex = "1""#;
 
-/// Loads and corrects a document, with only the operations that `only` names, if it names any. Also
-/// returns the notes on the corrections.
-fn load(path: &Path, only: &[String], target: Target) -> Result<(Value, Notes)> {
+const NOT_INFERRED: &str = "`--infer` would correct the types of a Spring service, and take results \
+    out of their envelope";
+
+/// The choices of the command line.
+struct Options<'a> {
+    target: Target,
+    /// The tags and ids of the operations to keep. None keep all.
+    only: &'a [String],
+    jackson: &'a [Jackson],
+    /// Whether to correct Spring's types and to declare an envelope. A client is generated again
+    /// and again, and must keep its types unless it asks.
+    infers: bool,
+}
+
+/// A corrected document.
+struct Loaded {
+    document: Value,
+    corrections: Notes,
+    envelope: Option<Envelope>,
+}
+
+/// Loads and corrects a document.
+fn load(path: &Path, options: &Options<'_>) -> Result<Loaded> {
     let mut notes = Notes::default();
     let mut document = document::load(path, &mut notes)?;
-    selection::select(&mut document, only)?;
-    habits::correct(&mut document, target, &mut notes);
-    Ok((document, notes))
+    // Each part of an API gets the same treatment, so these look at all of it.
+    let author = Author::of(&document);
+    let mut envelope = read::recognise(&document, author);
+    let mut is_spring = author == Author::Spring;
+    if !options.infers && (is_spring || envelope.is_some()) {
+        crate::output::note(NOT_INFERRED);
+        envelope = None;
+        is_spring = false;
+    }
+    selection::select(&mut document, options.only)?;
+    habits::correct(&mut document, author, options.target, &mut notes);
+    if is_spring {
+        spring::correct(&mut document, options.target, &mut notes);
+    }
+    jackson::apply(&mut document, options.jackson, envelope.as_ref(), is_spring, &mut notes)?;
+    // A client reads `null` anyway.
+    let is_service = options.target == Target::Service;
+    let omits_null = options.jackson.contains(&Jackson::NonNull);
+    if is_spring && is_service && !omits_null {
+        spring::write_nulls(&mut document, &mut notes);
+    }
+    if let Some(envelope) = &mut envelope {
+        envelope.omits_data = omits_null;
+        read::allow_null_data(&mut document, &envelope.keys);
+    }
+    Ok(Loaded { document, corrections: notes, envelope })
 }
 
 /// Translates a document to a trait called `name`. The product is the generated document for a
 /// service, and the generated code for a client.
 fn import(
-    document: &Value,
-    corrections: Notes,
+    loaded: &Loaded,
     name: &str,
     target: Target,
     builder: Builder,
+    taken: &Taken,
 ) -> Result<(Api, Verified)> {
-    let mut api = read::api(document, corrections, &names::service(name), target);
+    let mut api = read::api(loaded, &names::service(name), target);
     overlap::keep_values(&mut api);
     let used = Usage::of(&api).used;
-    names::assign(&mut api, &used);
-    errors::merge(&mut api);
+    names::assign(&mut api, &used, taken);
+    errors::merge(&mut api, &taken.types);
     usage::add_boxes(&mut api.types);
     let product = if target == Target::Service { "svc.openapi.json" } else { "svc.rs" };
     let verified = verify::verify(&mut api, builder, product)?;

@@ -10,6 +10,11 @@ pub(super) const UPLOAD: &str = "doudou_rt::Upload";
 /// The member of a form's media type which says that its fields may be in the query string.
 pub(super) const ALSO_IN_QUERY: &str = "x-also-in-query";
 
+/// The member of a schema that names the module of `doudou_rt::jackson` which writes its values.
+pub(super) const JACKSON: &str = "x-jackson";
+/// The member of a document which says that responses have `null` for their absent fields.
+pub(super) const WRITES_NULL: &str = "x-writes-null";
+
 pub(super) const FORM: &str = "application/x-www-form-urlencoded";
 pub(super) const MULTIPART: &str = "multipart/form-data";
 pub(super) const BYTES: &str = "bytes::Bytes";
@@ -33,7 +38,10 @@ pub(super) struct Api {
     pub(super) methods: Vec<Method>,
     pub(super) types: Vec<Definition>,
     /// The type that replaces problem details in the runtime's own errors.
-    pub(super) envelope: Option<usize>,
+    pub(super) error_format: Option<usize>,
+    pub(super) envelope: Option<Envelope>,
+    /// Whether an optional field that may be `null` is always written.
+    pub(super) writes_null: bool,
     pub(super) notes: Notes,
     /// The number of places among the notes at which the document itself was changed.
     pub(super) corrections: usize,
@@ -46,6 +54,41 @@ impl Api {
         let variants = errors.flat_map(|id| &self.types[id].variants);
         let declares = |status: &str| variants.clone().any(|it| it.wire == status);
         declares("422") && !declares("400")
+    }
+}
+
+/// The JSON object around the results and errors of an API.
+#[derive(Clone)]
+pub(super) struct Envelope {
+    pub(super) keys: EnvelopeKeys,
+    pub(super) success_code: Value,
+    pub(super) success_message: String,
+    pub(super) sends_errors_as_ok: bool,
+    /// Whether an answer without data lacks that key.
+    pub(super) omits_data: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct EnvelopeKeys {
+    pub(super) code: String,
+    pub(super) message: String,
+    pub(super) data: String,
+}
+
+impl Envelope {
+    /// Returns the trait's attribute, without `#[…]`.
+    pub(super) fn attribute(&self) -> String {
+        let Self { keys: EnvelopeKeys { code, message, data }, success_message, .. } = self;
+        let success_code = match &self.success_code {
+            Value::String(text) => format!("{text:?}"),
+            number => number.to_string(),
+        };
+        let status = if self.sends_errors_as_ok { ",\n    error_status = 200" } else { "" };
+        let no_data = if self.omits_data { ",\n    no_data = \"absent\"" } else { "" };
+        format!(
+            "envelope(\n    keys(code = {code:?}, message = {message:?}, data = {data:?}),\n    \
+             success(code = {success_code}, message = {success_message:?}){status}{no_data}\n)"
+        )
     }
 }
 
@@ -95,6 +138,8 @@ pub(super) struct Type {
     pub(super) nullable: bool,
     /// The garde rules of the value itself, without those of its items.
     pub(super) rules: Vec<String>,
+    /// The module of `doudou_rt::jackson` that writes the value.
+    pub(super) format: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -110,7 +155,7 @@ pub(super) enum Base {
 
 impl From<Base> for Type {
     fn from(base: Base) -> Self {
-        Self { base, nullable: false, rules: Vec::new() }
+        Self { base, nullable: false, rules: Vec::new(), format: None }
     }
 }
 
@@ -138,6 +183,14 @@ impl Type {
 
     pub(super) fn has_rules(&self) -> bool {
         !self.rules.is_empty() || matches!(&self.base, Base::List(item) if item.has_rules())
+    }
+
+    /// Returns the module of `doudou_rt::jackson` that writes the value, or its items.
+    pub(super) fn item_format(&self) -> Option<&str> {
+        match &self.base {
+            Base::List(item) => item.item_format(),
+            _ => self.format.as_deref(),
+        }
     }
 
     pub(super) fn remove_rules(&mut self) {
@@ -214,6 +267,8 @@ pub(super) struct Definition {
     pub(super) second_name: Option<String>,
     /// Further names that a client declares for the type.
     pub(super) aliases: BTreeSet<String>,
+    /// Whether the project that the operations are added to has the type already.
+    pub(super) exists: bool,
     /// Of two types with one name, the one with the higher priority keeps it.
     pub(super) priority: u8,
     /// The schema or route as notes show it.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use doudou_build::syntax::escape;
 
-use super::model::{Api, reachable};
+use super::model::{Api, Method, reachable};
 use super::names::snake;
 
 /// Number of operations from which an API is divided.
@@ -23,16 +23,16 @@ pub(super) struct Modules(pub(super) BTreeMap<String, Vec<usize>>);
 impl Modules {
     pub(super) fn of(api: &Api) -> Self {
         let mut modules: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+        let mut by_tag: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (index, method) in api.methods.iter().enumerate().filter(|it| !it.1.tag.is_empty()) {
-            let mut name = snake(&method.tag);
-            if RESERVED.contains(&&*name) || escape(&name) != name {
-                name += "_api";
-            }
-            // rustc finds the file of a module only by an ASCII name.
-            if name.is_ascii() && name.len() <= 100 {
-                modules.entry(name).or_default().push(index);
+            by_tag.entry(&method.tag).or_default().push(index);
+        }
+        for methods in by_tag.into_values() {
+            if let Some(name) = name_for(api, methods[0]) {
+                modules.entry(name).or_default().extend(methods);
             }
         }
+        modules.values_mut().for_each(|methods| methods.sort_unstable());
         if api.methods.len() < DIVIDE_FROM || modules.len() < 2 {
             modules.clear();
         }
@@ -46,7 +46,7 @@ impl Modules {
 
     /// Returns the types that only one module uses, by that module.
     pub(super) fn types(&self, api: &Api) -> BTreeMap<&str, BTreeSet<usize>> {
-        let mut roots = BTreeMap::from([(None, Vec::from_iter(api.envelope))]);
+        let mut roots = BTreeMap::from([(None, Vec::from_iter(api.error_format))]);
         for (index, method) in api.methods.iter().enumerate() {
             roots.entry(self.find(index)).or_default().extend(method.types());
         }
@@ -64,4 +64,30 @@ impl Modules {
         }
         types
     }
+}
+
+/// Returns the name of the module for a method's tag. rustc finds the file of a module only by an
+/// ASCII name, so a tag such as a Chinese one gives way to a segment of the method's path.
+pub(super) fn name_for(api: &Api, index: usize) -> Option<String> {
+    let method = &api.methods[index];
+    let is_usable = |name: &String| name.is_ascii() && name.len() <= 100;
+    let of_tag = Some(snake(&method.tag)).filter(|name| !method.tag.is_empty() && is_usable(name));
+    let mut name = of_tag.or_else(|| own_segment(api, method).map(snake).filter(is_usable))?;
+    if RESERVED.contains(&&*name) || escape(&name) != name {
+        name += "_api";
+    }
+    Some(name)
+}
+
+/// Returns the first segment of a method's path that the paths of other tags lack, or else its last.
+fn own_segment<'a>(api: &Api, method: &'a Method) -> Option<&'a str> {
+    let others = api.methods.iter().filter(|other| other.tag != method.tag);
+    let foreign: BTreeSet<_> = others.flat_map(segments).collect();
+    let is_own = |segment: &&str| !foreign.is_empty() && !foreign.contains(segment);
+    segments(method).find(is_own).or_else(|| segments(method).last())
+}
+
+/// Lists the literal segments of a method's path.
+fn segments(method: &Method) -> impl Iterator<Item = &str> {
+    method.origin.split('/').skip(1).filter(|segment| !segment.is_empty() && !segment.contains('{'))
 }

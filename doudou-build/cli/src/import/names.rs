@@ -100,9 +100,17 @@ fn name_fields(fields: &mut [Field], reserved: &[&str]) {
     }
 }
 
+/// The names in the project that operations are added to.
+#[derive(Default)]
+pub(super) struct Taken {
+    pub(super) methods: Vec<String>,
+    pub(super) types: BTreeSet<String>,
+}
+
 /// Gives the methods and the `used` types, with all their members, their final names.
-pub(super) fn assign(api: &mut Api, used: &BTreeSet<usize>) {
+pub(super) fn assign(api: &mut Api, used: &BTreeSet<usize>, taken: &Taken) {
     let mut scope = Scope::with(METHODS);
+    scope.0.extend(taken.methods.iter().map(|name| (name.clone(), 1)));
     for method in &mut api.methods {
         // The client's setters start with `with_`.
         let prefix = if method.name.starts_with("with_") { "call_" } else { "" };
@@ -115,13 +123,22 @@ pub(super) fn assign(api: &mut Api, used: &BTreeSet<usize>) {
         scope.take(&format!("{}{suffix}", api.name), None);
     }
     let reserved: BTreeSet<String> = scope.0.keys().cloned().collect();
+    scope.0.extend(taken.types.iter().map(|name| (name.clone(), 1)));
+    let mut reused = BTreeSet::new();
     let mut order = Vec::from_iter(used.iter().copied());
     order.sort_by_key(|id| Reverse(api.types[*id].priority));
     for id in order {
         let ty = &mut api.types[id];
         let name = with_letter(ty.name.clone(), "Type");
         let second = ty.second_name.take().map(|it| with_letter(it, "Type"));
-        ty.name = scope.take(&name, second.or(reserved.get(&name).map(|it| format!("{it}Model"))));
+        let second = second.or(reserved.get(&name).map(|it| format!("{it}Model")));
+        // A named schema is the project's type of that name. Other names were made up.
+        let is_reused = |own: &String| {
+            ty.priority > 0 && taken.types.contains(own) && reused.insert(own.clone())
+        };
+        let existing = [Some(name.clone()), second.clone()].into_iter().flatten().find(is_reused);
+        ty.exists = existing.is_some();
+        ty.name = existing.unwrap_or_else(|| scope.take(&name, second));
     }
     for id in used {
         let ty = &mut api.types[*id];

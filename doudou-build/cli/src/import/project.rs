@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use doudou_build::{OpenApiVersion, compat};
+use serde_json::Value;
 
 use super::document::{self, text};
 use super::model::Target;
@@ -11,6 +12,8 @@ use super::modules::Modules;
 use super::report::{REPORT, report};
 use super::verify::Verified;
 use super::write::Writer;
+use super::{Options, Taken};
+use crate::arguments::New;
 use crate::outcome::Result;
 use crate::project::Source;
 use crate::template::{fill, template};
@@ -52,6 +55,8 @@ pub(crate) struct Project {
     pub(crate) files: BTreeMap<String, String>,
     /// The lines of `[dependencies]`, followed by `[build-dependencies]`.
     pub(crate) dependencies: String,
+    /// Additional lines for `[package.metadata.doudou]`.
+    pub(crate) metadata: String,
     /// The path that precedes all routes, or an empty text.
     pub(crate) root: String,
 }
@@ -59,31 +64,31 @@ pub(crate) struct Project {
 /// Imports a document and prints a summary. `module` is the name of the library.
 pub(crate) fn project(
     path: &Path,
-    only: &[String],
+    arguments: &New,
     module: &str,
     source: &Source,
     database: Option<&Database<'_>>,
 ) -> Result<Project> {
-    let (document, notes) = super::load(path, only, Target::Service)?;
-    let is_3_0 = text(&document["openapi"]).starts_with("3.0");
-    let version = if is_3_0 { OpenApiVersion::V3_0 } else { OpenApiVersion::V3_1 };
+    let New { only, jackson, .. } = arguments;
+    let loaded =
+        super::load(path, &Options { target: Target::Service, only, jackson, infers: true })?;
+    let document = &loaded.document;
+    let version = openapi_version(document);
     let builder = doudou_build::configure().openapi_version(version);
-    let (mut api, code) = super::import(&document, notes, module, Target::Service, builder)?;
+    let (mut api, code) =
+        super::import(&loaded, module, Target::Service, builder, &Taken::default())?;
     for id in Writer::new(&api).converted() {
         let note =
             "also the body of the runtime's own errors: review `From<Problem>` in src/svc.rs";
         api.notes.add(&api.types[id].origin, note);
     }
-    let url = document::server_url(&document);
+    let url = document::server_url(document);
     let root = root_path(&url).unwrap_or_else(|| {
         api.notes.add(&url, "left out: the path of the server URL; set GDD_ROUTE_ROOT_PATH");
         ""
     });
     let original = format!("{document:#}\n");
-    let differences = match compat(&original, &code.product) {
-        Ok(changes) => changes.into_iter().map(|change| change.message).collect(),
-        Err(error) => vec![format!("the documents can't be compared: {error}")],
-    };
+    let differences = breaking_changes(&original, &code.product);
 
     let is_secured = api.methods.iter().any(|it| !it.security.is_empty());
     let only_if = |condition: bool, text| if condition { text } else { "" };
@@ -127,7 +132,22 @@ pub(crate) fn project(
     let (writer, modules) = (Writer::new(&api), Modules::of(&api));
     files
         .extend(writer.stubs(module, app, &modules).into_iter().chain(writer.type_files(&modules)));
-    Ok(Project { files, dependencies, root: root.to_owned() })
+    let metadata = super::jackson::metadata(jackson);
+    Ok(Project { files, dependencies, metadata, root: root.to_owned() })
+}
+
+/// Returns the version in which a service describes itself: that of its original document.
+pub(super) fn openapi_version(document: &Value) -> OpenApiVersion {
+    let is_3_0 = text(&document["openapi"]).starts_with("3.0");
+    if is_3_0 { OpenApiVersion::V3_0 } else { OpenApiVersion::V3_1 }
+}
+
+/// Describes the breaking changes between two documents.
+pub(super) fn breaking_changes(original: &str, generated: &str) -> Vec<String> {
+    match compat(original, generated) {
+        Ok(changes) => changes.into_iter().map(|change| change.message).collect(),
+        Err(error) => vec![format!("the documents can't be compared: {error}")],
+    }
 }
 
 /// Returns the lines of `[dependencies]`, followed by `[build-dependencies]`.

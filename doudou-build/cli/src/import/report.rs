@@ -25,6 +25,7 @@ const REWRITTEN: &[(&str, &str)] = &[
         "DateTime<",
         "A `date-time` keeps its instant and its offset. Its fraction gets 0, 3, 6 or 9 digits, and `+00:00` becomes `Z`.",
     ),
+    ("Decimal", "A decimal keeps up to 28 digits, and loses the final zeros of a JSON number."),
     ("Naive", "A date or time without an offset gets its usual spelling."),
     ("Uuid", "A `uuid` is written in lower case, with hyphens."),
     ("::net::", "An IP address is written in its shortest form."),

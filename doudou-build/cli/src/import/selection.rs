@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::document::{items, members, resolve, text};
+use super::document::{items, members, members_mut, resolve, text};
 use super::names::snake;
 use super::read::{VERBS, method_name};
 use crate::outcome::{Result, failure};
@@ -50,4 +50,29 @@ pub(super) fn select(document: &mut Value, wanted: &[String]) -> Result<()> {
     }
     document["paths"] = paths.into();
     Ok(())
+}
+
+/// Removes the operations whose routes the document `served` has, and counts them.
+pub(super) fn remove_served(document: &mut Value, served: &Value) -> usize {
+    let mut routes = BTreeSet::new();
+    for (path, item) in members(&served["paths"]) {
+        routes.extend(members(item).map(|(verb, _)| (verb.clone(), without_names(path))));
+    }
+    let mut count = 0;
+    for (path, item) in members_mut(document, "paths") {
+        let Some(item) = item.as_object_mut() else { continue };
+        for verb in VERBS {
+            if routes.contains(&(verb.to_owned(), without_names(path))) {
+                count += usize::from(item.remove(verb).is_some());
+            }
+        }
+    }
+    count
+}
+
+/// Returns a path without the names of its parameters.
+fn without_names(path: &str) -> String {
+    let literals =
+        path.split('{').map(|piece| piece.split_once('}').map_or(piece, |(_, rest)| rest));
+    literals.collect::<Vec<_>>().join("{}")
 }

@@ -28,7 +28,7 @@ impl Usage {
         };
         let methods = || api.methods.iter();
         let outputs = methods().filter_map(|it| it.output.as_ref()?.declared());
-        let errors = methods().filter_map(|it| it.error).chain(api.envelope);
+        let errors = methods().filter_map(|it| it.error).chain(api.error_format);
         let used = reachable(methods().flat_map(inputs).chain(outputs).chain(errors), parts);
         let mut users = vec![Vec::new(); api.types.len()];
         for id in used.iter().filter(|id| !api.types[**id].kind.is_response()) {

@@ -69,7 +69,7 @@ fn keep_convertible(api: &mut Api) {
     let writer = Writer::new(api);
     let mut unfilled = writer.converted();
     unfilled.retain(|id| writer.conversion(*id).is_none());
-    if let Some(id) = api.envelope.take_if(|id| unfilled.contains(id)) {
+    if let Some(id) = api.error_format.take_if(|id| unfilled.contains(id)) {
         let note = "the runtime's own errors are problem details; `#[errors(…)]` changes that";
         api.notes.add(&api.types[id].origin, note);
     }
@@ -99,7 +99,7 @@ fn keep_convertible(api: &mut Api) {
 fn simplify(api: &mut Api, part: Part, reason: &str) -> bool {
     let Api { methods, types, notes, .. } = api;
     match part {
-        Part::Envelope => return api.envelope.take().is_some(),
+        Part::ErrorFormat => return api.error_format.take().is_some(),
         Part::Method(index) => {
             notes.add(&methods.remove(index).origin, format!("operation left out: {reason}"));
         }

@@ -16,7 +16,6 @@ use crate::project::{
 };
 use crate::template::quoted;
 use crate::{files, output};
-pub(crate) use wiring::formatted;
 use wiring::{Callee, Wiring};
 
 pub(crate) fn link(arguments: &Link) -> Result<Outcome> {

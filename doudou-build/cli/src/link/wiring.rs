@@ -4,11 +4,8 @@
 //! other code stays as it is, because a partial edit wouldn't compile.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{Seek, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use doudou_build::syntax::segments_of;
 use doudou_link::tooling::attributes;
@@ -84,7 +81,9 @@ pub(super) fn plan(package: &Package, callee: &Callee) -> Result<Wiring> {
     Ok(match edit(package, &crates, (&home, &state), &mut sources, callee) {
         Ok(()) => {
             let edited = sources.into_values().filter(TextFile::is_edited);
-            Wiring::Edits(edited.map(|file| formatted(file, &package.edition)).collect())
+            Wiring::Edits(
+                edited.map(|file| crate::tools::formatted(file, &package.edition)).collect(),
+            )
         }
         Err(obstacle) => Wiring::Manual(obstacle),
     })
@@ -270,24 +269,4 @@ fn discover(
     let separator = file.indentation(start).map_or(" ".to_owned(), |it| format!("\n{it}"));
     lines.iter().for_each(|line| file.insert(start, &format!("{line}{separator}")));
     Some(())
-}
-
-/// Formats the edited text, if rustfmt is installed and wouldn't change the original.
-pub(crate) fn formatted(mut file: TextFile, edition: &str) -> TextFile {
-    let folder = file.path.parent().map(Path::to_owned).unwrap_or_default();
-    // From standard input, rustfmt doesn't follow `mod` items into other files.
-    let rustfmt = |text: &str| {
-        let mut input: File = tempfile::tempfile().ok()?;
-        input.write_all(text.as_bytes()).and_then(|()| input.rewind()).ok()?;
-        let mut command = Command::new("rustfmt");
-        let output =
-            command.args(["--edition", edition]).current_dir(&folder).stdin(input).output();
-        String::from_utf8(output.ok().filter(|it| it.status.success())?.stdout).ok()
-    };
-    if rustfmt(&file.text).as_ref() == Some(&file.text)
-        && let Some(text) = rustfmt(&file.edited())
-    {
-        file.set(&text);
-    }
-    file
 }

@@ -6,6 +6,7 @@ use std::process::Command;
 
 use super::names::Names;
 use super::server::Server;
+use crate::arguments::New;
 use crate::outcome::Result;
 use crate::project::Source;
 use crate::template::{fill, template};
@@ -91,7 +92,7 @@ pub(super) fn books(names: &Names) -> Application {
 /// and the settings of its database, if it has one.
 pub(super) fn imported(
     document: &Path,
-    only: &[String],
+    arguments: &New,
     tables: Option<Application>,
     names: &Names,
     place: &Place,
@@ -100,11 +101,12 @@ pub(super) fn imported(
     let database = tables.as_ref().map(|Application { features, dependencies, sync, .. }| {
         import::Database { features, dependencies, sync }
     });
-    let import::Project { mut files, dependencies, root } =
-        import::project(document, only, &names.module, &place.source, database.as_ref())?;
+    let import::Project { mut files, dependencies, mut metadata, root } =
+        import::project(document, arguments, &names.module, &place.source, database.as_ref())?;
+    metadata.extend(tables.as_ref().map(|tables| &*tables.metadata));
     let values = [
         ("package", &*names.package),
-        ("metadata", tables.as_ref().map_or("", |tables| &tables.metadata)),
+        ("metadata", &metadata),
         ("dependencies", &dependencies),
         ("profile", if place.is_member { "" } else { PROFILE }),
     ];

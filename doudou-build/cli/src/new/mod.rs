@@ -57,9 +57,9 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     let application = match (&start, &arguments.from) {
         (Start::Tables(url), Some(document)) => {
             let tables = database::domain(url, arguments, &names)?;
-            contents::imported(document, &arguments.only, Some(tables), &names, &place)?
+            contents::imported(document, arguments, Some(tables), &names, &place)?
         }
-        (_, Some(document)) => contents::imported(document, &arguments.only, None, &names, &place)?,
+        (_, Some(document)) => contents::imported(document, arguments, None, &names, &place)?,
         (Start::Tables(url), None) => database::application(url, arguments, &names)?,
         (Start::Sample(server, url), None) => {
             let mut sample = contents::books(&names);

@@ -1,9 +1,12 @@
 //! Reads and edits the dependencies in a Cargo.toml. Comments and layout are preserved.
 
-use toml_edit::{Item, Table, TableLike};
+use toml_edit::{Item, Table, TableLike, Value};
 
+use super::Package;
 use crate::files::TextFile;
-use crate::outcome::{Result, failure};
+use crate::outcome::{Context, Result, failure};
+use crate::output;
+use crate::template::quoted;
 
 /// Returns the entry of a normal dependency, for any target.
 pub(crate) fn dependency<'a>(manifest: &'a Table, key: &str) -> Option<&'a Item> {
@@ -44,4 +47,34 @@ pub(crate) fn add_lines(file: &mut TextFile, table: &str, lines: &str) -> Result
         failure!("can't add a dependency to {}", crate::files::shown(&file.path))
             .help(format!("write `{table}` as a section, `[{table}]`, then try again"))
     })
+}
+
+/// Adds a dependency to Cargo.toml, or the features of `entry` that it lacks.
+pub(crate) fn require(
+    file: &mut TextFile,
+    package: &Package,
+    name: &str,
+    entry: &str,
+) -> Result<()> {
+    let document = file.parse_toml()?;
+    let Some(own) = dependency(document.as_table(), name) else {
+        return add_lines(file, "dependencies", &format!("{name} = {entry}"));
+    };
+    let present = package.dependencies.iter().filter(|it| it.name == name && it.kind.is_none());
+    let present = Vec::from_iter(present.flat_map(|it| &it.features).map(String::as_str));
+    let wanted = Item::Value(entry.parse::<Value>().context(name)?);
+    let wanted = wanted.get("features").and_then(Item::as_array).into_iter().flatten();
+    let missing = wanted.filter_map(Value::as_str).filter(|feature| !present.contains(feature));
+    let missing = output::list(missing.map(quoted));
+    match (own.get("features").and_then(Item::span), own.as_value().and_then(Value::span)) {
+        _ if missing.is_empty() => {}
+        (Some(list), _) => file.insert(list.start + 1, &format!("{missing}, ")),
+        (_, Some(version)) if own.is_str() => {
+            file.insert(version.start, "{ version = ");
+            file.insert(version.end, &format!(", features = [{missing}] }}"));
+        }
+        (_, Some(table)) => file.insert(table.start + 1, &format!(" features = [{missing}],")),
+        _ => output::warning(format!("`{name}` needs the features {missing} in Cargo.toml")),
+    }
+    Ok(())
 }

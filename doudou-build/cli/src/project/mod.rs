@@ -1,6 +1,7 @@
 //! The user's project: its packages, and the services that their build scripts declare.
 
 mod domain;
+mod journal;
 pub(crate) mod manifest;
 pub(crate) mod membership;
 mod proto;
@@ -10,6 +11,7 @@ mod source;
 mod workspace;
 
 pub(crate) use domain::domains;
+pub(crate) use journal::Journal;
 pub(crate) use proto::ProtoFile;
 pub(crate) use revision::Revision;
 pub(crate) use service::{Declared, enter_build_environment};

@@ -10,7 +10,7 @@ use crate::support::{Folder, assert_has, styles};
 const LIBRARY: &str = include_str!("../data/library.yaml");
 const AWKWARD: &str = include_str!("../data/awkward.yaml");
 
-fn with_document(text: &str) -> Folder {
+pub(crate) fn with_document(text: &str) -> Folder {
     let folder = Folder::empty();
     folder.write("api.yaml", text);
     folder
@@ -18,7 +18,7 @@ fn with_document(text: &str) -> Folder {
 
 /// Like `assert_has`, for a file whose whitespace is ignored.
 #[track_caller]
-fn assert_code(folder: &Folder, file: &str, parts: &[&str]) {
+pub(crate) fn assert_code(folder: &Folder, file: &str, parts: &[&str]) {
     let code = folder.read(file);
     let dense = |text: &str| text.replace(char::is_whitespace, "");
     for part in parts {

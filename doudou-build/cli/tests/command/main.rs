@@ -22,6 +22,7 @@ mod manual;
 mod new;
 mod other;
 mod packaging;
+mod porting;
 mod profiles;
 mod requests;
 mod run;

@@ -22,6 +22,8 @@ pub const CRUD_DELETED: &str = "crud-deleted";
 pub const CRUD_LIVE: &str = "crud-live";
 /// Like [`CRUD_DELETED`], for `--prefix`.
 pub const CRUD_PREFIX: &str = "crud-prefix";
+/// The key that remembers `--jackson` for `doudou import`, which checks its value.
+pub const IMPORT_JACKSON: &str = "import-jackson";
 
 /// Returns the names that the domain's package gives to the crates that export `Table`.
 pub(super) fn derive_crates(domain: &Path) -> Vec<String> {
@@ -152,7 +154,7 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
                     .with_help("write a list of names in which `*` stands for any text: `[\"old_*\"]`")
             }
             (WIDE_COLUMNS | DISTRIBUTE_TENANTS, "true" | "false")
-            | (IGNORE_TABLES | EXTERNAL_TABLES | CRUD_DELETED | CRUD_LIVE | CRUD_PREFIX, _) => continue,
+            | (IGNORE_TABLES | EXTERNAL_TABLES | CRUD_DELETED | CRUD_LIVE | CRUD_PREFIX | IMPORT_JACKSON, _) => continue,
             (WIDE_COLUMNS | DISTRIBUTE_TENANTS, _) => Diagnostic::error(format!("`{key}` is `{value}`"), span, "")
                 .with_help("write `true` or `false`"),
             // After a mere warning, `--prune` would drop the tables.
@@ -166,7 +168,7 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
                     .with_help(format!("write `{EXTERNAL_TABLES}`"))
             }
             _ => Diagnostic::warning(
-                format!("unknown setting `{key}`: the settings are `{CRUD_DELETED}`, `{CRUD_LIVE}`, `{CRUD_PREFIX}`, `{DISTRIBUTE_TENANTS}`, `edition`, `{EXTERNAL_TABLES}`, `{IGNORE_TABLES}` and `{WIDE_COLUMNS}`"),
+                format!("unknown setting `{key}`: the settings are `{CRUD_DELETED}`, `{CRUD_LIVE}`, `{CRUD_PREFIX}`, `{DISTRIBUTE_TENANTS}`, `edition`, `{EXTERNAL_TABLES}`, `{IGNORE_TABLES}`, `{IMPORT_JACKSON}` and `{WIDE_COLUMNS}`"),
                 span,
                 "",
             ),

@@ -56,7 +56,11 @@ impl Reader<'_> {
             }
         }
         if self.is_service() {
-            let common = self.choose_envelope(&errors);
+            // An envelope is the format of the runtime's errors already.
+            let common = match self.api.envelope {
+                Some(_) => None,
+                None => self.choose_error_format(&errors),
+            };
             self.mark_own_rejections(&errors, common.as_deref());
         }
     }
@@ -90,7 +94,7 @@ impl Reader<'_> {
     }
 
     /// Takes the most common body of a rejection for the whole service, and returns its [`key`].
-    fn choose_envelope(&mut self, errors: &[usize]) -> Option<String> {
+    fn choose_error_format(&mut self, errors: &[usize]) -> Option<String> {
         let types = &self.api.types;
         let rejection = |id: usize| {
             let body = |status| {
@@ -108,12 +112,14 @@ impl Reader<'_> {
             let (_, body) = rejection(method.error?).filter(|it| key(it.1) == common)?;
             Some((method.origin.clone(), body.clone()))
         })?;
-        self.api.envelope = Some(match body.ty.base {
+        self.api.error_format = Some(match body.ty.base {
             Base::Named(id) if body.place == Place::Whole("body".into()) => id,
             _ => {
                 let origin = body.ty.declared().map_or(origin, |id| types[id].origin.clone());
-                let (id, _) = self
-                    .declare("envelope".into(), &Site::new("ErrorReply".into(), &origin, false));
+                let (id, _) = self.declare(
+                    "error format".into(),
+                    &Site::new("ErrorReply".into(), &origin, false),
+                );
                 let body = Field::new("", body.place, body.ty.base.into());
                 self.api.types[id].set_fields(Kind::Reply, vec![body]);
                 id

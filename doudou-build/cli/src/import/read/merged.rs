@@ -14,7 +14,8 @@ const CONSTRAINTS: &[&str] = &[
     "additionalProperties", "contentEncoding", "contentMediaType", "discriminator", "enum",
     "exclusiveMaximum", "exclusiveMinimum", "format", "items", "maxItems", "maxLength",
     "maxProperties", "maximum", "minItems", "minLength", "minProperties", "minimum", "pattern",
-    "patternProperties", "prefixItems", "properties", "uniqueItems", "x-go-type", "x-prefixItems",
+    "patternProperties", "prefixItems", "properties", "uniqueItems", "x-go-type", "x-jackson",
+    "x-prefixItems",
 ];
 
 /// Keywords that restrict values and have no garde rule.

@@ -2,6 +2,7 @@
 
 mod bodies;
 mod direction;
+mod envelope;
 mod errors;
 mod merged;
 mod objects;
@@ -18,15 +19,18 @@ use std::collections::{HashMap, VecDeque};
 
 use serde_json::Value;
 
+use super::Loaded;
 use super::document::{resolve, text};
-use super::model::{Api, Definition, Notes, Target};
+use super::model::{Api, Definition, Target, WRITES_NULL};
 use super::names::pascal;
 use direction::OneWay;
+pub(super) use envelope::{allow_null_data, recognise};
 use merged::{Merged, Merger};
 pub(super) use operations::{VERBS, method_name};
 
 /// Returns the API of a document. `name` is the name of the trait.
-pub(super) fn api(document: &Value, corrections: Notes, name: &str, target: Target) -> Api {
+pub(super) fn api(loaded: &Loaded, name: &str, target: Target) -> Api {
+    let Loaded { document, corrections, envelope } = loaded;
     let info = &document["info"];
     let mut reader = Reader {
         document,
@@ -40,9 +44,11 @@ pub(super) fn api(document: &Value, corrections: Notes, name: &str, target: Targ
             docs: paragraphs([text(&info["title"]), text(&info["description"])]),
             methods: Vec::new(),
             types: Vec::new(),
-            envelope: None,
+            error_format: None,
+            envelope: envelope.clone(),
+            writes_null: document[WRITES_NULL] == true,
             corrections: corrections.count(),
-            notes: corrections,
+            notes: corrections.clone(),
         },
     };
     reader.operations();

@@ -76,7 +76,9 @@ impl<'a> Reader<'a> {
         method.attributes.push(format!("{verb}({path:?})"));
         self.security(operation, &mut method);
         self.request_body(operation, &mut method);
-        self.responses(operation, &mut method);
+        if !self.unwrap_result(operation, &mut method) {
+            self.responses(operation, &mut method);
+        }
         let tags = items(&node["tags"]).iter().map(text).filter(|it| !it.trim().is_empty());
         tags.clone().next().unwrap_or_default().clone_into(&mut method.tag);
         method.attributes.extend(tags.map(|tag| format!("tag({tag:?})")));

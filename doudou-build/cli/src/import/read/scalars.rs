@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::merged::Merged;
 use super::{Reader, Site, pattern};
 use crate::import::document::text;
-use crate::import::model::{ANY, Base, Field, Kind, Place, STRING, Type};
+use crate::import::model::{ANY, Base, Field, JACKSON, Kind, Place, STRING, Type};
 
 /// Formats of JSON Schema that have neither a type nor a rule.
 #[rustfmt::skip]
@@ -29,6 +29,9 @@ const INTEGERS: &[(&str, &str, i128, i128)] = &[
 
 impl Reader<'_> {
     pub(super) fn scalar(&mut self, merged: &Merged, site: &Site) -> Type {
+        if let Some(format) = merged[JACKSON].as_str() {
+            return self.jackson_type(merged, format, site);
+        }
         match merged.kind() {
             "boolean" => Type::plain("bool"),
             "integer" => {
@@ -52,6 +55,20 @@ impl Reader<'_> {
                 Type::plain(ANY)
             }
         }
+    }
+
+    /// Returns the type of a value that a module of `doudou_rt::jackson` writes.
+    fn jackson_type(&mut self, merged: &Merged, format: &str, site: &Site) -> Type {
+        if ["Minimum", "Maximum"].iter().any(|end| !bounds(merged, end).is_empty()) {
+            self.unchecked(site, "the bounds of a decimal, or of an integer in a string");
+        }
+        let name = match format {
+            "decimal" => "rust_decimal::Decimal",
+            "long_as_string" => "i64",
+            "datetime" | "iso_utc" | "timestamp" => "chrono::NaiveDateTime",
+            _ => return Type::plain(ANY),
+        };
+        Type { format: Some(format.to_owned()), ..Type::plain(name) }
     }
 
     fn string(&mut self, merged: &Merged, site: &Site) -> Type {

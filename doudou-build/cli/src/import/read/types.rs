@@ -89,9 +89,9 @@ impl Reader<'_> {
         }
     }
 
-    /// Moves a type's rules into a newtype, for places that can't have rules.
+    /// Moves a type's rules and format into a newtype, for places that can't have attributes.
     pub(super) fn without_rules(&mut self, ty: Type, site: &Site) -> Type {
-        if ty.has_rules() {
+        if ty.has_rules() || ty.item_format().is_some() {
             Type { nullable: ty.nullable, ..self.newtype(Type { nullable: false, ..ty }, site) }
         } else {
             ty

@@ -55,6 +55,7 @@ impl Writer<'_> {
         let is_optional = !field.required && self.default(field, owner).is_none();
         let in_request = owner.is_some_and(|id| self.usage.in_requests.contains(&id));
         match field.place {
+            Place::Json if is_optional && self.writes_null(field) => "Option",
             Place::Json if is_optional && in_request && (field.ty.nullable || field.ty.is(ANY)) => {
                 "Maybe"
             }
@@ -66,6 +67,13 @@ impl Writer<'_> {
             _ if is_optional || field.ty.nullable => "Option",
             _ => "",
         }
+    }
+
+    /// Whether a field is written as `null` when it has no value.
+    fn writes_null(&self, field: &Field) -> bool {
+        self.api.writes_null
+            && field.place == Place::Json
+            && (field.ty.nullable || field.ty.is(ANY))
     }
 
     /// Whether the type of a field or parameter implements `Default`.
@@ -162,8 +170,13 @@ impl Writer<'_> {
                     (renamed(field, rule) != field.wire)
                         .then(|| format!("rename = {:?}", field.wire)),
                 );
-                serde.extend(absence(field, wrapper).map(str::to_owned));
-                serde.extend(self.tolerance(field, owner, wrapper));
+                if !self.writes_null(field) {
+                    serde.extend(absence(field, wrapper).map(str::to_owned));
+                }
+                match field.ty.item_format().filter(|_| field.place == Place::Json) {
+                    Some(format) => serde.push(with_format(format, field, wrapper)),
+                    None => serde.extend(self.tolerance(field, owner, wrapper)),
+                }
                 if let Some(only) = field
                     .constant
                     .filter(|_| owner.is_some_and(|id| self.usage.untagged.contains(&id)))
@@ -254,6 +267,13 @@ fn absence(field: &Field, wrapper: &str) -> Option<&'static str> {
         "Option" => Some(r#"skip_serializing_if = "Option::is_none""#),
         _ => field.ty.is_list().then_some("default"),
     }
+}
+
+/// Returns the serde options of a field that a module of `doudou_rt::jackson` writes.
+fn with_format(format: &str, field: &Field, wrapper: &str) -> String {
+    // serde requires a field with a module, even if it is an `Option`.
+    let default = if wrapper == "Option" && !field.required { "default, " } else { "" };
+    format!("{default}with = \"doudou_rt::jackson::{format}\"")
 }
 
 /// Returns the attribute of a value that is sent as text. It omits a name that the generator derives.

@@ -1,7 +1,8 @@
 //! Writes the model as Rust source.
 
+mod additions;
 mod docs;
-mod envelope;
+mod error_format;
 mod fields;
 mod service;
 mod tolerant;
@@ -9,11 +10,12 @@ mod types;
 
 use super::model::{Api, Target};
 use super::usage::Usage;
+pub(super) use additions::Additions;
 
 /// An element of the model, by its indices.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Part {
-    Envelope,
+    ErrorFormat,
     Method(usize),
     Type(usize),
     Variant(usize, usize),

@@ -2,19 +2,12 @@
 
 use super::{Part, Source, Writer, with_declarations};
 use crate::import::client_forms::is_grouped;
-use crate::import::model::{Method, most_frequent};
+use crate::import::model::{Envelope, Method, most_frequent};
 use crate::import::modules::Modules;
 
 impl Writer<'_> {
     pub(in crate::import) fn service(&self) -> Source {
         let (mut source, api) = (Source::default(), self.api);
-        let security = |all: &[String]| {
-            if all.is_empty() {
-                "security(none)".to_owned()
-            } else {
-                format!("security({})", all.join(" | "))
-            }
-        };
         let common =
             most_frequent(api.methods.iter().map(|it| &*it.security)).unwrap_or_default().0;
         source.line(0, "");
@@ -26,11 +19,12 @@ impl Writer<'_> {
             source.head(0, "", &[security(common)]);
         }
         source.text.extend(self.is_service().then_some("#[lenient]\n"));
-        source.start(Part::Envelope);
+        source.start(Part::ErrorFormat);
+        source.head(0, "", api.envelope.as_ref().map(Envelope::attribute).as_slice());
         source.head(
             0,
             "",
-            api.envelope.map(|id| format!("errors({})", api.types[id].name)).as_slice(),
+            api.error_format.map(|id| format!("errors({})", api.types[id].name)).as_slice(),
         );
         if self.is_service() && api.rejects_with_422() {
             source.line(0, "#[invalid(422)]");
@@ -40,29 +34,35 @@ impl Writer<'_> {
         for (index, method) in api.methods.iter().enumerate() {
             let is_stated = method.security != common || is_secured && common.is_empty();
             source.text.extend((index > 0).then_some('\n'));
-            source.start(Part::Method(index));
-            source.head(1, &self.method_docs(method), &method.attributes);
-            source.head(1, "", is_stated.then(|| security(&method.security)).as_slice());
-            source.line(1, format!("async fn {}(\n        &self,", method.name));
-            self.context(method).iter().for_each(|ty| source.line(2, format!("context: {ty},")));
-            for (position, parameter) in method.parameters.iter().enumerate() {
-                let written = self.field(parameter, None, "", "");
-                source.start(Part::Parameter(index, position));
-                source.head(2, &written.docs, &[]);
-                let attributes: String =
-                    written.attributes.iter().flat_map(|it| ["#[", it, "] "]).collect();
-                source.line(2, format!("{attributes}{}: {},", parameter.name, written.ty));
-            }
-            source.start(Part::Method(index));
-            source.line(1, format!(") -> {};", self.result(method)));
+            self.declare(index, is_stated, &mut source);
         }
         source.line(0, "}");
-        source.start(Part::Envelope);
+        source.start(Part::ErrorFormat);
         source.text.extend(self.conversions());
         source.finish(
             "The API. Every build generates the server, the client and the document from it.",
             &self.imports(),
         )
+    }
+
+    /// Writes a method of the trait. `is_stated` asks for its own `#[security]`.
+    pub(super) fn declare(&self, index: usize, is_stated: bool, source: &mut Source) {
+        let method = &self.api.methods[index];
+        source.start(Part::Method(index));
+        source.head(1, &self.method_docs(method), &method.attributes);
+        source.head(1, "", is_stated.then(|| security(&method.security)).as_slice());
+        source.line(1, format!("async fn {}(\n        &self,", method.name));
+        self.context(method).iter().for_each(|ty| source.line(2, format!("context: {ty},")));
+        for (position, parameter) in method.parameters.iter().enumerate() {
+            let written = self.field(parameter, None, "", "");
+            source.start(Part::Parameter(index, position));
+            source.head(2, &written.docs, &[]);
+            let attributes: String =
+                written.attributes.iter().flat_map(|it| ["#[", it, "] "]).collect();
+            source.line(2, format!("{attributes}{}: {},", parameter.name, written.ty));
+        }
+        source.start(Part::Method(index));
+        source.line(1, format!(") -> {};", self.result(method)));
     }
 
     /// Returns the files of the module `name` by their paths. It has `App`, whose methods are `todo!`
@@ -83,28 +83,7 @@ impl Writer<'_> {
         }
         source.line(0, "}");
         for (module, methods) in &modules.0 {
-            let mut own = Source::default();
-            for method in methods.iter().map(|index| &self.api.methods[*index]) {
-                let mut app = "app".to_owned();
-                while method.parameters.iter().any(|it| it.name == app) {
-                    app.push('_');
-                }
-                own.line(0, "");
-                self.stub(
-                    method,
-                    "pub(super) async fn",
-                    (&format!("{app}: &App"), Some(&app)),
-                    None,
-                    &mut own,
-                );
-            }
-            let uses_types =
-                methods.iter().any(|index| self.api.methods[*index].types().next().is_some());
-            let mut imports = self.imports();
-            imports.retain(|it| uses_types || it.1 != "crate::types::*");
-            imports.push(("App", "super::App"));
-            let text = own.finish(&format!("The operations of `{module}`."), &imports).text;
-            files.push((format!("src/{name}/{module}.rs"), text));
+            files.push((format!("src/{name}/{module}.rs"), self.handlers(module, methods)));
             declarations.extend(["mod ", module, ";\n"]);
         }
         let root = source.finish("The implementation of the API.", &self.imports()).text;
@@ -112,9 +91,35 @@ impl Writer<'_> {
         files
     }
 
+    /// Returns the file of a module, with a `todo!` for each of these methods.
+    pub(super) fn handlers(&self, module: &str, methods: &[usize]) -> String {
+        let mut source = Source::default();
+        for method in methods.iter().map(|index| &self.api.methods[*index]) {
+            let mut app = "app".to_owned();
+            while method.parameters.iter().any(|it| it.name == app) {
+                app.push('_');
+            }
+            source.line(0, "");
+            let receiver = format!("{app}: &App");
+            self.stub(method, "pub(super) async fn", (&receiver, Some(&app)), None, &mut source);
+        }
+        let mut imports = self.imports_for(methods);
+        imports.push(("App", "super::App"));
+        source.finish(&format!("The operations of `{module}`."), &imports).text
+    }
+
+    /// Returns the imports that the signatures of these methods may need.
+    pub(super) fn imports_for(&self, methods: &[usize]) -> Vec<(&'static str, &'static str)> {
+        let uses_types =
+            methods.iter().any(|index| self.api.methods[*index].types().next().is_some());
+        let mut imports = self.imports();
+        imports.retain(|it| uses_types || it.1 != "crate::types::*");
+        imports
+    }
+
     /// Writes a function that calls the one in `module`, or is `todo!`. `receiver` is the declaration
     /// of its first parameter, and its name unless that is `self`.
-    fn stub(
+    pub(super) fn stub(
         &self,
         method: &Method,
         keywords: &str,
@@ -180,5 +185,13 @@ impl Writer<'_> {
         let output = method.output.as_ref().map_or("()".to_owned(), |it| self.rust(it));
         let error = method.error.map(|id| format!(", {}", self.api.types[id].name));
         format!("Result<{output}{}>", error.unwrap_or_default())
+    }
+}
+
+fn security(alternatives: &[String]) -> String {
+    if alternatives.is_empty() {
+        "security(none)".to_owned()
+    } else {
+        format!("security({})", alternatives.join(" | "))
     }
 }

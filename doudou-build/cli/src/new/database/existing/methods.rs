@@ -13,7 +13,6 @@ use regex::{Captures, Regex};
 use syn::spanned::Spanned;
 use syn::{Item, ItemImpl, ItemTrait};
 
-use super::journal::Journal;
 use crate::files::TextFile;
 use crate::generate::methods::implementations;
 use crate::generate::tree::{Crates, Definition, Scope};
@@ -21,6 +20,7 @@ use crate::new::database::code::{for_table, requests};
 use crate::new::database::resource::{Field, Resource, Role};
 use crate::outcome::{Result, failure};
 use crate::output;
+use crate::project::Journal;
 use crate::project::Package;
 use crate::template::{fill, template};
 

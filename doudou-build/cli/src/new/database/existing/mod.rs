@@ -3,13 +3,12 @@
 //! Code is only inserted, never replaced. Each step reads the files as the previous one left them,
 //! and the generator checks the result. After any failure, all files are restored.
 
-mod journal;
 mod methods;
 mod structs;
 
 use doudou_build::model::Method;
 use quote::ToTokens;
-use toml_edit::{Item, Value};
+use toml_edit::Item;
 
 use super::conventions::Recogniser;
 use super::resource::Resource;
@@ -17,11 +16,9 @@ use super::{UNPROTECTED, code};
 use crate::arguments::crud::{Conventions, Crud};
 use crate::files::TextFile;
 use crate::link::tokens::mentions;
-use crate::outcome::{Context, Failure, Outcome, Result, failure};
+use crate::outcome::{Failure, Outcome, Result, failure};
 use crate::output;
-use crate::project::{Declared, Package, Workspace, enter_build_environment, manifest};
-use crate::template::quoted;
-use journal::Journal;
+use crate::project::{Declared, Journal, Workspace, enter_build_environment, manifest};
 use methods::Site;
 use structs::Domain;
 
@@ -137,38 +134,14 @@ fn add_dependencies(
     crates.push(("serde", r#"{ version = "1", features = ["derive"] }"#.to_owned()));
     crates.push(("thiserror", r#""2""#.to_owned()));
     for (name, entry) in crates {
-        journal.edit(&package.manifest_path, |file| require(file, package, name, &entry))?;
+        journal
+            .edit(&package.manifest_path, |file| manifest::require(file, package, name, &entry))?;
     }
     for script in package.targets_of("custom-build") {
         let text = TextFile::read(&script.src_path)?.text;
         let ends = text.match_indices("configure()").map(|(at, call)| at + call.len());
         let calls = ends.map(|at| (at, code::externs(resources, &text))).collect();
         journal.insert(vec![(script.src_path.clone(), calls)])?;
-    }
-    Ok(())
-}
-
-/// Adds a dependency to Cargo.toml, or the features of `entry` that it lacks.
-fn require(file: &mut TextFile, package: &Package, name: &str, entry: &str) -> Result<()> {
-    let document = file.parse_toml()?;
-    let Some(own) = manifest::dependency(document.as_table(), name) else {
-        return manifest::add_lines(file, "dependencies", &format!("{name} = {entry}"));
-    };
-    let present = package.dependencies.iter().filter(|it| it.name == name && it.kind.is_none());
-    let present = Vec::from_iter(present.flat_map(|it| &it.features).map(String::as_str));
-    let wanted = Item::Value(entry.parse::<Value>().context(name)?);
-    let wanted = wanted.get("features").and_then(Item::as_array).into_iter().flatten();
-    let missing = wanted.filter_map(Value::as_str).filter(|feature| !present.contains(feature));
-    let missing = output::list(missing.map(quoted));
-    match (own.get("features").and_then(Item::span), own.as_value().and_then(Value::span)) {
-        _ if missing.is_empty() => {}
-        (Some(list), _) => file.insert(list.start + 1, &format!("{missing}, ")),
-        (_, Some(version)) if own.is_str() => {
-            file.insert(version.start, "{ version = ");
-            file.insert(version.end, &format!(", features = [{missing}] }}"));
-        }
-        (_, Some(table)) => file.insert(table.start + 1, &format!(" features = [{missing}],")),
-        _ => output::warning(format!("`{name}` needs the features {missing} in Cargo.toml")),
     }
     Ok(())
 }

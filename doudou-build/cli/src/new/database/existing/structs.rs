@@ -19,7 +19,6 @@ use syn::spanned::Spanned;
 use syn::visit::Visit;
 use syn::{Item, ItemImpl};
 
-use super::journal::Journal;
 use crate::arguments::crud::Conventions;
 use crate::generate::tree::{Crates, Definition, Scope};
 use crate::link::tokens::mentions;
@@ -30,6 +29,7 @@ use crate::new::database::source::Source;
 use crate::new::database::{attributes, find_table, keep_with_references, name, omitted_prefix};
 use crate::outcome::{Context, Failure, Result, failure};
 use crate::output;
+use crate::project::Journal;
 use crate::project::{Package, domains};
 
 /// The structs of a package's tables.

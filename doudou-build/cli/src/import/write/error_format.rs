@@ -40,7 +40,7 @@ impl Writer<'_> {
     pub(in crate::import) fn converted(&self) -> BTreeSet<usize> {
         let variants = self.usage.used.iter().flat_map(|id| &self.api.types[*id].variants);
         let bodies = variants.filter(|it| it.from_problem).filter_map(Variant::body);
-        bodies.filter_map(|it| it.ty.declared()).chain(self.api.envelope).collect()
+        bodies.filter_map(|it| it.ty.declared()).chain(self.api.error_format).collect()
     }
 
     /// Lists the `From<Problem>` implementations.
@@ -67,7 +67,7 @@ impl Writer<'_> {
         } else {
             ""
         };
-        let docs = match self.api.envelope == Some(id) {
+        let docs = match self.api.error_format == Some(id) {
             true => "such as an invalid parameter or an unknown route",
             false => "in the variants with `#[from_problem]`",
         };

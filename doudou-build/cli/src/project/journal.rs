@@ -5,26 +5,25 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::files::{self, TextFile};
-use crate::link::formatted;
-use crate::new::database::attributes::Insertions;
 use crate::outcome::Result;
 use crate::output;
 use crate::project::Package;
+use crate::tools::formatted;
 
 /// The changed files of a package. Dropping it restores them.
-pub(super) struct Journal<'a> {
-    pub(super) package: &'a Package,
+pub(crate) struct Journal<'a> {
+    pub(crate) package: &'a Package,
     /// The original text of each file; `None` if it is new.
     originals: BTreeMap<PathBuf, Option<String>>,
 }
 
 impl<'a> Journal<'a> {
-    pub(super) fn new(package: &'a Package) -> Self {
+    pub(crate) fn new(package: &'a Package) -> Self {
         Self { package, originals: BTreeMap::new() }
     }
 
     /// Edits or creates a file. Formatted code stays formatted.
-    pub(super) fn edit(
+    pub(crate) fn edit(
         &mut self,
         path: &Path,
         change: impl FnOnce(&mut TextFile) -> Result<()>,
@@ -46,16 +45,16 @@ impl<'a> Journal<'a> {
         file.save()
     }
 
-    pub(super) fn write(&mut self, path: &Path, text: &str) -> Result<()> {
+    pub(crate) fn write(&mut self, path: &Path, text: &str) -> Result<()> {
         self.edit(path, |file| {
             file.set(text.trim_start_matches('\u{feff}'));
             Ok(())
         })
     }
 
-    /// Inserts texts into files. A file may be listed several times.
-    pub(super) fn insert(&mut self, edits: Vec<(PathBuf, Insertions)>) -> Result<()> {
-        let mut by_file = BTreeMap::<_, Insertions>::new();
+    /// Inserts texts at byte offsets into files. A file may be listed several times.
+    pub(crate) fn insert(&mut self, edits: Vec<(PathBuf, Vec<(usize, String)>)>) -> Result<()> {
+        let mut by_file = BTreeMap::<_, Vec<_>>::new();
         for (path, insertions) in edits {
             by_file.entry(path).or_default().extend(insertions);
         }
@@ -68,7 +67,7 @@ impl<'a> Journal<'a> {
     }
 
     /// Keeps the changes, and lists them.
-    pub(super) fn commit(mut self) {
+    pub(crate) fn commit(mut self) {
         for (path, original) in std::mem::take(&mut self.originals) {
             let verb = if original.is_some() { "Changed" } else { "Wrote" };
             output::line(format_args!("{verb} {}", files::shown(&path)));

@@ -1,0 +1,297 @@
+//! `doudou import`: adds operations of a document to a project that `doudou new --from` has made.
+//!
+//! Code is only inserted, never replaced. The new handlers and types get a module of their own, and
+//! the generator checks the result. After any failure, all files are restored.
+
+use std::path::{Path, PathBuf};
+
+use doudou_link::tooling::attributes::ends_with;
+use quote::ToTokens;
+use serde_json::Value;
+use syn::spanned::Spanned;
+use syn::{Item, ItemImpl, ItemTrait};
+
+use super::document::members;
+use super::model::{Api, Target};
+use super::project::{breaking_changes, openapi_version};
+use super::report::{REPORT, report};
+use super::schemas::{references, with_parts};
+use super::verify::Verified;
+use super::write::{Additions, Writer};
+use super::{Options, Taken, jackson, modules, selection};
+use crate::arguments::import::Import;
+use crate::files::TextFile;
+use crate::generate::methods::implementations;
+use crate::generate::tree::{Crates, Scope};
+use crate::outcome::{Context, Outcome, Result, failure};
+use crate::output;
+use crate::project::{Declared, Journal, Package, Workspace, enter_build_environment, manifest};
+use crate::template::template;
+
+const ORIGINAL: &str = "src/original.json";
+
+pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
+    let workspace = Workspace::load()?;
+    let package = workspace.select(&arguments.selection)?;
+    enter_build_environment(Some(package))?;
+    let services = Declared::read(package.folder(), arguments.service.as_deref())?;
+    let declared = Declared::only(&services)?;
+    let site = Site::read(package, declared)?;
+
+    let jackson = &jackson::remembered(package.folder())?;
+    let options = Options { target: Target::Service, only: &arguments.only, jackson, infers: true };
+    let mut loaded = super::load(&arguments.file, &options)?;
+    let served = serde_json::from_str(&declared.document).context("invalid document")?;
+    let kept = selection::remove_served(&mut loaded.document, &served);
+    if kept > 0 {
+        output::line(format_args!("The service has {} already", output::count(kept, "operation")));
+        if !has_operations(&loaded.document) {
+            return Ok(Outcome::Done);
+        }
+    }
+    if !site.has("envelope") {
+        loaded.envelope = None;
+    }
+    let builder = doudou_build::configure().openapi_version(openapi_version(&loaded.document));
+    let name = &declared.model.name;
+    let (mut api, code) = super::import(&loaded, name, Target::Service, builder, &site.taken)?;
+    site.adapt(&mut api);
+
+    let mut journal = Journal::new(package);
+    site.insert(&api, &mut journal)?;
+    add_dependencies(&code, &mut journal)?;
+    let path = package.folder().join(ORIGINAL);
+    let old = TextFile::read(&path)?.text;
+    let original = merged(serde_json::from_str(&old).context(ORIGINAL)?, &loaded.document);
+    journal.write(&path, &original)?;
+
+    let extended = Declared::read(package.folder(), Some(name))
+        .map_err(|failure| failure.help("no file was changed; remove the cause, then try again"))?;
+    let known = breaking_changes(&old, &declared.document);
+    let mut differences = breaking_changes(&original, &Declared::only(&extended)?.document);
+    differences.retain(|difference| !known.contains(difference));
+    let report = report(&api, Some(&differences));
+    journal.edit(&package.folder().join(REPORT), |file| {
+        file.insert(file.text.len(), &format!("\n{report}"));
+        Ok(())
+    })?;
+    journal.commit();
+    if declared.proto.is_some() {
+        output::note("run `doudou generate` to add the methods to the .proto file");
+    }
+    Ok(Outcome::Done)
+}
+
+fn has_operations(document: &Value) -> bool {
+    let has_verb = |item: &Value| super::read::VERBS.iter().any(|verb| item[verb].is_object());
+    members(&document["paths"]).any(|(_, item)| has_verb(item))
+}
+
+/// Returns the text of `original`, with the operations and components of `more` that it lacks.
+fn merged(mut original: Value, more: &Value) -> String {
+    // The import has corrected only the schemas that it needed.
+    let mut roots = Vec::new();
+    references(&original["paths"], &mut roots);
+    let used = with_parts(&original, &roots);
+    for section in ["paths", "components"] {
+        for (group, entries) in members(&more[section]) {
+            for (name, entry) in members(entries) {
+                let is_unused = group == "schemas" && !used.contains(name);
+                if is_unused || original[section][group].get(name).is_none() {
+                    original[section][group][name] = entry.clone();
+                }
+            }
+        }
+    }
+    format!("{original:#}\n")
+}
+
+fn add_dependencies(code: &Verified, journal: &mut Journal<'_>) -> Result<()> {
+    let package = journal.package;
+    for line in super::dependencies(code, Vec::new()).lines() {
+        let Some((name, entry)) = line.split_once(" = ") else { continue };
+        journal
+            .edit(&package.manifest_path, |file| manifest::require(file, package, name, entry))?;
+    }
+    Ok(())
+}
+
+/// The service's trait and its implementation, as the files have them.
+struct Site {
+    crates: Crates,
+    /// The module of the trait.
+    home: Scope,
+    declaration: ItemTrait,
+    /// The module of the implementation.
+    scope: Scope,
+    block: ItemImpl,
+    /// The package's folder `src`.
+    sources: PathBuf,
+    taken: Taken,
+    is_secured: bool,
+}
+
+impl Site {
+    fn read(package: &Package, declared: &Declared) -> Result<Self> {
+        let service = &declared.model;
+        let mut crates = Crates::read(package)?;
+        let (home, declaration) = crates.find_trait(service)?;
+        let mut found = implementations(&mut crates, home, service);
+        found.retain(|(_, block)| block.self_ty.to_token_stream().to_string() == "App");
+        let has_files =
+            [ORIGINAL, "src/types.rs"].iter().all(|it| package.folder().join(it).exists());
+        let Some((scope, block)) = found.pop().filter(|_| has_files) else {
+            return Err(failure!(
+                "{} doesn't have the layout of an imported service",
+                package.name
+            )
+            .help(format!(
+                "it needs {ORIGINAL}, src/types.rs, and an implementation of `{}` for `App`, as \
+                     `doudou new --from` writes them",
+                service.name
+            )));
+        };
+        let sources = package.folder().join("src");
+        let mut taken = Taken::default();
+        taken.methods.extend(service.methods.iter().map(|method| method.name.clone()));
+        for (scope, item) in crates.items() {
+            let file = crates.file(scope);
+            if scope == home || file.with_extension("").starts_with(sources.join("types")) {
+                taken.types.extend(type_name(&item));
+            }
+        }
+        let is_secured = service.methods.iter().any(|method| !method.security.is_empty());
+        Ok(Self { crates, home, declaration, scope, block, sources, taken, is_secured })
+    }
+
+    /// Whether the trait has an attribute.
+    fn has(&self, attribute: &str) -> bool {
+        self.declaration.attrs.iter().any(|own| ends_with(own.path(), &[attribute]))
+    }
+
+    /// Leaves the format of errors and the envelope to the trait.
+    fn adapt(&self, api: &mut Api) {
+        api.error_format = None;
+        for variant in api.types.iter_mut().flat_map(|ty| &mut ty.variants) {
+            variant.from_problem = false;
+        }
+        if self.has("envelope") && api.envelope.is_none() {
+            for method in &mut api.methods {
+                method.attributes.push("envelope(false)".to_owned());
+            }
+        }
+    }
+
+    fn insert(&self, api: &Api, journal: &mut Journal<'_>) -> Result<()> {
+        let module = self.free_module(api);
+        let needs_security = api.methods.iter().any(|method| !method.security.is_empty());
+        let states_security = needs_security || self.is_secured || self.has("security");
+        let Additions { declarations, calls, imports, handlers, types } =
+            Writer::new(api).additions(&module, states_security);
+
+        let mut in_trait = vec![
+            (self.start_of(self.home), self.missing_imports(self.home, &imports)),
+            (self.declaration.brace_token.span.close().byte_range().start, declarations),
+        ];
+        if needs_security && !self.is_secured {
+            self.add_authenticator(journal)?;
+            if !self.has("security") {
+                // The methods that were public stay so.
+                let start = self.declaration.vis.span().byte_range().start;
+                in_trait.push((start, "#[security(none)]\n".to_owned()));
+            }
+        }
+        let header = format!("mod {module};\n\n{}", self.missing_imports(self.scope, &imports));
+        let in_implementation = vec![
+            (self.start_of(self.scope), header),
+            (self.block.brace_token.span.close().byte_range().start, calls),
+        ];
+        journal.write(&self.handlers_file(&module), &handlers)?;
+        journal.insert(vec![
+            (self.crates.file(self.home), in_trait),
+            (self.crates.file(self.scope), in_implementation),
+        ])?;
+        let Some(types) = types else { return Ok(()) };
+        journal.write(&self.types_file(&module), &types)?;
+        declare(
+            journal,
+            &self.sources.join("types.rs"),
+            &format!("mod {module};\npub use {module}::*;\n\n"),
+        )
+    }
+
+    /// Returns a name for the new module that no file has.
+    fn free_module(&self, api: &Api) -> String {
+        let first = modules::name_for(api, 0).unwrap_or_else(|| "more".to_owned());
+        let mut name = first.clone();
+        for number in 2.. {
+            if !self.handlers_file(&name).exists() && !self.types_file(&name).exists() {
+                break;
+            }
+            name = format!("{first}{number}");
+        }
+        name
+    }
+
+    fn handlers_file(&self, module: &str) -> PathBuf {
+        let parent = self.crates.file(self.scope);
+        let name = format!("{module}.rs");
+        if parent.ends_with("mod.rs") || parent.ends_with("lib.rs") {
+            parent.with_file_name(name)
+        } else {
+            parent.with_extension("").join(name)
+        }
+    }
+
+    fn types_file(&self, module: &str) -> PathBuf {
+        self.sources.join(format!("types/{module}.rs"))
+    }
+
+    /// Returns the offset of a module's first item.
+    fn start_of(&self, scope: Scope) -> usize {
+        let items = self.crates.trees[scope.tree].items(scope.module);
+        items.first().map_or(0, |item| item.span().byte_range().start)
+    }
+
+    /// Returns a `use` for each of these paths that a module lacks.
+    fn missing_imports(&self, scope: Scope, paths: &[&str]) -> String {
+        let tree = &self.crates.trees[scope.tree];
+        let is_missing = |path: &&&str| match path.rsplit("::").next() {
+            Some("*") => !self.crates.text(scope).contains("types::*"),
+            name => !tree.names_in_scope(scope.module).any(|own| Some(own) == name),
+        };
+        paths.iter().filter(is_missing).flat_map(|path| ["use ", path, ";\n"]).collect()
+    }
+
+    fn add_authenticator(&self, journal: &mut Journal<'_>) -> Result<()> {
+        let path = self.sources.join("auth.rs");
+        if !path.exists() {
+            journal.write(&path, template!("document/auth.rs.in"))?;
+            declare(journal, &self.sources.join("lib.rs"), "pub mod auth;\n")?;
+        }
+        output::note(format!(
+            "the new operations need credentials: implement src/auth.rs, and pass `auth::Auth` as \
+             the second argument of `{}Server::new`",
+            self.declaration.ident
+        ));
+        Ok(())
+    }
+}
+
+fn type_name(item: &Item) -> Option<String> {
+    match item {
+        Item::Struct(item) => Some(item.ident.to_string()),
+        Item::Enum(item) => Some(item.ident.to_string()),
+        Item::Type(item) => Some(item.ident.to_string()),
+        _ => None,
+    }
+}
+
+/// Inserts lines before the first item of a file.
+fn declare(journal: &mut Journal<'_>, path: &Path, lines: &str) -> Result<()> {
+    journal.edit(path, |file| {
+        let first = file.parse_rust()?.items.first().map(|item| item.span().byte_range().start);
+        file.insert(first.unwrap_or(file.text.len()), lines);
+        Ok(())
+    })
+}

@@ -1,0 +1,132 @@
+//! Recognises an envelope such as `{code, msg, data}`, and takes results out of it.
+
+use serde_json::{Value, json};
+
+use super::merged::{Merged, Merger};
+use super::operations::Operation;
+use super::{Reader, VERBS};
+use crate::import::document::{members, resolve, text};
+use crate::import::habits::Author;
+use crate::import::model::{Envelope, EnvelopeKeys, Method, Type, most_frequent};
+use crate::import::schemas::{self, Role, allow_null, is_json};
+
+/// The usual keys, in lower case and without underscores.
+const CODES: &[&str] =
+    &["code", "errcode", "errno", "errorcode", "resultcode", "ret", "status", "statuscode"];
+const MESSAGES: &[&str] = &["errmsg", "errormessage", "errormsg", "message", "msg", "resultmsg"];
+const DATA: &[&str] = &["data", "payload", "result"];
+
+const GUESSED: &str = "the document doesn't show the envelope's code and message of success, nor \
+    the codes and statuses of its errors: check `#[envelope]` against the server's answers";
+const EXEMPT: &str = "`#[envelope(false)]`, because the document shows no envelope for its result";
+const ERRORS: &str = "its errors have no enum, because the document doesn't show their codes";
+
+/// Returns the envelope that most JSON results of a document have.
+pub(in crate::import) fn recognise(document: &Value, author: Author) -> Option<Envelope> {
+    if author == Author::Other {
+        return None;
+    }
+    let mut merger = Merger::new(document);
+    let mut results = Vec::new();
+    let mut errors = Vec::new();
+    for (_, item) in members(&document["paths"]) {
+        for (status, response) in VERBS.iter().flat_map(|verb| members(&item[verb]["responses"])) {
+            let Some(body) = json_body(document, response, &mut merger) else { continue };
+            let all = if status.starts_with('2') { &mut results } else { &mut errors };
+            all.push(body);
+        }
+    }
+    let (keys, count) = most_frequent(results.iter().filter_map(keys_of))?;
+    if count * 2 <= results.len() {
+        return None;
+    }
+    let has_keys = |body: &&Merged| keys_of(body).as_ref() == Some(&keys);
+    let sample = results.iter().find(has_keys)?;
+    let code = merger.of(&sample["properties"][&keys.code]);
+    let message = merger.of(&sample["properties"][&keys.message]);
+    let usual_code = if author == Author::Spring { 200 } else { 0 };
+    let success_code = match (code.kind(), &code["example"]) {
+        ("string", Value::String(example)) => json!(example),
+        ("string", _) => json!(usual_code.to_string()),
+        (_, example) => json!(example.as_i64().unwrap_or(usual_code)),
+    };
+    Some(Envelope {
+        success_code,
+        success_message: message["example"].as_str().unwrap_or("success").to_owned(),
+        sends_errors_as_ok: !errors.iter().any(|body| has_keys(&body)),
+        omits_data: false,
+        keys,
+    })
+}
+
+/// Lets the data in a document's envelopes be `null`, as it is beside an error.
+pub(in crate::import) fn allow_null_data(document: &mut Value, keys: &EnvelopeKeys) {
+    let is_3_0 = text(&document["openapi"]).starts_with("3.0");
+    schemas::each(document, |schema, origin, role| {
+        // swag gives the data its type in an `allOf` of the operation.
+        let is_inline = origin.contains(" /") && !origin.contains(" > ");
+        let Some(properties) = schema.get_mut("properties") else { return };
+        let is_envelope =
+            role == Role::Response && (is_inline || properties.get(&keys.code).is_some());
+        if let Some(data) = properties.get_mut(&keys.data).filter(|_| is_envelope) {
+            allow_null(data, is_3_0);
+        }
+    });
+}
+
+fn json_body(document: &Value, response: &Value, merger: &mut Merger<'_>) -> Option<Merged> {
+    let content = &resolve(document, response).ok()?["content"];
+    let (_, media) = members(content).find(|(media_type, _)| is_json(media_type))?;
+    Some(merger.of(&media["schema"]))
+}
+
+/// Returns the keys of an object that has a code, a message, data and nothing else.
+fn keys_of(body: &Merged) -> Option<EnvelopeKeys> {
+    let properties = body["properties"].as_object().filter(|all| all.len() == 3)?;
+    let find = |usual: &[&str]| {
+        let is_usual = |key: &&String| usual.contains(&&*key.to_lowercase().replace('_', ""));
+        properties.keys().find(is_usual).cloned()
+    };
+    Some(EnvelopeKeys { code: find(CODES)?, message: find(MESSAGES)?, data: find(DATA)? })
+}
+
+impl<'a> Reader<'a> {
+    /// Sets the result of a method, if it has the API's envelope. Otherwise exempts the method, and
+    /// returns `false`.
+    pub(super) fn unwrap_result(&mut self, operation: &Operation<'a>, method: &mut Method) -> bool {
+        if self.api.envelope.is_none() {
+            return false;
+        }
+        let Some((status, data)) = self.enveloped_data(operation) else {
+            method.attributes.push("envelope(false)".to_owned());
+            self.note(&operation.site, EXEMPT);
+            return false;
+        };
+        self.api.notes.add("all operations", GUESSED);
+        if members(&operation.node["responses"]).count() > 1 {
+            self.note(&operation.site, ERRORS);
+        }
+        if status != "200" {
+            method.attributes.push(format!("status({status})"));
+        }
+        let site = super::Site { in_request: false, ..operation.site.part("Response") };
+        let ty = self.schema_type(&data, &site);
+        // The data is `null` beside an error.
+        let ty = Type { nullable: false, ..ty };
+        method.output = Some(self.without_rules(ty, &site));
+        true
+    }
+
+    /// Returns the only success status of an operation, and the schema of its envelope's data.
+    fn enveloped_data(&mut self, operation: &Operation<'a>) -> Option<(&'a str, Value)> {
+        let all = members(&operation.node["responses"]);
+        let successes: Vec<_> = all.filter(|(status, _)| status.starts_with(['2', '3'])).collect();
+        let [(status, response)] = successes[..] else { return None };
+        let body = json_body(self.document, response, &mut self.merger)?;
+        let keys = &self.api.envelope.as_ref()?.keys;
+        let has_headers = members(&response["headers"]).next().is_some();
+        let fits =
+            keys_of(&body).as_ref() == Some(keys) && !has_headers && !status.ends_with(['x', 'X']);
+        fits.then(|| (&**status, body["properties"][&keys.data].clone()))
+    }
+}

@@ -1,0 +1,209 @@
+//! The import of Spring's and Gin's documents, in one step or several. `tests/tools/import`
+//! compiles and runs such a result.
+
+use serde_json::json;
+
+use crate::import::{assert_code, with_document};
+use crate::support::assert_has;
+
+const SPRING: &str = include_str!("../data/spring.yaml");
+
+#[test]
+fn the_habits_of_spring_are_corrected_and_named() {
+    let mut folder = with_document(SPRING);
+    folder.expect(0, "doudou new shop --from api.yaml", &["\n0 breaking changes"]);
+    folder.enter("shop");
+    assert_code(
+        &folder,
+        "src/svc.rs",
+        &[
+            r#"keys(code = "resultCode", message = "message", data = "data"),
+               success(code = 200, message = "success"), error_status = 200"#,
+            "id: i64) -> Result<Goods>;",
+            "-> Result<Vec<Order>>;",
+            "#[form] ids: Vec<i64>",
+            r#"#[post("/api/paid")] #[envelope(false)]"#,
+        ],
+    );
+    assert!(!folder.read("src/svc.rs").contains("global"));
+    assert_code(
+        &folder,
+        "src/types.rs",
+        &[
+            "{ pub created: Option<chrono::DateTime<chrono::FixedOffset>>,
+               pub extra: Option<serde_json::Value>,
+               pub id: Option<i64>,",
+            r#"#[serde(default, with = "doudou_rt::jackson::decimal")]
+               pub price: Option<rust_decimal::Decimal>, pub status: Option<i8>, pub weight: Option<f64>"#,
+        ],
+    );
+    let report = folder.read("IMPORT.md");
+    for (note, origin) in [
+        ("Java's `Byte`", "Goods > status"),
+        ("Java's `Object`", "Goods > extra"),
+        ("Java's `BigDecimal`", "Goods > price"),
+        ("format of times", "Order > paid"),
+        ("long-as-string", "all 64-bit integers"),
+        ("written as `null`", "all responses"),
+        ("springfox adds", "all operations"),
+        ("`#[form]` parameters", "POST /api/orders"),
+        ("check `#[envelope]`", "all operations"),
+        ("`#[envelope(false)]`", "POST /api/paid"),
+    ] {
+        let is_named = report.split("\n- ").any(|it| it.contains(note) && it.contains(origin));
+        assert!(is_named, "no `{note}` for `{origin}` in:\n{report}");
+    }
+}
+
+#[test]
+fn one_option_writes_jacksons_formats_for_the_whole_api() {
+    let folder = with_document(SPRING);
+    for (index, time) in ["datetime", "iso-utc", "timestamp"].into_iter().enumerate() {
+        let command =
+            format!("doudou new s{index} --from api.yaml --jackson {time},long-as-string");
+        folder.expect(0, &command, &["\n0 breaking changes"]);
+        let time = format!(
+            r#"with = "doudou_rt::jackson::{}")] pub paid: Option<chrono::NaiveDateTime>"#,
+            time.replace('-', "_")
+        );
+        let parts = [
+            &time,
+            r#"long_as_string")] pub coupons: Option<Vec<i64>>"#,
+            r#"long_as_string")] pub i64);"#,
+        ];
+        assert_code(&folder, &format!("s{index}/src/types.rs"), &parts);
+        assert_code(
+            &folder,
+            &format!("s{index}/src/svc.rs"),
+            &["since: Option<chrono::NaiveDateTime>"],
+        );
+    }
+    let command = "doudou new plain --from api.yaml --jackson iso-local,non-null";
+    folder.expect(0, command, &["\n0 breaking changes"]);
+    let field = r#"is_none")] #[schema(nullable = false)] pub paid: Option<chrono::NaiveDateTime>"#;
+    assert_code(&folder, "plain/src/types.rs", &[field]);
+    assert_code(&folder, "plain/src/svc.rs", &[r#"no_data = "absent""#]);
+    let command = "doudou new both --from api.yaml --jackson datetime,timestamp";
+    folder.expect(2, command, &["both formats of times"]);
+}
+
+#[test]
+fn a_client_keeps_its_types_unless_it_asks() {
+    let folder = with_document(SPRING);
+    folder.expect(0, "doudou client api.yaml", &["`--infer` would"]);
+    let kept = [
+        "pub struct ResultGoods",
+        "pub status: Option<doudou_rt::Base64>",
+        "pub price: Option<f64>",
+    ];
+    assert_code(&folder, "shop-client/src/types.rs", &kept);
+
+    folder.run(0, "doudou client api.yaml --infer --jackson datetime");
+    assert!(!folder.read("shop-client/src/types.rs").contains("ResultGoods"));
+    assert_code(
+        &folder,
+        "shop-client/src/types.rs",
+        &["pub status: Option<i8>", "jackson::datetime"],
+    );
+    assert_code(&folder, "shop-client/src/lib.rs", &[r#"Envelope::new("resultCode", "data""#]);
+}
+
+/// Returns a document of swag with an operation for each path. Each comes with its tag.
+fn swag(paths: &[(String, &str)], response: &serde_json::Value) -> String {
+    let envelope = json!({ "$ref": "#/definitions/response.Response" });
+    let user = json!({ "properties": { "data": { "$ref": "#/definitions/model.User" } } });
+    let operation = |tag: &str| {
+        let responses =
+            json!({ "200": { "description": "", "schema": { "allOf": [envelope, user] } } });
+        json!({ "get": { "tags": [tag], "responses": responses } })
+    };
+    let paths: serde_json::Map<_, _> =
+        paths.iter().map(|(path, tag)| (path.clone(), operation(tag))).collect();
+    let definitions = json!({
+        "response.Response": { "type": "object", "properties": response },
+        "model.User": { "type": "object", "properties": { "name": { "type": "string" } } },
+    });
+    json!({ "swagger": "2.0", "info": { "contact": {} }, "paths": paths, "definitions": definitions }).to_string()
+}
+
+#[test]
+fn swags_envelope_is_declared_only_if_it_has_nothing_else() {
+    let paths = [("/user".to_owned(), "User")];
+    let mut members = json!({
+        "code": { "type": "integer" },
+        "msg": { "type": "string", "example": "成功" },
+        "data": {},
+    });
+    let folder = with_document(&swag(&paths, &members));
+    folder.expect(0, "doudou new a --from api.yaml", &["\n0 breaking changes"]);
+    assert_code(
+        &folder,
+        "a/src/svc.rs",
+        &[r#"success(code = 0, message = "成功")"#, "Result<User>"],
+    );
+
+    members["time"] = json!({ "type": "integer" });
+    folder.write("api.yaml", &swag(&paths, &members));
+    folder.expect(0, "doudou new b --from api.yaml", &["\n0 breaking changes"]);
+    assert!(!folder.read("b/src/svc.rs").contains("envelope"));
+}
+
+#[test]
+fn chinese_tags_give_modules_that_are_named_after_their_paths() {
+    let groups = [("user", "用户"), ("order", "订单"), ("type", "分类")];
+    let paths = (0..30).map(|n| (format!("/api/v1/{}/a{n}", groups[n % 3].0), groups[n % 3].1));
+    let folder = with_document(&swag(&paths.collect::<Vec<_>>(), &json!({})));
+    folder.run(0, "doudou new shop --from api.yaml");
+    assert_has(&folder.read("shop/src/shop.rs"), &["mod order;\nmod type_api;\nmod user;\n"]);
+}
+
+#[test]
+fn further_operations_are_added_to_a_project() {
+    let mut folder = with_document(SPRING);
+    folder.run(0, "doudou new shop --from api.yaml --only 商品接口 --jackson datetime");
+    folder.enter("shop");
+    let edited =
+        folder.read("src/shop.rs").replace("todo!(\"goods_using_get\")", "todo!(\"mine\")");
+    folder.write("src/shop.rs", &edited);
+
+    let printed = ["Imported 2 operations", "\n0 breaking changes", "need credentials"];
+    folder.expect(0, "doudou import ../api.yaml --only 订单接口", &printed);
+    assert_code(
+        &folder,
+        "src/shop.rs",
+        &["mine", "orders::place_using_post(self, context, ids).await"],
+    );
+    assert_code(&folder, "src/svc.rs", &["#[security(none)] pub trait Shop"]);
+    let types = folder.read("src/types/orders.rs");
+    assert_has(&types, &["pub struct Order ", "Option<Goods>", "jackson::datetime"]);
+    assert!(!types.contains("struct Goods"), "{types}");
+
+    folder.expect(
+        0,
+        "doudou import ../api.yaml",
+        &["has 3 operations already", "Imported 1 operation"],
+    );
+    assert_code(&folder, "src/svc.rs", &[r#"#[post("/api/paid")] #[envelope(false)]"#]);
+    let before = folder.read("src/svc.rs");
+    folder.expect(0, "doudou import ../api.yaml", &["has 4 operations already"]);
+    assert_eq!(folder.read("src/svc.rs"), before);
+    folder.run(0, "cargo fmt --check && doudou generate --check && doudou diff src/original.json");
+}
+
+#[test]
+fn a_failed_addition_changes_no_file() {
+    let mut folder = with_document(SPRING);
+    folder.run(0, "doudou new shop --from api.yaml --only 商品接口");
+    folder.enter("shop");
+    // The new methods would use this type, which has no schema.
+    folder.write(
+        "src/types.rs",
+        &(folder.read("src/types.rs") + "pub struct Order(std::fs::File);\n"),
+    );
+    let before = folder.run(0, "cat Cargo.toml IMPORT.md $(find src -type f | sort)");
+    folder.expect(2, "doudou import ../api.yaml --only 订单接口", &["no file was changed"]);
+    assert_eq!(folder.run(0, "cat Cargo.toml IMPORT.md $(find src -type f | sort)"), before);
+
+    folder.run(0, "rm src/original.json");
+    folder.expect(2, "doudou import ../api.yaml", &["layout of an imported service"]);
+}

@@ -107,7 +107,8 @@ fn both_readmes_have_the_same_code_and_links() {
 fn the_chinese_pages_have_the_code_of_the_english_ones() {
     let tutorial =
         ["first-service", "reviews", "login", "deploy"].map(|name| format!("tutorial/{name}"));
-    for name in tutorial.into_iter().chain(["guides/registries".to_owned()]) {
+    let guides = ["crud", "registries", "replacing-a-service"].map(|name| format!("guides/{name}"));
+    for name in tutorial.into_iter().chain(guides) {
         let pages = ["", "_zh"].map(|suffix| read(format!("docs/{name}{suffix}.md")));
         let [english, chinese] = pages.each_ref().map(|page| page.split("```").skip(1).step_by(2));
         assert_eq!(Vec::from_iter(english), Vec::from_iter(chinese), "{name}");

@@ -5,6 +5,7 @@ pub mod conduit_svc;
 pub mod http_tables;
 mod imported;
 pub mod notes_svc;
+mod old_tokens;
 
 use doudou_rt::{Context, Result, Server, Service};
 

@@ -60,7 +60,7 @@ async function* subscribe<T>(
 function toStreamError(response: Response, data: string): Error {
   const json = tryJson(data);
   const problem = isProblem(json) ? json : { status: 500, title: "Stream Error", detail: data };
-  return new ApiErrorOf(response, problem, undefined, envelope ? undefined : problem, {});
+  return new ApiErrorOf(response, problem, undefined, errorFormat ? undefined : problem, {});
 }
 
 async function openEvents(response: Response): Promise<Response> {

@@ -126,5 +126,5 @@ function refusal(response: Response, reason: string): Error {
   const location = response.headers.get("location")?.replace(/[?#].*|(\/\/)[^/?#]*@/g, "$1");
   const detail = `the redirect ${location ? `to \`${location}\` ` : ""}${reason}`;
   const problem = { title: response.statusText || "Redirect", status: response.status, detail };
-  return new ApiErrorOf(response, problem, undefined, envelope ? undefined : problem, {});
+  return new ApiErrorOf(response, problem, undefined, errorFormat ? undefined : problem, {});
 }

@@ -106,7 +106,7 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "envelope",
         &[Target::Trait, Target::Method],
         envelope::FORM,
-        "Puts every result and error into a JSON object with a code. `#[envelope(false)]` excepts \
+        "Puts every result and error into a JSON object with a code. `#[envelope(false)]` exempts \
          a method.",
     ),
     spec(
@@ -131,8 +131,8 @@ pub const ATTRIBUTES: &[AttributeSpec] = &[
         "lenient",
         &[Target::Trait],
         "#[lenient]",
-        "Accepts JSON as Jackson and Go do: `\"1\"` for a number, `null` for an omitted field, \
-         and keys in another letter case.",
+        "Accepts JSON, queries and forms as Spring and Go do: `\"1\"` for a number, `null` for an \
+         omitted field, and keys in another letter case.",
     ),
     spec(
         "summary",

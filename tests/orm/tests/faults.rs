@@ -175,6 +175,19 @@ async fn the_global_settings_of_a_server_change_nothing() {
 }
 
 #[tokio::test]
+async fn the_charset_of_init_connect_changes_nothing_on_mysql() {
+    needs!(MySql);
+    let option = "--init-connect=SET character_set_results = utf16";
+    let server = mysql_server::private_mysql("-utf16", &[option]);
+    let database = Box::leak(Box::new(server)).database("charset").await;
+    // An administrator's session skips `init_connect`.
+    let account = database.account(&format!("GRANT ALL ON {}.* TO {{}}", database.name)).await;
+    let db = start(&account.url, &[]).await.unwrap();
+    db.insert(named("豆")).await.unwrap();
+    assert_eq!(names(&db).await, ["豆"]);
+}
+
+#[tokio::test]
 async fn a_server_may_refuse_the_limit_of_group_concat() {
     needs!(MariaDb);
     let options = ["--maximum-group-concat-max-len=2097152", "--sql-mode=STRICT_ALL_TABLES"];

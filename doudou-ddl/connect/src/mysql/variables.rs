@@ -36,9 +36,12 @@ impl SessionVariables {
     pub async fn read(connection: &mut MySqlConnection) -> sqlx::Result<Self> {
         let values = match show(connection).await {
             Ok(values) if is_whole(&values) => values,
-            // The server's limits for queries apply to `SHOW` too.
+            // The server's limits for queries apply to `SHOW` too, and `init_connect` may have
+            // chosen a charset in which the result is unreadable.
             Ok(_) | Err(sqlx::Error::Database(_)) => {
-                let lift = format!("SET sql_select_limit = {NO_SELECT_LIMIT}, sql_big_selects = 1");
+                let lift = format!(
+                    "SET NAMES utf8mb4, sql_select_limit = {NO_SELECT_LIMIT}, sql_big_selects = 1"
+                );
                 connection.execute(AssertSqlSafe(lift)).await?;
                 show(connection).await?
             }
@@ -78,7 +81,7 @@ impl SessionVariables {
     }
 }
 
-/// Changes no setting but the limits for queries, and reads no catalogue, which a proxy may lack.
+/// Changes only the charset and the limits for queries, and reads no catalogue, which a proxy may lack.
 impl SetUp for SessionVariables {
     async fn set_up(
         batcher: &mut Batcher,

@@ -123,7 +123,7 @@ impl<'a> Session<'a> {
     pub(crate) async fn connect(&self, waits: Waits) -> Result<Connection, Failure> {
         let Database { target, direct, .. } = self.chosen()?;
         let Some(direct) = direct else { return Ok(Connection::open(target, waits).await?) };
-        self.detail(&format!("connecting directly to {direct}, from DB_DIRECT_URL"));
+        self.note(&format!("connecting directly to {direct}, from DB_DIRECT_URL"));
         Ok(Connection::open_direct(target, direct, waits).await?)
     }
 

@@ -412,6 +412,7 @@ impl Db {
 
 /// Opens a connection to `DB_DIRECT_URL`.
 async fn connect_directly(target: &Target, direct: &Target) -> Result<Connection> {
+    tracing::debug!(database = %direct.place(), "migrations connect to DB_DIRECT_URL");
     let opened = Connection::open_direct(target, direct, Waits::default()).await;
     let mut connection = opened.map_err(|error| Error::Connection(error.to_string()))?;
     connection.take_warnings().into_iter().for_each(warn_once);

@@ -47,6 +47,8 @@ fn strict_text(shape: &Shape, text: &str) -> Option<String> {
     let json = match shape {
         Shape::Bool if matches!(text, "0" | "1") => text.to_owned(),
         Shape::Text | Shape::Any => return None,
+        // A detour through `f64` could round an `f32` twice.
+        Shape::Float | Shape::Double if text.parse::<f64>().is_ok() => return None,
         _ => quoted(text),
     };
     let tokens = Tokens::scan(json.as_bytes())?;

@@ -90,7 +90,7 @@ async fn a_value_that_a_strict_service_accepts_stays_the_same() {
         ("local", &["2026-03-01T10:20:30", "2026-03-01 10:20", "2016-12-31T23:59:60.25"]),
         ("day", &["2026-03-01", "2026-3-1", "+12026-03-01"]),
         ("ids", &["10", "-0", "+007"]),
-        ("ratio", &["0.1", ".5", "+1e-3"]),
+        ("ratio", &["0.1", ".5", "+1e-3", "+1.0000000596046447753"]),
         ("tags", &["1,2", " 1"]),
     ];
     let strict = testing::client(strict_texts::api::TextsServer::new(Defaults));

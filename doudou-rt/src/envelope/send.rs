@@ -91,6 +91,9 @@ impl Envelope {
             let code = self.default_for(problem.status, |default| default.code);
             let code = code.map_or_else(|| self.status_as_code(problem.status), Value::from);
             let message = self.default_for(problem.status, |default| default.message);
+            if message.is_some() {
+                tracing::debug!(cause = own_message, "the envelope replaces an error's message");
+            }
             self.body(&code, Some(message.unwrap_or(own_message)), None)
         };
         let mut response = Response::new(body.into());

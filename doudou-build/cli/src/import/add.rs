@@ -1,24 +1,26 @@
 //! `doudou import`: adds operations of a document to a project that `doudou new --from` has made.
 //!
-//! Code is only inserted, never replaced. The new handlers and types get a module of their own, and
+//! Code is only inserted, never replaced. The new handlers and types get modules of their own, and
 //! the generator checks the result. After any failure, all files are restored.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use doudou_link::tooling::attributes::ends_with;
 use quote::ToTokens;
 use serde_json::Value;
 use syn::spanned::Spanned;
-use syn::{Item, ItemImpl, ItemTrait};
+use syn::{Attribute, Ident, Item, ItemImpl, ItemTrait};
 
 use super::document::members;
-use super::model::{Api, Target};
+use super::model::{Api, Method, Notes, Target};
+use super::modules::Modules;
 use super::project::{breaking_changes, openapi_version};
-use super::report::{REPORT, report};
+use super::report::{REPORT, TITLE, report};
 use super::schemas::{references, with_parts};
 use super::verify::Verified;
 use super::write::{Additions, Writer};
-use super::{Options, Taken, jackson, modules, selection};
+use super::{Options, Taken, jackson, selection};
 use crate::arguments::import::Import;
 use crate::files::TextFile;
 use crate::generate::methods::implementations;
@@ -29,6 +31,16 @@ use crate::project::{Declared, Journal, Package, Workspace, enter_build_environm
 use crate::template::template;
 
 const ORIGINAL: &str = "src/original.json";
+
+/// The module of new operations without a usable tag.
+const UNTAGGED: &str = "more";
+
+const INHERITS_SECURITY: &str = "has the trait's `#[security]`, although the document names no \
+    credentials; if it is public, add `#[security(none)]`";
+const EXPOSED: &str = "the trait has `#[expose]`, so the next `doudou routes` sends callers to the \
+    new `todo!` handlers";
+const CHANGED_SCHEMA: &str = "your type is kept, although the document no longer describes it as \
+    src/original.json does";
 
 pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
     let workspace = Workspace::load()?;
@@ -62,7 +74,8 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
     add_dependencies(&code, &mut journal)?;
     let path = package.folder().join(ORIGINAL);
     let old = TextFile::read(&path)?.text;
-    let original = merged(serde_json::from_str(&old).context(ORIGINAL)?, &loaded.document);
+    let stored = serde_json::from_str(&old).context(ORIGINAL)?;
+    let original = merged(stored, &loaded.document, &mut api.notes);
     journal.write(&path, &original)?;
 
     let extended = Declared::read(package.folder(), Some(name))
@@ -70,12 +83,18 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
     let known = breaking_changes(&old, &declared.document);
     let mut differences = breaking_changes(&original, &Declared::only(&extended)?.document);
     differences.retain(|difference| !known.contains(difference));
-    let report = report(&api, Some(&differences));
+    let report = report(&api, Some(&differences)).replacen(TITLE, "Added operations", 1);
     journal.edit(&package.folder().join(REPORT), |file| {
         file.insert(file.text.len(), &format!("\n{report}"));
         Ok(())
     })?;
     journal.commit();
+    if declared.baseline.is_some() && !differences.is_empty() {
+        output::warning(format!(
+            "the build fails on these changes: remove them, or accept them with `doudou generate \
+             --doc {ORIGINAL}`"
+        ));
+    }
     if declared.proto.is_some() {
         output::note("run `doudou generate` to add the methods to the .proto file");
     }
@@ -88,14 +107,17 @@ fn has_operations(document: &Value) -> bool {
 }
 
 /// Returns the text of `original`, with the operations and components of `more` that it lacks.
-fn merged(mut original: Value, more: &Value) -> String {
-    // The import has corrected only the schemas that it needed.
-    let mut roots = Vec::new();
-    references(&original["paths"], &mut roots);
-    let used = with_parts(&original, &roots);
+fn merged(mut original: Value, more: &Value, notes: &mut Notes) -> String {
+    let used = used_schemas(&original);
+    for name in used.intersection(&used_schemas(more)) {
+        if original["components"]["schemas"][name] != more["components"]["schemas"][name] {
+            notes.add(name, CHANGED_SCHEMA);
+        }
+    }
     for section in ["paths", "components"] {
         for (group, entries) in members(&more[section]) {
             for (name, entry) in members(entries) {
+                // An import may have corrected only the schemas that it needed.
                 let is_unused = group == "schemas" && !used.contains(name);
                 if is_unused || original[section][group].get(name).is_none() {
                     original[section][group][name] = entry.clone();
@@ -104,6 +126,12 @@ fn merged(mut original: Value, more: &Value) -> String {
         }
     }
     format!("{original:#}\n")
+}
+
+fn used_schemas(document: &Value) -> BTreeSet<String> {
+    let mut roots = Vec::new();
+    references(&document["paths"], &mut roots);
+    with_parts(document, &roots)
 }
 
 fn add_dependencies(code: &Verified, journal: &mut Journal<'_>) -> Result<()> {
@@ -164,12 +192,22 @@ impl Site {
         Ok(Self { crates, home, declaration, scope, block, sources, taken, is_secured })
     }
 
-    /// Whether the trait has an attribute.
-    fn has(&self, attribute: &str) -> bool {
-        self.declaration.attrs.iter().any(|own| ends_with(own.path(), &[attribute]))
+    /// Returns an attribute of the trait.
+    fn attribute(&self, name: &str) -> Option<&Attribute> {
+        self.declaration.attrs.iter().find(|own| ends_with(own.path(), &[name]))
     }
 
-    /// Leaves the format of errors and the envelope to the trait.
+    fn has(&self, attribute: &str) -> bool {
+        self.attribute(attribute).is_some()
+    }
+
+    /// Whether a method without a `#[security]` of its own needs credentials.
+    fn is_secured_by_default(&self) -> bool {
+        let Some(security) = self.attribute("security") else { return false };
+        !security.parse_args::<Ident>().is_ok_and(|scheme| scheme == "none")
+    }
+
+    /// Leaves the format of errors and the envelope to the trait, and notes what else it passes on.
     fn adapt(&self, api: &mut Api) {
         api.error_format = None;
         for variant in api.types.iter_mut().flat_map(|ty| &mut ty.variants) {
@@ -180,14 +218,25 @@ impl Site {
                 method.attributes.push("envelope(false)".to_owned());
             }
         }
+        if self.is_secured_by_default() {
+            for method in api.methods.iter().filter(|method| method.security.is_empty()) {
+                api.notes.add(&method.origin, INHERITS_SECURITY);
+            }
+        }
+        if self.has("expose") {
+            api.notes.add("all operations", EXPOSED);
+        }
     }
 
     fn insert(&self, api: &Api, journal: &mut Journal<'_>) -> Result<()> {
-        let module = self.free_module(api);
+        let modules = self.new_modules(api);
+        let module = modules.find(0).unwrap_or(UNTAGGED);
         let needs_security = api.methods.iter().any(|method| !method.security.is_empty());
-        let states_security = needs_security || self.is_secured || self.has("security");
+        // Documents often lack the authentication, so a silent one opens no method.
+        let states_none = !self.has("security") && self.is_secured;
+        let states_security = |method: &Method| !method.security.is_empty() || states_none;
         let Additions { declarations, calls, imports, handlers, types } =
-            Writer::new(api).additions(&module, states_security);
+            Writer::new(api).additions(&modules, module, states_security);
 
         let mut in_trait = vec![
             (self.start_of(self.home), self.missing_imports(self.home, &imports)),
@@ -201,18 +250,22 @@ impl Site {
                 in_trait.push((start, "#[security(none)]\n".to_owned()));
             }
         }
-        let header = format!("mod {module};\n\n{}", self.missing_imports(self.scope, &imports));
+        let mut header = String::new();
+        for (name, text) in &handlers {
+            header.extend(["mod ", name, ";\n"]);
+            journal.write(&self.handlers_file(name), text)?;
+        }
+        header.extend(["\n", &self.missing_imports(self.scope, &imports)]);
         let in_implementation = vec![
             (self.start_of(self.scope), header),
             (self.block.brace_token.span.close().byte_range().start, calls),
         ];
-        journal.write(&self.handlers_file(&module), &handlers)?;
         journal.insert(vec![
             (self.crates.file(self.home), in_trait),
             (self.crates.file(self.scope), in_implementation),
         ])?;
         let Some(types) = types else { return Ok(()) };
-        journal.write(&self.types_file(&module), &types)?;
+        journal.write(&self.types_file(module), &types)?;
         declare(
             journal,
             &self.sources.join("types.rs"),
@@ -220,17 +273,28 @@ impl Site {
         )
     }
 
-    /// Returns a name for the new module that no file has.
-    fn free_module(&self, api: &Api) -> String {
-        let first = modules::name_for(api, 0).unwrap_or_else(|| "more".to_owned());
-        let mut name = first.clone();
-        for number in 2.. {
-            if !self.handlers_file(&name).exists() && !self.types_file(&name).exists() {
-                break;
+    /// Divides the new methods by their tags into modules that don't exist yet.
+    fn new_modules(&self, api: &Api) -> Modules {
+        let mut by_tag = Modules::by_tag(api);
+        for index in 0..api.methods.len() {
+            if by_tag.find(index).is_none() {
+                by_tag.0.entry(UNTAGGED.to_owned()).or_default().push(index);
             }
-            name = format!("{first}{number}");
         }
-        name
+        let mut modules = BTreeMap::new();
+        for (wanted, methods) in by_tag.0 {
+            let mut name = wanted.clone();
+            for number in 2.. {
+                let has_file =
+                    self.handlers_file(&name).exists() || self.types_file(&name).exists();
+                if !has_file && !modules.contains_key(&name) {
+                    break;
+                }
+                name = format!("{wanted}{number}");
+            }
+            modules.insert(name, methods);
+        }
+        Modules(modules)
     }
 
     fn handlers_file(&self, module: &str) -> PathBuf {

@@ -45,8 +45,8 @@ impl Author {
             || info["contact"] == json!({}) && names.is_empty();
         match text(&document["openapi"]) {
             "3.0.2" if date.is_some_and(|it| it.parse::<u32>().is_ok()) => Self::GoDoudou,
-            _ if spring::has_written(document) => Self::Spring,
             version if version.starts_with("3.0") && has_swags_info => Self::Swag,
+            _ if spring::has_written(document) => Self::Spring,
             _ => Self::Other,
         }
     }

@@ -81,6 +81,8 @@ fn set_time(schema: &mut Value, time: Jackson, role: Role) {
 fn set_format(schema: &mut Value, module: &str) {
     remove(schema, "format");
     remove(schema, "example");
+    // The Rust type has all values.
+    remove(schema, "enum");
     let keywords = jackson_schema(module).unwrap_or_default();
     for (keyword, value) in members(&keywords).filter(|(keyword, _)| *keyword != "example") {
         schema[keyword] = value.clone();

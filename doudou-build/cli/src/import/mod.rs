@@ -125,6 +125,9 @@ const REGEX: &str = r#"regex = "1""#;
 const NOT_INFERRED: &str = "`--infer` would correct the types of a Spring service, and take results \
     out of their envelope";
 
+const LARGER_ENVELOPE: &str = "results keep their envelope as a struct, because `#[envelope]` has only \
+    a code without an `enum`, a message and data";
+
 /// The choices of the command line.
 struct Options<'a> {
     target: Target,
@@ -151,28 +154,58 @@ fn load(path: &Path, options: &Options<'_>) -> Result<Loaded> {
     let author = Author::of(&document);
     let mut envelope = read::recognise(&document, author);
     let mut is_spring = author == Author::Spring;
-    if !options.infers && (is_spring || envelope.is_some()) {
-        crate::output::note(NOT_INFERRED);
+    if !options.infers {
+        if is_spring || envelope.is_some() {
+            crate::output::note(NOT_INFERRED);
+        }
         envelope = None;
         is_spring = false;
-    }
-    selection::select(&mut document, options.only)?;
-    habits::correct(&mut document, author, options.target, &mut notes);
-    if is_spring {
-        spring::correct(&mut document, options.target, &mut notes);
-    }
-    jackson::apply(&mut document, options.jackson, envelope.as_ref(), is_spring, &mut notes)?;
-    // A client reads `null` anyway.
-    let is_service = options.target == Target::Service;
-    let omits_null = options.jackson.contains(&Jackson::NonNull);
-    if is_spring && is_service && !omits_null {
-        spring::write_nulls(&mut document, &mut notes);
+    } else if envelope.is_none() && read::has_larger_envelope(&document, author) {
+        notes.add("all operations", LARGER_ENVELOPE);
     }
     if let Some(envelope) = &mut envelope {
-        envelope.omits_data = omits_null;
-        read::allow_null_data(&mut document, &envelope.keys);
+        envelope.omits_data = options.jackson.contains(&Jackson::NonNull);
+    }
+    let corrector = Corrector { author, is_spring, envelope: envelope.as_ref(), options };
+    // Jackson writes a schema differently if any response has it, even one of a later import.
+    let mut whole = None;
+    if !options.only.is_empty() && (is_spring || !options.jackson.is_empty()) {
+        corrector.correct(whole.insert(document.clone()), &mut Notes::default())?;
+    }
+    selection::select(&mut document, options.only)?;
+    corrector.correct(&mut document, &mut notes)?;
+    if let Some(components) = whole.as_mut().and_then(|whole| whole.get_mut("components")) {
+        document["components"] = components.take();
     }
     Ok(Loaded { document, corrections: notes, envelope })
+}
+
+/// The corrections that a document gets.
+struct Corrector<'a> {
+    author: Author,
+    /// Whether to correct Spring's habits.
+    is_spring: bool,
+    envelope: Option<&'a Envelope>,
+    options: &'a Options<'a>,
+}
+
+impl Corrector<'_> {
+    fn correct(&self, document: &mut Value, notes: &mut Notes) -> Result<()> {
+        let Options { target, jackson, .. } = *self.options;
+        habits::correct(document, self.author, target, notes);
+        if self.is_spring {
+            spring::correct(document, target, notes);
+        }
+        jackson::apply(document, jackson, self.envelope, self.is_spring, notes)?;
+        // A client reads `null` anyway.
+        if self.is_spring && target == Target::Service && !jackson.contains(&Jackson::NonNull) {
+            spring::write_nulls(document, notes);
+        }
+        if let Some(envelope) = self.envelope {
+            read::allow_null_data(document, &envelope.keys);
+        }
+        Ok(())
+    }
 }
 
 /// Translates a document to a trait called `name`. The product is the generated document for a

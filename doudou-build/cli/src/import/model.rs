@@ -15,6 +15,7 @@ pub(super) const JACKSON: &str = "x-jackson";
 /// The member of a document which says that responses have `null` for their absent fields.
 pub(super) const WRITES_NULL: &str = "x-writes-null";
 
+pub(super) const JSON: &str = "application/json";
 pub(super) const FORM: &str = "application/x-www-form-urlencoded";
 pub(super) const MULTIPART: &str = "multipart/form-data";
 pub(super) const BYTES: &str = "bytes::Bytes";

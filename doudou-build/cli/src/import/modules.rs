@@ -21,7 +21,17 @@ const RESERVED: &[&str] = &[
 pub(super) struct Modules(pub(super) BTreeMap<String, Vec<usize>>);
 
 impl Modules {
+    /// Divides an API, unless it is small.
     pub(super) fn of(api: &Api) -> Self {
+        let Self(mut modules) = Self::by_tag(api);
+        if api.methods.len() < DIVIDE_FROM || modules.len() < 2 {
+            modules.clear();
+        }
+        Self(modules)
+    }
+
+    /// Divides an API of any size.
+    pub(super) fn by_tag(api: &Api) -> Self {
         let mut modules: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         let mut by_tag: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (index, method) in api.methods.iter().enumerate().filter(|it| !it.1.tag.is_empty()) {
@@ -33,9 +43,6 @@ impl Modules {
             }
         }
         modules.values_mut().for_each(|methods| methods.sort_unstable());
-        if api.methods.len() < DIVIDE_FROM || modules.len() < 2 {
-            modules.clear();
-        }
         Self(modules)
     }
 
@@ -68,7 +75,7 @@ impl Modules {
 
 /// Returns the name of the module for a method's tag. rustc finds the file of a module only by an
 /// ASCII name, so a tag such as a Chinese one gives way to a segment of the method's path.
-pub(super) fn name_for(api: &Api, index: usize) -> Option<String> {
+fn name_for(api: &Api, index: usize) -> Option<String> {
     let method = &api.methods[index];
     let is_usable = |name: &String| name.is_ascii() && name.len() <= 100;
     let of_tag = Some(snake(&method.tag)).filter(|name| !method.tag.is_empty() && is_usable(name));
@@ -79,15 +86,18 @@ pub(super) fn name_for(api: &Api, index: usize) -> Option<String> {
     Some(name)
 }
 
-/// Returns the first segment of a method's path that the paths of other tags lack, or else its last.
+/// Returns the first segment of a method's path that the paths of other tags lack, or else its first.
 fn own_segment<'a>(api: &Api, method: &'a Method) -> Option<&'a str> {
     let others = api.methods.iter().filter(|other| other.tag != method.tag);
     let foreign: BTreeSet<_> = others.flat_map(segments).collect();
-    let is_own = |segment: &&str| !foreign.is_empty() && !foreign.contains(segment);
-    segments(method).find(is_own).or_else(|| segments(method).last())
+    segments(method).find(|segment| !foreign.contains(segment)).or_else(|| segments(method).next())
 }
 
-/// Lists the literal segments of a method's path.
+/// Lists the literal segments of a method's path, without `api` and versions such as `v1`.
 fn segments(method: &Method) -> impl Iterator<Item = &str> {
-    method.origin.split('/').skip(1).filter(|segment| !segment.is_empty() && !segment.contains('{'))
+    let is_version = |segment: &str| segment.trim_end_matches(char::is_numeric) == "v";
+    let all = method.origin.split('/').skip(1);
+    all.filter(move |segment| {
+        !matches!(*segment, "" | "api") && !segment.contains('{') && !is_version(segment)
+    })
 }

@@ -9,6 +9,9 @@ use crate::output;
 /// The name of the full report.
 pub(crate) const REPORT: &str = "IMPORT.md";
 
+/// Its heading.
+pub(super) const TITLE: &str = "Import report";
+
 /// Maximum number of notes on the terminal.
 const MAX_SHOWN: usize = 12;
 
@@ -78,8 +81,7 @@ pub(super) fn report(api: &Api, differences: Option<&[String]>) -> String {
         output::count(api.notes.count(), "place")
     );
     output::line(&summary);
-    let mut text =
-        format!("# Import report\n\n{summary}.\n\n## Approximated, corrected or left out\n\n");
+    let mut text = format!("# {TITLE}\n\n{summary}.\n\n## Approximated, corrected or left out\n\n");
     let mut notes = Vec::from_iter(notes);
     notes.sort_by_key(|(note, _)| !note.starts_with("operation"));
     for (index, (note, origins)) in notes.iter().enumerate() {

@@ -147,5 +147,7 @@ pub(super) fn allow_null(schema: &mut Value, is_3_0: bool) {
         {
             values.push(Value::Null);
         }
+    } else if schema["allOf"].is_array() && is_3_0 {
+        schema["nullable"] = true.into();
     }
 }

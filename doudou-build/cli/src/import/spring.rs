@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::document::{items, members, members_mut, text};
-use super::model::{ALSO_IN_QUERY, FORM, JACKSON, Notes, Target, WRITES_NULL};
+use super::document::{items, members, members_mut, reference_name, text};
+use super::model::{ALSO_IN_QUERY, FORM, JACKSON, JSON, MULTIPART, Notes, Target, WRITES_NULL};
 use super::schemas::{self, Role, allow_null, is_bare_object, remove};
 
 const BYTE: &str = "an `i8` instead of base64, which is how Java's `Byte` is described; for a \
@@ -18,6 +18,11 @@ const GLOBAL_SCOPE: &str = "left out: the scope `global` of springfox's example,
     doesn't check";
 const REQUEST_PARAM: &str = "`#[form]` parameters, because Spring reads them from a form or from the \
     query string; if callers send another body beside them, such as `{}`, change them to `#[query]`";
+const FILES: &str = "a multipart form, because it has files";
+const JDK_CLASS: &str = "what Spring sends for this class, instead of an object with its getters";
+const TEXT: &str = "plain text, which is how Spring sends a `String`";
+const COMMAS: &str = "Spring also splits this list at commas; if callers send `a,b`, add \
+    `separator = \",\"`";
 const NULLS: &str = "an absent field is written as `null`, as Jackson does by default; if the \
     server leaves it out, import with `--jackson non-null`";
 
@@ -28,6 +33,15 @@ const DEFAULT_RESPONSES: [(&str, &str); 5] = [
     ("401", "Unauthorized"),
     ("403", "Forbidden"),
     ("404", "Not Found"),
+];
+
+/// Classes that the generators describe by their getters: the name, one getter, and the format of the
+/// string that is sent.
+const JDK_CLASSES: [(&str, &str, &str); 4] = [
+    ("InputStreamResource", "inputStream", "binary"),
+    ("LocalTime", "nano", "time-local"),
+    ("Resource", "inputStream", "binary"),
+    ("Timestamp", "nanos", "date-time"),
 ];
 
 /// Whether a document has a default name of springdoc or springfox.
@@ -55,12 +69,97 @@ pub(super) fn correct(document: &mut Value, target: Target, notes: &mut Notes) {
         if remove_global_scope(operation) {
             notes.add("all operations", GLOBAL_SCOPE);
         }
+        if correct_files(operation) {
+            notes.add(&origin, FILES);
+        }
+        if correct_raw_results(operation) {
+            notes.add(&origin, TEXT);
+        }
+        if target == Target::Service {
+            note_lists(operation, &origin, notes);
+        }
         let may_have_form = ["POST ", "PUT ", "PATCH "].iter().any(|verb| origin.starts_with(verb));
         if target == Target::Service && may_have_form && move_query_to_form(operation) {
             notes.add(&origin, REQUEST_PARAM);
         }
     }
+    correct_classes(document, notes);
     correct_types(document, notes);
+}
+
+fn correct_classes(document: &mut Value, notes: &mut Notes) {
+    let all = &document["components"]["schemas"];
+    let mut present = JDK_CLASSES.to_vec();
+    present.retain(|(name, getter, _)| all[name]["properties"].get(getter).is_some());
+    schemas::each(document, |schema, origin, _| {
+        let Some(name) = schema["$ref"].as_str().map(reference_name) else { return };
+        if let Some((.., format)) = present.iter().find(|(own, ..)| *own == name) {
+            remove(schema, "$ref");
+            schema["type"] = json!("string");
+            schema["format"] = json!(format);
+            notes.add(origin, JDK_CLASS);
+        }
+    });
+}
+
+/// Makes a multipart form of files that springdoc shows in JSON or in the query string. Returns
+/// whether there were any.
+fn correct_files(operation: &mut Value) -> bool {
+    let all = items(&operation["parameters"]).iter().cloned();
+    let (files, others): (Vec<_>, Vec<_>) =
+        all.partition(|parameter| parameter["in"] == "query" && is_file(&parameter["schema"]));
+    if !files.is_empty() && operation.get("requestBody").is_none() {
+        operation["parameters"] = others.into();
+        operation["requestBody"] = form_body(MULTIPART, &files);
+        return true;
+    }
+    let Some(Value::Object(content)) = operation.pointer_mut("/requestBody/content") else {
+        return false;
+    };
+    let has_files =
+        |media: &Value| members(&media["schema"]["properties"]).any(|(_, field)| is_file(field));
+    if content.len() > 1 || !content.get(JSON).is_some_and(has_files) {
+        return false;
+    }
+    let media = content.remove(JSON).unwrap_or_default();
+    let is_required = !items(&media["schema"]["required"]).is_empty();
+    content.insert(MULTIPART.to_owned(), media);
+    operation["requestBody"]["required"] = is_required.into();
+    true
+}
+
+fn is_file(schema: &Value) -> bool {
+    schema["format"] == "binary" || schema["items"]["format"] == "binary"
+}
+
+/// Gives a `byte[]` and a `String` the form in which Spring sends them. Returns whether a result is
+/// text.
+fn correct_raw_results(operation: &mut Value) -> bool {
+    let mut has_text = false;
+    for (_, response) in members_mut(operation, "responses") {
+        let Some(Value::Object(content)) = response.get_mut("content") else { continue };
+        let Some(schema) = content.get_mut("*/*").and_then(|media| media.get_mut("schema")) else {
+            continue;
+        };
+        if is_byte(schema) || is_byte(&schema["items"]) {
+            *schema = json!({ "type": "string", "format": "binary" });
+        } else if *schema == json!({ "type": "string" }) {
+            let media = content.remove("*/*").unwrap_or_default();
+            content.insert("text/plain".to_owned(), media);
+            has_text = true;
+        }
+    }
+    has_text
+}
+
+/// Notes the lists in which a comma may be text. `#[lenient]` splits only those of numbers.
+fn note_lists(operation: &Value, origin: &str, notes: &mut Notes) {
+    for parameter in items(&operation["parameters"]) {
+        let has_texts = parameter["schema"]["items"]["type"] == "string";
+        if has_texts && parameter["in"] == "query" && parameter["explode"] != false {
+            notes.add(&format!("{origin} > {}", text(&parameter["name"])), COMMAS);
+        }
+    }
 }
 
 fn correct_types(document: &mut Value, notes: &mut Notes) {
@@ -140,9 +239,17 @@ fn move_query_to_form(operation: &mut Value) -> bool {
     if query.is_empty() || !query.iter().all(is_field) || operation.get("requestBody").is_some() {
         return false;
     }
+    operation["parameters"] = others.into();
+    operation["requestBody"] = form_body(FORM, &query);
+    operation["requestBody"]["content"][FORM][ALSO_IN_QUERY] = true.into();
+    true
+}
+
+/// Returns a request body with a field for each parameter.
+fn form_body(media_type: &str, parameters: &[Value]) -> Value {
     let mut properties = serde_json::Map::new();
     let mut required = Vec::new();
-    for parameter in &query {
+    for parameter in parameters {
         let mut schema = parameter["schema"].clone();
         if let Some(description) = parameter.get("description") {
             schema["description"] = description.clone();
@@ -156,12 +263,7 @@ fn move_query_to_form(operation: &mut Value) -> bool {
     if !required.is_empty() {
         form["required"] = json!(required);
     }
-    operation["parameters"] = others.into();
-    operation["requestBody"] = json!({
-        "required": !required.is_empty(),
-        "content": { FORM: { "schema": form, ALSO_IN_QUERY: true } }
-    });
-    true
+    json!({ "required": !required.is_empty(), "content": { media_type: { "schema": form } } })
 }
 
 /// Lets the optional properties of responses be `null`. This comes after the other corrections,

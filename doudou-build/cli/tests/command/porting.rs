@@ -146,6 +146,69 @@ fn swags_envelope_is_declared_only_if_it_has_nothing_else() {
     folder.write("api.yaml", &swag(&paths, &members));
     folder.expect(0, "doudou new b --from api.yaml", &["\n0 breaking changes"]);
     assert!(!folder.read("b/src/svc.rs").contains("envelope"));
+    assert_has(&folder.read("b/IMPORT.md"), &["keep their envelope as a struct"]);
+}
+
+#[test]
+fn the_code_of_success_is_not_taken_from_an_error_or_a_list() {
+    let paths = [("/user".to_owned(), "user-controller")];
+    let mut members = json!({
+        "code": { "type": "integer", "example": 500 },
+        "msg": { "type": "string", "example": "failed" },
+        "data": {},
+    });
+    let folder = with_document(&swag(&paths, &members));
+    folder.run(0, "doudou new a --from api.yaml");
+    // The tag doesn't make it a document of Spring, whose code is 200.
+    assert_code(&folder, "a/src/svc.rs", &[r#"success(code = 0, message = "success")"#]);
+
+    members["code"] = json!({ "type": "integer", "enum": [1, 2] });
+    folder.write("api.yaml", &swag(&paths, &members));
+    folder.expect(0, "doudou new b --from api.yaml", &["\n0 breaking changes"]);
+    assert!(!folder.read("b/src/svc.rs").contains("envelope"));
+}
+
+#[test]
+fn files_texts_and_classes_of_the_jdk_get_what_spring_sends() {
+    let folder = with_document(include_str!("../data/springdoc.yaml"));
+    folder.expect(0, "doudou new shop --from api.yaml", &["\n0 breaking changes", "at commas"]);
+    let parts = [
+        "file: doudou_rt::Upload",
+        "files: Vec<doudou_rt::Upload>",
+        "async fn remove(&self) -> Result<()>",
+        "async fn export(&self) -> Result<doudou_rt::Download>",
+        "async fn image(&self) -> Result<doudou_rt::Download>",
+    ];
+    assert_code(&folder, "shop/src/svc.rs", &parts);
+    let fields =
+        ["opens: Option<chrono::NaiveTime>", "updated: Option<chrono::DateTime<", "#[body(text)]"];
+    assert_code(&folder, "shop/src/types.rs", &fields);
+}
+
+#[test]
+fn a_schema_is_written_as_the_responses_of_a_later_import_need_it() {
+    let mut folder = with_document(include_str!("../data/springdoc.yaml"));
+    folder.run(0, "doudou new shop --from api.yaml --only save --jackson long-as-string");
+    folder.enter("shop");
+    assert_code(&folder, "src/types.rs", &[r#"long_as_string")] pub id"#]);
+    folder.expect(0, "doudou import ../api.yaml --only list", &["\n0 breaking changes"]);
+    assert!(!folder.read("IMPORT.md").contains("your type is kept"));
+
+    folder.write("../api.yaml", &folder.read("../api.yaml").replace("opens:", "closes:"));
+    folder.expect(0, "doudou import ../api.yaml", &["your type is kept"]);
+    assert_has(&folder.read("src/shop.rs"), &["mod files;", "mod stores2;"]);
+}
+
+#[test]
+fn an_addition_keeps_the_security_of_the_trait() {
+    let mut folder = with_document(SPRING);
+    folder.run(0, "doudou new shop --from api.yaml --only 订单接口");
+    folder.enter("shop");
+    let exposed = folder.read("src/svc.rs").replace("pub trait", "#[expose]\npub trait");
+    folder.write("src/svc.rs", &exposed);
+    let notes = ["has the trait's `#[security]`", "the trait has `#[expose]`"];
+    folder.expect(0, "doudou import ../api.yaml", &notes);
+    assert!(!folder.read("src/svc.rs").contains("security(none)"));
 }
 
 #[test]

@@ -10,11 +10,10 @@ use super::types::type_name;
 use super::{Reader, Site};
 use crate::import::document::{items, members, text};
 use crate::import::model::{
-    ALSO_IN_QUERY, Base, FORM, Field, GROUP_FROM, Kind, MULTIPART, Method, Place, STRING, Type,
-    UPLOAD,
+    ALSO_IN_QUERY, Base, FORM, Field, GROUP_FROM, JSON, Kind, MULTIPART, Method, Place, STRING,
+    Type, UPLOAD,
 };
 
-pub(super) const JSON: &str = "application/json";
 pub(super) const EVENTS: &str = "text/event-stream";
 
 /// The representation of a body. Of several, the first in this list is chosen.

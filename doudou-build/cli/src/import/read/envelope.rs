@@ -23,40 +23,77 @@ const ERRORS: &str = "its errors have no enum, because the document doesn't show
 
 /// Returns the envelope that most JSON results of a document have.
 pub(in crate::import) fn recognise(document: &Value, author: Author) -> Option<Envelope> {
-    if author == Author::Other {
-        return None;
-    }
     let mut merger = Merger::new(document);
-    let mut results = Vec::new();
-    let mut errors = Vec::new();
-    for (_, item) in members(&document["paths"]) {
-        for (status, response) in VERBS.iter().flat_map(|verb| members(&item[verb]["responses"])) {
-            let Some(body) = json_body(document, response, &mut merger) else { continue };
-            let all = if status.starts_with('2') { &mut results } else { &mut errors };
-            all.push(body);
-        }
-    }
-    let (keys, count) = most_frequent(results.iter().filter_map(keys_of))?;
-    if count * 2 <= results.len() {
+    let Bodies { results, errors } = Bodies::of(document, author, &mut merger);
+    let exact = results.iter().filter(|body| members(&body["properties"]).count() == 3);
+    let (keys, _) = most_frequent(exact.filter_map(keys_of))?;
+    let has_keys = |body: &&Merged| has_only(body, &keys);
+    if results.iter().filter(has_keys).count() * 2 <= results.len() {
         return None;
     }
-    let has_keys = |body: &&Merged| keys_of(body).as_ref() == Some(&keys);
     let sample = results.iter().find(has_keys)?;
     let code = merger.of(&sample["properties"][&keys.code]);
     let message = merger.of(&sample["properties"][&keys.message]);
+    // Any of the listed values may mean success.
+    if code.has("enum") {
+        return None;
+    }
+    // An example that looks like the status of an error isn't the code of success.
+    let example = Some(&code["example"]).filter(|example| !is_error_status(example));
     let usual_code = if author == Author::Spring { 200 } else { 0 };
-    let success_code = match (code.kind(), &code["example"]) {
-        ("string", Value::String(example)) => json!(example),
+    let success_code = match (code.kind(), example) {
+        ("string", Some(Value::String(example))) => json!(example),
         ("string", _) => json!(usual_code.to_string()),
-        (_, example) => json!(example.as_i64().unwrap_or(usual_code)),
+        _ => json!(example.and_then(Value::as_i64).unwrap_or(usual_code)),
     };
+    let success_message = example.and(message["example"].as_str());
     Some(Envelope {
         success_code,
-        success_message: message["example"].as_str().unwrap_or("success").to_owned(),
+        success_message: success_message.unwrap_or("success").to_owned(),
         sends_errors_as_ok: !errors.iter().any(|body| has_keys(&body)),
         omits_data: false,
         keys,
     })
+}
+
+/// Whether most JSON results have a code, a message and data, whatever else they have.
+pub(in crate::import) fn has_larger_envelope(document: &Value, author: Author) -> bool {
+    let results = Bodies::of(document, author, &mut Merger::new(document)).results;
+    results.iter().filter_map(keys_of).count() * 2 > results.len()
+}
+
+/// The JSON bodies of a document's responses.
+#[derive(Default)]
+struct Bodies {
+    results: Vec<Merged>,
+    errors: Vec<Merged>,
+}
+
+impl Bodies {
+    /// Finds none unless the author is of Java or Go.
+    fn of(document: &Value, author: Author, merger: &mut Merger<'_>) -> Self {
+        let mut bodies = Self::default();
+        if author == Author::Other {
+            return bodies;
+        }
+        for (_, item) in members(&document["paths"]) {
+            let responses = VERBS.iter().flat_map(|verb| members(&item[verb]["responses"]));
+            for (status, response) in responses {
+                let Some(body) = json_body(document, response, merger) else { continue };
+                if status.starts_with('2') {
+                    bodies.results.push(body);
+                } else {
+                    bodies.errors.push(body);
+                }
+            }
+        }
+        bodies
+    }
+}
+
+fn is_error_status(code: &Value) -> bool {
+    let number = code.as_i64().or_else(|| code.as_str()?.parse().ok());
+    number.is_some_and(|number| (400..600).contains(&number))
 }
 
 /// Lets the data in a document's envelopes be `null`, as it is beside an error.
@@ -80,9 +117,16 @@ fn json_body(document: &Value, response: &Value, merger: &mut Merger<'_>) -> Opt
     Some(merger.of(&media["schema"]))
 }
 
-/// Returns the keys of an object that has a code, a message, data and nothing else.
+/// Whether an object has these keys and no others. springfox leaves out the data of `Result«Void»`.
+fn has_only(body: &Merged, keys: &EnvelopeKeys) -> bool {
+    let has = |key: &String| body["properties"].get(key).is_some();
+    let count = members(&body["properties"]).count();
+    has(&keys.code) && has(&keys.message) && count == 2 + usize::from(has(&keys.data))
+}
+
+/// Returns the keys of an object that has a code, a message and data.
 fn keys_of(body: &Merged) -> Option<EnvelopeKeys> {
-    let properties = body["properties"].as_object().filter(|all| all.len() == 3)?;
+    let properties = body["properties"].as_object()?;
     let find = |usual: &[&str]| {
         let is_usual = |key: &&String| usual.contains(&&*key.to_lowercase().replace('_', ""));
         properties.keys().find(is_usual).cloned()
@@ -109,6 +153,7 @@ impl<'a> Reader<'a> {
         if status != "200" {
             method.attributes.push(format!("status({status})"));
         }
+        let Some(data) = data else { return true };
         let site = super::Site { in_request: false, ..operation.site.part("Response") };
         let ty = self.schema_type(&data, &site);
         // The data is `null` beside an error.
@@ -117,16 +162,15 @@ impl<'a> Reader<'a> {
         true
     }
 
-    /// Returns the only success status of an operation, and the schema of its envelope's data.
-    fn enveloped_data(&mut self, operation: &Operation<'a>) -> Option<(&'a str, Value)> {
+    /// Returns the only success status of an operation, and the schema of its envelope's data, if any.
+    fn enveloped_data(&mut self, operation: &Operation<'a>) -> Option<(&'a str, Option<Value>)> {
         let all = members(&operation.node["responses"]);
         let successes: Vec<_> = all.filter(|(status, _)| status.starts_with(['2', '3'])).collect();
         let [(status, response)] = successes[..] else { return None };
         let body = json_body(self.document, response, &mut self.merger)?;
         let keys = &self.api.envelope.as_ref()?.keys;
         let has_headers = members(&response["headers"]).next().is_some();
-        let fits =
-            keys_of(&body).as_ref() == Some(keys) && !has_headers && !status.ends_with(['x', 'X']);
-        fits.then(|| (&**status, body["properties"][&keys.data].clone()))
+        let fits = has_only(&body, keys) && !has_headers && !status.ends_with(['x', 'X']);
+        fits.then(|| (&**status, body["properties"].get(&keys.data).cloned()))
     }
 }

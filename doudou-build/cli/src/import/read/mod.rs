@@ -24,7 +24,7 @@ use super::document::{resolve, text};
 use super::model::{Api, Definition, Target, WRITES_NULL};
 use super::names::pascal;
 use direction::OneWay;
-pub(super) use envelope::{allow_null_data, recognise};
+pub(super) use envelope::{allow_null_data, has_larger_envelope, recognise};
 use merged::{Merged, Merger};
 pub(super) use operations::{VERBS, method_name};
 

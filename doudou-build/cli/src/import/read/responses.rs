@@ -3,13 +3,13 @@
 use doudou_rt::http::StatusCode;
 use serde_json::Value;
 
-use super::bodies::{Content, EVENTS, Encoding, JSON};
+use super::bodies::{Content, EVENTS, Encoding};
 use super::operations::Operation;
 use super::parameters::Parameter;
 use super::{Reader, Site};
 use crate::import::document::{members, resolve, text};
 use crate::import::model::{
-    BYTES, Base, DOWNLOAD, Field, Kind, Method, Place, STRING, Type, Variant,
+    BYTES, Base, DOWNLOAD, Field, JSON, Kind, Method, Place, STRING, Type, Variant,
 };
 use crate::import::names::pascal;
 

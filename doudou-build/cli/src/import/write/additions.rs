@@ -4,31 +4,41 @@ use std::collections::BTreeSet;
 
 use super::{Source, Writer, mentions};
 use crate::import::model::{Method, reachable};
+use crate::import::modules::Modules;
 
-/// The code for the operations of one new module.
+/// The code for new operations.
 pub(in crate::import) struct Additions {
     /// The methods for the trait.
     pub(in crate::import) declarations: String,
-    /// The methods for its implementation, which call the module.
+    /// The methods for its implementation, which call the modules.
     pub(in crate::import) calls: String,
     /// The paths that both need to import.
     pub(in crate::import) imports: Vec<&'static str>,
-    /// The module with the handlers.
-    pub(in crate::import) handlers: String,
+    /// The name and the text of each module with handlers.
+    pub(in crate::import) handlers: Vec<(String, String)>,
     /// The module with the types that the project lacks, if there are any.
     pub(in crate::import) types: Option<String>,
 }
 
 impl Writer<'_> {
-    /// `states_security` asks for a `#[security]` on each method.
-    pub(in crate::import) fn additions(&self, module: &str, states_security: bool) -> Additions {
+    /// `modules` has all methods. `states_security` tells which of them get a `#[security]`.
+    pub(in crate::import) fn additions(
+        &self,
+        modules: &Modules,
+        types_module: &str,
+        states_security: impl Fn(&Method) -> bool,
+    ) -> Additions {
         let mut declarations = Source::default();
         let mut calls = Source::default();
         for (index, method) in self.api.methods.iter().enumerate() {
             declarations.line(0, "");
-            self.declare(index, states_security, &mut declarations);
+            self.declare(index, states_security(method), &mut declarations);
             calls.line(0, "");
-            self.stub(method, "async fn", ("&self", None), Some(module), &mut calls);
+            self.stub(method, "async fn", ("&self", None), modules.find(index), &mut calls);
+        }
+        let mut handlers = Vec::new();
+        for (module, methods) in &modules.0 {
+            handlers.push((module.clone(), self.handlers(module, methods)));
         }
         let all: Vec<_> = (0..self.api.methods.len()).collect();
         let mut imports = self.imports_for(&all);
@@ -38,8 +48,8 @@ impl Writer<'_> {
             declarations: declarations.text,
             calls: calls.text,
             imports: imports.into_iter().map(|(_, path)| path).collect(),
-            handlers: self.handlers(module, &all),
-            types: (!types.is_empty()).then(|| self.module_types(module, &types)),
+            handlers,
+            types: (!types.is_empty()).then(|| self.module_types(types_module, &types)),
         }
     }
 

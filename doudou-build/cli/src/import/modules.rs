@@ -86,11 +86,14 @@ fn name_for(api: &Api, index: usize) -> Option<String> {
     Some(name)
 }
 
-/// Returns the first segment of a method's path that the paths of other tags lack, or else its first.
+/// Returns the segment at which a method's path leaves the paths of all other tags, or else its last.
 fn own_segment<'a>(api: &Api, method: &'a Method) -> Option<&'a str> {
+    let shared_with = |other: &Method| {
+        segments(method).zip(segments(other)).take_while(|(own, foreign)| own == foreign).count()
+    };
     let others = api.methods.iter().filter(|other| other.tag != method.tag);
-    let foreign: BTreeSet<_> = others.flat_map(segments).collect();
-    segments(method).find(|segment| !foreign.contains(segment)).or_else(|| segments(method).next())
+    let shared = others.map(shared_with).max().unwrap_or(0);
+    segments(method).nth(shared).or_else(|| segments(method).last())
 }
 
 /// Lists the literal segments of a method's path, without `api` and versions such as `v1`.

@@ -18,7 +18,8 @@ const GLOBAL_SCOPE: &str = "left out: the scope `global` of springfox's example,
     doesn't check";
 const REQUEST_PARAM: &str = "`#[form]` parameters, because Spring reads them from a form or from the \
     query string; if callers send another body beside them, such as `{}`, change them to `#[query]`";
-const FILES: &str = "a multipart form, because it has files";
+const FILES: &str = "a multipart form, because it has files; if callers send its query parameters as \
+    fields of the form too, change them to `#[form]`";
 const JDK_CLASS: &str = "what Spring sends for this class, instead of an object with its getters";
 const TEXT: &str = "plain text, which is how Spring sends a `String`";
 const COMMAS: &str = "Spring also splits this list at commas; if callers send `a,b`, add \
@@ -62,6 +63,7 @@ pub(super) fn has_written(document: &Value) -> bool {
 
 /// Makes a document say what its server does.
 pub(super) fn correct(document: &mut Value, target: Target, notes: &mut Notes) {
+    let classes = document["components"]["schemas"].clone();
     for (origin, operation) in schemas::operations_mut(document) {
         if remove_default_responses(operation) {
             notes.add("all operations", BOILERPLATE);
@@ -69,7 +71,7 @@ pub(super) fn correct(document: &mut Value, target: Target, notes: &mut Notes) {
         if remove_global_scope(operation) {
             notes.add("all operations", GLOBAL_SCOPE);
         }
-        if correct_files(operation) {
+        if correct_files(operation, &classes) {
             notes.add(&origin, FILES);
         }
         if correct_raw_results(operation) {
@@ -104,21 +106,32 @@ fn correct_classes(document: &mut Value, notes: &mut Notes) {
 
 /// Makes a multipart form of files that springdoc shows in JSON or in the query string. Returns
 /// whether there were any.
-fn correct_files(operation: &mut Value) -> bool {
+fn correct_files(operation: &mut Value, classes: &Value) -> bool {
+    let has_files = |schema: &Value| {
+        let object = schema["$ref"].as_str().map_or(schema, |name| &classes[reference_name(name)]);
+        members(&object["properties"]).any(|(_, field)| is_file(field))
+    };
+    let is_upload = |parameter: &Value| {
+        let schema = &parameter["schema"];
+        parameter["in"] == "query" && (is_file(schema) || has_files(schema))
+    };
     let all = items(&operation["parameters"]).iter().cloned();
-    let (files, others): (Vec<_>, Vec<_>) =
-        all.partition(|parameter| parameter["in"] == "query" && is_file(&parameter["schema"]));
-    if !files.is_empty() && operation.get("requestBody").is_none() {
+    let (uploads, others): (Vec<_>, Vec<_>) = all.partition(is_upload);
+    if !uploads.is_empty() && operation.get("requestBody").is_none() {
         operation["parameters"] = others.into();
-        operation["requestBody"] = form_body(MULTIPART, &files);
+        operation["requestBody"] = form_body(MULTIPART, &uploads);
+        // The fields of a `@ModelAttribute` are those of the form.
+        if let [object] = &uploads[..]
+            && has_files(&object["schema"])
+        {
+            operation["requestBody"]["content"][MULTIPART]["schema"] = object["schema"].clone();
+        }
         return true;
     }
     let Some(Value::Object(content)) = operation.pointer_mut("/requestBody/content") else {
         return false;
     };
-    let has_files =
-        |media: &Value| members(&media["schema"]["properties"]).any(|(_, field)| is_file(field));
-    if content.len() > 1 || !content.get(JSON).is_some_and(has_files) {
+    if content.len() > 1 || !content.get(JSON).is_some_and(|media| has_files(&media["schema"])) {
         return false;
     }
     let media = content.remove(JSON).unwrap_or_default();

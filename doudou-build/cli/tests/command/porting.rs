@@ -162,6 +162,11 @@ fn the_code_of_success_is_not_taken_from_an_error_or_a_list() {
     // The tag doesn't make it a document of Spring, whose code is 200.
     assert_code(&folder, "a/src/svc.rs", &[r#"success(code = 0, message = "success")"#]);
 
+    members["code"]["example"] = json!("1");
+    folder.write("api.yaml", &swag(&paths, &members));
+    folder.run(0, "doudou new text --from api.yaml");
+    assert_code(&folder, "text/src/svc.rs", &["success(code = 1,"]);
+
     members["code"] = json!({ "type": "integer", "enum": [1, 2] });
     folder.write("api.yaml", &swag(&paths, &members));
     folder.expect(0, "doudou new b --from api.yaml", &["\n0 breaking changes"]);
@@ -175,6 +180,7 @@ fn files_texts_and_classes_of_the_jdk_get_what_spring_sends() {
     let parts = [
         "file: doudou_rt::Upload",
         "files: Vec<doudou_rt::Upload>",
+        "logo: Option<doudou_rt::Upload>",
         "async fn remove(&self) -> Result<()>",
         "async fn export(&self) -> Result<doudou_rt::Download>",
         "async fn image(&self) -> Result<doudou_rt::Download>",
@@ -213,7 +219,7 @@ fn an_addition_keeps_the_security_of_the_trait() {
 
 #[test]
 fn chinese_tags_give_modules_that_are_named_after_their_paths() {
-    let groups = [("user", "用户"), ("order", "订单"), ("type", "分类")];
+    let groups = [("user/order", "用户"), ("order", "订单"), ("type", "分类")];
     let paths = (0..30).map(|n| (format!("/api/v1/{}/a{n}", groups[n % 3].0), groups[n % 3].1));
     let folder = with_document(&swag(&paths.collect::<Vec<_>>(), &json!({})));
     folder.run(0, "doudou new shop --from api.yaml");

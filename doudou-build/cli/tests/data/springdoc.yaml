@@ -33,6 +33,12 @@ paths:
       operationId: uploads
       parameters: [{ name: files, in: query, required: true, schema: { type: array, items: *file } }]
       responses: *store
+  /logo:
+    post:
+      tags: [files]
+      operationId: logo
+      parameters: [{ name: form, in: query, required: true, schema: { $ref: "#/components/schemas/LogoForm" } }]
+      responses: *store
   /export:
     get:
       tags: [files]
@@ -58,6 +64,7 @@ components:
         id: { type: integer, format: int64 }
         opens: { $ref: "#/components/schemas/LocalTime" }
         updated: { $ref: "#/components/schemas/Timestamp" }
+    LogoForm: { type: object, properties: { logo: *file, title: { type: string } } }
     LocalTime: { type: object, properties: { hour: { type: integer }, nano: { type: integer } } }
     Timestamp: { type: object, properties: { time: { type: integer }, nanos: { type: integer } } }
     Resource: { type: object, properties: { filename: { type: string }, inputStream: { type: object } } }

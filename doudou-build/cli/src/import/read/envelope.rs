@@ -41,10 +41,11 @@ pub(in crate::import) fn recognise(document: &Value, author: Author) -> Option<E
     // An example that looks like the status of an error isn't the code of success.
     let example = Some(&code["example"]).filter(|example| !is_error_status(example));
     let usual_code = if author == Author::Spring { 200 } else { 0 };
+    let number = example.and_then(as_integer).unwrap_or(usual_code);
     let success_code = match (code.kind(), example) {
         ("string", Some(Value::String(example))) => json!(example),
-        ("string", _) => json!(usual_code.to_string()),
-        _ => json!(example.and_then(Value::as_i64).unwrap_or(usual_code)),
+        ("string", _) => json!(number.to_string()),
+        _ => json!(number),
     };
     let success_message = example.and(message["example"].as_str());
     Some(Envelope {
@@ -92,8 +93,12 @@ impl Bodies {
 }
 
 fn is_error_status(code: &Value) -> bool {
-    let number = code.as_i64().or_else(|| code.as_str()?.parse().ok());
-    number.is_some_and(|number| (400..600).contains(&number))
+    as_integer(code).is_some_and(|number| (400..600).contains(&number))
+}
+
+/// Reads an example of a code, which an annotation may have given as a string.
+fn as_integer(code: &Value) -> Option<i64> {
+    code.as_i64().or_else(|| code.as_str()?.parse().ok())
 }
 
 /// Lets the data in a document's envelopes be `null`, as it is beside an error.

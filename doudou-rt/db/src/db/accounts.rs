@@ -9,6 +9,7 @@ use doudou_model::declared::names::LOGINS;
 use sea_query::BinOper;
 
 use super::handle::Db;
+use super::operation::Operation;
 use super::session::Session;
 use super::upsert::Upsert;
 use crate::driver::Script;
@@ -159,7 +160,7 @@ impl Db {
         let shape = T::shape();
         let keys = Vec::from_iter(keys.into_iter().flat_map(T::bind_key));
         let select = Select::new(Rows::among(shape, shape.key(), &keys).with_deleted());
-        Ok(self.0.shared.accounts.holders(shape, &self.select("list", &select).await?))
+        Ok(self.0.shared.accounts.holders(shape, &self.select(Operation::List, &select).await?))
     }
 }
 

@@ -15,6 +15,7 @@ use doudou_context::recording;
 use super::accounts::Accounts;
 use super::checkout::{Checkout, Slot};
 use super::given_key::KeyTriggers;
+use super::operation::Operation;
 use super::session::Session;
 #[cfg(any(feature = "mysql", feature = "pipeline"))]
 use super::sharing::Lanes;
@@ -188,7 +189,7 @@ impl Db {
 
     /// Checks that the database responds.
     pub async fn ping(&self) -> Result<()> {
-        self.run_script("ping", "SELECT 1", Vec::new(), false).await.map(drop)
+        self.run_script(Operation::Ping, "SELECT 1", Vec::new(), false).await.map(drop)
     }
 
     /// Returns a readiness check for `Server::ready_check`.
@@ -258,7 +259,7 @@ impl Db {
         };
         let session = tokio::select! {
             biased;
-            session = self.session("") => session,
+            session = self.session(Operation::Unnamed) => session,
             Ok(Some(result)) = aside => return result,
         };
         session?.checkout.connection()?.check().await
@@ -297,17 +298,13 @@ impl Db {
     /// Reserves the connection for an operation.
     pub(super) fn session(
         &self,
-        operation: &'static str,
+        operation: Operation,
     ) -> impl Future<Output = Result<Session<'_>>> {
         self.reserve(operation, false)
     }
 
     /// Reserves the connection, and for `writes` on the pool the turn among its writers.
-    pub(super) async fn reserve(
-        &self,
-        operation: &'static str,
-        writes: bool,
-    ) -> Result<Session<'_>> {
+    pub(super) async fn reserve(&self, operation: Operation, writes: bool) -> Result<Session<'_>> {
         if self.is_outside() {
             return Err(Error::Outside);
         }
@@ -343,7 +340,7 @@ impl<S: Tenancy> Db<S> {
         if db.0.pinned.is_some() {
             return Ok(self.clone());
         }
-        let session = db.session("").await?;
+        let session = db.session(Operation::Unnamed).await?;
         Ticket::update(Ticket::pin_connection);
         let pinned = match db.joined() {
             Some(transaction) => transaction.0.pinned,
@@ -357,7 +354,7 @@ impl Shared {
     pub(super) async fn session(
         &self,
         mut checkout: Checkout,
-        operation: &'static str,
+        operation: Operation,
         depth: usize,
     ) -> Result<Session<'_>> {
         let connection = checkout.connection()?;

@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 
 use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
+use super::operation::Operation;
 use super::row_source::RowSource;
 use super::session::Session;
 use super::tenancy::{Tenancy, admit};
@@ -131,7 +132,7 @@ impl<S: Tenancy> Db<S> {
 
 impl Db {
     async fn insert_row(&self, row_type: RowType, row: Changes) -> Result<AnyRow> {
-        self.write("insert", Access::Shared, move |session| {
+        self.write(Operation::Insert, Access::Shared, move |session| {
             Box::pin(async move {
                 let inserted = session.insert(row_type.shape, row, None).await;
                 session.end_with_row(row_type, inserted).await
@@ -143,7 +144,7 @@ impl Db {
     async fn insert_rows(&self, shape: &'static Shape, mut rows: Vec<Changes>) -> Result<u64> {
         // A write that shares a transaction is copied, and its neighbours wait for it.
         let access = if rows.len() <= MAX_SHARED_ROWS { Access::Shared } else { Access::Alone };
-        self.write("insert_many", access, move |session| {
+        self.write(Operation::InsertMany, access, move |session| {
             Box::pin(async move {
                 let layout = session.builder.layout(shape);
                 for row in &mut rows {

@@ -3,6 +3,7 @@
 use super::any_row::RowType;
 use super::handle::Db;
 use super::insert::generated_id;
+use super::operation::Operation;
 use super::row_source::RowSource;
 use super::session::Session;
 use super::tenancy::{Tenancy, admit};
@@ -46,7 +47,7 @@ impl<S: Tenancy> Db<S> {
 
 impl Db {
     async fn insert_key(&self, row_type: RowType, row: Changes) -> Result<Fetched> {
-        self.write("insert_returning_key", Access::Shared, move |session| {
+        self.write(Operation::InsertReturningKey, Access::Shared, move |session| {
             Box::pin(async move {
                 let key = session.insert_key(row_type, row).await;
                 session.end(key).await

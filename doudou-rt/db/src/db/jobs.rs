@@ -6,6 +6,7 @@ use std::sync::Arc;
 use doudou_model::Kind;
 
 use super::handle::Db;
+use super::operation::Operation;
 use crate::backend;
 use crate::error::Result;
 use crate::options::Options;
@@ -72,7 +73,7 @@ impl Db {
         committed: impl FnOnce() + Clone + Send + 'static,
     ) -> Result<u64> {
         let (access, sql) = (self.access(sql), sql.to_owned());
-        self.write("execute", access, move |session| {
+        self.write(Operation::Execute, access, move |session| {
             Box::pin(async move {
                 let affected = session.run_script(&sql, arguments, false).await?.affected;
                 if affected > 0 {

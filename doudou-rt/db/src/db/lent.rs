@@ -6,6 +6,7 @@ use std::marker::PhantomData;
 
 use super::checkout::Checkout;
 use super::handle::Db;
+use super::operation::Operation;
 use crate::error::{Error, Result};
 
 /// The connection of a [`Db`] as sqlx's type `C`, made by [`Db::sqlx`]. Dropping it gives it back.
@@ -85,7 +86,7 @@ impl Db {
     /// [`Error::Unsupported`] if `C` is the connection type of another database, and outside a
     /// transaction behind a pooler.
     pub async fn sqlx<C: sqlx::Connection + 'static>(&self) -> Result<Sqlx<'_, C>> {
-        let mut session = self.session("").await?;
+        let mut session = self.session(Operation::Unnamed).await?;
         let has_settings = !session.settings(true)?.is_empty();
         if has_settings && session.depth == 0 {
             return Err(Error::Unsupported(

@@ -16,6 +16,7 @@ mod key_marks;
 mod lent;
 mod merged;
 mod offboarding;
+mod operation;
 mod page;
 mod probe;
 mod queue;

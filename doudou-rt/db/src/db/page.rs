@@ -7,6 +7,7 @@ use futures_util::{Stream, TryStreamExt as _, stream};
 use sea_query::BinOper::{And, Equal, GreaterThan, SmallerThan};
 
 use super::handle::Db;
+use super::operation::Operation;
 use super::read::Build;
 use super::tenancy::{Tenancy, admit};
 use crate::error::{Error, Result};
@@ -103,7 +104,7 @@ impl<S: Tenancy> Db<S> {
         size: u32,
     ) -> impl Future<Output = Result<Slice<T>>> {
         let db = admit!(self, T);
-        async move { db.slice("page_after", db.prepare(query), cursor, size).await }
+        async move { db.slice(Operation::PageAfter, db.prepare(query), cursor, size).await }
     }
 
     /// Streams the rows of a query, reading 500 at a time by key.
@@ -134,7 +135,7 @@ impl<S: Tenancy> Db<S> {
         let batches = stream::try_unfold(start, |state| async move {
             let Some((db, select, cursor)) = state else { return Ok::<_, Error>(None) };
             let Slice { items, next } =
-                db.slice("stream", select.clone(), cursor.as_deref(), 500).await?;
+                db.slice(Operation::Stream, select.clone(), cursor.as_deref(), 500).await?;
             Ok(Some((
                 stream::iter(items.into_iter().map(Ok)),
                 next.map(|next| (db, select, Some(next))),
@@ -157,18 +158,21 @@ impl Db {
         let before =
             number.checked_sub(1).ok_or_else(|| Error::invalid("page numbers start at 1"))?;
         (select.limit, select.offset) = (Some(size.into()), u64::from(before) * u64::from(size));
-        let rows = self.read("page", &|builder| builder.page(&select)).await?;
+        let rows = self.read(Operation::Page, &|builder| builder.page(&select)).await?;
         let total = match rows.len() {
             1.. => rows.read(0, width)?,
             0 if before == 0 => 0,
-            0 => self.count_rows("page", &Select { limit: None, offset: 0, ..select }).await?,
+            0 => {
+                self.count_rows(Operation::Page, &Select { limit: None, offset: 0, ..select })
+                    .await?
+            }
         };
         Ok((rows, total))
     }
 
     pub(super) async fn slice<T: Keyed>(
         &self,
-        operation: &'static str,
+        operation: Operation,
         mut select: Select,
         cursor: Option<&str>,
         size: u32,

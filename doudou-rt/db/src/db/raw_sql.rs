@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use super::checkout::Checkout;
 use super::handle::Db;
+use super::operation::Operation;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 use super::read::Reading;
 use super::session::Session;
@@ -49,7 +50,8 @@ impl Db {
     #[doc(alias("raw SQL", "query_as"))]
     pub async fn query<R: Read>(&self, sql: &str, arguments: impl Arguments) -> Result<Vec<R>> {
         self.note_raw_sql(sql);
-        let outcome = self.run_script("query", sql, arguments.into_arguments(), true).await?;
+        let outcome =
+            self.run_script(Operation::Query, sql, arguments.into_arguments(), true).await?;
         let error = match outcome.rows.all_by_name(outcome.has_star) {
             Err(error) if outcome.writes => return Err(error.after_write()),
             Err(error) => error,
@@ -68,7 +70,7 @@ impl Db {
         if let Some(waiting) = db.join_lane_by_id(sql, id) {
             let arguments = [id.into()];
             let reading = Reading::Raw(sql, &arguments);
-            return Box::pin(db.read_in_lane("query", reading, waiting)).await?.first();
+            return Box::pin(db.read_in_lane(Operation::Query, reading, waiting)).await?.first();
         }
         Ok(db.query(sql, (id,)).await?.pop())
     }
@@ -78,7 +80,8 @@ impl Db {
         let Some(search) = self.0.shared.pool.source.search(StoredCode::Functions(sql)) else {
             return error;
         };
-        let function = match async { self.session("query").await?.find_name(search).await }.await {
+        let found = async { self.session(Operation::Query).await?.find_name(search).await }.await;
+        let function = match found {
             Ok(None) => return error,
             Ok(Some(name)) => format!("the function `{name}`"),
             Err(_) => "a function".to_owned(),
@@ -114,7 +117,9 @@ impl Db {
     #[doc(alias("raw SQL"))]
     pub async fn execute(&self, sql: &str, arguments: impl Arguments) -> Result<u64> {
         self.note_raw_sql(sql);
-        Ok(self.run_script("execute", sql, arguments.into_arguments(), false).await?.affected)
+        let arguments = arguments.into_arguments();
+        let outcome = self.run_script(Operation::Execute, sql, arguments, false).await?;
+        Ok(outcome.affected)
     }
 
     fn note_raw_sql(&self, sql: &str) {
@@ -125,7 +130,7 @@ impl Db {
 
     pub(super) async fn run_script(
         &self,
-        operation: &'static str,
+        operation: Operation,
         sql: &str,
         arguments: Vec<Bound>,
         fetch: bool,

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use super::handle::Db;
+use super::operation::Operation;
 use super::session::Session;
 use super::shards::ambiguous;
 use super::tenancy::{Tenancy, admit};
@@ -53,7 +54,7 @@ impl<S: Tenancy> Db<S> {
         async move {
             let shape = T::shape();
             let select = Select::new(Rows::by(shape, shape.key(), T::bind_key(key)));
-            let rows = db.select("get", &select).await?;
+            let rows = db.select(Operation::Get, &select).await?;
             if rows.len() > 1 && db.spans_shards(shape) {
                 return Err(ambiguous(shape));
             }
@@ -74,14 +75,14 @@ impl<S: Tenancy> Db<S> {
     /// ```
     pub fn find<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<Option<Q::Row>>> {
         let db = admit!(self, Q::Table);
-        async move { db.select("find", &db.prepare_one("find", query)?).await?.first() }
+        async move { db.select(Operation::Find, &db.prepare_one("find", query)?).await?.first() }
     }
 
     /// Returns the first row of a query, or [`Error::NotFound`].
     pub fn one<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<Q::Row>> {
         let db = admit!(self, Q::Table);
         async move {
-            db.select("find", &db.prepare_one("one", query)?)
+            db.select(Operation::Find, &db.prepare_one("one", query)?)
                 .await?
                 .first()?
                 .ok_or(Error::NotFound { table: Q::Table::shape().name() })
@@ -102,7 +103,7 @@ impl<S: Tenancy> Db<S> {
         let db = admit!(self, Q::Table);
         async move {
             let select = db.prepare(query);
-            let found = db.select("list", &select).await?;
+            let found = db.select(Operation::List, &select).await?;
             warn_if_long(&select, &found);
             found.all()
         }
@@ -121,26 +122,26 @@ impl<S: Tenancy> Db<S> {
     /// ```
     pub fn count<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<u64>> {
         let db = admit!(self, Q::Table);
-        async move { db.count_rows("count", &db.prepare(query)).await }
+        async move { db.count_rows(Operation::Count, &db.prepare(query)).await }
     }
 
     /// Returns whether a query has any row.
     pub fn exists<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<bool>> {
         let db = admit!(self, Q::Table);
-        async move { Ok(db.count_rows("exists", &first_only(db.prepare(query))).await? > 0) }
+        async move { Ok(db.count_rows(Operation::Exists, &first_only(db.prepare(query))).await? > 0) }
     }
 }
 
 impl Db {
     /// Prepares the read of one row. With the edition, it fails if nothing decides which row.
-    fn prepare_one(&self, operation: &str, query: impl IntoQuery) -> Result<Select> {
+    fn prepare_one(&self, method: &str, query: impl IntoQuery) -> Result<Select> {
         let select = self.prepare(query);
         let is_sorted = select.sorts.iter().any(|sort| !sort.breaks_ties);
         if select.rows.is_omitted() && !is_sorted && select.groups().is_none_or(|by| !by.is_empty())
         {
             let shape = select.rows.shape;
             let problem =
-                format!("every optional filter of `{operation}` on `{}` is `None`", shape.name());
+                format!("every optional filter of `{method}` on `{}` is `None`", shape.name());
             if shape.domain.has_edition() || self.0.shared.assumes_edition.load(Ordering::Relaxed) {
                 return Err(Error::Invalid {
                     message: format!("{problem}; at least one needs a value"),
@@ -170,16 +171,16 @@ impl Db {
         select
     }
 
-    pub(super) async fn select(&self, operation: &'static str, select: &Select) -> Result<Fetched> {
+    pub(super) async fn select(&self, operation: Operation, select: &Select) -> Result<Fetched> {
         self.read_like(Some(select), operation, &|builder| builder.select(select)).await
     }
 
-    pub(super) async fn count_rows(&self, operation: &'static str, select: &Select) -> Result<u64> {
+    pub(super) async fn count_rows(&self, operation: Operation, select: &Select) -> Result<u64> {
         Ok(self.read(operation, &|builder| builder.count(select)).await?.first()?.unwrap_or(0))
     }
 
     /// Runs a query whose cost is unknown.
-    pub(super) async fn read(&self, operation: &'static str, build: Build<'_>) -> Result<Fetched> {
+    pub(super) async fn read(&self, operation: Operation, build: Build<'_>) -> Result<Fetched> {
         self.read_like(None, operation, build).await
     }
 
@@ -192,7 +193,7 @@ impl Db {
     pub(super) async fn read_like(
         &self,
         select: Option<&Select>,
-        operation: &'static str,
+        operation: Operation,
         build: Build<'_>,
     ) -> Result<Fetched> {
         #[cfg(any(feature = "mysql", feature = "postgres"))]

@@ -5,6 +5,7 @@ use futures_util::future::BoxFuture;
 
 use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
+use super::operation::Operation;
 use super::session::Session;
 use super::tenancy::{Tenancy, admit};
 use super::unindexed::warn_if_unindexed;
@@ -30,8 +31,12 @@ impl<S: Tenancy> Db<S> {
     ) -> BoxFuture<'_, Result<Vec<T>>> {
         let db = admit!(self, mut T);
         let changes = Some(changes(sets));
-        let updated =
-            db.change_returning("update_returning", RowType::of::<T>(), condition.0, changes);
+        let updated = db.change_returning(
+            Operation::UpdateReturning,
+            RowType::of::<T>(),
+            condition.0,
+            changes,
+        );
         Box::pin(updated.map_ok(AnyRow::all_typed))
     }
 
@@ -43,8 +48,12 @@ impl<S: Tenancy> Db<S> {
     ) -> BoxFuture<'_, Result<Vec<T>>> {
         let db = admit!(self, mut T);
         let rows = Rows { with_deleted: false, ..condition.0 };
-        let deleted =
-            db.change_returning("delete_returning", RowType::of::<T>(), rows, mark(T::shape()));
+        let deleted = db.change_returning(
+            Operation::DeleteReturning,
+            RowType::of::<T>(),
+            rows,
+            mark(T::shape()),
+        );
         Box::pin(deleted.map_ok(AnyRow::all_typed))
     }
 }
@@ -53,7 +62,7 @@ impl Db {
     /// Updates rows, or deletes them if `changes` is `None`.
     async fn change_returning(
         &self,
-        operation: &'static str,
+        operation: Operation,
         row_type: RowType,
         rows: Rows,
         changes: Option<Changes>,

@@ -2,6 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
+use super::operation::Operation;
 use super::session::Session;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Rows, Select};
@@ -38,7 +39,10 @@ impl Session<'_> {
             shape.domain.has_edition() || self.shared.assumes_edition.load(Ordering::Relaxed);
         let is_single = matches!(
             self.operation,
-            "insert" | "insert_or_ignore" | "insert_returning_key" | "patch"
+            Operation::Insert
+                | Operation::InsertOrIgnore
+                | Operation::InsertReturningKey
+                | Operation::Patch
         );
         let reads_in_transaction = || {
             !(has_edition && is_single)

@@ -8,6 +8,7 @@ use doudou_context::recording;
 use super::any_row::{AnyRow, RowType};
 use super::checkout::Checkout;
 use super::handle::Shared;
+use super::operation::Operation;
 use crate::driver::Outcome;
 use crate::error::{Error, Result};
 use crate::metrics::{Labels, METRICS, observe_statement};
@@ -19,7 +20,7 @@ pub(super) struct Session<'a> {
     pub(super) checkout: Checkout,
     pub(super) builder: Builder,
     pub(super) shared: &'a Shared,
-    pub(super) operation: &'static str,
+    pub(super) operation: Operation,
     /// The transaction depth at which the operation started.
     pub(super) depth: usize,
     /// Whether the latest statement changed rows.
@@ -48,7 +49,7 @@ impl Session<'_> {
     }
 
     pub(super) fn record(&self, table: &'static str, sql: &str, start: Instant, is_ok: bool) {
-        self.shared.record(&self.builder, [table, self.operation], sql, start, is_ok);
+        self.shared.record(&self.builder, [table, self.operation.label()], sql, start, is_ok);
     }
 
     pub(super) async fn select(&mut self, select: &Select) -> Result<Fetched> {

@@ -33,6 +33,7 @@ use tokio::time::timeout;
 
 use super::checkout::Checkout;
 use super::handle::{Db, record_wait, record_wait_until};
+use super::operation::Operation;
 use super::read::Reading;
 use super::session::Session;
 use crate::driver::{BatchedRead, Batching, Place, Pool};
@@ -258,7 +259,7 @@ impl Waiting {
     async fn turn<'a>(
         &mut self,
         db: &'a Db,
-        operation: &'static str,
+        operation: Operation,
         start: Instant,
     ) -> Result<Turn<'a>> {
         // Boxed, because most reads never need it.
@@ -350,7 +351,7 @@ impl Db {
     async fn session_alone(
         &self,
         place: Option<Place>,
-        operation: &'static str,
+        operation: Operation,
         start: Instant,
     ) -> Result<Session<'_>> {
         let shared = &*self.0.shared;
@@ -366,7 +367,7 @@ impl Db {
 
     pub(super) async fn read_in_lane(
         &self,
-        operation: &'static str,
+        operation: Operation,
         reading: Reading<'_>,
         mut waiting: Waiting,
     ) -> Result<Fetched> {
@@ -378,7 +379,7 @@ impl Db {
         let mut session = match turn {
             Turn::Answered(rows, sent) => {
                 record_wait_until(start, sent, true);
-                let labels = [waiting.table, operation];
+                let labels = [waiting.table, operation.label()];
                 shared.record(&waiting.builder, labels, waiting.text.as_str(), sent, true);
                 return Ok(rows);
             }

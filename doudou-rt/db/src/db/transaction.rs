@@ -11,6 +11,7 @@ use doudou_context::boxed;
 
 use super::checkout::Slot;
 use super::handle::{Db, OUTSIDE};
+use super::operation::Operation;
 use super::tenancy::Tenancy;
 use crate::error::{Error, Result};
 use crate::options::Isolation;
@@ -236,13 +237,15 @@ impl Db {
     /// statement doesn't include that wait.
     #[doc(hidden)]
     pub async fn await_session(&self) -> Result<()> {
-        let lacks_session =
-            self.session("").await?.checkout.connection()?.physical()?.lacks_session();
+        let lacks_session = {
+            let mut session = self.session(Operation::Unnamed).await?;
+            session.checkout.connection()?.physical()?.lacks_session()
+        };
         if lacks_session { self.internal().ping().await } else { Ok(()) }
     }
 
     async fn open(&self, settings: Transaction) -> Result<Open> {
-        let mut session = self.reserve("", true).await?;
+        let mut session = self.reserve(Operation::Unnamed, true).await?;
         if session.depth > 0 && settings.isolation.is_some() {
             return Err(Error::Unsupported(
                 "set the isolation level on the outermost transaction".into(),

@@ -3,6 +3,7 @@
 use sea_query::BinOper;
 
 use super::insert::add_lost_defaults;
+use super::operation::Operation;
 use super::session::Session;
 use super::upsert::Upsert;
 use crate::driver::StoredCode;
@@ -48,7 +49,7 @@ impl Session<'_> {
         match self.row_with(rows.clone(), changes).await {
             // An upsert goes on to insert.
             Err(missing @ Error::NotFound { .. })
-                if matches!(self.operation, "patch" | "update") =>
+                if matches!(self.operation, Operation::Patch | Operation::Update) =>
             {
                 self.refuse_skipped(rows, false).await.and(Err(missing))
             }
@@ -68,7 +69,7 @@ impl Session<'_> {
             return Ok(());
         }
         let Some(trigger) = self.find_name(search).await? else { return Ok(()) };
-        let verb = if self.operation == "delete" { "delete" } else { "update" };
+        let verb = if self.operation == Operation::Delete { "delete" } else { "update" };
         Err(Error::Unreturned(format!(
             "the trigger or rule `{trigger}` of `{}` has skipped the {verb}, and may have written \
              something else; use `{verb}_where`",

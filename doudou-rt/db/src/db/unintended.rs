@@ -2,6 +2,7 @@
 
 use sea_query::BinOper;
 
+use super::operation::Operation;
 use super::session::Session;
 use super::upsert::Upsert;
 use crate::driver::errors::warn_once;
@@ -23,7 +24,7 @@ pub(super) fn warn_if_long(select: &Select, found: &Fetched) {
 }
 
 /// Warns if an empty list or text makes the condition of a write match every row.
-pub(super) fn warn_if_widened(operation: &str, rows: &Rows) {
+pub(super) fn warn_if_widened(operation: Operation, rows: &Rows) {
     if forced_result(&rows.node) == Some(true) {
         warn_once(format!(
             "an empty list or text made `{operation}` match every row of `{}`; test for it \

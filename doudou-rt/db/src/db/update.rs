@@ -9,6 +9,7 @@ use sea_query::BinOper;
 use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
 use super::key_marks::changes_marks;
+use super::operation::Operation;
 use super::row_source::RowSource;
 use super::session::Session;
 use super::shards::ambiguous;
@@ -136,7 +137,7 @@ impl<S: Tenancy> Db<S> {
         sets: impl IntoIterator<Item = Set<T>>,
     ) -> impl Future<Output = Result<u64>> {
         let db = admit!(self, mut T);
-        async move { db.change_where("update_where", condition.0, Some(changes(sets))).await }
+        async move { db.change_where(Operation::UpdateWhere, condition.0, Some(changes(sets))).await }
     }
 
     /// Deletes the row with this key, or fails with [`Error::NotFound`].
@@ -148,7 +149,7 @@ impl<S: Tenancy> Db<S> {
         async move {
             let shape = T::shape();
             let rows = Rows::by(shape, shape.key(), T::bind_key(key));
-            found(shape, db.change_rows("delete", rows, mark(shape)).await?)
+            found(shape, db.change_rows(Operation::Delete, rows, mark(shape)).await?)
         }
     }
 
@@ -161,7 +162,7 @@ impl<S: Tenancy> Db<S> {
         let db = admit!(self, mut T);
         async move {
             let rows = Rows { with_deleted: false, ..condition.0 };
-            db.change_where("delete_where", rows, mark(T::shape())).await
+            db.change_where(Operation::DeleteWhere, rows, mark(T::shape())).await
         }
     }
 
@@ -172,7 +173,7 @@ impl<S: Tenancy> Db<S> {
         condition: Condition<T>,
     ) -> impl Future<Output = Result<u64>> {
         let db = admit!(self, mut T);
-        async move { db.change_where("purge_where", condition.0.with_deleted(), None).await }
+        async move { db.change_where(Operation::PurgeWhere, condition.0.with_deleted(), None).await }
     }
 }
 
@@ -183,7 +184,7 @@ impl Db {
         key: Vec<Bound>,
         changes: Changes,
     ) -> Result<AnyRow> {
-        self.write("patch", Access::Shared, move |session| {
+        self.write(Operation::Patch, Access::Shared, move |session| {
             Box::pin(async move {
                 let all = Rows::new(row_type.shape, Node::Absent);
                 let patched = session.patch(&all, all.shape.key(), key, &changes).await;
@@ -210,9 +211,9 @@ impl Db {
             changes.0.retain(|(at, _)| *at != tenant);
         }
         if changes.0.is_empty() {
-            return found(shape, self.count_rows("update", &Select::new(rows)).await?);
+            return found(shape, self.count_rows(Operation::Update, &Select::new(rows)).await?);
         }
-        self.write("update", Access::Shared, move |session| {
+        self.write(Operation::Update, Access::Shared, move |session| {
             Box::pin(async move {
                 let result = match session.update(&rows, &changes, false).await {
                     Ok(done) if done.affected == 0 => {
@@ -229,7 +230,7 @@ impl Db {
     /// Updates rows, or deletes them if `changes` is `None`.
     pub(super) async fn change_rows(
         &self,
-        operation: &'static str,
+        operation: Operation,
         rows: Rows,
         changes: Option<Changes>,
     ) -> Result<u64> {
@@ -239,7 +240,7 @@ impl Db {
         self.write(operation, Access::Shared, move |session| {
             Box::pin(async move {
                 let may_repeat =
-                    operation == "delete" && session.builder.may_repeat_keys(rows.shape);
+                    operation == Operation::Delete && session.builder.may_repeat_keys(rows.shape);
                 if may_repeat {
                     session.begin().await?;
                 }
@@ -250,7 +251,7 @@ impl Db {
                 let mut count = result.map(|done| done.affected);
                 if may_repeat && matches!(count, Ok(2..)) {
                     count = Err(ambiguous(rows.shape));
-                } else if operation == "delete" && matches!(count, Ok(0)) {
+                } else if operation == Operation::Delete && matches!(count, Ok(0)) {
                     count =
                         Box::pin(session.refuse_skipped(rows, changes.is_none())).await.and(count);
                 }
@@ -263,7 +264,7 @@ impl Db {
     /// Like [`Self::change_rows`], for a condition of the caller.
     async fn change_where(
         &self,
-        operation: &'static str,
+        operation: Operation,
         rows: Rows,
         changes: Option<Changes>,
     ) -> Result<u64> {
@@ -394,11 +395,11 @@ impl Session<'_> {
             (Ok(done), RowSource::Returning) => only_one(done.rows),
             (Ok(done), _) if done.affected == 0 => Err(Error::NotFound { table: shape.name() }),
             _ if is_taken => Err(self.lost_row(shape)),
-            _ if old_values.is_some() && self.operation == "patch" => {
+            _ if old_values.is_some() && self.operation == Operation::Patch => {
                 let found = self.read_written(stored).await;
                 self.note_loss(found, shape, Event::Update)
             }
-            _ if self.operation == "patch" => self.read_written(stored).await,
+            _ if self.operation == Operation::Patch => self.read_written(stored).await,
             // An upsert goes on to search for the row.
             _ => self.read_back(stored).await,
         };

@@ -6,6 +6,7 @@ use sea_query::BinOper;
 use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
 use super::insert::omit_computed;
+use super::operation::Operation;
 use super::session::Session;
 use super::tenancy::{Tenancy, admit};
 use crate::driver::Access;
@@ -192,7 +193,7 @@ impl<S: Tenancy> Db<S> {
 
 impl Db {
     async fn insert_if_new(&self, row_type: RowType, row: Changes) -> Result<Option<AnyRow>> {
-        let inserted = self.write("insert_or_ignore", Access::Shared, move |session| {
+        let inserted = self.write(Operation::InsertOrIgnore, Access::Shared, move |session| {
             Box::pin(async move {
                 let inserted = session.contend(Write::Insert(row_type.shape, &row)).await;
                 session.end_with_row(row_type, inserted).await
@@ -212,7 +213,7 @@ impl Db {
         index: Index,
         update: Update,
     ) -> Result<AnyRow> {
-        self.write("upsert", Access::Shared, move |session| {
+        self.write(Operation::Upsert, Access::Shared, move |session| {
             Box::pin(async move {
                 let upsert = session.plan(row_type, row, index, update)?;
                 let stored = session.contend(Write::Upsert(&upsert)).await;

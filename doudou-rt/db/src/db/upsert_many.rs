@@ -13,6 +13,7 @@ use futures_util::future::BoxFuture;
 use super::any_row::{AnyRow, RowType};
 use super::handle::Db;
 use super::insert::{add_lost_defaults, batches, omit_computed};
+use super::operation::Operation;
 use super::session::Session;
 use super::tenancy::{Tenancy, admit};
 use super::upsert::{Update, Upsert, Write};
@@ -87,7 +88,7 @@ impl Db {
         index: Index,
         update: Update,
     ) -> Result<Vec<AnyRow>> {
-        let mut session = self.session("upsert_many").await?;
+        let mut session = self.session(Operation::UpsertMany).await?;
         session.locks_results = !matches!(update, Update::Link);
         let layout = session.builder.layout(row_type.shape);
         let can = session.builder.can;

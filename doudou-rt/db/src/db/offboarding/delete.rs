@@ -7,12 +7,13 @@ use sea_query::BinOper;
 
 use super::{Batches, all_rows};
 use crate::db::handle::Db;
+use crate::db::operation::Operation;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Change, Changes, Node, Relation, Right, Rows, Select, Term};
 use crate::table::{Shape, Tables};
 use crate::value::Bound;
 
-const OPERATION: &str = "delete_tenant";
+const OPERATION: Operation = Operation::DeleteTenant;
 
 impl Db {
     /// Permanently deletes a tenant: its rows in `tables`, also soft-deleted ones, and its jobs,

@@ -9,6 +9,7 @@ use tokio::io::{AsyncWrite, AsyncWriteExt as _};
 
 use super::{BATCH, Batches, all_rows};
 use crate::db::handle::Db;
+use crate::db::operation::Operation;
 use crate::db::session::Session;
 use crate::driver::ONLY_READS;
 use crate::error::{Error, Result};
@@ -61,12 +62,12 @@ impl Db {
     }
 
     async fn export(&self, tables: Tables, output: Output<'_>) -> Result<u64> {
-        let shapes = self.tables_of_tenant("export_tenant", tables).await?;
+        let shapes = self.tables_of_tenant(Operation::ExportTenant, tables).await?;
         for shape in &shapes {
             let select =
                 Select { limit: Some(MOST_WITHOUT_KEY + 1), ..Select::new(all_rows(shape)) };
             if shape.key().is_empty()
-                && self.count_rows("export_tenant", &select).await? > MOST_WITHOUT_KEY
+                && self.count_rows(Operation::ExportTenant, &select).await? > MOST_WITHOUT_KEY
             {
                 let table = shape.name();
                 return Err(Error::Unsupported(format!(
@@ -74,7 +75,7 @@ impl Db {
                 )));
             }
         }
-        let mut session = self.session("export_tenant").await?;
+        let mut session = self.session(Operation::ExportTenant).await?;
         ONLY_READS
             .scope((), session.checkout.connection()?.begin(Some(Isolation::RepeatableRead)))
             .await?;

@@ -9,6 +9,7 @@ use doudou_model::declared::TableName;
 use super::handle::Db;
 use super::page::ranges_after;
 use super::session::Session;
+use crate::db::operation::Operation;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Node, Projection, Rows, Select, Sort, Term};
 use crate::table::{Shape, Tables};
@@ -21,7 +22,7 @@ impl Db {
     /// Returns the tables with tenants. Fails unless this handle's tenant suits all of them.
     async fn tables_of_tenant(
         &self,
-        operation: &'static str,
+        operation: Operation,
         tables: Tables,
     ) -> Result<Vec<&'static Shape>> {
         let session = self.session(operation).await?;

@@ -29,6 +29,7 @@ use super::checkout::Checkout;
 use super::handle::{Db, Shared, record_wait};
 use super::session::Session;
 use super::transaction::Repeats;
+use crate::db::operation::Operation;
 use crate::driver::{Access, Connection};
 use crate::error::{Error, Result};
 
@@ -97,7 +98,7 @@ impl Db {
     /// Runs an atomic write. Clones of `work` may run first, in transactions that are rolled back.
     pub(super) async fn write<T, F>(
         &self,
-        operation: &'static str,
+        operation: Operation,
         access: Access,
         work: F,
     ) -> Result<T>
@@ -123,12 +124,7 @@ impl Db {
         Ok(*value.downcast().expect("the value is that of `work`"))
     }
 
-    async fn enqueue(
-        &self,
-        operation: &'static str,
-        access: Access,
-        work: Box<dyn Work>,
-    ) -> Answer {
+    async fn enqueue(&self, operation: Operation, access: Access, work: Box<dyn Work>) -> Answer {
         let Shared { pool, options, .. } = &*self.0.shared;
         let background = pool.admit().await?;
         let flow = if background.is_some() { Flow::JOBS } else { Flow::current(self.tenant_id()) };
@@ -152,7 +148,7 @@ impl Db {
 }
 
 async fn session(shared: &Shared, connection: Result<Connection>) -> Result<Session<'_>> {
-    shared.session(Checkout::Pooled(connection?), "", 0).await
+    shared.session(Checkout::Pooled(connection?), Operation::Unnamed, 0).await
 }
 
 async fn run_group(first: Queued, turn: Arc<Permit>) {

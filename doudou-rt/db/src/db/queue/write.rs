@@ -15,6 +15,7 @@ use tokio::sync::oneshot;
 use tracing::Span;
 
 use crate::db::handle::record_wait;
+use crate::db::operation::Operation;
 use crate::db::session::Session;
 use crate::error::{Error, Result};
 use crate::sql::View;
@@ -54,7 +55,7 @@ pub(super) struct Write {
 }
 
 struct Caller {
-    operation: &'static str,
+    operation: Operation,
     view: Option<Arc<View>>,
     context: Context,
     reply: oneshot::Sender<Outcome>,
@@ -95,7 +96,7 @@ impl Caller {
 impl Write {
     /// Returns a write, and the future of its answer.
     pub(super) fn new(
-        operation: &'static str,
+        operation: Operation,
         view: Option<Arc<View>>,
         work: Box<dyn Work>,
     ) -> (Self, impl Future<Output = Answer>) {

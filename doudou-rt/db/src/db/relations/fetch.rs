@@ -7,6 +7,7 @@
 use std::sync::OnceLock;
 
 use crate::db::handle::Db;
+use crate::db::operation::Operation;
 use crate::driver::errors::warn_once;
 use crate::error::Result;
 use crate::sql::Builder;
@@ -21,7 +22,7 @@ const MAX_PARTS: usize = 500;
 
 /// A query for related rows, without the keys of their owners.
 pub(super) struct Fetch {
-    pub(super) operation: &'static str,
+    pub(super) operation: Operation,
     pub(super) owner: &'static Shape,
     pub(super) path: Vec<Relation>,
     pub(super) yields: Yield,

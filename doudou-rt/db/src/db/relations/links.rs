@@ -6,6 +6,7 @@ use sea_query::BinOper;
 
 use crate::db::any_row::RowType;
 use crate::db::handle::Db;
+use crate::db::operation::Operation;
 use crate::db::tenancy::{Tenancy, admit};
 use crate::db::update::mark;
 use crate::db::upsert::Update;
@@ -106,7 +107,7 @@ impl Links {
         // The lock makes concurrent calls take turns, so that their lists are not merged.
         let locked = Rows::by(owner.target, owner.target_columns, vec![key.clone()]);
         let locked = Select::new(locked).locked();
-        if db.select("set_links", &locked).await?.is_empty() {
+        if db.select(Operation::SetLinks, &locked).await?.is_empty() {
             return Err(Error::NotFound { table: owner.target.name() });
         }
         let link = |value: &Bound| {
@@ -123,6 +124,6 @@ impl Links {
             Node::In(Term::column(*column), values.iter().cloned().map(Right::Value).collect());
         let mut stale = Rows::by(shape, owner.columns, vec![key.clone()]);
         stale.node = stale.node.combine(BinOper::And, Node::Not(Box::new(kept)));
-        db.change_rows("set_links", stale, mark(shape)).await.map(drop)
+        db.change_rows(Operation::SetLinks, stale, mark(shape)).await.map(drop)
     }
 }

@@ -7,6 +7,7 @@ use sea_query::BinOper;
 
 use super::fetch::{Fetch, Gather, Yield};
 use crate::db::handle::Db;
+use crate::db::operation::Operation;
 use crate::error::Result;
 use crate::sql::Builder;
 use crate::sql::tree::{Fold, Node, Projection, Relation, Rows, Select, Term};
@@ -136,7 +137,7 @@ impl List {
             [] => builder.select(&self.select),
             folds => builder.folded(&self.select, folds),
         };
-        let rows = db.read("list", &build).await?;
+        let rows = db.read(Operation::List, &build).await?;
         Ok(self.result.get_or_init(|| rows))
     }
 }

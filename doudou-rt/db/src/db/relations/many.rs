@@ -8,6 +8,7 @@ use sea_query::BinOper;
 use super::fetch::{Fetch, Yield};
 use super::load::{IntoRelated, Load, Related};
 use crate::db::handle::Db;
+use crate::db::operation::Operation;
 use crate::db::tenancy::{Tenancy, admit};
 use crate::error::Result;
 use crate::query::{Column, Filter, Orders, Presence, Selection, count};
@@ -129,7 +130,7 @@ impl<T: Table, R: Table> Many<T, R> {
 
     fn fetch(mut self) -> Fetch {
         Fetch {
-            operation: "load",
+            operation: Operation::Load,
             owner: T::shape(),
             path: [self.first].into_iter().chain(self.second).map(Step::relation).collect(),
             yields: Yield::List,
@@ -171,7 +172,7 @@ impl<S: Tenancy> Db<S> {
         admit!(self, P);
         let db = admit!(self, C);
         async move {
-            let fetch = Fetch { operation: "children", ..children(column).fetch() };
+            let fetch = Fetch { operation: Operation::Children, ..children(column).fetch() };
             db.load_rows(parents, Related::<P, Vec<C>>::rows::<C>(fetch)).await
         }
     }

@@ -8,6 +8,7 @@ use sea_query::BinOper;
 use super::fetch::{Fetch, Yield};
 use super::list::List;
 use super::load::{IntoRelated, Load, Related};
+use crate::db::operation::Operation;
 use crate::query::{Column, Filter, Selection};
 use crate::sql::tree::{Node, Rows, Select, Step};
 use crate::table::Table;
@@ -90,7 +91,7 @@ impl<T: Table, V: Field, R: Table> Parent<T, V, R> {
 
     fn fetch(mut self) -> Fetch {
         Fetch {
-            operation: "load",
+            operation: Operation::Load,
             owner: T::shape(),
             path: vec![self.step.relation()],
             yields: Yield::Parent,

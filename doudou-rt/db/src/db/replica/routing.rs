@@ -11,6 +11,7 @@ use futures_util::future::BoxFuture;
 use crate::backend;
 use crate::db::checkout::Checkout;
 use crate::db::handle::{Db, record_wait};
+use crate::db::operation::Operation;
 use crate::db::read::Reading;
 use crate::db::session::Session;
 use crate::driver::Outcome;
@@ -86,7 +87,7 @@ impl Db {
     pub(in crate::db) async fn read_anywhere(
         &self,
         (replicas, history): (&Replicas, &ReadHistory),
-        operation: &'static str,
+        operation: Operation,
         reading: Reading<'_>,
     ) -> Result<Outcome> {
         let caller = Current::caller();
@@ -126,7 +127,7 @@ impl Db {
     async fn read_on_replica(
         &self,
         choice: &Choice<'_>,
-        operation: &'static str,
+        operation: Operation,
         reading: Reading<'_>,
     ) -> Result<Option<Outcome>> {
         let start = Instant::now();

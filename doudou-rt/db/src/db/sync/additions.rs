@@ -6,6 +6,7 @@ use doudou_schema::Fill;
 use doudou_schema::declared::Table;
 
 use crate::db::handle::Db;
+use crate::db::operation::Operation;
 use crate::error::{Error, Result};
 use crate::sql::Capabilities;
 use crate::sql::tree::{Node, Rows, Select};
@@ -47,7 +48,7 @@ impl Db {
             let rows = Rows::new(tables.0[fill.position.0], Node::Absent).with_deleted();
             let any = Select { limit: Some(1), ..Select::new(rows) };
             // A table that is renamed in the same sync cannot be counted yet.
-            if !matches!(self.count_rows("sync", &any).await, Ok(0)) {
+            if !matches!(self.count_rows(Operation::Sync, &any).await, Ok(0)) {
                 return Err(Error::Schema(fill.to_string()));
             }
         }

@@ -30,6 +30,7 @@ use self::readable::Doubt;
 use self::steps::Step;
 use super::handle::Db;
 use crate::backend;
+use crate::db::operation::Operation;
 use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
 use crate::options::{SyncMode, Target};
@@ -186,7 +187,7 @@ impl Db {
         if !self.has_tenants() {
             return Ok(());
         }
-        self.internal().session("sync").await?.report_views().await
+        self.internal().session(Operation::Sync).await?.report_views().await
     }
 
     /// Returns a connection that reads and changes tables. It may be the pool's only one.

@@ -7,6 +7,7 @@ use doudou_schema::release::Survey;
 use sea_query::BinOper;
 
 use crate::db::handle::Db;
+use crate::db::operation::Operation;
 use crate::error::{Error, Result};
 use crate::sql::tree::{Node, Projection, Right, Rows, Select, Sort, Term};
 use crate::table::{Shape, Tables, Type};
@@ -127,7 +128,7 @@ impl Db {
             offset,
             ..Select::new(Rows::new(shape, node).with_deleted())
         };
-        let rows = self.select("sync", &select).await?;
+        let rows = self.select(Operation::Sync, &select).await?;
         let id = |row| match rows.rebind(row, columns.len(), shape.field(*key?)) {
             Ok(Bound::Integer(id)) => Some(id),
             _ => None,

@@ -6,6 +6,7 @@ use doudou_model::declared::names::STEPS;
 use futures_util::future::BoxFuture;
 
 use crate::db::handle::Db;
+use crate::db::operation::Operation;
 use crate::db::page::Slice;
 use crate::db::transaction::Transaction;
 use crate::error::{BoxError, Error, Result};
@@ -78,7 +79,7 @@ impl Step {
                     }
                     let cursor = position(&db, key).await?;
                     let Slice { items, next } =
-                        db.slice("once", select.clone(), Some(&cursor), BATCH).await?;
+                        db.slice(Operation::Once, select.clone(), Some(&cursor), BATCH).await?;
                     advance(&db, key, &cursor, next.as_deref(), service).await?;
                     if !items.is_empty() {
                         step(db, items).await?;

@@ -1,4 +1,5 @@
 #![doc = include_str!("../README.md")]
+#![cfg_attr(docsrs, feature(doc_cfg))]
 
 // Lets the code of `derive(Settings)` compile in this crate.
 #[allow(unused_extern_crates, reason = "only optional features declare settings")]

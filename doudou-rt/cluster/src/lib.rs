@@ -26,6 +26,7 @@
 //! All log targets start with `doudou_rt::registry`. Operators name them in log filters, so they
 //! are fixed strings that do not follow the module paths.
 
+#![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(
     not(feature = "runtime"),
     allow(dead_code, reason = "only the simulator drives the protocol in this configuration")

@@ -1,5 +1,6 @@
 // The example needs generated code, so the package `tests/orm` runs it.
 #![cfg_attr(not(doctest), doc = include_str!("front.md"))]
+#![cfg_attr(docsrs, feature(doc_cfg))]
 // The shared code has what any of the databases needs.
 #![cfg_attr(
     not(all(feature = "mysql", feature = "postgres", feature = "sqlite")),

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Copies rustdoc's pages to `api/` in the manual's site, and points the manual's links there.
+"""Copies rustdoc's pages to `api/` in the manual's site, and links the two with each other.
 
 usage: api.py SITE_FOLDER RUSTDOC_FOLDER
 
@@ -14,6 +14,7 @@ from functools import cache
 from pathlib import Path
 
 LINK = re.compile(r'href="(?:\.\./)+(doudou-[^"#]+)#(\w+)\.?([\w-]*)"')
+MANUAL_LINK = re.compile(r'href="(?:\.\./)+docs/([^"]+)\.md"')
 # The first folder that matches gives the crate that documents a source file.
 CRATES = {
     "doudou-rt/db/": "doudou_db",
@@ -41,6 +42,15 @@ def api_path(rustdoc: Path, source: str, name: str, member: str) -> str:
     return f"{page}#{'method.' * is_method}{member}".rstrip("#")
 
 
+def link_to_manual(site: Path, front_page: Path) -> None:
+    """Points the links of a crate's front page to the site, instead of the files in `docs`."""
+    text = front_page.read_text(encoding="utf-8")
+    text = MANUAL_LINK.sub(lambda link: f'href="../../{link[1].replace("README", "index")}.html"', text)
+    if not any((site / page).exists() for page in re.findall(r'href="\.\./\.\./([^"]+)"', text)):
+        sys.exit(f"{front_page} has no link to the manual")
+    front_page.write_text(text, encoding="utf-8")
+
+
 def main(site: Path, rustdoc: Path) -> None:
     for page in site.rglob("*.html"):
         root = "../" * (len(page.relative_to(site).parts) - 1)
@@ -48,6 +58,8 @@ def main(site: Path, rustdoc: Path) -> None:
         text = LINK.sub(lambda link: f'href="{root}api/{api_path(rustdoc, *link.groups())}"', text)
         page.write_text(text, encoding="utf-8")
     shutil.copytree(rustdoc, site / "api", ignore=shutil.ignore_patterns(".lock"))
+    for crate in set(CRATES.values()):
+        link_to_manual(site, site / "api" / crate / "index.html")
     (site / "api/index.html").write_text(INDEX, encoding="utf-8")
 
 

@@ -5,7 +5,7 @@ usage: snapshot.py OUTPUT_DIR CRATE.json...
 
 The code names every public path, calls every function with its declared types, destructures every
 struct, matches every enum, implements every trait and asserts the trait implementations. It stops
-compiling when a later version breaks one of these uses. CONTRIBUTING.md has the command that
+compiling when a later version breaks one of these uses. RELEASING.md has the command that
 creates the JSON files. Lines of earlier releases in OUTPUT_DIR are kept.
 """
 

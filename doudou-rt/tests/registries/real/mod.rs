@@ -1,4 +1,4 @@
-//! etcd, Consul and Nacos themselves. CONTRIBUTING.md says how to name a Nacos.
+//! etcd, Consul and Nacos themselves. tests/README.md says how to name a Nacos.
 
 mod backend;
 mod conformance;

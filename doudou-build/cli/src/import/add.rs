@@ -32,7 +32,7 @@ use crate::template::template;
 
 const ORIGINAL: &str = "src/original.json";
 
-/// The module of new operations without a usable tag.
+/// The module of new operations without a usable tag, and of the new types of several tags.
 const UNTAGGED: &str = "more";
 
 const INHERITS_SECURITY: &str = "has the trait's `#[security]`, although the document names no \
@@ -91,8 +91,8 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
     journal.commit();
     if declared.baseline.is_some() && !differences.is_empty() {
         output::warning(format!(
-            "the build fails on these changes: remove them, or accept them with `doudou generate \
-             --doc {ORIGINAL}`"
+            "the build fails on the breaking changes that `doudou diff {ORIGINAL}` lists: remove \
+             them, or accept them with `doudou generate --doc {ORIGINAL}`"
         ));
     }
     if declared.proto.is_some() {
@@ -230,13 +230,16 @@ impl Site {
 
     fn insert(&self, api: &Api, journal: &mut Journal<'_>) -> Result<()> {
         let modules = self.new_modules(api);
-        let module = modules.find(0).unwrap_or(UNTAGGED);
         let needs_security = api.methods.iter().any(|method| !method.security.is_empty());
         // Documents often lack the authentication, so a silent one opens no method.
         let states_none = !self.has("security") && self.is_secured;
         let states_security = |method: &Method| !method.security.is_empty() || states_none;
         let Additions { declarations, calls, imports, handlers, types } =
-            Writer::new(api).additions(&modules, module, states_security);
+            Writer::new(api).additions(&modules, states_security);
+        let module = match &handlers[..] {
+            [(only, _)] => only.clone(),
+            _ => self.free_name(UNTAGGED, &BTreeMap::new()),
+        };
 
         let mut in_trait = vec![
             (self.start_of(self.home), self.missing_imports(self.home, &imports)),
@@ -265,7 +268,7 @@ impl Site {
             (self.crates.file(self.scope), in_implementation),
         ])?;
         let Some(types) = types else { return Ok(()) };
-        journal.write(&self.types_file(module), &types)?;
+        journal.write(&self.types_file(&module), &types)?;
         declare(
             journal,
             &self.sources.join("types.rs"),
@@ -283,18 +286,22 @@ impl Site {
         }
         let mut modules = BTreeMap::new();
         for (wanted, methods) in by_tag.0 {
-            let mut name = wanted.clone();
-            for number in 2.. {
-                let has_file =
-                    self.handlers_file(&name).exists() || self.types_file(&name).exists();
-                if !has_file && !modules.contains_key(&name) {
-                    break;
-                }
-                name = format!("{wanted}{number}");
-            }
-            modules.insert(name, methods);
+            modules.insert(self.free_name(&wanted, &modules), methods);
         }
         Modules(modules)
+    }
+
+    /// Returns a name for a module that neither a file nor one of `planned` has.
+    fn free_name(&self, wanted: &str, planned: &BTreeMap<String, Vec<usize>>) -> String {
+        let mut name = wanted.to_owned();
+        for number in 2.. {
+            let has_file = self.handlers_file(&name).exists() || self.types_file(&name).exists();
+            if !has_file && !planned.contains_key(&name) {
+                break;
+            }
+            name = format!("{wanted}{number}");
+        }
+        name
     }
 
     fn handlers_file(&self, module: &str) -> PathBuf {

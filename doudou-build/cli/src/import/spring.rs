@@ -22,6 +22,8 @@ const FILES: &str = "a multipart form, because it has files; if callers send its
     fields of the form too, change them to `#[form]`";
 const JDK_CLASS: &str = "what Spring sends for this class, instead of an object with its getters";
 const TEXT: &str = "plain text, which is how Spring sends a `String`";
+const RAW_BODY: &str =
+    "the bytes of any body, because Spring doesn't parse a `@RequestBody String`";
 const COMMAS: &str = "Spring also splits this list at commas; if callers send `a,b`, add \
     `separator = \",\"`";
 const NULLS: &str = "an absent field is written as `null`, as Jackson does by default; if the \
@@ -73,6 +75,9 @@ pub(super) fn correct(document: &mut Value, target: Target, notes: &mut Notes) {
         }
         if correct_files(operation, &classes) {
             notes.add(&origin, FILES);
+        }
+        if correct_raw_body(operation) {
+            notes.add(&origin, RAW_BODY);
         }
         if correct_raw_results(operation) {
             notes.add(&origin, TEXT);
@@ -143,6 +148,16 @@ fn correct_files(operation: &mut Value, classes: &Value) -> bool {
 
 fn is_file(schema: &Value) -> bool {
     schema["format"] == "binary" || schema["items"]["format"] == "binary"
+}
+
+/// Lets a body that is described as a JSON string have any media type. Returns whether it did.
+fn correct_raw_body(operation: &mut Value) -> bool {
+    let Some(content) = operation.pointer_mut("/requestBody/content") else { return false };
+    if *content != json!({ JSON: { "schema": { "type": "string" } } }) {
+        return false;
+    }
+    *content = json!({ "*/*": { "schema": { "type": "string", "format": "binary" } } });
+    true
 }
 
 /// Gives a `byte[]` and a `String` the form in which Spring sends them. Returns whether a result is

@@ -181,6 +181,7 @@ fn files_texts_and_classes_of_the_jdk_get_what_spring_sends() {
         "file: doudou_rt::Upload",
         "files: Vec<doudou_rt::Upload>",
         "logo: Option<doudou_rt::Upload>",
+        "#[body(bytes",
         "async fn remove(&self) -> Result<()>",
         "async fn export(&self) -> Result<doudou_rt::Download>",
         "async fn image(&self) -> Result<doudou_rt::Download>",
@@ -203,6 +204,7 @@ fn a_schema_is_written_as_the_responses_of_a_later_import_need_it() {
     folder.write("../api.yaml", &folder.read("../api.yaml").replace("opens:", "closes:"));
     folder.expect(0, "doudou import ../api.yaml", &["your type is kept"]);
     assert_has(&folder.read("src/shop.rs"), &["mod files;", "mod stores2;"]);
+    assert_has(&folder.read("src/types/more.rs"), &["struct NotifyReply"]);
 }
 
 #[test]

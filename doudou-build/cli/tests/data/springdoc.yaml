@@ -54,6 +54,7 @@ paths:
   /notify:
     post:
       operationId: notify
+      requestBody: { required: true, content: { application/json: { schema: { type: string } } } }
       responses:
         200: { description: OK, content: { "*/*": { schema: { type: string } } } }
 components:

@@ -25,7 +25,6 @@ impl Writer<'_> {
     pub(in crate::import) fn additions(
         &self,
         modules: &Modules,
-        types_module: &str,
         states_security: impl Fn(&Method) -> bool,
     ) -> Additions {
         let mut declarations = Source::default();
@@ -49,7 +48,8 @@ impl Writer<'_> {
             calls: calls.text,
             imports: imports.into_iter().map(|(_, path)| path).collect(),
             handlers,
-            types: (!types.is_empty()).then(|| self.module_types(types_module, &types)),
+            types: (!types.is_empty())
+                .then(|| self.module_types("Types that `doudou import` has added.", &types)),
         }
     }
 

@@ -30,7 +30,8 @@ impl Writer<'_> {
         let (mut shared, mut files, mut declarations) =
             (self.usage.used.clone(), Vec::new(), String::new());
         for (module, own) in modules.types(self.api) {
-            files.push((format!("src/types/{module}.rs"), self.module_types(module, &own)));
+            let title = format!("The types that only the operations of `{module}` use.");
+            files.push((format!("src/types/{module}.rs"), self.module_types(&title, &own)));
             declarations.extend(["mod ", module, ";\npub use ", module, "::*;\n"]);
             shared.retain(|id| !own.contains(id));
         }
@@ -40,12 +41,11 @@ impl Writer<'_> {
     }
 
     /// Returns the file with a module's own types.
-    pub(super) fn module_types(&self, module: &str, own: &BTreeSet<usize>) -> String {
+    pub(super) fn module_types(&self, title: &str, own: &BTreeSet<usize>) -> String {
         let mut parts = own.iter().flat_map(|id| self.api.types[*id].fields());
         let uses_shared = parts.any(|it| it.ty.declared().is_some_and(|id| !own.contains(&id)));
         let imports = Vec::from_iter(uses_shared.then_some(("pub", "super::*")));
-        let title = format!("The types that only the operations of `{module}` use.");
-        self.some_types(own, &title, &imports).text
+        self.some_types(own, title, &imports).text
     }
 
     fn some_types(&self, ids: &BTreeSet<usize>, title: &str, more: &[(&str, &str)]) -> Source {

@@ -385,8 +385,12 @@ impl<'a> Server<'a> {
             }
             false => (before, after.to_owned()),
         };
+        let mut format = error_format::of_request(service, "route");
         let (before, after, choose) = if service.envelope.is_some() {
-            let choose = format!("\nlet {} = ENVELOPE.unless_bridged(&head);", envelope::LOCAL);
+            let local = envelope::LOCAL;
+            let choose =
+                format!("\nlet {local} = ENVELOPE.unless_bridged(&head);\nlet format = {format};");
+            format = "format".to_owned();
             (format!("::doudou_rt::envelope::scope({before}"), format!("{after})"), choose)
         } else {
             (before, after, String::new())
@@ -409,7 +413,6 @@ impl<'a> Server<'a> {
                     let ({}service, parts, {}body) = (&*server.service, &mut head, &mut body);",
             unused_unless(!methods.is_empty()),
             unused_unless(reads),
-            format = error_format::of_request(service, "route"),
         );
         if methods.is_empty() {
             lines!(code, "LOOKUP.operation(route, parts)?;\n{NOT_FOUND}");

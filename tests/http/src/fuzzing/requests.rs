@@ -57,6 +57,7 @@ services! {
     9 requests RequestsServer RequestsMock
     10 responses ResponsesServer ResponsesMock
     11 ordinary OrdinaryServer OrdinaryMock
+    12 envelope ShopServer ShopMock Door
 }
 
 thread_local! {

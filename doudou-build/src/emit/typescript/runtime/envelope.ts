@@ -16,7 +16,7 @@ function inEnvelope(client: ClientOptions, declared: ApiEnvelope): ClientOptions
 
 async function openEnvelope(response: Response, declared: ApiEnvelope): Promise<Response> {
   const hasBody = response.ok ? ![204, 205].includes(response.status) : response.status >= 400;
-  if (!hasBody || hasType(response, "application/problem+json", "text/html")) return response;
+  if (!hasBody || (!response.ok && hasType(response, "application/problem+json", "text/html"))) return response;
   const hidden = response.status === 200 ? Number(response.headers.get("x-doudou-status")) : 0;
   const status = hidden >= 400 && hidden <= 599 ? hidden : response.status;
   const bytes = await response.arrayBuffer();

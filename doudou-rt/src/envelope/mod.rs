@@ -6,7 +6,7 @@
 //! 1. The generated server wraps a result with [`wrap`], and a problem through
 //!    [`ErrorFormat`](crate::error::ErrorFormat). Both happen inside the layers, which may compress.
 //! 2. An error that is to travel with status 200 gets only the header `x-doudou-status` there.
-//! 3. [`hide_status`] replaces its status last, when the response leaves the server.
+//! 3. `hide_status` replaces its status last, when the response leaves the server.
 //!
 //! A client undoes this first, so its retries and its balancer see the real status too.
 

@@ -506,7 +506,7 @@ const casesOfShopError: ApiErrorCase[] = [
   { code: "Closed" },
 ];
 
-const envelope: ApiErrorCase | undefined = undefined;
+const errorFormat: ApiErrorCase | undefined = undefined;
 
 const authSchemes: Record<string, { in: string; name: string; prefix?: string }> = {
   basic: { in: "header", name: "authorization", prefix: "Basic " },
@@ -741,7 +741,7 @@ function refusal(response: Response, reason: string): Error {
   const location = response.headers.get("location")?.replace(/[?#].*|(\/\/)[^/?#]*@/g, "$1");
   const detail = `the redirect ${location ? `to \`${location}\` ` : ""}${reason}`;
   const problem = { title: response.statusText || "Redirect", status: response.status, detail };
-  return new ApiErrorOf(response, problem, undefined, envelope ? undefined : problem, {});
+  return new ApiErrorOf(response, problem, undefined, errorFormat ? undefined : problem, {});
 }
 
 /** The latest run of each `renew` function. */
@@ -880,7 +880,7 @@ function toError(response: Response, bytes: ArrayBuffer, declared: ApiErrorCase[
   const problem = { title: statusText || "Error", ...(sent ?? { detail }), status };
 
   const bodies = { json, text, bytes: new Blob([bytes]) };
-  const candidates = declared.concat(envelope ?? []).filter((it) => {
+  const candidates = declared.concat(errorFormat ?? []).filter((it) => {
     if (!it.status) return sent && sent.code === it.code;
     if (!hasStatus(response, it.status) || (sent && !it.types?.includes(problemType))) return false;
     return it.body ? fits(bodies[it.body], it.shape ?? "any") : !text;
@@ -894,7 +894,7 @@ function toError(response: Response, bytes: ArrayBuffer, declared: ApiErrorCase[
       // A required header is missing, so the response is another error.
     }
   }
-  return new ApiErrorOf(response, problem, undefined, envelope ? undefined : problem, {});
+  return new ApiErrorOf(response, problem, undefined, errorFormat ? undefined : problem, {});
 }
 
 function fits(value: unknown, shape: ApiShape): boolean {
@@ -1260,7 +1260,7 @@ async function* subscribe<T>(
 function toStreamError(response: Response, data: string): Error {
   const json = tryJson(data);
   const problem = isProblem(json) ? json : { status: 500, title: "Stream Error", detail: data };
-  return new ApiErrorOf(response, problem, undefined, envelope ? undefined : problem, {});
+  return new ApiErrorOf(response, problem, undefined, errorFormat ? undefined : problem, {});
 }
 
 async function openEvents(response: Response): Promise<Response> {

@@ -123,8 +123,9 @@ impl<'a> Session<'a> {
     pub(crate) async fn connect(&self, waits: Waits) -> Result<Connection, Failure> {
         let Database { target, direct, .. } = self.chosen()?;
         let Some(direct) = direct else { return Ok(Connection::open(target, waits).await?) };
-        self.note(&format!("connecting directly to {direct}, from DB_DIRECT_URL"));
-        Ok(Connection::open_direct(target, direct, waits).await?)
+        let connection = Connection::open_direct(target, direct, waits).await?;
+        self.note(&format!("connected directly to {direct}, from DB_DIRECT_URL"));
+        Ok(connection)
     }
 
     /// Connects, does the work, and closes the connection.

@@ -22,7 +22,7 @@ async fn a_sync_passes_the_proxy_of_mysql() {
         let project = Project::with(server, TABLE, WIDER).await;
         let proxy = SqlProxy::start(&project.database, pooling()).await;
         let variables = [("DATABASE_URL", &*proxy.url), ("DB_DIRECT_URL", &project.database.url)];
-        project.run_with("sync", &variables).ended(0).prints("connecting directly to");
+        project.run_with("sync", &variables).ended(0).prints("connected directly to");
         project.run("check").ended(0);
         assert!(!proxy.statements().concat().concat().contains("ALTER"));
 

@@ -10,7 +10,7 @@ use super::{ConnectOptions, Node, product};
 use crate::Error;
 use crate::topology::{self, Rank};
 
-/// What a new connection reads and sets for its purpose: much for a migration, little for queries.
+/// The set-up of a new connection. A migration reads and sets more variables than a pool does.
 pub trait SetUp: Sized + Send + 'static {
     /// Prepares a session. Settings that the server rejects are added to `warnings`.
     fn set_up(

@@ -1,4 +1,4 @@
-//! The settings of a pool's sessions, and what the ORM needs to know of their variables.
+//! Reads the variables of a pool's sessions, and applies the settings that the ORM needs.
 //!
 //! Each connection reads its own variables, because a failover changes them. It sets only literals:
 //! a proxy repeats them in its pooled sessions, and refuses a value that it would have to compute.

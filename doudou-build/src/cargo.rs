@@ -31,7 +31,8 @@ pub(crate) fn directory(name: &'static str) -> Result<PathBuf, Error> {
 
 /// Returns the metadata of the package that is being built.
 pub(crate) fn package(name: Option<&str>) -> Package {
-    let field = |name| std::env::var(format!("CARGO_PKG_{name}")).ok().filter(|it| !it.is_empty());
+    let field =
+        |name| std::env::var(format!("CARGO_PKG_{name}")).ok().filter(|value| !value.is_empty());
     Package {
         name: name.unwrap_or_default().to_owned(),
         version: field("VERSION").unwrap_or_else(|| "0.0.0".to_owned()),

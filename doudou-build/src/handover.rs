@@ -53,9 +53,18 @@ pub(crate) struct Index {
 
 impl Index {
     pub(crate) fn to_json(&self) -> String {
-        let entries = self.entries.iter().map(|it| {
-            let [source, output] = [&it.source, &it.output].map(|path| path.to_string_lossy());
-            json!([it.name, it.alias, source, output, it.lints, it.trait_name, it.errors])
+        let entries = self.entries.iter().map(|entry| {
+            let [source, output] =
+                [&entry.source, &entry.output].map(|path| path.to_string_lossy());
+            json!([
+                entry.name,
+                entry.alias,
+                source,
+                output,
+                entry.lints,
+                entry.trait_name,
+                entry.errors
+            ])
         });
         json!([entries.collect::<Value>(), self.history, self.marked]).to_string()
     }
@@ -124,7 +133,9 @@ pub fn inclusion(out_dir: Option<&Path>, written: &str) -> Result<Inclusion, Str
     match (entries.iter().find(|entry| entry.name == name), &aliased[..]) {
         (Some(entry), _) | (None, &[entry]) => include(entry),
         (None, []) if entries.is_empty() => Err(missing),
-        (None, []) => Err(format!("{missing}, or write {}", list(&Vec::from_iter(&entries)))),
+        (None, []) => {
+            Err(format!("{missing}, or write {}", list(&entries.iter().collect::<Vec<_>>())))
+        }
         (None, _) => Err(format!("{written:?} is ambiguous\nhelp: write {}", list(&aliased))),
     }
 }
@@ -169,7 +180,8 @@ pub fn take(out_dir: &Path, item: &ItemTrait) -> Vec<(TokenStream, String)> {
         let positions = tokens.iter().rev().map(|token| (end(&token.span()), token));
         positions.map(|(at, token)| ((at.line, at.column + 1), token)).collect::<BTreeMap<_, _>>()
     };
-    let (starts, ends) = (by(Span::start), by(Span::end));
+    let starts = by(Span::start);
+    let ends = by(Span::end);
     // The first and the last token of a range are enough to underline it.
     let between = |[start, end]: [(usize, usize); 2]| {
         let first = *starts.get(&start)?;

@@ -220,7 +220,10 @@ impl Sources {
         let Some(File { text, lines, .. }) = self.files.get(file) else { return self.begin(file) };
         let [start, end] = ends.map(|(line, column)| {
             let begin = lines.get(line.saturating_sub(1) as usize).copied().unwrap_or(text.len());
-            text[begin..].char_indices().nth(column as usize).map_or(text.len(), |it| begin + it.0)
+            text[begin..]
+                .char_indices()
+                .nth(column as usize)
+                .map_or(text.len(), |indexed_char| begin + indexed_char.0)
         });
         Span { file, start, end }
     }

@@ -49,7 +49,8 @@ impl OtherPackage {
     /// Whether the package has a build script that uses doudou-build.
     pub fn declares_service(&self) -> bool {
         let (script, generator) = self.script();
-        std::fs::read(script).is_ok_and(|it| String::from_utf8_lossy(&it).contains(&generator))
+        std::fs::read(script)
+            .is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(&generator))
     }
 
     /// Returns the names of the dependencies in Rust code.
@@ -97,7 +98,8 @@ impl OtherPackage {
 
     /// Returns the jobs and topics of the library and of the binaries.
     pub fn jobs(&self, builder: crate::Builder) -> Vec<StoredJob> {
-        let (builder, mut jobs) = (self.adopt(builder), Vec::<StoredJob>::new());
+        let builder = self.adopt(builder);
+        let mut jobs = Vec::<StoredJob>::new();
         for root in self.crate_roots() {
             let mut tree = self.tree(&root, &builder);
             tree.crates = self.0.crates(tree.cfg.get_or_insert_default());
@@ -211,8 +213,9 @@ pub fn whole_document(service: &Service) -> String {
 /// a key with scopes there. It is empty if no method asks a key for a scope.
 pub fn unscoped_methods(service: &Service) -> (Vec<&str>, bool) {
     let with_keys = service.methods.iter().filter(|method| method.accepts_keys());
-    let (unscoped, scoped): (Vec<_>, Vec<_>) = with_keys.partition(|it| it.scopes.is_empty());
-    let names = unscoped.into_iter().filter(|_| !scoped.is_empty()).map(|it| &*it.name);
+    let (unscoped, scoped): (Vec<_>, Vec<_>) =
+        with_keys.partition(|method| method.scopes.is_empty());
+    let names = unscoped.into_iter().filter(|_| !scoped.is_empty()).map(|method| &*method.name);
     (names.collect(), service.has_edition)
 }
 

@@ -61,7 +61,8 @@ mod tests {
         use std::os::unix::fs::{PermissionsExt, symlink};
 
         let dir = std::env::temp_dir().join(format!("doudou-link-{}", std::process::id()));
-        let (file, link) = (dir.join("file"), dir.join("link"));
+        let file = dir.join("file");
+        let link = dir.join("link");
         fs::create_dir(&dir)?;
         fs::write(&file, "a")?;
         fs::set_permissions(&file, fs::Permissions::from_mode(0o600))?;

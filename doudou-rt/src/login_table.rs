@@ -182,7 +182,7 @@ impl Table {
         ids: impl Iterator<Item = &str>,
     ) -> db::Result<HashMap<String, Duration>> {
         let (table, now) = self.sql();
-        let ids = padded(Vec::from_iter(ids.map(db::Bound::from)));
+        let ids = padded(ids.map(db::Bound::from).collect::<Vec<_>>());
         let marks = vec!["?"; ids.len()].join(", ");
         let sql = format!("SELECT id, expires_at - {now} FROM {table} WHERE id IN ({marks})");
         let rows = self.0.internal().query::<(String, i64)>(&sql, ids).await?;
@@ -196,14 +196,15 @@ impl Table {
         let sql =
             format!("INSERT INTO {table} {COLUMNS} VALUES {}", vec![row; rows.len()].join(", "));
         let values = rows.iter().flat_map(|&(id, time, _)| [db::Bound::from(id), time.into()]);
-        self.0.internal().execute(&sql, Vec::from_iter(values)).await?;
+        self.0.internal().execute(&sql, values.collect::<Vec<_>>()).await?;
         Store::of(&self.0).expire(TABLE);
         Ok(())
     }
 
     /// Extends all rows, or none if one is missing or has too long a lifetime.
     pub(crate) async fn extend_all_if(&self, rows: &[Extension<'_>]) -> db::Result<bool> {
-        let (store, all) = (Store::of(&self.0), padded(rows.to_vec()));
+        let store = Store::of(&self.0);
+        let all = padded(rows.to_vec());
         // The product makes PostgreSQL take the argument for a number of 64 bits.
         let by_id = format!("CASE id{} END", " WHEN ? THEN 0 * expires_at + ?".repeat(all.len()));
         let sql = format!(
@@ -215,7 +216,8 @@ impl Table {
         );
         let times = all.iter().flat_map(|&(id, time, _)| [db::Bound::from(id), time.into()]);
         let limits = all.iter().flat_map(|&(id, _, most)| [id.into(), millis(most).into()]);
-        let values = Vec::from_iter(times.chain(all.iter().map(|row| row.0.into())).chain(limits));
+        let values: Vec<_> =
+            times.chain(all.iter().map(|row| row.0.into())).chain(limits).collect();
         // The error `None` rolls back an update that has missed a row.
         let update = async move |db: Db| match db.execute(&sql, values).await? {
             count if count == rows.len() as u64 => Ok(()),

@@ -111,7 +111,9 @@ pub fn signed_in<S: Service>(service: S, claims: &impl serde::Serialize) -> Clie
     use crate::{KeyPlace, Scheme};
 
     let token = crate::jwt::test_token(claims).unwrap_or_else(|error| panic!("{error:?}"));
-    let schemes = S::descriptions().flat_map(|it| it.routes).flat_map(|route| route.security);
+    let schemes = S::descriptions()
+        .flat_map(|description| description.routes)
+        .flat_map(|route| route.security);
     schemes.fold(client(service), |client, scheme| match *scheme {
         Scheme::Basic => client,
         Scheme::Bearer => client.with_bearer(&token),
@@ -199,7 +201,8 @@ mod tests {
                 }
                 "/problem" => Problem::new(409).with_detail("taken").into_response(),
                 _ => {
-                    let header = |name| parts.headers.get(name).and_then(|it| it.to_str().ok());
+                    let header =
+                        |name| parts.headers.get(name).and_then(|value| value.to_str().ok());
                     let peer = parts.extensions.get().map(|&Peer(peer)| peer.to_string());
                     let uri = parts.uri.to_string();
                     let seen = (uri, header("host"), header("content-length"), peer);

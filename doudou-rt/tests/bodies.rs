@@ -100,7 +100,8 @@ impl Checksum {
 impl Files {
     async fn answer(self, request: Request<Body>) -> Result<Response, Rejection> {
         let (parts, body) = request.into_parts();
-        let (method, headers) = (&parts.method, &parts.headers);
+        let method = &parts.method;
+        let headers = &parts.headers;
         match parts.uri.path() {
             "/upload" => {
                 let mut parts = codec::multipart(headers, body, PARTS).await?;

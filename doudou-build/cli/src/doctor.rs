@@ -46,8 +46,8 @@ pub(crate) fn doctor() -> Outcome {
         if let Some(program) = programs.iter().find(|program| is_on_path(program)) {
             output::line(format_args!("ok       {program}"));
         } else {
-            let (program, page) =
-                (programs[0], tools::install_page(programs[0]).unwrap_or_default());
+            let program = programs[0];
+            let page = tools::install_page(programs[0]).unwrap_or_default();
             output::line(format_args!("missing  {program}, for `doudou {command}`: {page}"));
         }
     }
@@ -62,8 +62,9 @@ fn is_on_path(program: &str) -> bool {
 fn toolchain() -> Result<String> {
     const NEEDED: &str = env!("CARGO_PKG_RUST_VERSION");
     let numbers =
-        |text: &str| text.split('.').map_while(|it| it.parse().ok()).collect::<Vec<u32>>();
-    let (rustc, cargo) = (tools::version("rustc")?, tools::version("cargo")?);
+        |text: &str| text.split('.').map_while(|number| number.parse().ok()).collect::<Vec<u32>>();
+    let rustc = tools::version("rustc")?;
+    let cargo = tools::version("cargo")?;
     if numbers(&rustc) < numbers(NEEDED) {
         return Err(failure!("rustc {rustc} is older than {NEEDED}").help("rustup update"));
     }
@@ -86,7 +87,8 @@ fn versions(workspace: &Workspace, package: &Package) -> Result<String> {
         let locked = dependency.source.as_ref().and_then(|source| {
             Origin::of_source_id(lock.split('"').find(|id| id.starts_with(&format!("{source}#")))?)
         });
-        let (package, name) = (&package.name, &dependency.name);
+        let package = &package.name;
+        let name = &dependency.name;
         let Some(origin) = locked.or_else(|| dependency.origin()) else {
             return Err(failure!("{package}: {name} is in a checkout that this machine lacks")
                 .help("name the repository of doudou for all machines: doudou source URL#COMMIT"));

@@ -86,7 +86,8 @@ impl TextFile {
     /// Returns the text with the edits applied.
     pub(crate) fn edited(&mut self) -> String {
         self.edits.sort_by_key(|(range, _)| range.start);
-        let (mut edited, mut copied) = (String::new(), 0);
+        let mut edited = String::new();
+        let mut copied = 0;
         for (range, text) in &self.edits {
             edited.extend([&self.text[copied..range.start], text]);
             copied = range.end;
@@ -135,7 +136,8 @@ pub(crate) fn rust_files(folder: &Path) -> Vec<PathBuf> {
 }
 
 pub(crate) fn has_extension(path: &Path, extensions: &[&str]) -> bool {
-    path.extension().is_some_and(|own| extensions.iter().any(|it| own.eq_ignore_ascii_case(it)))
+    path.extension()
+        .is_some_and(|own| extensions.iter().any(|extension| own.eq_ignore_ascii_case(extension)))
 }
 
 pub(crate) fn current_dir() -> Result<PathBuf> {
@@ -162,7 +164,8 @@ pub(crate) fn relative(path: &Path, base: &Path) -> String {
         return path.display().to_string();
     }
     let up = base.iter().skip(shared).map(|_| "..".into());
-    let parts: Vec<_> = up.chain(path.iter().skip(shared).map(|it| it.to_string_lossy())).collect();
+    let parts: Vec<_> =
+        up.chain(path.iter().skip(shared).map(|component| component.to_string_lossy())).collect();
     if parts.is_empty() { ".".to_owned() } else { parts.join("/") }
 }
 

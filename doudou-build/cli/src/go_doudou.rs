@@ -16,7 +16,8 @@ const SWITCHES: &[&str] = &["--doc", "--handler", "--omit", "--omitempty", "-o",
 
 /// Returns the command line, with Go's `--flag=true` as `--flag` and without `--flag=false`.
 pub(crate) fn command_line() -> impl Iterator<Item = OsString> {
-    let mut applies = env::args_os().nth(1).is_some_and(|it| it == "svc" || it == "name");
+    let mut applies =
+        env::args_os().nth(1).is_some_and(|command| command == "svc" || command == "name");
     env::args_os().filter_map(move |word| {
         applies &= word != "--";
         let parts = word.to_str().and_then(|word| word.split_once('='));

@@ -120,7 +120,7 @@ impl Rings {
                 failure!("the stored keys of {name} are damaged")
                     .help("delete them to get new ones")
             };
-            let keys @ [_, current, _] = &Vec::from_iter(ring.trim().split(','))[..] else {
+            let keys @ [_, current, _] = &ring.trim().split(',').collect::<Vec<_>>()[..] else {
                 return Err(damaged());
             };
             own = own.or((name == package).then(|| format!("{name}:{current}")));

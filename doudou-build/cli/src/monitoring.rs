@@ -61,6 +61,6 @@ fn dashboard() -> Value {
                 "multi": true, "includeAll": true, "current": { "text": "All", "value": "$__all" },
             },
         ] },
-        "panels": Value::from_iter(panels),
+        "panels": panels.collect::<Value>(),
     })
 }

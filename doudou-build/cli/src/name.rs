@@ -25,9 +25,10 @@ struct Editor<'a> {
 }
 
 pub(crate) fn name(arguments: &Name) -> Result<Outcome> {
-    let paths = match arguments.file.is_dir() {
-        true => files::rust_files(&arguments.file),
-        false => vec![arguments.file.clone()],
+    let paths = if arguments.file.is_dir() {
+        files::rust_files(&arguments.file)
+    } else {
+        vec![arguments.file.clone()]
     };
     if paths.is_empty() {
         return Err(failure!("{} contains no Rust files", arguments.file.display()));
@@ -69,9 +70,11 @@ impl Editor<'_> {
     fn item(&mut self, item: &Item) -> Result<()> {
         match item {
             Item::Struct(item) => self.structure(item),
-            Item::Mod(module) => {
-                module.content.iter().flat_map(|(_, items)| items).try_for_each(|it| self.item(it))
-            }
+            Item::Mod(module) => module
+                .content
+                .iter()
+                .flat_map(|(_, items)| items)
+                .try_for_each(|item| self.item(item)),
             Item::Fn(function) => self.block(&function.block),
             Item::Impl(block) => block.items.iter().try_for_each(|item| match item {
                 ImplItem::Fn(function) => self.block(&function.block),
@@ -104,11 +107,12 @@ impl Editor<'_> {
             Strategy::Snake => "snake_case",
         };
         let rename_all = find(&container, &["rename_all"]);
-        let other_rule = rename_all.is_some_and(|it| self.overwrite(it, "rename_all", rule));
+        let other_rule =
+            rename_all.is_some_and(|option| self.overwrite(option, "rename_all", rule));
 
         // An omitted field would be read back from the struct's own default, which may be `Some`.
-        let custom_default = find(&container, &["default"]).is_some_and(|it| {
-            attributes::string(it).is_some() || find(&derives, &["Default"]).is_none()
+        let custom_default = find(&container, &["default"]).is_some_and(|option| {
+            attributes::string(option).is_some() || find(&derives, &["Default"]).is_none()
         });
 
         let mut taken = HashMap::new();
@@ -120,7 +124,8 @@ impl Editor<'_> {
             let wanted = self.wire_name(ident);
             let mut added = Vec::new();
             let rename = find(&existing, &["rename"]);
-            let differs = rename.map_or(other_rule, |it| self.overwrite(it, "rename", &wanted));
+            let differs =
+                rename.map_or(other_rule, |option| self.overwrite(option, "rename", &wanted));
             if rename.or(rename_all).is_none() && ident.unraw() != wanted {
                 added.push(format!("rename = {wanted:?}"));
             }
@@ -132,7 +137,8 @@ impl Editor<'_> {
                 if kept { rename.and_then(attributes::string) } else { Some(wanted) }
                 && let Some(other) = taken.insert(name.clone(), ident)
             {
-                let (file, line) = (files::shown(&self.file.path), ident.span().start().line);
+                let file = files::shown(&self.file.path);
+                let line = ident.span().start().line;
                 return Err(failure!(
                     "{file}:{line}: `{other}` and `{ident}` would both be `{name}`"
                 )
@@ -194,7 +200,10 @@ impl Editor<'_> {
             visibility => visibility.span(),
         };
         let start = start.byte_range().start;
-        let space = self.file.indentation(start).map_or(" ".to_owned(), |it| format!("\n{it}"));
+        let space = self
+            .file
+            .indentation(start)
+            .map_or(" ".to_owned(), |indentation| format!("\n{indentation}"));
         self.file.insert(start, &format!("#[serde({})]{space}", arguments.join(", ")));
     }
 }

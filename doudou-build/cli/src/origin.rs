@@ -61,7 +61,7 @@ impl Origin {
     /// Returns the source for a new project. If this command was installed from a checkout of a
     /// published commit, that is the commit, which other machines can fetch too.
     pub(crate) fn for_projects() -> Result<Self> {
-        Self::installed().and_then(|it| it.published()).map_or_else(Self::of_command, Ok)
+        Self::installed().and_then(|origin| origin.published()).map_or_else(Self::of_command, Ok)
     }
 
     /// Returns the remote and the commit of a checkout, if a remote branch has exactly its files.
@@ -115,8 +115,9 @@ impl Origin {
             "path" => Self::above(&url.to_file_path().ok()?),
             "git" => {
                 let named =
-                    url.query_pairs().into_owned().find(|it| GIT_REFERENCES.contains(&&*it.0));
-                let reference = url.fragment().map(|it| ("rev".into(), it.into())).or(named);
+                    url.query_pairs().into_owned().find(|pair| GIT_REFERENCES.contains(&&*pair.0));
+                let reference =
+                    url.fragment().map(|commit| ("rev".into(), commit.into())).or(named);
                 url.set_query(None);
                 url.set_fragment(None);
                 Some(Self::Git { url: url.into(), reference })
@@ -150,7 +151,8 @@ impl Origin {
         let pair = |key: &str, value: &str| format!("{key} = {}", quoted(value));
         match self {
             Self::Path(root) => {
-                let folder = CRATES.iter().find(|it| it.0 == name).map_or(name, |it| it.1);
+                let folder =
+                    CRATES.iter().find(|known| known.0 == name).map_or(name, |known| known.1);
                 // The build of an image reads the same manifest on Linux.
                 let path =
                     portable_path(&root.join(folder).to_string_lossy(), &project.to_string_lossy());
@@ -173,7 +175,7 @@ impl Origin {
             }
             Self::Git { url, reference } => {
                 let option =
-                    |(key, it): &(_, String)| format!(" --{key} {}", tools::shell_word(it));
+                    |(key, value): &(_, String)| format!(" --{key} {}", tools::shell_word(value));
                 let reference = reference.as_ref().map(option).unwrap_or_default();
                 format!("--git {}{reference} doudou --profile tool", tools::shell_word(url))
             }
@@ -190,10 +192,10 @@ impl fmt::Display for Origin {
         match self {
             Self::Path(root) => root.display().fmt(f),
             Self::Git { url, reference: None } => f.write_str(url),
-            Self::Git { url, reference: Some((key, it)) } if key == "rev" => {
-                write!(f, "{url}#{it}")
+            Self::Git { url, reference: Some((key, commit)) } if key == "rev" => {
+                write!(f, "{url}#{commit}")
             }
-            Self::Git { url, reference: Some((key, it)) } => write!(f, "{url}?{key}={it}"),
+            Self::Git { url, reference: Some((key, value)) } => write!(f, "{url}?{key}={value}"),
             Self::Registry => f.write_str("crates.io"),
         }
     }
@@ -202,7 +204,7 @@ impl fmt::Display for Origin {
 /// Converts git's `user@host:path` to a URL, which is the only form that cargo accepts.
 fn ssh_url(text: &str) -> Option<String> {
     let (host, path) =
-        text.split_once(':').filter(|it| it.0.contains('@') && !it.0.contains('/'))?;
+        text.split_once(':').filter(|parts| parts.0.contains('@') && !parts.0.contains('/'))?;
     Some(format!("ssh://{host}/{}", path.trim_start_matches('/')))
 }
 

@@ -45,7 +45,9 @@ fn owner(port: u16) -> Option<String> {
     fs::read_dir("/proc").ok()?.flatten().find_map(|process| {
         let id: u32 = process.file_name().to_str()?.parse().ok()?;
         let mut open = fs::read_dir(process.path().join("fd")).ok()?.flatten();
-        open.find(|file| fs::read_link(file.path()).is_ok_and(|it| it.as_os_str() == &*socket))?;
+        open.find(|file| {
+            fs::read_link(file.path()).is_ok_and(|target| target.as_os_str() == &*socket)
+        })?;
         let name = fs::read_to_string(process.path().join("comm")).ok()?;
         Some(format!("`{}` (process {id})", name.trim()))
     })

@@ -65,15 +65,20 @@ fn list(requests: &[Value]) {
         return output::note("no recorded request matches");
     }
     output::bold(format_args!("TIME      {:>11}  STATUS  {:36}  REQUEST", "DURATION", "ID"));
-    for it in requests {
-        let (time, route, path) = (text(&it["time"]), text(&it["route"]), text(&it["path"]));
+    for request in requests {
+        let time = text(&request["time"]);
+        let route = text(&request["route"]);
+        let path = text(&request["path"]);
         let path = if route.ends_with(&format!(" {path}")) { "" } else { &path };
-        let (time, id) = (time.get(11..19).unwrap_or_default(), text(&it["id"]));
-        let line = format!("{time}  {}  {:6}  {id:36}  {route}  {path}", took(it), status(it));
-        let mut marks = vec![format!("{} on {}", text(&it["service"]), text(&it["node"]))];
-        marks.extend((it["slow"] == true).then(|| "slow".to_owned()));
+        let time = time.get(11..19).unwrap_or_default();
+        let id = text(&request["id"]);
+        let line =
+            format!("{time}  {}  {:6}  {id:36}  {route}  {path}", took(request), status(request));
+        let mut marks =
+            vec![format!("{} on {}", text(&request["service"]), text(&request["node"]))];
+        marks.extend((request["slow"] == true).then(|| "slow".to_owned()));
         marks.extend(
-            it["repeats"]
+            request["repeats"]
                 .as_u64()
                 .filter(|runs| *runs > 0)
                 .map(|runs| format!("one statement {runs} times")),
@@ -106,7 +111,8 @@ fn waterfall(found: &Value) {
             let name = text(row.get("short").unwrap_or(&row["name"]));
             let mut name = match row["kind"].as_str() {
                 Some("request" | "job") => {
-                    let (service, node) = (text(&row["service"]), text(&row["node"]));
+                    let service = text(&row["service"]);
+                    let node = text(&row["node"]);
                     format!("{service} {name} {} on {node}", status(row))
                 }
                 Some("missing") => format!("missing: {name}"),
@@ -121,9 +127,13 @@ fn waterfall(found: &Value) {
             output::line(format_args!("{}  |{bar:AXIS$}|  {indent}{name}", took(row)));
         }
     }
-    for it in items(&found["repeated"]) {
-        let (service, statement) = (text(&it["service"]), text(&it["statement"]));
-        output::line(format_args!("\n{service} ran {} times: {statement}", number(it, "count")));
+    for repeated in items(&found["repeated"]) {
+        let service = text(&repeated["service"]);
+        let statement = text(&repeated["statement"]);
+        output::line(format_args!(
+            "\n{service} ran {} times: {statement}",
+            number(repeated, "count")
+        ));
     }
     if number(found, "omitted") > 0.0 {
         output::line(format_args!("\n{} more spans didn't fit", number(found, "omitted")));

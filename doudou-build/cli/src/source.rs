@@ -54,11 +54,13 @@ pub(crate) fn source(arguments: &arguments::Source) -> Result<Outcome> {
 fn rewrite(file: &mut TextFile, origin: &Origin) -> Result<()> {
     let document = file.parse_toml()?;
     let kinds = ["dependencies", "dev-dependencies", "build-dependencies"];
-    let shared = document.get("workspace").and_then(|it| it.get("dependencies")?.as_table_like());
+    let shared = document
+        .get("workspace")
+        .and_then(|workspace| workspace.get("dependencies")?.as_table_like());
     for table in manifest::tables(&document, &kinds).into_iter().chain(shared) {
         for (key, entry) in table.iter().filter(|(_, entry)| !manifest::is_inherited(entry)) {
             let name = entry.get("package").and_then(Item::as_str).unwrap_or(key);
-            if CRATES.iter().any(|it| it.0 == name) {
+            if CRATES.iter().any(|known| known.0 == name) {
                 let keys = origin.keys(name, &file.path);
                 replace_source(file, entry, &keys);
             }
@@ -77,7 +79,8 @@ fn replace_source(file: &mut TextFile, entry: &Item, keys: &[String]) {
     };
     match entry {
         Item::Value(value) => {
-            let others = value.as_inline_table().into_iter().flatten().filter(|it| !locates(it.0));
+            let others =
+                value.as_inline_table().into_iter().flatten().filter(|entry| !locates(entry.0));
             let written = |value: &Value| value.span().map_or("", |span| &file.text[span]);
             let others = others.map(|(key, value)| format!("{key} = {}", written(value)));
             let all = output::list(keys.iter().cloned().chain(others)).replace("\r\n", "\n");
@@ -91,7 +94,7 @@ fn replace_source(file: &mut TextFile, entry: &Item, keys: &[String]) {
                 let Some((key, value)) = spans else { continue };
                 let line = file.text[..key.start].rfind('\n').map_or(0, |end| end + 1);
                 let prefix = &file.text[line..key.start];
-                let lines: String = keys.iter().map(|it| format!("{prefix}{it}\n")).collect();
+                let lines: String = keys.iter().map(|key| format!("{prefix}{key}\n")).collect();
                 let rest = file.text[value.end..].split_inclusive('\n').next().unwrap_or_default();
                 file.replace(line..value.end + rest.len(), &lines);
                 keys = &[];

@@ -46,7 +46,7 @@ pub(crate) fn status(arguments: &Pages) -> Result<Outcome> {
     // Nodes that were asked at different moments may disagree about a cause.
     let causes =
         findings.iter().filter(|finding| finding["caused_by"].is_null() && finding["note"] != true);
-    let causes = Vec::from_iter(causes.map(key));
+    let causes: Vec<_> = causes.map(key).collect();
     let (symptoms, roots): (Vec<_>, Vec<_>) =
         findings.iter().partition(|finding| causes.contains(&finding["caused_by"]));
     let problems = roots.iter().filter(|finding| finding["note"] != true).count();

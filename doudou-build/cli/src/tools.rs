@@ -93,7 +93,7 @@ pub(crate) fn formatted(mut file: TextFile, edition: &str) -> TextFile {
         let mut command = Command::new("rustfmt");
         let output =
             command.args(["--edition", edition]).current_dir(&folder).stdin(input).output();
-        String::from_utf8(output.ok().filter(|it| it.status.success())?.stdout).ok()
+        String::from_utf8(output.ok().filter(|output| output.status.success())?.stdout).ok()
     };
     if rustfmt(&file.text).as_ref() == Some(&file.text)
         && let Some(text) = rustfmt(&file.edited())

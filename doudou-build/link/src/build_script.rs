@@ -186,14 +186,16 @@ impl Interpreter {
     }
 
     fn method(&mut self, call: &ExprMethodCall) -> syn::Result<Value> {
-        let (receiver, arguments) =
-            (self.evaluate(&call.receiver)?, self.evaluate_all(&call.args)?);
+        let receiver = self.evaluate(&call.receiver)?;
+        let arguments = self.evaluate_all(&call.args)?;
         Ok(match (receiver, &*call.method.to_string(), &arguments[..]) {
             (value, "clone" | "into" | "to_owned" | "to_string", []) => value,
             (Value::Builder(builder), ..) => self.option(*builder, &call.method, &arguments)?,
-            (Value::Type(ty), "with_format", [Value::Text(it)]) => Value::Type(ty.with_format(it)),
-            (Value::Type(ty), "with_pattern", [Value::Text(it)]) => {
-                Value::Type(ty.with_pattern(it))
+            (Value::Type(ty), "with_format", [Value::Text(format)]) => {
+                Value::Type(ty.with_format(format))
+            }
+            (Value::Type(ty), "with_pattern", [Value::Text(pattern)]) => {
+                Value::Type(ty.with_pattern(pattern))
             }
             _ => Value::Unknown,
         })

@@ -78,7 +78,8 @@ impl Client {
         let (script, generator) = package.script();
         self.inputs.extend(package.manifests().iter().chain([&script]).cloned());
         let name = script.display().to_string();
-        let text = fs::read_to_string(&script).map_err(|it| format!("can't read {name}: {it}"))?;
+        let text =
+            fs::read_to_string(&script).map_err(|error| format!("can't read {name}: {error}"))?;
         let invocations = build_script::read(&text, &generator, &name)
             .map_err(|(problem, help)| format!("{problem}\n{help}"))?;
 
@@ -90,13 +91,16 @@ impl Client {
             let builder = if is_alone { builder.errors(true) } else { builder };
             all.push(self.compile(builder, &file)?);
         }
-        all.retain(|it| !matches!(purpose, Purpose::Copy(name) if name != it.service.name));
+        all.retain(
+            |generated| !matches!(purpose, Purpose::Copy(name) if name != generated.service.name),
+        );
         let first = all.first().ok_or_else(|| format!("{} has no such service", package.name()))?;
         let mut tree = self.tree_of(package, first)?;
         let shares_claims = package.has_feature("identity");
 
         let mut stand_ins = BTreeSet::new();
-        let (mut modules, mut needs) = (TokenStream::new(), TokenStream::new());
+        let mut modules = TokenStream::new();
+        let mut needs = TokenStream::new();
         for (index, Generated { service, mut file, .. }) in all.into_iter().enumerate() {
             stand_ins.extend(stand_in::declare(&mut tree, &service, &package.dependencies())?);
             if let Purpose::Link { strict_mocks } = purpose {
@@ -109,14 +113,17 @@ impl Client {
                 }
             }
             let number = if index == 0 { String::new() } else { format!("_{}", index + 1) };
-            let (module, items) = (format_ident!("generated_client{number}"), file.items);
+            let module = format_ident!("generated_client{number}");
+            let items = file.items;
             needs.extend(quote!(#(#items)*));
             modules.extend(quote!(pub use #module::*; mod #module { #(#items)* }));
             self.services.push(service.name);
         }
         let (types, mut used) = extract::needed_by(&mut tree, needs, &stand_ins, shares_claims);
         used.insert(package.runtime());
-        self.dependencies.extend(package.dependencies().into_iter().filter(|it| used.contains(it)));
+        self.dependencies.extend(
+            package.dependencies().into_iter().filter(|dependency| used.contains(dependency)),
+        );
         self.code = quote!(#types #modules);
         Ok(())
     }
@@ -131,7 +138,10 @@ impl Client {
             return Err(report(&output.diagnostics));
         }
         self.inputs.extend(output.inputs);
-        let code = output.files.iter().find(|it| it.0.extension().is_some_and(|it| it == "rs"));
+        let code = output
+            .files
+            .iter()
+            .find(|file| file.0.extension().is_some_and(|extension| extension == "rs"));
         let (service, (code, _)) =
             output.service.zip(code).ok_or_else(|| format!("{source} declares no service"))?;
         // If only a binary includes the code, it names the library. The copies are in `crate`.
@@ -179,7 +189,7 @@ fn claims(tree: &mut Modules, service: &Service) -> Option<TokenStream> {
 
 /// Renders the errors among the diagnostics.
 fn report(diagnostics: &Diagnostics) -> String {
-    let errors = diagnostics.iter().filter(|it| it.severity == Severity::Error);
+    let errors = diagnostics.iter().filter(|diagnostic| diagnostic.severity == Severity::Error);
     let errors: Vec<_> = errors.map(|error| diagnostics.render(error)).collect();
     format!("the service has errors\n{}", errors.join("\n"))
 }

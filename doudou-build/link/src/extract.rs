@@ -111,8 +111,9 @@ pub(crate) fn needed_by(
         while let Some((module, path)) = search.pending.pop() {
             search.trace(module, &path);
         }
-        let is_due =
-            |it: &mut &Attachment| it.requires.iter().all(|fact| search.facts.contains(fact));
+        let is_due = |attachment: &mut &Attachment| {
+            attachment.requires.iter().all(|fact| search.facts.contains(fact))
+        };
         for Attachment { module, code, .. } in waiting.extract_if(.., is_due).collect::<Vec<_>>() {
             search.copy(*module, code);
             mentions(code.clone()).for_each(|path| search.mention(*module, path));
@@ -129,7 +130,9 @@ fn mentions(code: TokenStream) -> impl Iterator<Item = Path> {
 fn serde_mentions(item: &Item) -> Vec<Path> {
     let (own, fields): (&[Attribute], Vec<_>) = match item {
         Item::Struct(item) => (&item.attrs, item.fields.iter().collect()),
-        Item::Enum(item) => (&item.attrs, item.variants.iter().flat_map(|it| &it.fields).collect()),
+        Item::Enum(item) => {
+            (&item.attrs, item.variants.iter().flat_map(|variant| &variant.fields).collect())
+        }
         _ => return Vec::new(),
     };
     let variants = match item {
@@ -140,8 +143,8 @@ fn serde_mentions(item: &Item) -> Vec<Path> {
     let adapters = lists.clone().flatten().flat_map(adapters_of);
     let arguments = lists.flat_map(|list| attributes::arguments(list, "serde"));
     let code = arguments.filter_map(|argument| {
-        let (key, text) =
-            (argument.path().get_ident()?.to_string(), attributes::string(&argument)?);
+        let key = argument.path().get_ident()?.to_string();
+        let text = attributes::string(&argument)?;
         let text =
             if key == "with" { format!("{text}::serialize, {text}::deserialize") } else { text };
         (FUNCTIONS.contains(&&*key) || CONVERSIONS.contains(&&*key)).then(|| text.parse().ok())?
@@ -257,7 +260,7 @@ impl Source {
             }
             (Some((name, _)), _) if attributes::ends_with(name, &["From", "TryFrom"]) => {
                 let types: Vec<_> =
-                    mentions(quote!(#name, #ty)).filter_map(|it| own_type(&it)).collect();
+                    mentions(quote!(#name, #ty)).filter_map(|path| own_type(&path)).collect();
                 if types.iter().any(|(_, item)| is_converted_by_serde(item)) {
                     attach(block, types.into_iter().map(|(copied, _)| copied).collect());
                 }
@@ -267,8 +270,10 @@ impl Source {
                 for member in &block.items {
                     let name = match member {
                         // serde and the copied traits never call an async function.
-                        ImplItem::Fn(it) if it.sig.asyncness.is_none() => &it.sig.ident,
-                        ImplItem::Const(it) => &it.ident,
+                        ImplItem::Fn(function) if function.sig.asyncness.is_none() => {
+                            &function.sig.ident
+                        }
+                        ImplItem::Const(constant) => &constant.ident,
                         _ => continue,
                     };
                     let single = ItemImpl { items: vec![member.clone()], ..empty.clone() };
@@ -428,7 +433,7 @@ impl Search<'_> {
                 Kind::Foreign(_, origin) => targets.iter().any(
                     |target| matches!(target, Target::Extern(full) if full.first() == Some(origin)),
                 ),
-                _ => self.tree.targets(module, &path).iter().any(|it| targets.contains(it)),
+                _ => self.tree.targets(module, &path).iter().any(|target| targets.contains(target)),
             };
             if supplies_name {
                 self.pending.push((module, path));

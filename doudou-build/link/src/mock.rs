@@ -13,9 +13,10 @@ use syn::{FnArg, ImplItem, ImplItemFn, Item, PathArguments, ReturnType, Type, pa
 /// name of doudou-rt. A strict mock also builds the real request, to learn whether it can be stored.
 pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str, is_strict: bool) {
     let runtime = format_ident!("{runtime}");
-    let (client, mock) =
-        (format_ident!("{}Client", service.name), format_ident!("{}ClientMock", service.name));
-    let (mut fields, mut setters) = (TokenStream::new(), TokenStream::new());
+    let client = format_ident!("{}Client", service.name);
+    let mock = format_ident!("{}ClientMock", service.name);
+    let mut fields = TokenStream::new();
+    let mut setters = TokenStream::new();
     for method in methods(file, &client, service) {
         let Some([output, error]) = call_arguments(&method.sig.output) else { continue };
         let (names, types): (Vec<_>, Vec<_>) = (method.sig.inputs.iter())
@@ -59,8 +60,8 @@ pub(crate) fn add(file: &mut syn::File, service: &Service, runtime: &str, is_str
         };
         method.block.stmts.insert(0, branch);
     }
-    let (title, name) =
-        (format!(" Replaces the service behind [`{client}`] in tests."), mock.to_string());
+    let title = format!(" Replaces the service behind [`{client}`] in tests.");
+    let name = mock.to_string();
     let added: syn::File = parse_quote! {
         #[doc = #title]
         ///
@@ -118,7 +119,11 @@ fn methods<'a>(
         _ => None,
     });
     blocks.flat_map(|block| &mut block.items).filter_map(|item| match item {
-        ImplItem::Fn(it) if service.methods.iter().any(|own| it.sig.ident == own.ident) => Some(it),
+        ImplItem::Fn(function)
+            if service.methods.iter().any(|own| function.sig.ident == own.ident) =>
+        {
+            Some(function)
+        }
         _ => None,
     })
 }

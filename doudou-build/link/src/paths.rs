@@ -32,9 +32,10 @@ pub fn find(tokens: TokenStream) -> Vec<WrittenPath> {
                 {
                     range.start = first.span().byte_range().start;
                     let continues =
-                        matches!(rest.last(), Some(Ident(it)) if it != "impl" && it != "for");
+                        matches!(rest.last(), Some(Ident(word)) if word != "impl" && word != "for");
                     if let Some(head) = paths.pop_if(|_| continues) {
-                        (segments, range.start) = (head.segments, head.range.start);
+                        segments = head.segments;
+                        range.start = head.range.start;
                     }
                 }
                 segments.push(ident_text(ident));
@@ -48,5 +49,8 @@ pub fn find(tokens: TokenStream) -> Vec<WrittenPath> {
 
 /// Splits `a::r#b` into `a` and `b`.
 pub fn split(path: &str) -> Vec<String> {
-    path.split("::").filter(|it| !it.is_empty()).map(|it| ident_text(&it)).collect()
+    path.split("::")
+        .filter(|segment| !segment.is_empty())
+        .map(|segment| ident_text(&segment))
+        .collect()
 }

@@ -26,7 +26,8 @@ pub fn client_of(folder: impl AsRef<Path>) {
 fn run(folder: &Path) -> Result<(), String> {
     let directory =
         |name| env::var_os(name).map(PathBuf::from).ok_or("`client_of` must run in a build script");
-    let (own, out) = (directory("CARGO_MANIFEST_DIR")?, directory("OUT_DIR")?);
+    let own = directory("CARGO_MANIFEST_DIR")?;
+    let out = directory("OUT_DIR")?;
     let folder = own.join(folder);
     let folder = folder.canonicalize().unwrap_or(folder);
     let package = OtherPackage::read(&folder).ok_or_else(|| {
@@ -77,7 +78,7 @@ fn run(folder: &Path) -> Result<(), String> {
 
 /// Checks that the client crate in `own` has the dependencies that the API's types need.
 fn check_dependencies(client: &Client, own: &Path, service: &str) -> Result<(), String> {
-    let present = OtherPackage::read(own).map(|it| it.dependencies()).unwrap_or_default();
+    let present = OtherPackage::read(own).map(|package| package.dependencies()).unwrap_or_default();
     match client.dependencies.iter().find(|needed| !present.contains(needed)) {
         Some(missing) => Err(format!(
             "its API now uses `{missing}`, which {} lacks\nrun `doudou generate -p {service}` to add it",

@@ -40,11 +40,11 @@ fn strip_enum(item: &mut ItemEnum) {
     let derives = attributes::arguments(&item.attrs, "derive");
     // A hand-written `Display` needs all variants.
     let drops_internal =
-        ["Problem", "Error"].iter().all(|it| attributes::find(&derives, &[it]).is_some());
+        ["Problem", "Error"].iter().all(|name| attributes::find(&derives, &[name]).is_some());
     item.vis = parse_quote!(pub);
     strip_attributes(&mut item.attrs);
     for mut variant in std::mem::take(&mut item.variants) {
-        let has_status = variant.attrs.iter().any(|it| it.path().is_ident("status"));
+        let has_status = variant.attrs.iter().any(|attribute| attribute.path().is_ident("status"));
         if hold(&variant.attrs) && (has_status || !drops_internal) {
             strip_attributes(&mut variant.attrs);
             strip_fields(&mut variant.fields);

@@ -20,7 +20,8 @@ pub(crate) fn generate(arguments: TokenStream, item: &ItemTrait) -> TokenStream 
     };
     let errors = errors.iter().map(Error::to_compile_error);
     let ItemTrait { vis, ident, .. } = item;
-    let (store, worker) = (format_ident!("{ident}Jobs"), format_ident!("{ident}Worker"));
+    let store = format_ident!("{ident}Jobs");
+    let worker = format_ident!("{ident}Worker");
     let store_doc =
         format!("The jobs of [`{ident}`]. `.later(&db)` stores the result of a function.");
     let worker_doc = format!("Runs the jobs of [`{ident}`]. Pass it to `Server::jobs`.");
@@ -31,8 +32,12 @@ pub(crate) fn generate(arguments: TokenStream, item: &ItemTrait) -> TokenStream 
     let functions = jobs.iter().map(|job| function(job, &name(job), &runtime));
     let kinds =
         jobs.iter().map(|job| kind(job, &name(job), job.hook(&jobs).map(name), ident, &runtime));
-    let bound =
-        item.generics.params.is_empty().then_some(ident).map_or(quote!(Sized), |it| quote!(#it));
+    let bound = item
+        .generics
+        .params
+        .is_empty()
+        .then_some(ident)
+        .map_or(quote!(Sized), |ident| quote!(#ident));
     quote! {
         #(#errors)*
 
@@ -78,8 +83,10 @@ fn attributes<'a>(job: &JobSyntax<'a>, names: &[&str]) -> Vec<&'a Attribute> {
 
 /// Returns the function that makes a job of its arguments.
 fn function(job: &JobSyntax<'_>, name: &TokenStream, runtime: &Ident) -> TokenStream {
-    let (ident, kept) = (&job.function.0.sig.ident, attributes(job, &["cfg", "deprecated", "doc"]));
-    let (mut params, mut calls) = (Vec::new(), Vec::new());
+    let ident = &job.function.0.sig.ident;
+    let kept = attributes(job, &["cfg", "deprecated", "doc"]);
+    let mut params = Vec::new();
+    let mut calls = Vec::new();
     for param in &job.params {
         if let JobParam::Argument(ident, Declared(ty)) = param {
             let key = ident_text(ident);
@@ -105,7 +112,8 @@ fn kind(
     owner: &Ident,
     runtime: &Ident,
 ) -> TokenStream {
-    let (sig, cfg) = (&job.function.0.sig, attributes(job, &["cfg"]));
+    let sig = &job.function.0.sig;
+    let cfg = attributes(job, &["cfg"]);
     let values = job.params.iter().map(|param| match param {
         JobParam::Argument(ident, _) => {
             let key = ident_text(ident);

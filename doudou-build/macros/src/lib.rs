@@ -352,7 +352,7 @@ pub fn include_generated(input: TokenStream) -> TokenStream {
 #[doc(hidden)]
 #[proc_macro]
 pub fn allow_generated(module: TokenStream) -> TokenStream {
-    let module = Vec::from_iter(proc_macro2::TokenStream::from(module));
+    let module: Vec<_> = proc_macro2::TokenStream::from(module).into_iter().collect();
     let name = module.iter().nth_back(1);
     let allow = name.map(|name| package::allow(Lints::GENERATED, name.span(), &[]));
     quote!(#allow #(#module)*).into()

@@ -22,13 +22,19 @@ pub(crate) fn constants(item: &ItemTrait) -> TokenStream {
         for input in &method.sig.inputs {
             let FnArg::Typed(param) = input else { continue };
             let rules =
-                param.attrs.iter().filter(|it| it.path().is_ident("garde")).flat_map(|it| {
-                    it.parse_args_with(Punctuated::<Expr, Token![,]>::parse_terminated)
-                        .unwrap_or_default()
-                });
+                param.attrs.iter().filter(|attribute| attribute.path().is_ident("garde")).flat_map(
+                    |attribute| {
+                        attribute
+                            .parse_args_with(Punctuated::<Expr, Token![,]>::parse_terminated)
+                            .unwrap_or_default()
+                    },
+                );
             for name in rules.flat_map(constant_names) {
-                let cfgs =
-                    method.attrs.iter().chain(&param.attrs).filter(|it| it.path().is_ident("cfg"));
+                let cfgs = method
+                    .attrs
+                    .iter()
+                    .chain(&param.attrs)
+                    .filter(|attribute| attribute.path().is_ident("cfg"));
                 items.extend(quote!(#(#cfgs)* const _: () = { let _ = &#name; };));
             }
         }
@@ -42,7 +48,9 @@ fn constant_names(rule: Expr) -> Vec<Ident> {
         Expr::Assign(pair) => constant_names(*pair.right),
         Expr::Path(value) => {
             let name = value.path.get_ident().cloned();
-            name.into_iter().filter(|it| it.to_string().starts_with(char::is_uppercase)).collect()
+            name.into_iter()
+                .filter(|name| name.to_string().starts_with(char::is_uppercase))
+                .collect()
         }
         _ => Vec::new(),
     }
@@ -54,9 +62,11 @@ fn constant_names(rule: Expr) -> Vec<Ident> {
 pub(crate) fn wire_types(item: &Item) -> TokenStream {
     let (attrs, generics, fields): (_, _, Vec<_>) = match item {
         Item::Struct(item) => (&item.attrs, &item.generics, item.fields.iter().collect()),
-        Item::Enum(item) => {
-            (&item.attrs, &item.generics, item.variants.iter().flat_map(|it| &it.fields).collect())
-        }
+        Item::Enum(item) => (
+            &item.attrs,
+            &item.generics,
+            item.variants.iter().flat_map(|variant| &variant.fields).collect(),
+        ),
         _ => return TokenStream::new(),
     };
     let attributes = attrs.iter().chain(fields.iter().flat_map(|field| &field.attrs));
@@ -71,14 +81,16 @@ pub(crate) fn wire_types(item: &Item) -> TokenStream {
 
 fn wire_type(attribute: &Attribute) -> Option<TokenStream> {
     let list = attribute.meta.require_list().ok().filter(|list| list.path.is_ident("schema"))?;
-    let value = list.tokens.clone().into_iter().skip_while(|it| it.to_string() != "as").nth(2)?;
+    let value =
+        list.tokens.clone().into_iter().skip_while(|token| token.to_string() != "as").nth(2)?;
     let Ok(Lit::Str(text)) = syn::parse2(value.into()) else { return None };
     text.parse().ok()
 }
 
 /// Returns the capitalised identifiers that don't follow `::`.
 fn type_names(ty: TokenStream) -> Vec<Ident> {
-    let (mut names, mut is_qualified) = (Vec::new(), false);
+    let mut names = Vec::new();
+    let mut is_qualified = false;
     for token in ty {
         let text = token.to_string();
         match token {

@@ -11,10 +11,11 @@ use syn::{Error, Field, ItemEnum};
 /// bound that never holds. For `?` between two such enums, rustc shows only the name of that bound,
 /// so the name says what to do.
 pub(crate) fn derive(item: &ItemEnum) -> TokenStream {
-    let is_marked = |field: &Field| field.attrs.iter().any(|it| it.path().is_ident("from_any"));
+    let is_marked =
+        |field: &Field| field.attrs.iter().any(|attribute| attribute.path().is_ident("from_any"));
     let marked = item.variants.iter().filter(|variant| variant.fields.iter().any(is_marked));
     let conversions = marked.map(|variant| {
-        let [member] = &Vec::from_iter(variant.fields.members())[..] else {
+        let [member] = &variant.fields.members().collect::<Vec<_>>()[..] else {
             let message = "a variant with `#[from_any]` has only one field, a `doudou_rt::Error`";
             return Error::new_spanned(&variant.fields, message).to_compile_error();
         };

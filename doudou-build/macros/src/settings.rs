@@ -38,7 +38,7 @@ pub(crate) fn derive(item: &Item) -> syn::Result<TokenStream> {
 
 /// Returns the call of the reader's method for a field.
 fn read(field: &Field, runtime: &Ident) -> syn::Result<TokenStream> {
-    let name = field.ident.iter().map(|it| it.unraw().to_string().to_uppercase());
+    let name = field.ident.iter().map(|ident| ident.unraw().to_string().to_uppercase());
     let (method, ty) = match (argument(&field.ty, "Option"), argument(&field.ty, "Vec")) {
         (Some(ty), _) => (quote!(optional), ty),
         (_, Some(ty)) => (quote!(list), ty),
@@ -75,7 +75,8 @@ fn argument<'a>(ty: &'a Type, wrapper: &str) -> Option<&'a Type> {
 
 /// Returns the value of `#[default(…)]` as the text of a variable.
 fn default(field: &Field) -> syn::Result<Option<String>> {
-    let mut attributes = field.attrs.iter().filter(|it| it.path().is_ident("default"));
+    let mut attributes =
+        field.attrs.iter().filter(|attribute| attribute.path().is_ident("default"));
     let Some(attribute) = attributes.next() else { return Ok(None) };
     if let Some(second) = attributes.next() {
         return Err(Error::new_spanned(second, "`#[default]` is given twice"));
@@ -95,11 +96,11 @@ fn default(field: &Field) -> syn::Result<Option<String>> {
 
 /// Returns the doc comment on one line.
 fn doc(field: &Field) -> String {
-    let lines = field.attrs.iter().filter(|it| it.path().is_ident("doc")).filter_map(|attribute| {
-        match &attribute.meta.require_name_value().ok()?.value {
+    let lines = field.attrs.iter().filter(|attribute| attribute.path().is_ident("doc")).filter_map(
+        |attribute| match &attribute.meta.require_name_value().ok()?.value {
             Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) => Some(text.value()),
             _ => None,
-        }
-    });
-    Vec::from_iter(lines).join(" ").split_whitespace().collect::<Vec<_>>().join(" ")
+        },
+    );
+    lines.collect::<Vec<_>>().join(" ").split_whitespace().collect::<Vec<_>>().join(" ")
 }

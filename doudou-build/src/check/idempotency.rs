@@ -16,7 +16,10 @@ pub(super) fn check(service: &Service, method: &Method, diagnostics: &mut Vec<Di
         let help = "remove it, or use `#[post]` if the method changes something";
         refuse(method.route_span, "has no use on a method that only reads", help);
     }
-    if [BodyFormat::Download, BodyFormat::Events].iter().any(|&it| method.may_send(service, it)) {
+    if [BodyFormat::Download, BodyFormat::Events]
+        .iter()
+        .any(|&format| method.may_send(service, format))
+    {
         let help = "return an id, and send the stream from another method";
         refuse(method.span, "can't record a download or an event stream", help);
     }
@@ -24,13 +27,16 @@ pub(super) fn check(service: &Service, method: &Method, diagnostics: &mut Vec<Di
         let help = "remove `idempotent = \"false\"`; with a key, a repeat is safe";
         refuse(method.span, "makes clients retry, which an annotation forbids", help);
     }
-    if let Some(part) = method.params.iter().find(|it| it.place == Place::Part || it.takes_parts())
+    if let Some(part) =
+        method.params.iter().find(|param| param.place == Place::Part || param.takes_parts())
     {
         let help = "take the file as `#[body(bytes)]`, or upload it with another method first";
         refuse(part.span, "can't compare multipart forms", help);
     }
     let mut headers = method.params_in(Place::Header);
-    if let Some(own) = headers.find(|it| it.wire.eq_ignore_ascii_case(IdempotencyKey::HEADER)) {
+    if let Some(own) =
+        headers.find(|header| header.wire.eq_ignore_ascii_case(IdempotencyKey::HEADER))
+    {
         let help = "remove the parameter; a client sets the key with `.idempotency_key(…)`";
         refuse(own.span, "already reads this header", help);
     }

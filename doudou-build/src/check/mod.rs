@@ -41,10 +41,12 @@ pub(crate) fn check(
     sides: Sides,
     is_client_used: impl FnOnce() -> bool,
 ) -> Vec<Diagnostic> {
-    let (mut diagnostics, mut client_only) = (Vec::new(), Vec::new());
+    let mut diagnostics = Vec::new();
+    let mut client_only = Vec::new();
     routes::check(service, &mut diagnostics);
     schema_names(service, &mut diagnostics);
-    let setters: BTreeSet<_> = service.credential_setters().into_iter().map(|it| it.1).collect();
+    let setters: BTreeSet<_> =
+        service.credential_setters().into_iter().map(|setter| setter.1).collect();
     for method in &service.methods {
         parameter_names(method, &mut diagnostics);
         query_names(service, method, &mut diagnostics);
@@ -77,7 +79,8 @@ pub(crate) fn check(
     if sides.client && !client_only.is_empty() {
         if !is_client_used() {
             for diagnostic in &mut client_only {
-                (diagnostic.severity, diagnostic.is_tolerated) = (Severity::Warning, false);
+                diagnostic.severity = Severity::Warning;
+                diagnostic.is_tolerated = false;
             }
         }
         diagnostics.extend(client_only);
@@ -96,7 +99,9 @@ fn schema_names(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
         std::iter::once((&ty.name, ty.span)).chain(variants)
     });
     let variants = service.errors.iter().flat_map(|error| &error.variants);
-    let errors = variants.filter(|it| it.is_problem).map(|variant| (&variant.schema, variant.span));
+    let errors = variants
+        .filter(|variant| variant.is_problem)
+        .map(|variant| (&variant.schema, variant.span));
     let mut seen: HashMap<&str, Span> = HashMap::new();
     for (name, span) in types.chain(errors) {
         if OWN_SCHEMAS.contains(&&**name) {
@@ -151,7 +156,8 @@ fn body(param: &Param) -> Option<&'static str> {
 
 fn bodies(method: &Method, diagnostics: &mut Vec<Diagnostic>) {
     let takes_parts = method.params.iter().any(Param::takes_parts);
-    let is_body = |it: &&Param| body(it).is_some() && !(takes_parts && it.place == Place::Part);
+    let is_body =
+        |param: &&Param| body(param).is_some() && !(takes_parts && param.place == Place::Part);
     let mut params = method.params.iter().filter(is_body);
     let Some(first) = params.next() else { return };
     let is_shared = |param: &Param| matches!(param.place, Place::Form | Place::Part);
@@ -180,7 +186,8 @@ fn output(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>)
         _ => {}
     }
     let empty = method.reply(service).is_some_and(|reply| reply.body.is_none());
-    let has_body = !empty || method.responses(service).iter().any(|it| it.reply.body.is_some());
+    let has_body =
+        !empty || method.responses(service).iter().any(|response| response.reply.body.is_some());
     if has_body && method.verb == Verb::Head {
         let help =
             "return `Result<()>` or a struct of headers, or choose GET, which answers HEAD too";

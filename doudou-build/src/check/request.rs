@@ -43,7 +43,8 @@ fn separator(param: &Param) -> Option<Mismatch> {
 }
 
 fn default(service: &Service, param: &Param) -> Option<Mismatch> {
-    let (value, name) = (param.default.as_ref()?, &param.name);
+    let value = param.default.as_ref()?;
+    let name = &param.name;
     let help = match param.place {
         Place::Path => Some("add a method whose path lacks the parameter"),
         Place::QueryFields => Some("put `#[serde(default = \"…\")]` on the fields"),
@@ -67,7 +68,9 @@ fn default(service: &Service, param: &Param) -> Option<Mismatch> {
 /// Whether a value is outside the bounds of a `range` or `length` rule.
 fn violates(value: &Value, ty: &Type, rule: &Rule) -> bool {
     fn is_outside<T: PartialOrd + Copy>(value: Option<T>, min: Option<T>, max: Option<T>) -> bool {
-        value.is_some_and(|it| min.is_some_and(|min| it < min) || max.is_some_and(|max| it > max))
+        value.is_some_and(|value| {
+            min.is_some_and(|min| value < min) || max.is_some_and(|max| value > max)
+        })
     }
     match &rule.kind {
         RuleKind::Range { min, max } => {
@@ -117,20 +120,24 @@ fn media_types(service: &Service, param: &Param) -> Option<Mismatch> {
         let (what, help) = match param.place {
             Place::Part => ("a part of a multipart form", "remove `media_type`"),
             Place::Body if is_form(essence) => {
-                let (ty, value) = (&param.ty.ty, param.ty.ty.without_option());
+                let ty = &param.ty.ty;
+                let value = param.ty.ty.without_option();
                 let is_scalar =
-                    |it: &Type| service.is_text(it) || is_scalar_union(it, &service.types);
+                    |ty: &Type| service.is_text(ty) || is_scalar_union(ty, &service.types);
                 let help = "take a struct, or list `application/json` as well";
-                match param.is_form_only() {
-                    _ if service.is_text(value) || matches!(value, Type::List(..)) => {
-                        ("not an object", "remove this media type")
-                    }
-                    true if service.fields_of(ty).is_none() => ("not a struct", help),
-                    true if !param.takes_parts() && !service.is_flat(ty, is_scalar) => (
+                if service.is_text(value) || matches!(value, Type::List(..)) {
+                    ("not an object", "remove this media type")
+                } else if !param.is_form_only() {
+                    return None;
+                } else if service.fields_of(ty).is_none() {
+                    ("not a struct", help)
+                } else if !param.takes_parts() && !service.is_flat(ty, is_scalar) {
+                    (
                         "not a struct of scalars and lists of scalars",
                         "list `application/json` as well, which clients then send",
-                    ),
-                    _ => return None,
+                    )
+                } else {
+                    return None;
                 }
             }
             Place::Body if NOT_JSON.iter().any(|end| essence.trim_end().ends_with(end)) => {
@@ -155,7 +162,9 @@ fn unknown_content_type(method: &Method, param: &Param) -> Option<Mismatch> {
         .filter(|_| param.sent_media_type().is_none() && !param.is_form_only())?;
     let default = if param.place == Place::Text { "text/*" } else { "application/*" };
     let is_known = param.media_types.iter().any(|range| range == "*/*" || range == default)
-        || method.params_in(Place::Header).any(|it| it.wire.eq_ignore_ascii_case("content-type"));
+        || method
+            .params_in(Place::Header)
+            .any(|header| header.wire.eq_ignore_ascii_case("content-type"));
     let message = format!("the client can't send the range `{range}` as a content type");
     (!is_known).then_some((message, "add the parameter `#[header] content_type: String`"))
 }

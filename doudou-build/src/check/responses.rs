@@ -44,7 +44,9 @@ pub(super) fn check(
             }
             let body = own.body.as_ref().map(|body| format!("{:?}", body.ty.ty));
             let earlier = by_body.entry((variant.statuses, own.media_types(), body)).or_default();
-            if let Some(first) = earlier.iter().find(|it| hides(**it, variant.response())) {
+            if let Some(first) =
+                earlier.iter().find(|response| hides(**response, variant.response()))
+            {
                 let help = "merge the variants, or give them different statuses or body types";
                 client_only.push(ambiguous(*first, variant.response(), help));
             }
@@ -70,7 +72,7 @@ fn conversion(error: &ErrorDef, variant: &ErrorVariant) -> Option<Diagnostic> {
     }
     let mut headers = reply.headers.iter();
     if let Some(header) =
-        headers.find(|it| !matches!(it.ty.ty, Type::Option(_) | Type::List(_, None)))
+        headers.find(|header| !matches!(header.ty.ty, Type::Option(_) | Type::List(_, None)))
     {
         return Some(refusal(
             "a problem has no value for this header",
@@ -81,8 +83,8 @@ fn conversion(error: &ErrorDef, variant: &ErrorVariant) -> Option<Diagnostic> {
     let mut others = error
         .variants
         .iter()
-        .filter(|it| it.statuses == variant.statuses && it.ident != variant.ident);
-    let other = others.find(|it| it.is_problem || it.from_problem)?;
+        .filter(|other| other.statuses == variant.statuses && other.ident != variant.ident);
+    let other = others.find(|other| other.is_problem || other.from_problem)?;
     let message =
         format!("`#[from_problem]` would replace `{}`, which has the same status", other.ident);
     Some(refusal(&message, variant.span, "give that variant a `#[body]` without `#[from_problem]`"))
@@ -94,7 +96,8 @@ fn results(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>
         diagnostics.extend(missing_location(method.status, method.span));
     }
     for (index, response) in responses.iter().enumerate() {
-        let (status, media_types) = (response.statuses, response.reply.media_types());
+        let status = response.statuses;
+        let media_types = response.reply.media_types();
         reply(response.reply, method.verb == Verb::Head, diagnostics);
         if response.reply.header("location").is_none() {
             diagnostics.extend(missing_location(status.first(), response.span));
@@ -112,7 +115,8 @@ fn results(service: &Service, method: &Method, diagnostics: &mut Vec<Diagnostic>
         let overlaps = |other: &&Response<'_>| {
             let others = other.reply.media_types();
             other.statuses == status
-                && (others == media_types || others.iter().any(|it| media_types.contains(it)))
+                && (others == media_types
+                    || others.iter().any(|media_type| media_types.contains(media_type)))
         };
         if let Some(first) = responses[..index].iter().find(overlaps) {
             let help = "give them different statuses or media types, or make the body an enum";
@@ -128,8 +132,10 @@ fn reply(reply: &Reply, is_head: bool, diagnostics: &mut Vec<Diagnostic>) {
     let media_types = reply.media_types();
     let is_open = media_types.len() > 1 || media_types.concat().contains('*');
     let is_chosen = reply.format == BodyFormat::Download || reply.header("content-type").is_some();
-    let is_json =
-        |it: &String| it.contains("json") || !it.starts_with("text/") && !it.ends_with("xml");
+    let is_json = |media_type: &String| {
+        media_type.contains("json")
+            || !media_type.starts_with("text/") && !media_type.ends_with("xml")
+    };
     let (message, help) = match reply.format {
         BodyFormat::Events if media_types != [reply.format.media_type()] => {
             ("an `EventStream` is always `text/event-stream`", "remove `media_type`")
@@ -153,12 +159,13 @@ fn reply(reply: &Reply, is_head: bool, diagnostics: &mut Vec<Diagnostic>) {
 /// Whether the error variant `second` has all the headers that `first` requires.
 fn hides(first: Response<'_>, second: Response<'_>) -> bool {
     let mut required = first.reply.headers.iter().filter(|header| header.required);
-    required
-        .all(|header| second.reply.header(&header.wire).is_some_and(|it| it.ty.ty == header.ty.ty))
+    required.all(|header| {
+        second.reply.header(&header.wire).is_some_and(|other| other.ty.ty == header.ty.ty)
+    })
 }
 
 fn ambiguous(first: Response<'_>, second: Response<'_>, help: &str) -> Diagnostic {
-    let [one, other] = [first, second].map(|it| it.variant.unwrap_or_default());
+    let [one, other] = [first, second].map(|response| response.variant.unwrap_or_default());
     refusal(&format!("a client can't distinguish `{other}` from `{one}`"), second.span, help)
         .with_secondary(first.span, "the same status and media type")
 }

@@ -27,16 +27,17 @@ fn unnamed(method: &Method) -> String {
 }
 
 pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
-    let (mut routes, mut documented, mut paths) = (HashMap::new(), HashMap::new(), Vec::new());
+    let mut routes = HashMap::new();
+    let mut documented = HashMap::new();
+    let mut paths = Vec::new();
     for method in &service.methods {
         let path = unnamed(method);
         let first = *routes.entry((method.verb, path.clone())).or_insert(method);
         if !std::ptr::eq(first, method) {
-            let help = match [first, method].iter().any(|it| it.route_span == it.span) {
-                true => "rename one of them, or give it a path of its own: `#[get(\"/…\")]`",
-                false => {
-                    "change one of the paths: routes aren't tried in order, or told apart by types"
-                }
+            let help = if [first, method].iter().any(|method| method.route_span == method.span) {
+                "rename one of them, or give it a path of its own: `#[get(\"/…\")]`"
+            } else {
+                "change one of the paths: routes aren't tried in order, or told apart by types"
             };
             diagnostics.push(conflict(first, method, "the same route", "again", help));
             continue;
@@ -53,7 +54,8 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
     let segments: Vec<_> = paths.iter().map(|(path, _)| in_matching_order(path)).collect();
     for (second, first) in ties(&segments) {
         let help = "a request can match both, and neither segment has more text: change a path";
-        let (first, second) = (paths[first].1, paths[second].1);
+        let first = paths[first].1;
+        let second = paths[second].1;
         diagnostics.push(conflict(first, second, "ambiguous paths", "second", help));
     }
 }
@@ -80,7 +82,7 @@ fn ties(paths: &[Vec<&str>]) -> BTreeMap<usize, usize> {
     // Segments compete if they follow the same segments and have equally much text.
     let mut groups: BTreeMap<_, BTreeMap<&str, Vec<usize>>> = BTreeMap::new();
     for (index, path) in paths.iter().enumerate() {
-        for (at, segment) in path.iter().enumerate().filter(|(_, it)| it.contains("{}")) {
+        for (at, segment) in path.iter().enumerate().filter(|(_, segment)| segment.contains("{}")) {
             let group = groups.entry((&path[..at], segment.replace("{}", "").len())).or_default();
             group.entry(segment).or_default().push(index);
         }
@@ -95,7 +97,8 @@ fn ties(paths: &[Vec<&str>]) -> BTreeMap<usize, usize> {
             let key = (&segment[..start], &segment[segment.len() - end..]);
             let others = buckets.entry(key).or_default();
             ties.extend(indexes.iter().filter_map(|&index| {
-                let other = *others.iter().find(|&&it| may_overlap(&paths[it], &paths[index]))?;
+                let other =
+                    *others.iter().find(|&&other| may_overlap(&paths[other], &paths[index]))?;
                 Some((index.max(other), index.min(other)))
             }));
             others.extend(indexes);
@@ -116,7 +119,8 @@ fn may_overlap(first: &[&str], second: &[&str]) -> bool {
         if a == REST || b == REST {
             return true;
         }
-        let ((a_start, a_end), (b_start, b_end)) = (ends(a), ends(b));
+        let (a_start, a_end) = ends(a);
+        let (b_start, b_end) = ends(b);
         let overlap = (a.contains('{') || b.contains('{'))
             && (a_start.starts_with(b_start) || b_start.starts_with(a_start))
             && (a_end.ends_with(b_end) || b_end.ends_with(a_end));
@@ -158,14 +162,16 @@ mod tests {
                 format!("#[get({path:?})] async fn m{number}(&self, id: u8) -> Result<()>;")
             };
             let methods: String = (0..count).map(method).collect();
-            let (dir, out) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+            let dir = tempfile::tempdir().unwrap();
+            let out = tempfile::tempdir().unwrap();
             let source = format!("#[doudou_rt::service] pub trait T {{ {methods} }}");
             std::fs::write(dir.path().join("svc.rs"), source).unwrap();
             let builder = crate::configure().client(false).root(dir.path()).out_dir(out.path());
             builder.try_compile("svc.rs").unwrap();
             STEPS.take()
         };
-        let (small, large) = (work(20), work(200));
+        let small = work(20);
+        let large = work(200);
         assert!(small > 0 && large <= 10 * small, "{small}, {large}");
     }
 }

@@ -17,8 +17,9 @@ pub(super) fn check(
     client_only: &mut Vec<Diagnostic>,
 ) {
     let [requests, responses] = roots(service, &service.methods);
-    let mut found =
-        missing_traits(service, &service.methods, sides, &|it| reachable(service, it).collect());
+    let mut found = missing_traits(service, &service.methods, sides, &|roots| {
+        reachable(service, roots).collect()
+    });
     let mut in_calls = Vec::new();
     for (roots, direction) in [(&requests, Direction::Request), (&responses, Direction::Response)] {
         for def in reachable(service, roots) {
@@ -30,7 +31,8 @@ pub(super) fn check(
                 }
                 _ => {}
             }
-            let (parts, fields) = (def.kind.parts(), def.kind.fields());
+            let parts = def.kind.parts();
+            let fields = def.kind.fields();
             for ty in parts {
                 let Some(only) = ty.only_in else { continue };
                 if only != direction || (sides.client && ty.changes_type.is_none()) {
@@ -69,14 +71,21 @@ pub(crate) fn omit_uncompilable(service: &mut Service, sides: Sides) {
     let nested = |roots: &[&TypeRef]| {
         let mut found = Vec::new();
         for root in roots {
-            root.ty.each_named(&mut |id| found.extend(with_rc.iter().filter_map(|it| it[id.0])));
+            root.ty.each_named(&mut |id| {
+                found.extend(with_rc.iter().filter_map(|reached| reached[id.0]));
+            });
         }
         found.into_iter().map(|at| &defs[at]).collect()
     };
     let compiles = |methods: &[Method]| missing_traits(service, methods, sides, &nested).is_empty();
     if !compiles(&service.methods) {
-        service.methods =
-            service.methods.chunks(1).filter(|it| compiles(it)).flatten().cloned().collect();
+        service.methods = service
+            .methods
+            .chunks(1)
+            .filter(|methods| compiles(methods))
+            .flatten()
+            .cloned()
+            .collect();
     }
 }
 

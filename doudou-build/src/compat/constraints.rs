@@ -32,7 +32,8 @@ pub(super) struct Alternatives<'s, 'a> {
 
 impl<'a> Alternatives<'_, 'a> {
     fn compare(&mut self) {
-        let (old, new) = (self.old, self.new);
+        let old = self.old;
+        let new = self.new;
         // A keyword matters only for the types that it applies to.
         let types = old.types.and(new.types);
         let [sender, receiver] = self.context.direction.order([old, new]);
@@ -49,7 +50,7 @@ impl<'a> Alternatives<'_, 'a> {
         if sender
             .values
             .as_ref()
-            .is_none_or(|all| !all.values().all(|it| receiver.limits.allow(it)))
+            .is_none_or(|all| !all.values().all(|value| receiver.limits.allow(value)))
         {
             for (called, ends, order) in old.limits.differences(&new.limits, types) {
                 self.report(ChangeKind::Bound, effect_of(order), &limit_words(called, ends));
@@ -126,9 +127,11 @@ impl<'a> Alternatives<'_, 'a> {
     }
 
     fn numbers(&mut self, types: Types) {
-        let (old, new) = (self.old, self.new);
+        let old = self.old;
+        let new = self.new;
         // A number without a format is a double.
-        let [was, is] = [old, new].map(|it| *it.formats.get("float").unwrap_or(&"double"));
+        let [was, is] =
+            [old, new].map(|alternative| *alternative.formats.get("float").unwrap_or(&"double"));
         if was != is && types.has(Types::FRACTION) {
             let effect = if is == "float" { Effect::NARROWER } else { Effect::WIDER };
             self.report(
@@ -154,11 +157,13 @@ impl<'a> Alternatives<'_, 'a> {
     }
 
     fn arrays(&mut self) {
-        let (old, new) = (self.old, self.new);
+        let old = self.old;
+        let new = self.new;
         if old.unique != new.unique {
-            let (effect, text) = match new.unique {
-                true => (Effect::NARROWER, "items must now be unique"),
-                false => (Effect::WIDER, "duplicate items are now allowed"),
+            let (effect, text) = if new.unique {
+                (Effect::NARROWER, "items must now be unique")
+            } else {
+                (Effect::WIDER, "duplicate items are now allowed")
             };
             self.report(ChangeKind::Bound, effect, text);
         }
@@ -167,10 +172,11 @@ impl<'a> Alternatives<'_, 'a> {
         }
         let count = old.first_items.len().max(new.first_items.len());
         for number in 0..=count {
-            let nodes =
-                [old, new].map(|it| it.first_items.get(number..=number).unwrap_or(&it.items));
+            let nodes = [old, new].map(|alternative| {
+                alternative.first_items.get(number..=number).unwrap_or(&alternative.items)
+            });
             if nodes.iter().any(|nodes| !nodes.is_empty())
-                && [old, new].iter().all(|it| it.limits.allow_more_items(number))
+                && [old, new].iter().all(|alternative| alternative.limits.allow_more_items(number))
             {
                 self.nested(nodes.map(Usage::from), self.context.medium);
             }
@@ -206,9 +212,11 @@ impl<'a> Alternatives<'_, 'a> {
     }
 
     fn keywords(&mut self) {
-        let (old, new) = (&self.old.keywords, &self.new.keywords);
+        let old = &self.old.keywords;
+        let new = &self.new.keywords;
         for keyword in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
-            let (was, is) = (old.get(keyword), new.get(keyword));
+            let was = old.get(keyword);
+            let is = new.get(keyword);
             if was != is && (self.same_version() || IN_BOTH_VERSIONS.contains(keyword)) {
                 let effect = Effect { narrower: is.is_some(), wider: was.is_some() };
                 let effect = if *keyword == "not" { effect } else { Effect::OTHER };
@@ -219,7 +227,8 @@ impl<'a> Alternatives<'_, 'a> {
 
     /// Compares the unions that weren't expanded, in their order.
     fn unions(&mut self) {
-        let (old, new) = (&self.old.unions, &self.new.unions);
+        let old = &self.old.unions;
+        let new = &self.new.unions;
         for (old, new) in old.chunks(1).zip(new.chunks(1)) {
             self.nested([old.into(), new.into()], self.context.medium);
         }

@@ -15,7 +15,8 @@ pub(super) fn compare<'a>(
     direction: Direction,
     owner: &str,
 ) {
-    let (old_types, new_types) = (types(old), types(new));
+    let old_types = types(old);
+    let new_types = types(new);
     if !comparison.spend_product(old_types.len(), new_types.len()) {
         return;
     }
@@ -91,7 +92,8 @@ fn ranges(name: &str) -> [String; 3] {
 /// Returns the schema of an event's data. A document describes either that or the whole event.
 fn event_data<'a>(document: &Document<'a>, schema: Node<'a>) -> Node<'a> {
     let data = unwrap(document, &schema).node.get("properties").and_then(|all| all.get("data"));
-    data.and_then(|it| it.get("contentSchema").or(it.get("x-contentSchema"))).unwrap_or(schema)
+    data.and_then(|data| data.get("contentSchema").or(data.get("x-contentSchema")))
+        .unwrap_or(schema)
 }
 
 /// Whether content is described as raw bytes, or not at all.

@@ -116,7 +116,8 @@ pub(super) struct Document<'a> {
 
 impl<'a> Document<'a> {
     pub(super) fn new(value: &'a Value, budget: &'a Cell<usize>) -> Self {
-        let lists_types = value["openapi"].as_str().is_some_and(|it| !it.starts_with("3.0"));
+        let lists_types =
+            value["openapi"].as_str().is_some_and(|version| !version.starts_with("3.0"));
         Self { root: Node { value, at: Pointer("".into()) }, lists_types, budget }
     }
 

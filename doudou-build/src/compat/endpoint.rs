@@ -37,7 +37,8 @@ impl Operation<'_> {
 pub(super) fn base_path(server: &Node<'_>) -> String {
     let pieces = server.text("url").unwrap_or_default().split(['{', '}']).enumerate();
     let default = |name: &str| server.value["variables"][name]["default"].as_str().unwrap_or("");
-    let url: String = pieces.map(|(at, it)| if at % 2 == 1 { default(it) } else { it }).collect();
+    let url: String =
+        pieces.map(|(at, piece)| if at % 2 == 1 { default(piece) } else { piece }).collect();
     let rest = url.split_once("//").map_or(&*url, |(_, rest)| rest);
     rest.find('/').map_or("", |at| &rest[at..]).trim_end_matches('/').to_owned()
 }

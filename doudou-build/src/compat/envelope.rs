@@ -23,7 +23,8 @@ pub(super) fn compare<'a>(
             message,
         );
     };
-    let (old_success, new_success) = (&was.value["success"], &is.value["success"]);
+    let old_success = &was.value["success"];
+    let new_success = &is.value["success"];
     if old_success != new_success {
         report(
             "success",

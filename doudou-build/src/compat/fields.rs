@@ -10,8 +10,9 @@ use super::{ChangeKind, Direction, Effect};
 
 impl<'a> Alternatives<'_, 'a> {
     pub(super) fn objects(&mut self) {
-        let names = [self.old, self.new]
-            .map(|it| it.fields.keys().chain(&it.required).chain(it.tags.keys()));
+        let names = [self.old, self.new].map(|alternative| {
+            alternative.fields.keys().chain(&alternative.required).chain(alternative.tags.keys())
+        });
         let names: BTreeSet<&str> = names.into_iter().flatten().copied().collect();
         names.into_iter().for_each(|name| self.field(name));
         self.unknown_fields();
@@ -20,7 +21,8 @@ impl<'a> Alternatives<'_, 'a> {
 
     fn field(&mut self, name: &str) {
         let Self { old, new, context, .. } = *self;
-        let (direction, is_form) = (context.direction, context.medium == Medium::Form);
+        let direction = context.direction;
+        let is_form = context.medium == Medium::Form;
         let medium = if is_form { Medium::Text } else { Medium::Json };
         let a = Field::of(&self.graph.old, old, name, direction, &context.at[0]);
         let b = Field::of(&self.graph.new, new, name, direction, &context.at[1]);
@@ -69,8 +71,8 @@ impl<'a> Alternatives<'_, 'a> {
             [_, Unknown::Closed] => (Effect::NARROWER, "unknown fields are refused now"),
             [Unknown::Closed, _] => (Effect::WIDER, "unknown fields are now allowed"),
             both => {
-                let nodes =
-                    both.map(|it| if let Unknown::Like(nodes) = it { &**nodes } else { &[] });
+                let nodes = both
+                    .map(|unknown| if let Unknown::Like(nodes) = unknown { &**nodes } else { &[] });
                 return self.nested(nodes.map(Usage::from), Medium::Json);
             }
         };

@@ -57,7 +57,7 @@ impl<'a> Graph<'a> {
         self.old.spend(1);
         let next = self.vertices.len();
         if let Pair::Schemas(normals) = &pair {
-            let key = (normals.each_ref().map(|it| Rc::as_ptr(it).addr()), context.clone());
+            let key = (normals.each_ref().map(|normal| Rc::as_ptr(normal).addr()), context.clone());
             let id = *self.ids.entry(key).or_insert(next);
             if id != next {
                 return id;
@@ -119,8 +119,10 @@ impl<'a> Graph<'a> {
         }
         let outcome = self.outcome(owner);
         let children = outcome.children.iter().map(|child| [*child].into());
-        let choices =
-            outcome.sent.iter().map(|it| it.candidates.iter().map(|it| it.pair).collect());
+        let choices = outcome
+            .sent
+            .iter()
+            .map(|sent| sent.candidates.iter().map(|candidate| candidate.pair).collect());
         pending.extend(children.chain(choices).map(|candidates| Requirement { owner, candidates }));
         let breaks = outcome.findings.iter().any(|finding| finding.impact == Impact::Breaking);
         *self.vertices[owner].breaks.insert(breaks)
@@ -128,7 +130,8 @@ impl<'a> Graph<'a> {
 
     /// Returns the findings of a pair at any depth, except those that an earlier call returned.
     pub(super) fn findings(&mut self, root: PairId) -> Vec<Finding> {
-        let (mut findings, mut queue) = (Vec::new(), VecDeque::from([root]));
+        let mut findings = Vec::new();
+        let mut queue = VecDeque::from([root]);
         while let Some(id) = queue.pop_front() {
             if !std::mem::replace(&mut self.vertices[id].reported, true) {
                 let outcome = self.outcome(id);

@@ -11,7 +11,7 @@ use crate::model::{Data, Field, Method, Param, Place, Service, Type, TypeKind, f
 pub(crate) fn diagnostics(service: &Service, changes: &[Change], accept: &str) -> Vec<Diagnostic> {
     let index = Index::new(service);
     let changes = changes.iter().filter(|change| !index.is_still_written(change));
-    summarise(&Vec::from_iter(changes.cloned()))
+    summarise(&changes.cloned().collect::<Vec<_>>())
         .iter()
         .map(|change| {
             let help = change.help.iter().map(|help| format!("{help}; or "));
@@ -61,9 +61,10 @@ impl<'a> Index<'a> {
 
     fn add_fields(&mut self, schema: &'a str, fields: &'a [Field]) {
         for field in fields {
-            match field.flatten {
-                true => self.add_struct(schema, &field.ty.ty),
-                false => self.fields.extend([((schema, &*field.wire), field)]),
+            if field.flatten {
+                self.add_struct(schema, &field.ty.ty);
+            } else {
+                self.fields.extend([((schema, &*field.wire), field)]);
             }
         }
     }
@@ -100,7 +101,7 @@ impl<'a> Index<'a> {
                 field.map(|field| field.span).or_else(|| self.schemas.get(name).copied())
             }
             ["paths", _, _, rest @ ..] => {
-                method.map(|it| in_method(self.service, it, rest, change))
+                method.map(|method| in_method(self.service, method, rest, change))
             }
             ["paths"] => Some(self.service.span),
             _ => None,

@@ -136,8 +136,10 @@ fn compare_operations(
     finish: fn(Comparison<'_>) -> Vec<Change>,
 ) -> Result<Vec<Change>, CompatError> {
     let budget = Cell::new(FREE_STEPS + old.len() + new.len());
-    let read = |side, bytes| read_document(bytes).map_err(|it| CompatError::of_document(side, it));
-    let (old, new) = (read(Side::Old, old)?, read(Side::New, new)?);
+    let read =
+        |side, bytes| read_document(bytes).map_err(|error| CompatError::of_document(side, error));
+    let old = read(Side::Old, old)?;
+    let new = read(Side::New, new)?;
     let mut comparison =
         Comparison::new(Document::new(&old, &budget), Document::new(&new, &budget));
     operation::compare(&mut comparison);
@@ -223,9 +225,11 @@ impl<'a> Comparison<'a> {
 
     /// Whether `compare` finds a breaking change. Nothing is recorded.
     fn would_break(&mut self, compare: impl FnOnce(&mut Self)) -> bool {
-        let (changes, roots) = (self.changes.len(), self.roots.len());
+        let changes = self.changes.len();
+        let roots = self.roots.len();
         compare(self);
-        let (changes, roots) = (self.changes.split_off(changes), self.roots.split_off(roots));
+        let changes = self.changes.split_off(changes);
+        let roots = self.roots.split_off(roots);
         changes.iter().any(|change| change.impact == Impact::Breaking)
             || roots.into_iter().any(|(root, _)| self.graph.breaks(root))
     }
@@ -238,7 +242,9 @@ impl<'a> Comparison<'a> {
         }
         // A change in a shared element is reported once, for the first operation that uses it.
         let mut seen = HashSet::new();
-        self.changes.retain(|it| seen.insert((it.impact == Impact::Breaking, it.message.clone())));
+        self.changes.retain(|change| {
+            seen.insert((change.impact == Impact::Breaking, change.message.clone()))
+        });
         self.changes.sort();
         self.changes
     }
@@ -255,7 +261,8 @@ impl<'a> Comparison<'a> {
         let said = (&*named.subject, sentence.to_string());
         let help = words::schema_help(kind, direction);
         let change = self.push_with_help(kind, impact, (&old, &new), said, help);
-        (change.sentence, change.is_wider) = (Some(sentence), is_wider);
+        change.sentence = Some(sentence);
+        change.is_wider = is_wider;
     }
 
     /// Counts the work of a cheap pairwise comparison of two lists.

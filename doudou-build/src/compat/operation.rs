@@ -10,7 +10,8 @@ const VERBS: [&str; 8] = ["get", "put", "post", "delete", "options", "head", "pa
 
 /// Compares all operations and queues their schemas.
 pub(super) fn compare(comparison: &mut Comparison<'_>) {
-    let (mut old, mut new) = (operations(&comparison.old), operations(&comparison.new));
+    let mut old = operations(&comparison.old);
+    let mut new = operations(&comparison.new);
     // The base path is a matter of deployment, unless it moved into or out of the paths.
     let mut bare = [old.clone(), new.clone()];
     bare.iter_mut().flatten().for_each(|operation| operation.base.clear());
@@ -57,10 +58,13 @@ fn match_routes(old: &[Operation<'_>], new: &[Operation<'_>]) -> Vec<Option<usiz
     let mut positions = HashMap::new();
     for (number, operation) in new.iter().enumerate().rev() {
         // Some documents have paths that differ only in the names of their parameters.
-        positions.extend([Some(operation.path), None].map(|it| ((operation.wire(), it), number)));
+        positions
+            .extend([Some(operation.path), None].map(|path| ((operation.wire(), path), number)));
     }
     let find = |old: &Operation<'_>| {
-        [Some(old.path), None].into_iter().find_map(|it| positions.get(&(old.wire(), it)).copied())
+        [Some(old.path), None]
+            .into_iter()
+            .find_map(|path| positions.get(&(old.wire(), path)).copied())
     };
     old.iter().map(find).collect()
 }
@@ -115,8 +119,9 @@ fn operations<'a>(document: &Document<'a>) -> Vec<Operation<'a>> {
         for verb in VERBS {
             let Some(node) = item.get(verb).filter(|node| node.value.is_object()) else { continue };
             let id = node.text("operationId");
-            let server =
-                [&node, &item, &document.root].iter().find_map(|it| it.items_of("servers").next());
+            let server = [&node, &item, &document.root]
+                .iter()
+                .find_map(|owner| owner.items_of("servers").next());
             let base = server.as_ref().map(base_path).unwrap_or_default();
             operations.push(Operation { path, base, verb, item: item.clone(), node, id });
         }

@@ -42,12 +42,12 @@ impl<'a> Parameter<'a> {
         }
         let fields = object.fields.into_iter().map(|(field, mut nodes)| {
             let required = self.required && object.required.contains(field);
-            let name = match is_deep {
-                true if style::types(document, &nodes) == Types::ARRAY => {
-                    format!("{}[{field}][]", self.name)
-                }
-                true => format!("{}[{field}]", self.name),
-                false => field.to_owned(),
+            let name = if !is_deep {
+                field.to_owned()
+            } else if style::types(document, &nodes) == Types::ARRAY {
+                format!("{}[{field}][]", self.name)
+            } else {
+                format!("{}[{field}]", self.name)
             };
             Self { key: name.clone(), name, is_deep, schema: nodes.pop(), required, ..self.clone() }
         });
@@ -73,14 +73,17 @@ pub(super) fn compare<'a>(
 ) {
     let mut left = parameters(&comparison.old, old, by_position);
     let mut added = parameters(&comparison.new, new, by_position);
-    let mut pairs = take_pairs(&mut left, &mut added, |it| format!("{} {}", it.place, it.key));
+    let mut pairs = take_pairs(&mut left, &mut added, |parameter| {
+        format!("{} {}", parameter.place, parameter.key)
+    });
     // Equal paths have the same parameters, whether or not they are declared.
-    let is_in_path = |it: &Parameter<'_>| by_position && it.place == "path";
-    let is_header =
-        |it: &Parameter<'_>, names: &[&str]| it.place == "header" && names.contains(&&*it.key);
-    left.retain(|it| !is_in_path(it) && !is_header(it, &IMPLICIT_HEADERS));
-    added.retain(|it| !is_in_path(it) && !is_header(it, &["content-type"]));
-    pairs.extend(take_pairs(&mut left, &mut added, |it| it.name.clone()));
+    let is_in_path = |parameter: &Parameter<'_>| by_position && parameter.place == "path";
+    let is_header = |parameter: &Parameter<'_>, names: &[&str]| {
+        parameter.place == "header" && names.contains(&&*parameter.key)
+    };
+    left.retain(|parameter| !is_in_path(parameter) && !is_header(parameter, &IMPLICIT_HEADERS));
+    added.retain(|parameter| !is_in_path(parameter) && !is_header(parameter, &["content-type"]));
+    pairs.extend(take_pairs(&mut left, &mut added, |parameter| parameter.name.clone()));
     let renamed = match (&left[..], &added[..]) {
         ([a], [b]) if a.may_be_renamed_to(b) => Some((left.remove(0), added.remove(0))),
         _ => None,
@@ -110,7 +113,8 @@ fn take_pairs<'a>(
     key: fn(&Parameter<'a>) -> String,
 ) -> Vec<(Parameter<'a>, Parameter<'a>)> {
     let positions: HashMap<_, _> = new.iter().map(key).zip(0..).collect();
-    let (mut free, mut pairs) = (new.drain(..).map(Some).collect::<Vec<_>>(), Vec::new());
+    let mut free = new.drain(..).map(Some).collect::<Vec<_>>();
+    let mut pairs = Vec::new();
     old.retain(|old| {
         let found = positions.get(&key(old)).and_then(|at: &usize| free[*at].take());
         found.map(|new| pairs.push((old.clone(), new))).is_none()
@@ -188,11 +192,14 @@ fn parameters<'a>(
             "header" => name.to_lowercase(),
             _ => name.to_owned(),
         };
-        let (schema, required) = (node.get("schema"), place == "path" || node.flag("required"));
+        let schema = node.get("schema");
+        let required = place == "path" || node.flag("required");
         let all =
             Parameter { place, name: name.to_owned(), is_deep: false, key, node, schema, required }
                 .exploded(document);
-        found.extend(all.into_iter().filter(|it| known.insert((place, it.key.clone()))));
+        found.extend(
+            all.into_iter().filter(|parameter| known.insert((place, parameter.key.clone()))),
+        );
     }
     found
 }

@@ -22,7 +22,8 @@ pub(super) fn compare<'a>(
     old: &Operation<'a>,
     new: &Operation<'a>,
 ) {
-    let (mut was, is) = (responses(&comparison.old, old), responses(&comparison.new, new));
+    let mut was = responses(&comparison.old, old);
+    let is = responses(&comparison.new, new);
     let has_success = |all: &Responses<'_>| all.keys().any(|status| is_success(status));
     if !has_success(&was)
         && has_success(&is)
@@ -34,17 +35,19 @@ pub(super) fn compare<'a>(
     let name = new.name();
     let mut gone: Vec<&String> = was.keys().filter(|status| !is.contains_key(*status)).collect();
     let mut added: Vec<&String> = is.keys().filter(|status| !was.contains_key(*status)).collect();
-    let widened: BTreeSet<_> = gone.iter().filter_map(|it| Some(covering(&is, it)?.0)).collect();
+    let widened: BTreeSet<_> =
+        gone.iter().filter_map(|status| Some(covering(&is, status)?.0)).collect();
     added.retain(|range| !widened.contains(range));
     let find_success = |statuses: &[&String], others| {
-        statuses.iter().position(|it| {
-            is_success(it)
-                && !OPT_IN_STATUSES.contains(&it.as_str())
-                && covering(others, it).is_none()
+        statuses.iter().position(|status| {
+            is_success(status)
+                && !OPT_IN_STATUSES.contains(&status.as_str())
+                && covering(others, status).is_none()
         })
     };
     if let Some((a, b)) = find_success(&gone, &is).zip(find_success(&added, &was)) {
-        let (gone, come) = (gone.remove(a), added.remove(b));
+        let gone = gone.remove(a);
+        let come = added.remove(b);
         let message = format!("{name} now returns {come} instead of {gone}");
         let at = (&was[gone].at, &is[come].at);
         comparison.push(ChangeKind::SuccessChanged, Impact::Breaking, at, come, message);
@@ -57,12 +60,15 @@ pub(super) fn compare<'a>(
     }
     let mut narrowed = BTreeSet::new();
     for status in added {
-        let (b, mut message) = (&is[status], format!("{name} can now return {status}"));
+        let b = &is[status];
+        let mut message = format!("{name} can now return {status}");
         let breaks = match covering(&was, status) {
             _ if OPT_IN_STATUSES.contains(&&**status) => false,
             Some((range, a)) => {
                 narrowed.insert(range);
-                let compare = |it: &mut Comparison<'a>| compare_responses(it, new, status, [a, b]);
+                let compare = |comparison: &mut Comparison<'a>| {
+                    compare_responses(comparison, new, status, [a, b]);
+                };
                 if range != "default" {
                     compare(comparison);
                     continue;
@@ -79,7 +85,9 @@ pub(super) fn compare<'a>(
     for status in gone {
         let a = &was[status];
         if let Some((range, b)) = covering(&is, status) {
-            let compare = |it: &mut Comparison<'a>| compare_responses(it, new, status, [a, b]);
+            let compare = |comparison: &mut Comparison<'a>| {
+                compare_responses(comparison, new, status, [a, b]);
+            };
             if range != "default" || status.ends_with("XX") || !comparison.would_break(compare) {
                 compare(comparison);
                 continue;
@@ -138,7 +146,8 @@ fn headers<'a>(comparison: &mut Comparison<'a>, old: &Node<'a>, new: &Node<'a>, 
             .filter_map(|(name, node)| Some((name.to_lowercase(), document.resolve(node)?)))
             .collect()
     };
-    let (old_headers, new_headers) = (read(&comparison.old, old), read(&comparison.new, new));
+    let old_headers = read(&comparison.old, old);
+    let new_headers = read(&comparison.new, new);
     for (name, a) in &old_headers {
         let Some(b) = new_headers.get(name) else {
             let message = format!("{owner} no longer has the header `{name}`");
@@ -148,9 +157,10 @@ fn headers<'a>(comparison: &mut Comparison<'a>, old: &Node<'a>, new: &Node<'a>, 
         };
         let at = (&a.at, &b.at);
         if a.flag("required") != b.flag("required") {
-            let (impact, now) = match b.flag("required") {
-                true => (Impact::Compatible, "is now always present"),
-                false => (Impact::Breaking, "is now optional"),
+            let (impact, now) = if b.flag("required") {
+                (Impact::Compatible, "is now always present")
+            } else {
+                (Impact::Breaking, "is now optional")
             };
             let message = format!("the header `{name}` of {owner} {now}");
             comparison.push(ChangeKind::HeaderRequired, impact, at, name, message);

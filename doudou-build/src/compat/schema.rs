@@ -23,12 +23,14 @@ fn resolve<'a>(
     usage: &Usage<'a>,
     parent: &Pointer,
 ) -> Resolved<'a> {
-    let (mut usage, mut adds_null) = (usage.clone(), false);
-    let location = |usage: &Usage<'_>| usage.nodes.last().map_or(parent, |it| &it.at).clone();
+    let mut usage = usage.clone();
+    let mut adds_null = false;
+    let location = |usage: &Usage<'_>| usage.nodes.last().map_or(parent, |node| &node.at).clone();
     let used = location(&usage);
     if let [only] = &mut usage.nodes[..] {
         let found = unwrap(document, only);
-        (*only, adds_null) = (found.node, found.null && usage.values.is_empty());
+        *only = found.node;
+        adds_null = found.null && usage.values.is_empty();
     }
     let declared = Some(location(&usage)).filter(|at| !at.is_inside(&used));
     let declared = declared.unwrap_or_else(|| used.clone());
@@ -53,19 +55,22 @@ pub(super) fn compare_usages<'a>(
             && !exists(&new.declared, &graph.old)
     };
     let used = context.moved([old.used.clone(), new.used.clone()]);
-    let declared = match old.declared == new.declared || is_renamed() {
-        true => context.moved([old.declared.clone(), new.declared.clone()]),
-        false => used.clone(),
+    let declared = if old.declared == new.declared || is_renamed() {
+        context.moved([old.declared.clone(), new.declared.clone()])
+    } else {
+        used.clone()
     };
     let mut outcome = Outcome::default();
-    let [was, is] = [&old, &new].map(|it| it.adds_null || it.normal.null);
+    let [was, is] = [&old, &new].map(|resolved| resolved.adds_null || resolved.normal.null);
     // An untyped schema allows `null` anyway, so that isn't reported separately.
-    let is_typed =
-        |it: &Resolved<'_>| it.normal.alternatives.iter().all(|it| it.types != Types::ALL);
+    let is_typed = |resolved: &Resolved<'_>| {
+        resolved.normal.alternatives.iter().all(|alternative| alternative.types != Types::ALL)
+    };
     if was != is && context.medium == Medium::Json && is_typed(&old) && is_typed(&new) {
-        let (effect, text) = match is {
-            true => (Effect::WIDER, "`null` is now allowed"),
-            false => (Effect::NARROWER, "`null` is no longer allowed"),
+        let (effect, text) = if is {
+            (Effect::WIDER, "`null` is now allowed")
+        } else {
+            (Effect::NARROWER, "`null` is no longer allowed")
         };
         let is_shared = old.adds_null == new.adds_null && old.declared == new.declared;
         let at = if is_shared { &declared } else { &used };
@@ -80,7 +85,7 @@ pub(super) fn compare<'a>(
     [old, new]: &[Rc<Normal<'a>>; 2],
     context: &Context,
 ) -> Outcome {
-    let is_untyped = |it: &Normal<'_>| it.alternatives.len() == 1 && it.is_any();
+    let is_untyped = |normal: &Normal<'_>| normal.alternatives.len() == 1 && normal.is_any();
     if let Some(outcome) = compare_item_or_list(graph, old, new, context) {
         return outcome;
     }

@@ -18,20 +18,22 @@ pub(super) fn compare<'a>(
 ) {
     let at = (&old.node.at, &new.node.at);
     let name = new.name();
-    let (was, is) = (credentials(&comparison.old, old), credentials(&comparison.new, new));
+    let was = credentials(&comparison.old, old);
+    let is = credentials(&comparison.new, new);
     if !comparison.spend_product(was.len(), is.len()) {
         return;
     }
     if was != is {
-        let (was_words, is_words) = (in_words(&was), in_words(&is));
+        let was_words = in_words(&was);
+        let is_words = in_words(&is);
         let shut_out = was.iter().any(|known| !is.iter().any(|needs| suffices(known, needs)));
         let message = format!("{name} now requires {is_words} instead of {was_words}");
         comparison.push(ChangeKind::Security, breaking_if(shut_out), at, "security", message);
         let is_new = |known| !was.iter().any(|needs| suffices(known, needs));
         comparison.note_widening(is.iter().any(is_new));
     }
-    let (was, is) =
-        (texts(&comparison.old, old, "x-roles"), texts(&comparison.new, new, "x-roles"));
+    let was = texts(&comparison.old, old, "x-roles");
+    let is = texts(&comparison.new, new, "x-roles");
     if was != is {
         // Any one role is sufficient. An empty list admits every caller.
         let impact = match (was.is_empty(), is.is_empty()) {
@@ -66,7 +68,7 @@ fn compare_callers<'a>(comparison: &mut Comparison<'a>, old: &Operation<'a>, new
         return;
     }
     let name = new.name();
-    let list = |callers: &BTreeSet<&str>| Vec::from_iter(callers.iter().copied()).join(", ");
+    let list = |callers: &BTreeSet<&str>| callers.iter().copied().collect::<Vec<_>>().join(", ");
     let (impact, message) = if old.node.text("x-audience") != new.node.text("x-audience") {
         (Impact::Breaking, format!("{name} refuses its callers' tokens, which have its old name"))
     } else if was != is {
@@ -90,7 +92,8 @@ fn suffices(known: &Credentials<'_>, needs: &Credentials<'_>) -> bool {
 /// nothing about its prefix.
 fn accepts(scheme: &str, sent: &str) -> bool {
     const KEY: &str = "the header authorization";
-    let has_prefix = |it: &str| it.strip_prefix(KEY).is_some_and(|rest| rest.starts_with(':'));
+    let has_prefix =
+        |scheme: &str| scheme.strip_prefix(KEY).is_some_and(|rest| rest.starts_with(':'));
     scheme == sent
         || scheme == KEY && (has_prefix(sent) || sent == "bearer")
         || sent == KEY && has_prefix(scheme)

@@ -44,7 +44,8 @@ pub(super) fn compare_form<'a>(
         let types = types(&comparison.old, &a).and(types(&comparison.new, b));
         let [was, is] = forms.map(|form| of(&form.value["encoding"][name], types));
         if was != is {
-            let (at, message) = ((&a[0].at, &b[0].at), format!("`{name}` in {owner} {CHANGED}"));
+            let at = (&a[0].at, &b[0].at);
+            let message = format!("`{name}` in {owner} {CHANGED}");
             comparison.push(ChangeKind::ParameterStyle, Impact::Breaking, at, name, message);
         }
     }

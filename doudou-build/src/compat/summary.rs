@@ -40,7 +40,8 @@ fn merge<K: Eq + Hash>(
     key: fn(&Sentence) -> K,
     combine: fn(&mut Sentence, Sentence),
 ) -> Vec<Change> {
-    let (mut merged, mut positions) = (Vec::<Change>::new(), HashMap::new());
+    let mut merged = Vec::<Change>::new();
+    let mut positions = HashMap::new();
     for change in changes {
         if let Some(sentence) = &change.sentence
             && let at =

@@ -29,8 +29,9 @@ impl<'a> Variant<'a> {
     pub(super) fn all(document: &Document<'a>, alternatives: &[Rc<Alternative<'a>>]) -> Vec<Self> {
         let variant = |own: Rc<Alternative<'a>>| {
             let fields = own.fields.iter();
-            let listed = fields
-                .filter_map(|(name, it)| Some((*name, common_constraints(document, it).values?)));
+            let listed = fields.filter_map(|(name, nodes)| {
+                Some((*name, common_constraints(document, nodes).values?))
+            });
             let tags = own.tags.iter().map(|(name, values)| {
                 (*name, values.iter().map(|value| (value_text(value), value.clone())).collect())
             });
@@ -60,8 +61,10 @@ impl<'a> Variant<'a> {
     /// Returns the values of the union's tag, or in a union without a tag the only field.
     pub(super) fn keys(&self, tag: Option<&str>) -> Vec<&str> {
         match tag {
-            Some(tag) => self.enums.get(tag).into_iter().flatten().map(|it| &**it.0).collect(),
-            None => Vec::from_iter(self.only_field()),
+            Some(tag) => {
+                self.enums.get(tag).into_iter().flatten().map(|entry| &**entry.0).collect()
+            }
+            None => self.only_field().into_iter().collect(),
         }
     }
 
@@ -77,8 +80,10 @@ impl<'a> Variant<'a> {
 
     /// Returns `None` if no value can belong to both variants.
     pub(super) fn similarity(&self, other: &Self) -> Option<Similarity> {
-        let (a, b) = (&self.alternative, &other.alternative);
-        let enums = self.enums.iter().filter_map(|(name, it)| Some((it, other.enums.get(name)?)));
+        let a = &self.alternative;
+        let b = &other.alternative;
+        let enums =
+            self.enums.iter().filter_map(|(name, values)| Some((values, other.enums.get(name)?)));
         let mut lists = enums.clone().chain(a.values.as_ref().zip(b.values.as_ref()));
         if !a.types.has(b.types)
             || lists.any(|(a, b)| !a.keys().any(|value| b.contains_key(value)))
@@ -101,7 +106,7 @@ impl<'a> Variant<'a> {
     /// Returns the variant's name as shown in messages.
     pub(super) fn words(&self, tag: Option<&str>) -> String {
         let list = |values: &BTreeMap<String, Value>| {
-            values.keys().map(|it| it.trim_matches('"')).collect::<Vec<_>>().join("`, `")
+            values.keys().map(|value| value.trim_matches('"')).collect::<Vec<_>>().join("`, `")
         };
         let tag = tag.and_then(|tag| self.enums.get_key_value(tag));
         let tag = tag.or_else(|| self.enums.iter().find(|(_, values)| values.len() == 1));

@@ -36,9 +36,11 @@ pub(super) fn compare<'a>(
         direction.order([Variant::all(&graph.old, old), Variant::all(&graph.new, new)]);
     let [sender_side, receiver_side] = direction.order([Side::Old, Side::New]);
     let index = Index::new(&receivers);
-    let received = receivers.iter().map(|it| unmatched(it, receiver_side, index.tag, context));
+    let received =
+        receivers.iter().map(|receiver| unmatched(receiver, receiver_side, index.tag, context));
     let mut outcome = Outcome { received: received.collect(), ..Outcome::default() };
-    for (position, sender) in senders.into_iter().flat_map(|it| index.split(it)).enumerate() {
+    for (position, sender) in senders.into_iter().flat_map(|sender| index.split(sender)).enumerate()
+    {
         let mut ranked: Vec<(Similarity, usize)> = (index.candidates(&sender).into_iter())
             .take_while(|_| graph.old.spend(1 + sender.alternative.size() / 16))
             .filter_map(|at| Some((sender.similarity(&receivers[at])?, at)))
@@ -48,10 +50,15 @@ pub(super) fn compare<'a>(
         let best = ranked.first().map(|(similarity, _)| similarity.shared);
         ranked.retain(|(similarity, _)| Some(similarity.shared) == best);
         let candidates = ranked.into_iter().map(|(similarity, receiver)| {
-            let alternatives =
-                direction.order([&sender, &receivers[receiver]]).map(|it| it.alternative.clone());
+            let alternatives = direction
+                .order([&sender, &receivers[receiver]])
+                .map(|variant| variant.alternative.clone());
             let at = [0, 1].map(|side| {
-                alternatives[side].variant.as_ref().map_or(&context.at[side], |it| &it.1).clone()
+                alternatives[side]
+                    .variant
+                    .as_ref()
+                    .map_or(&context.at[side], |pointers| &pointers.1)
+                    .clone()
             });
             Candidate {
                 pair: graph.add(Pair::Alternatives(alternatives), context.moved(at)),
@@ -74,15 +81,20 @@ pub(super) fn assign(
 ) -> Vec<PairId> {
     let mut choices = Vec::new();
     for sent in &outcome.sent {
-        choices.push((sent.candidates.iter().find(|it| !graph.breaks(it.pair)), sent));
+        choices
+            .push((sent.candidates.iter().find(|candidate| !graph.breaks(candidate.pair)), sent));
     }
     choices.sort_by_key(|(fit, sent)| {
-        Reverse((fit.or(sent.candidates.first()).map(|it| it.similarity), fit.is_some()))
+        Reverse((
+            fit.or(sent.candidates.first()).map(|candidate| candidate.similarity),
+            fit.is_some(),
+        ))
     });
-    let (mut pairs, mut is_free) = (Vec::new(), vec![true; outcome.received.len()]);
+    let mut pairs = Vec::new();
+    let mut is_free = vec![true; outcome.received.len()];
     for (fit, sent) in choices {
         // A variant that fits nowhere has changed, unless better matches took all its candidates.
-        match fit.or_else(|| sent.candidates.iter().find(|it| is_free[it.receiver])) {
+        match fit.or_else(|| sent.candidates.iter().find(|candidate| is_free[candidate.receiver])) {
             Some(candidate) => {
                 is_free[candidate.receiver] = false;
                 pairs.push(candidate.pair);
@@ -90,12 +102,20 @@ pub(super) fn assign(
             None => findings.push(sent.unmatched.clone()),
         }
     }
-    findings.extend(outcome.received.iter().zip(is_free).filter(|it| it.1).map(|it| it.0.clone()));
+    findings.extend(
+        outcome
+            .received
+            .iter()
+            .zip(is_free)
+            .filter(|received| received.1)
+            .map(|received| received.0.clone()),
+    );
     pairs
 }
 
 fn unmatched(variant: &Variant<'_>, side: Side, tag: Option<&str>, context: &Context) -> Finding {
-    let (name, mut context) = (variant.words(tag), context.clone());
+    let name = variant.words(tag);
+    let mut context = context.clone();
     if side == Side::New {
         return context.finding(
             ChangeKind::VariantAdded,

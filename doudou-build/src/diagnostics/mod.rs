@@ -199,7 +199,8 @@ impl Diagnostics {
         const NEARBY: usize = 2_000;
         let primary = (AnnotationKind::Primary, &diagnostic.primary);
         let Some(other) = &diagnostic.secondary else { return vec![self.snippet(&[primary])] };
-        let (span, context) = (diagnostic.primary.0, (AnnotationKind::Context, other));
+        let span = diagnostic.primary.0;
+        let context = (AnnotationKind::Context, other);
         if other.0.file == span.file && other.0.start.abs_diff(span.start) <= NEARBY {
             return vec![self.snippet(&[primary, context])];
         }

@@ -62,7 +62,7 @@ pub fn to_openapi(mut document: Value) -> Result<Value, DocumentError> {
     sections::inline(&mut document);
     // YAML reads an unquoted version as a number.
     for pointer in ["/openapi", "/swagger", "/info/version"] {
-        if let Some(version) = document.pointer_mut(pointer).filter(|it| it.is_number()) {
+        if let Some(version) = document.pointer_mut(pointer).filter(|version| version.is_number()) {
             *version = version.to_string().into();
         }
     }
@@ -97,7 +97,8 @@ fn decode(bytes: &[u8]) -> Result<String, String> {
 pub fn read_value(bytes: &[u8]) -> Result<Value, DocumentError> {
     let text = decode(bytes).map_err(DocumentError::Unreadable)?;
     let text = text.trim_start_matches('\u{feff}');
-    let first = |all: Vec<Value>| all.into_iter().find(|it| !it.is_null()).unwrap_or_default();
+    let first =
+        |all: Vec<Value>| all.into_iter().find(|document| !document.is_null()).unwrap_or_default();
     let yaml = || yaml_documents(text).map(first);
     if text.trim_start().starts_with(['{', '[']) {
         // YAML's flow style starts in the same way, but has no quotes around the first key.

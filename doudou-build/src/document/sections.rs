@@ -79,7 +79,10 @@ pub(super) fn inline(document: &mut Value) {
             return move_to_definitions(document, schemas);
         }
         for (pointer, section) in sections {
-            document.pointer_mut(&pointer).into_iter().for_each(|it| it.clone_from(&section));
+            document
+                .pointer_mut(&pointer)
+                .into_iter()
+                .for_each(|target| target.clone_from(&section));
         }
     }
 }
@@ -94,12 +97,14 @@ struct Found {
 
 impl Found {
     fn in_document(document: &Value, is_swagger: bool, budget: &mut usize) -> Self {
-        let (mut found, mut seen) = (Self::default(), HashSet::new());
+        let mut found = Self::default();
+        let mut seen = HashSet::new();
         let mut pending = vec![(String::new(), document, Role::Root)];
         while let Some((pointer, value, role)) = pending.pop() {
             if let Some((to, target)) = target(document, value) {
-                let is_in =
-                    |section: &str| to.strip_prefix(section).is_some_and(|it| !it.contains('/'));
+                let is_in = |section: &str| {
+                    to.strip_prefix(section).is_some_and(|name| !name.contains('/'))
+                };
                 let stays = match role {
                     Role::Message if is_swagger => is_in("/parameters/") || is_in("/responses/"),
                     Role::Root | Role::Schema | Role::Message => true,
@@ -124,7 +129,8 @@ impl Found {
             }
             for (key, member) in members(value) {
                 let role = role.of_member(key);
-                pending.extend(role.map(|it| (format!("{pointer}/{}", escaped(key)), member, it)));
+                pending
+                    .extend(role.map(|role| (format!("{pointer}/{}", escaped(key)), member, role)));
             }
             if let (Role::All(role), Value::Array(items)) = (role, value) {
                 let items = items.iter().enumerate();
@@ -152,7 +158,7 @@ fn replacement(reference: &Value, target: &Value, role: Role) -> Value {
         section = members(target).map(|(key, _)| (key, link(key))).collect();
     }
     if let Value::Object(section) = &mut section {
-        let siblings = members(reference).filter(|it| it.0 != "$ref");
+        let siblings = members(reference).filter(|member| member.0 != "$ref");
         section.extend(siblings.map(|(key, value)| (key.to_owned(), value.clone())));
     }
     section
@@ -160,19 +166,21 @@ fn replacement(reference: &Value, target: &Value, role: Role) -> Value {
 
 /// Copies schemas to `definitions`, and makes the references point there.
 fn move_to_definitions(document: &mut Value, schemas: BTreeMap<String, Vec<String>>) {
-    let mut taken: HashSet<_> = members(&document["definitions"]).map(|it| escaped(it.0)).collect();
+    let mut taken: HashSet<_> =
+        members(&document["definitions"]).map(|definition| escaped(definition.0)).collect();
     let mut moved = Vec::new();
     for (target, uses) in schemas {
         // A definition that only refers to the schema gives it its name.
         let alias = uses
             .iter()
-            .filter_map(|it| it.strip_prefix("/definitions/"))
-            .find(|it| !it.contains('/'));
+            .filter_map(|pointer| pointer.strip_prefix("/definitions/"))
+            .find(|name| !name.contains('/'));
         let mut names = (1..).map(|count| match (schema_name(&target), count) {
             (name, 1) => escaped(&name),
             (name, _) => format!("{}{count}", escaped(&name)),
         });
-        let name = alias.map(str::to_owned).or_else(|| names.find(|it| taken.insert(it.clone())));
+        let name =
+            alias.map(str::to_owned).or_else(|| names.find(|name| taken.insert(name.clone())));
         let name = name.unwrap_or_default();
         for pointer in &uses {
             if let Some(reference) = document.pointer_mut(&format!("{pointer}/$ref")) {
@@ -195,18 +203,21 @@ fn move_to_definitions(document: &mut Value, schemas: BTreeMap<String, Vec<Strin
 pub fn schema_name(pointer: &str) -> String {
     let path = pointer.replace("~1", "/");
     let mut parts = path.rsplit('/').map(|part| {
-        let stem = [".json", ".yaml", ".yml"].iter().find_map(|it| part.strip_suffix(it));
+        let stem =
+            [".json", ".yaml", ".yml"].iter().find_map(|extension| part.strip_suffix(extension));
         (stem.unwrap_or(part), stem.is_some())
     });
     let (last, is_file) = parts.next().unwrap_or_default();
-    let folder = parts.next().map(|it| it.0).filter(|it| !["x-files", ".."].contains(it));
+    let folder =
+        parts.next().map(|part| part.0).filter(|folder| !["x-files", ".."].contains(folder));
     folder.filter(|_| is_file && ["index", "schema"].contains(&last)).unwrap_or(last).to_owned()
 }
 
 fn escaped(key: &str) -> String {
-    match key.bytes().any(|byte| byte == b'~' || byte == b'/') {
-        true => key.replace('~', "~0").replace('/', "~1"),
-        false => key.to_owned(),
+    if key.bytes().any(|byte| byte == b'~' || byte == b'/') {
+        key.replace('~', "~0").replace('/', "~1")
+    } else {
+        key.to_owned()
     }
 }
 

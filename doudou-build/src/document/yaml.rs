@@ -37,9 +37,10 @@ fn join_surrogates(text: &str) -> String {
     let unit = |text: &str| u16::from_str_radix(text.strip_prefix("\\u")?.get(..4)?, 16).ok();
     let pair = |text: &str| {
         let decoded = char::decode_utf16([unit(text)?, unit(text.get(6..)?)?]).next()?.ok();
-        decoded.filter(|it| it.len_utf16() == 2)
+        decoded.filter(|character| character.len_utf16() == 2)
     };
-    let (mut joined, mut rest) = (String::new(), text);
+    let mut joined = String::new();
+    let mut rest = text;
     while let Some(at) = rest.find("\\u") {
         let found = pair(&rest[at..]);
         joined.push_str(&rest[..if found.is_some() { at } else { at + 2 }]);
@@ -79,9 +80,13 @@ fn next_event(parser: &mut Parser<&[u8]>) -> Result<Event, String> {
 }
 
 fn load(text: &str) -> Result<Vec<Value>, String> {
-    let hidden =
-        Vec::from_iter(BREAKS.into_iter().filter(|it| text.contains(it.0) && !text.contains(it.1)));
-    let text = hidden.iter().fold(text.to_owned(), |text, it| text.replace(it.0, it.1));
+    let hidden: Vec<_> = BREAKS
+        .into_iter()
+        .filter(|substitution| text.contains(substitution.0) && !text.contains(substitution.1))
+        .collect();
+    let text = hidden
+        .iter()
+        .fold(text.to_owned(), |text, substitution| text.replace(substitution.0, substitution.1));
     let mut loader = Loader {
         parser: Parser::new(),
         anchors: HashMap::new(),
@@ -128,14 +133,18 @@ impl Loader<'_> {
                 let is_typed = tag.map_or(style == ScalarStyle::Plain, |tag| {
                     matches!(tag.rsplit(':').next(), Some("int" | "float" | "bool" | "null"))
                 });
-                let text = self.hidden.iter().fold(value, |text, it| text.replace(it.1, it.0));
+                let text = self
+                    .hidden
+                    .iter()
+                    .fold(value, |text, substitution| text.replace(substitution.1, substitution.0));
                 let typed = is_typed.then(|| typed(&text)).flatten();
-                let is_converted = typed.as_ref().is_some_and(|it| !it.is_null());
+                let is_converted = typed.as_ref().is_some_and(|value| !value.is_null());
                 self.spelled = is_converted.then_some(&*text).into();
                 (typed.unwrap_or(text.into()), anchor)
             }
             EventData::SequenceStart { anchor, .. } => {
-                let (mut items, mut spellings) = (Vec::new(), Vec::new());
+                let mut items = Vec::new();
+                let mut spellings = Vec::new();
                 while let Some(item) = self.next_value(depth + 1)? {
                     items.push(item);
                     spellings.push(self.spelled.take());
@@ -167,7 +176,9 @@ impl Loader<'_> {
     }
 
     fn mapping(&mut self, depth: usize) -> Result<Value, String> {
-        let (mut members, mut merged, mut spellings) = (Map::new(), Vec::new(), Vec::new());
+        let mut members = Map::new();
+        let mut merged = Vec::new();
+        let mut spellings = Vec::new();
         loop {
             let event = next_event(&mut self.parser)?;
             let at = event.start_mark;
@@ -208,10 +219,10 @@ impl Loader<'_> {
         // The values of a string schema, and the version of an API, are text: `1.10` isn't `1.1`.
         let types = members
             .get("type")
-            .map(|it| it.as_array().map_or(std::slice::from_ref(it), Vec::as_slice));
+            .map(|types| types.as_array().map_or(std::slice::from_ref(types), Vec::as_slice));
         let is_text = types.is_some_and(|all| {
-            all.iter().any(|it| it == "string")
-                && all.iter().all(|it| it == "string" || it == "null" || it.is_null())
+            all.iter().any(|ty| ty == "string")
+                && all.iter().all(|ty| ty == "string" || ty == "null" || ty.is_null())
         });
         let is_info = members.contains_key("title");
         spellings
@@ -238,9 +249,10 @@ fn typed(text: &str) -> Option<Value> {
 }
 
 fn check_depth(depth: usize, at: Mark) -> Result<(), String> {
-    match depth > MAX_DEPTH {
-        true => Err(format!("{at}: more than {MAX_DEPTH} levels of nesting")),
-        false => Ok(()),
+    if depth > MAX_DEPTH {
+        Err(format!("{at}: more than {MAX_DEPTH} levels of nesting"))
+    } else {
+        Ok(())
     }
 }
 
@@ -252,6 +264,7 @@ fn charge(budget: &mut usize, value: &Value, depth: usize, at: Mark) -> Result<(
     let size = size_of::<Value>() + keys + value.as_str().map_or(0, str::len);
     let too_large = || format!("{at}: aliases expand too far; use `$ref` instead");
     *budget = budget.checked_sub(size).ok_or_else(too_large)?;
-    let mut children = members().map(|it| it.1).chain(value.as_array().into_iter().flatten());
+    let mut children =
+        members().map(|member| member.1).chain(value.as_array().into_iter().flatten());
     children.try_for_each(|child| charge(budget, child, depth + 1, at))
 }

@@ -12,12 +12,15 @@ pub(crate) fn type_name(service: &Service) -> String {
 }
 
 pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
-    let (name, client, rust) = (&service.name, type_name(service), &service.rust);
+    let name = &service.name;
+    let client = type_name(service);
+    let rust = &service.rust;
     let rivalled = super::rivals::emit(service, code);
     let variable = name.to_uppercase();
-    let field = match service.has_callers() {
-        true => format!("client: client.calling({:?})", service.callee()),
-        false => "client".to_owned(),
+    let field = if service.has_callers() {
+        format!("client: client.calling({:?})", service.callee())
+    } else {
+        "client".to_owned()
     };
     lines!(
         code,
@@ -165,7 +168,8 @@ fn push_method(service: &Service, method: &Method, rivalled: &BTreeSet<&str>, co
     if let Some(constant) = envelope::constant(service, method) {
         lines!(code, ".enveloped(&{constant})");
     }
-    let mut arguments = Vec::from_iter(method.params.iter().filter(|it| it.place != Place::Path));
+    let mut arguments: Vec<_> =
+        method.params.iter().filter(|param| param.place != Place::Path).collect();
     // The parts decide whether such a body is JSON.
     arguments.sort_by_key(|param| param.takes_parts());
     for param in arguments {
@@ -192,7 +196,8 @@ fn push_annotations(method: &Method, code: &mut Code) {
 }
 
 fn push_argument(service: &Service, param: &Param, code: &mut Code) {
-    let (ident, wire) = (&param.ident, &param.wire);
+    let ident = &param.ident;
+    let wire = &param.wire;
     if let Some(separator) = param.separator {
         let place = if param.place == Place::Form { "form" } else { "query" };
         return lines!(code, ".{place}_separated({wire:?}, {separator:?}, &{ident})");

@@ -53,7 +53,8 @@ pub(super) fn push_bindings(
     code: &mut Code,
 ) -> Vec<String> {
     let name = &method.name;
-    let (head, form) = (head(method), parts_of_form(method));
+    let head = head(method);
+    let form = parts_of_form(method);
     let mut taken: BTreeSet<String> = locals.iter().map(|name| (*name).to_owned()).collect();
     if !form.is_empty() {
         taken.extend(["body".to_owned(), "form".to_owned(), format!("multipart_{name}")]);
@@ -235,7 +236,9 @@ impl Locals {
 
 /// Decodes a parameter that is not a query parameter or form field.
 fn push_single(service: &Service, method: &Method, param: &Param, names: &Locals, code: &mut Code) {
-    let (ident, rust, wire) = (&param.ident, &param.ty.rust, &param.wire);
+    let ident = &param.ident;
+    let rust = &param.ty.rust;
+    let wire = &param.wire;
     let Locals { parts, bytes, .. } = names;
     let text = match param.place {
         Place::Path => request::decode_path(service, method, param, ident),
@@ -314,11 +317,10 @@ fn push_pairs(service: &Service, method: &Method, names: &Locals, code: &mut Cod
                 }
                 _ => list,
             };
-            match is_passed && param.place == Place::Form {
-                true => {
-                    passed_or(service, param, &path, &format!("{parts}, {}", slots.start), &list)
-                }
-                false => list,
+            if is_passed && param.place == Place::Form {
+                passed_or(service, param, &path, &format!("{parts}, {}", slots.start), &list)
+            } else {
+                list
             }
         } else {
             decoded(service, param, &format!("{slot}.last()"))
@@ -411,7 +413,9 @@ fn push_form(service: &Service, method: &Method, params: &[&Param], code: &mut C
     let arguments = [format!("{form}: &mut ::doudou_rt::codec::Multipart")];
     push_signature(service, method, "multipart", &arguments, params, code);
     for param in params {
-        let (ident, rust, wire) = (&param.ident, &param.ty.rust, &param.wire);
+        let ident = &param.ident;
+        let rust = &param.ty.rust;
+        let wire = &param.wire;
         let text = match form_part(service, param) {
             FormPart::File("upload") => format!("{form}.upload({wire:?})?"),
             FormPart::File(read) => format!("{form}.{read}({wire:?})"),

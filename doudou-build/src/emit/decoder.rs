@@ -17,12 +17,12 @@ pub(super) fn of(service: &Service, method: &Method) -> String {
     }
     let files = method.params_in(Place::Path).filter(|param| names_file(service, method, param));
     for (function, names) in [
-        ("keeping", BTreeSet::from_iter(method.kept.iter().map(String::as_str))),
+        ("keeping", method.kept.iter().map(String::as_str).collect::<BTreeSet<_>>()),
         ("with_files", files.map(|param| &*param.wire).collect()),
         ("with_unread", unread(service, method)),
     ] {
         if !names.is_empty() {
-            calls += &format!(".{function}(&{:?})", Vec::from_iter(names));
+            calls += &format!(".{function}(&{:?})", names.into_iter().collect::<Vec<_>>());
         }
     }
     if let Some(body) = examined_body(service, method) {

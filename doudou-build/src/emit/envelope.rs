@@ -65,7 +65,7 @@ fn push_declaration(envelope: &Envelope, code: &mut Code) {
     }
     lines!(code, ".with_no_data({MODULE}::NoData::{no_data:?})\n.with_defaults(&[");
     for default in &envelope.defaults {
-        let value = default.code.as_ref().map(|it| format!("Some({})", code_value(it)));
+        let value = default.code.as_ref().map(|code| format!("Some({})", code_value(code)));
         lines!(
             code,
             "{MODULE}::ErrorDefault::new({:?}, {}, {:?}),",

@@ -15,7 +15,7 @@ const FORMAT: &str = "::doudou_rt::codec::ErrorFormat";
 /// an enum, so it replaces an enum whose variants it covers entirely.
 pub(super) fn client_error(service: &Service, method: &Method) -> String {
     if service.error_format.is_some()
-        && method.error_variants(service).iter().all(|it| it.is_problem)
+        && method.error_variants(service).iter().all(|variant| variant.is_problem)
     {
         return type_name(service);
     }
@@ -130,14 +130,15 @@ fn push_conversion(service: &Service, index: usize, error: &ErrorDef, code: &mut
             let error = match status {{",
         error.name
     );
-    let mut variants = Vec::from_iter(&error.variants);
+    let mut variants: Vec<_> = error.variants.iter().collect();
     variants.sort_by_key(|variant| (variant.statuses, !variant.from_problem));
     variants.dedup_by_key(|variant| variant.statuses);
     for variant in variants {
         let statuses = variant.statuses.range();
-        match variant.from_problem {
-            true => lines!(code, "{statuses:?} => {}::{},", error.rust, filled(variant)),
-            false => lines!(code, "{statuses:?} => return {other},"),
+        if variant.from_problem {
+            lines!(code, "{statuses:?} => {}::{},", error.rust, filled(variant));
+        } else {
+            lines!(code, "{statuses:?} => return {other},");
         }
     }
     lines!(code, "_ => return {other},\n}};");
@@ -147,8 +148,10 @@ fn push_conversion(service: &Service, index: usize, error: &ErrorDef, code: &mut
 /// Returns the expression that makes a variant from `status` and `problem`.
 fn filled(ErrorVariant { ident, reply, .. }: &ErrorVariant) -> String {
     let status = reply.status_field.iter().map(|field| format!("{field}: status"));
-    let headers =
-        reply.headers.iter().map(|it| format!("{}: ::core::default::Default::default()", it.ident));
+    let headers = reply
+        .headers
+        .iter()
+        .map(|header| format!("{}: ::core::default::Default::default()", header.ident));
     let body = reply.body.iter().map(|body| match body.ty.ty {
         Type::String => format!(
             "{}: problem.detail.unwrap_or_else(|| problem.title.into_owned()).into()",
@@ -156,7 +159,7 @@ fn filled(ErrorVariant { ident, reply, .. }: &ErrorVariant) -> String {
         ),
         _ => format!("{}: ::core::convert::From::from(problem)", body.ident),
     });
-    format!("{ident} {{ {} }}", Vec::from_iter(status.chain(headers).chain(body)).join(", "))
+    format!("{ident} {{ {} }}", status.chain(headers).chain(body).collect::<Vec<_>>().join(", "))
 }
 
 pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
@@ -192,7 +195,8 @@ fn push_encoder(service: &Service, format: &TypeRef, code: &mut Code) {
 }
 
 fn push_type(service: &Service, format: &TypeRef, code: &mut Code) {
-    let (name, rust) = (type_name(service), &format.rust);
+    let name = type_name(service);
+    let rust = &format.rust;
     lines!(
         code,
         "

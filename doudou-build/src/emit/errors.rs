@@ -40,7 +40,8 @@ fn push_error(service: &Service, error: &ErrorDef, serves: bool, code: &mut Code
     code.push(
         "fn from_problem(problem: ::doudou_rt::Problem) -> Result<Self, ::doudou_rt::Problem> {",
     );
-    let (problems, declared): (Vec<_>, _) = error.variants.iter().partition(|it| it.is_problem);
+    let (problems, declared): (Vec<_>, _) =
+        error.variants.iter().partition(|variant| variant.is_problem);
     if let [only] = problems[..] {
         lines!(code, "if problem.code() == Some({:?}) {{", only.code);
         push_read(service, only, code);
@@ -71,10 +72,12 @@ fn push_read_declared(service: &Service, mut variants: Vec<&ErrorVariant>, code:
         // For these, the service itself sends no problem details.
         let is_converted = service.error_format.is_some()
             || variant.from_problem && matches!(variant.statuses, Statuses::Exact(_));
-        let function = match is_strict {
-            true => "is",
-            false if is_converted => "fits",
-            false => "may_be",
+        let function = if is_strict {
+            "is"
+        } else if is_converted {
+            "fits"
+        } else {
+            "may_be"
         };
         lines!(
             code,
@@ -96,7 +99,9 @@ fn push_write(variant: &ErrorVariant, code: &mut Code) {
         (true, true) => format!(" {{ {} }}", fields.join(", ")),
         (true, false) => format!(" {{ {}, .. }}", fields.join(", ")),
     };
-    let (ident, wire, status) = (&variant.ident, &variant.code, variant.status);
+    let ident = &variant.ident;
+    let wire = &variant.code;
+    let status = variant.status;
     let is_plain = variant.is_problem && bindings.is_empty();
     let block = if is_plain { "" } else { "{\n" };
     lines!(code, "Self::{ident}{pattern} => {block}::doudou_rt::Problem::new({status})");

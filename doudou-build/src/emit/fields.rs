@@ -39,9 +39,10 @@ impl<'a> Table<'a> {
 
     /// Returns the expression for the table.
     pub(super) fn path(&self) -> String {
-        match self.params.is_empty() {
-            true => "::doudou_rt::codec::Fields::NONE".to_owned(),
-            false => format!("named_values::{}", self.name()),
+        if self.params.is_empty() {
+            "::doudou_rt::codec::Fields::NONE".to_owned()
+        } else {
+            format!("named_values::{}", self.name())
         }
     }
 
@@ -49,9 +50,10 @@ impl<'a> Table<'a> {
     fn name(&self) -> String {
         let name = &self.method.name;
         let is_plain = name.bytes().all(|byte| byte.is_ascii() && !byte.is_ascii_uppercase());
-        let name = match is_plain {
-            true => name.to_uppercase(),
-            false => name.bytes().fold("0".to_owned(), |hex, byte| format!("{hex}{byte:02X}")),
+        let name = if is_plain {
+            name.to_uppercase()
+        } else {
+            name.bytes().fold("0".to_owned(), |hex, byte| format!("{hex}{byte:02X}"))
         };
         format!("{}_{name}", if self.is_multipart { "PARTS" } else { "PAIRS" })
     }
@@ -112,13 +114,13 @@ impl<'a> Table<'a> {
             }
         }
         // A client may send its API key to any method.
-        let mut reserved = Vec::from_iter(service.query_keys().iter().map(String::as_str));
+        let mut reserved: Vec<_> = service.query_keys().iter().map(String::as_str).collect();
         if self.is_multipart {
             reserved.extend(Self::of_pairs(service, self.method).names());
         } else {
             reserved.extend(self.method.params_in(Place::Part).map(|param| &*param.wire));
         }
-        let structs = Vec::from_iter(self.structs().map(|param| &param.wire));
+        let structs: Vec<_> = self.structs().map(|param| &param.wire).collect();
         let is_closed = self.structs().any(|param| {
             matches!(param.ty.ty, Type::Named(id)
                 if matches!(&service.type_def(id).kind, TypeKind::Struct(own) if own.closed))
@@ -167,7 +169,7 @@ pub(super) fn emit(service: &Service, code: &mut Code) {
         .methods
         .iter()
         .flat_map(|method| [Table::of_pairs(service, method), Table::of_parts(service, method)]);
-    let tables = Vec::from_iter(tables.filter(|table| !table.params.is_empty()));
+    let tables: Vec<_> = tables.filter(|table| !table.params.is_empty()).collect();
     if tables.is_empty() {
         return;
     }

@@ -31,9 +31,10 @@ pub(super) fn bounds(service: &Service) -> String {
 pub(super) fn push_key(service: &Service, method: &Method, body: &str, code: &mut Code) {
     let Some(key) = method.idempotency_key else { return };
     let names = |place| method.params_in(place).map(|param| &*param.wire).collect::<Vec<_>>();
-    let caller = match method.security.is_empty() {
-        true => "None".to_owned(),
-        false => format!("caller.as_ref().map({MODULE}::identify)"),
+    let caller = if method.security.is_empty() {
+        "None".to_owned()
+    } else {
+        format!("caller.as_ref().map({MODULE}::identify)")
     };
     lines!(
         code,

@@ -30,7 +30,8 @@ pub(super) fn emit(
 
 /// Returns the name, type and initializer of each of the mock's fields for a method.
 fn answers(service: &Service, method: &Method) -> Vec<(String, String, String)> {
-    let (ident, name) = (&method.ident, &method.name);
+    let ident = &method.ident;
+    let name = &method.name;
     let Some(output) = &method.output else { return Vec::new() };
     let body = |ty: &TypeRef, format, made| match (format, ty.wrappers.first()) {
         (BodyFormat::Download | BodyFormat::Bytes, _) => None,
@@ -38,11 +39,9 @@ fn answers(service: &Service, method: &Method) -> Vec<(String, String, String)> 
         _ => Some((ident.clone(), ty.rust.clone(), made)),
     };
     let Some(&response) = method.responses(service).first() else {
-        return Vec::from_iter(body(
-            output,
-            BodyFormat::of(&output.ty),
-            format!("mock.answer({name:?})?"),
-        ));
+        return body(output, BodyFormat::of(&output.ty), format!("mock.answer({name:?})?"))
+            .into_iter()
+            .collect();
     };
     let reply = response.reply;
     let (of_body, of_header, place) = if response.is_basic() {
@@ -56,7 +55,9 @@ fn answers(service: &Service, method: &Method) -> Vec<(String, String, String)> 
         (header_field(service, method, index), header.ty.rust.clone(), made)
     });
     let made = format!("mock.{of_body}({place})?");
-    headers.chain(reply.body.as_ref().and_then(|it| body(&it.ty, reply.format, made))).collect()
+    headers
+        .chain(reply.body.as_ref().and_then(|field| body(&field.ty, reply.format, made)))
+        .collect()
 }
 
 /// Returns the name of the mock's field for one response header of a method.
@@ -70,7 +71,9 @@ fn header_field(service: &Service, method: &Method, index: usize) -> String {
 }
 
 fn push_type(service: &Service, products: &Products, code: &mut Code) {
-    let (name, mock, rust) = (&service.name, type_name(service), &service.rust);
+    let name = &service.name;
+    let mock = type_name(service);
+    let rust = &service.rust;
     lines!(
         code,
         "
@@ -134,7 +137,8 @@ fn push_implementation(service: &Service, code: &mut Code) {
         push_deprecation(service, method, code);
         let output = method.output.as_ref().map_or("()", |output| &output.rust);
         let error = method.error.map_or("::doudou_rt::Error", |error| &service.errors[error].rust);
-        let (ident, answer) = (&method.ident, answer(service, method));
+        let ident = &method.ident;
+        let answer = answer(service, method);
         let context = method.context.iter().map(|caller| context_type(caller));
         let params = context.chain(method.params.iter().map(|param| param.ty.rust.clone()));
         let params: String = params.map(|rust| format!(", _: {rust}")).collect();
@@ -163,8 +167,9 @@ fn answer(service: &Service, method: &Method) -> String {
     let responses = method.responses(service);
     let Some(&response) = responses.first() else { return value(BodyFormat::of(&output.ty)) };
     let reply = response.reply;
-    let is_free =
-        |status: &u16| responses.iter().all(|it| it.statuses.range() != (*status..=*status));
+    let is_free = |status: &u16| {
+        responses.iter().all(|response| response.statuses.range() != (*status..=*status))
+    };
     let free = response.statuses.range().find(is_free).unwrap_or(method.status);
     let status = reply.status_field.iter().map(|field| format!("{field}: {free}"));
     let headers = reply.headers.iter().enumerate().map(|(index, header)| {

@@ -139,13 +139,18 @@ pub(super) fn push_body(service: &Service, param: &Param, code: &mut Code) {
         _ => format!(".bytes_body({value})"),
     };
     let ident = &param.ident;
-    match param.is_optional_body() {
-        _ if param.is_form_only() && param.takes_parts() => lines!(code, ".part_struct(&{ident})"),
-        _ if param.is_form_only() => lines!(code, ".form_struct(&{ident})"),
-        true if param.takes_parts() => lines!(code, ".parts_or_json({ident}.as_ref())"),
-        false if param.takes_parts() => lines!(code, ".parts_or_json(Some(&{ident}))"),
-        true => lines!(code, ".optional({}, |request, body| request{})", param.ident, set("body")),
-        false => code.push(&set(&param.ident)),
+    if param.is_form_only() && param.takes_parts() {
+        lines!(code, ".part_struct(&{ident})");
+    } else if param.is_form_only() {
+        lines!(code, ".form_struct(&{ident})");
+    } else if param.takes_parts() && param.is_optional_body() {
+        lines!(code, ".parts_or_json({ident}.as_ref())");
+    } else if param.takes_parts() {
+        lines!(code, ".parts_or_json(Some(&{ident}))");
+    } else if param.is_optional_body() {
+        lines!(code, ".optional({}, |request, body| request{})", param.ident, set("body"));
+    } else {
+        code.push(&set(&param.ident));
     }
     if let Some(media_type) = param.sent_media_type() {
         lines!(code, ".media_type({media_type:?})");
@@ -155,7 +160,10 @@ pub(super) fn push_body(service: &Service, param: &Param, code: &mut Code) {
 /// Emits the client's calls that build the path.
 pub(super) fn push_path(method: &Method, code: &mut Code) {
     let ident = |wire: &str| {
-        method.params_in(Place::Path).find(|param| param.wire == wire).map_or("", |it| &*it.ident)
+        method
+            .params_in(Place::Path)
+            .find(|param| param.wire == wire)
+            .map_or("", |param| &*param.ident)
     };
     for pair in method.path.pieces().chunks(2) {
         match pair {

@@ -39,7 +39,7 @@ pub(super) fn competing(service: &Service) -> Vec<(&Method, bool)> {
 /// Returns a key that is smaller for the route that the server prefers, of two that match a path.
 pub(super) fn precedence(method: &Method) -> impl Ord + use<> {
     let route = method.path.unnamed();
-    let mut segments = Vec::from_iter(route.split('/'));
+    let mut segments: Vec<_> = route.split('/').collect();
     if let Some(at) = segments.iter().position(|segment| *segment == "{*}") {
         segments[at + 1..].reverse();
     }
@@ -48,7 +48,7 @@ pub(super) fn precedence(method: &Method) -> impl Ord + use<> {
         (kind, Reverse(segment.replace("{}", "").len()), segment.to_owned())
     });
     // After a rest parameter, a further segment wins over the end of the route.
-    Vec::from_iter(ranks.chain([(3, Reverse(0), String::new())]))
+    ranks.chain([(3, Reverse(0), String::new())]).collect::<Vec<_>>()
 }
 
 /// Emits the table of the routes that compete, and returns the names of the methods that may lose.
@@ -60,7 +60,8 @@ pub(super) fn emit<'s>(service: &'s Service, code: &mut Code) -> BTreeSet<&'s st
             "static RIVAL_ROUTES: ::doudou_rt::codec::Lookup = ::doudou_rt::codec::Lookup::new(&[",
         );
         for (Method { name, verb, path, .. }, _) in &methods {
-            let (verb, path) = (verb.as_str(), path.to_string());
+            let verb = verb.as_str();
+            let path = path.to_string();
             lines!(code, "::doudou_rt::Route::new({name:?}, {verb:?}, {path:?}),");
         }
         code.push("]);");

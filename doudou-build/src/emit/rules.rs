@@ -62,7 +62,9 @@ fn push_findings(service: &Service, method: &Method, params: &[&Param], code: &m
     let findings = fresh("findings", &method.params);
     lines!(code, "let mut {findings} = ::doudou_rt::codec::Findings::new();");
     for param in params {
-        let (value, wire, place) = (format!("&{}", param.ident), &param.wire, place(param.place));
+        let value = format!("&{}", param.ident);
+        let wire = &param.wire;
+        let place = place(param.place);
         let is_json_part = param.place == Place::Part && service.is_json_part(&param.ty.ty);
         let checks = Checks { findings: &findings, param, is_json_part };
         checks.push(&param.rules.all, &value, &param.ty.ty, &[], code);
@@ -71,9 +73,10 @@ fn push_findings(service: &Service, method: &Method, params: &[&Param], code: &m
         }
         let names = wire_names::expression(service, &param.ty.ty);
         survey::push_param(service, &findings, param, code);
-        let value = match param.is_checkable && names.is_some() {
-            true => value,
-            false => format!("::doudou_rt::codec::Checkable({value}).get()"),
+        let value = if param.is_checkable && names.is_some() {
+            value
+        } else {
+            format!("::doudou_rt::codec::Checkable({value}).get()")
         };
         let names = names.as_deref().unwrap_or("::doudou_rt::codec::Names::EMPTY");
         match param.place {
@@ -120,7 +123,8 @@ impl Checks<'_> {
         indexes: &[String],
         code: &mut Code,
     ) {
-        let (container, mut indexes) = (value.trim_start_matches('&'), indexes.to_vec());
+        let container = value.trim_start_matches('&');
+        let mut indexes = indexes.to_vec();
         if matches!(ty, Type::Option(_)) {
             lines!(code, "if let Some(item) = {container}.iter().next() {{");
         } else if self.is_json_part || self.param.place == Place::Body {
@@ -135,8 +139,9 @@ impl Checks<'_> {
     }
 
     fn push_result(&self, rule: &Rule, result: &str, indexes: &[String], code: &mut Code) {
-        let (wire, place, indexes) =
-            (&self.param.wire, place(self.param.place), indexes.join(", "));
+        let wire = &self.param.wire;
+        let place = place(self.param.place);
+        let indexes = indexes.join(", ");
         let (function, location) = match self.param.place {
             Place::Body | Place::Text | Place::Bytes => ("check_body", format!("&[{indexes}]")),
             Place::QueryFields => ("check_fields", place.to_owned()),
@@ -160,7 +165,8 @@ pub(super) fn push_call(
     }
     // garde hides this module, but it is the only path to `Regex`: the service may not depend on
     // `regex`, and a dependency of the runtime would be compiled for services without patterns too.
-    let (regex, pattern) = (format!("{RULES}::pattern::regex"), &rule.arguments);
+    let regex = format!("{RULES}::pattern::regex");
+    let pattern = &rule.arguments;
     let init = format!("{regex}::init_pattern! {{ {pattern} }}");
     lines!(code, "{{\nstatic PATTERN: {regex}::StaticPattern = {init};");
     push(&format!("{RULES}::pattern::apply({value}, (&PATTERN,))"), code);
@@ -173,7 +179,8 @@ pub(super) fn has_literal_pattern(rule: &Rule) -> bool {
 
 /// Returns the call of a rule's function, as garde's derive would write it.
 fn call(rule: &Rule, value: &str, ty: &Type) -> String {
-    let (name, arguments) = (&*rule.name, &rule.arguments);
+    let name = &*rule.name;
+    let arguments = &rule.arguments;
     match (name, &rule.kind) {
         ("custom", _) => format!("{arguments}({value}, &())"),
         ("length", RuleKind::Length { min, max, .. }) => {

@@ -68,11 +68,14 @@ fn push_routes(service: &Service, code: &mut Code) {
     code.push("\n/// The routes of the service, in the order of the trait.");
     code.push("pub const ROUTES: &[::doudou_rt::Route] = &[");
     for method in &service.methods {
-        let (name, verb, path) = (&method.name, method.verb.as_str(), method.path.to_string());
+        let name = &method.name;
+        let verb = method.verb.as_str();
+        let path = method.path.to_string();
         let mut route = format!("::doudou_rt::Route::new({name:?}, {verb:?}, {path:?})");
         if !method.security.is_empty() {
             let schemes: Vec<String> = method.security.iter().map(scheme).collect();
-            let (schemes, roles) = (schemes.join(", "), &method.roles);
+            let schemes = schemes.join(", ");
+            let roles = &method.roles;
             route.push_str(&format!(".secured(&[{schemes}], &{roles:?})"));
         }
         if !method.scopes.is_empty() {
@@ -88,7 +91,7 @@ fn push_routes(service: &Service, code: &mut Code) {
         let limit = limit.filter(|limit| *limit > DEFAULT_BODY_LIMIT);
         let limit = limit.map(|limit| ("#[limit]".to_owned(), limit.to_string()));
         let annotations = method.annotations.iter().cloned().chain(callers).chain(limit);
-        let annotations = Vec::from_iter(annotations);
+        let annotations: Vec<_> = annotations.collect();
         if !annotations.is_empty() {
             route.push_str(&format!(".annotated(&{annotations:?})"));
         }
@@ -211,7 +214,8 @@ impl<'a> Server<'a> {
 
     fn push_type(&self, products: &Products, code: &mut Code) {
         let Self { service, name: server, generics, .. } = self;
-        let (name, rust) = (&service.name, &service.rust);
+        let name = &service.name;
+        let rust = &service.rust;
         lines!(code, "\n/// Serves an implementation of [`{name}`]({rust}) over HTTP.");
         products.push_attributes(code, server);
         lines!(
@@ -237,13 +241,14 @@ impl<'a> Server<'a> {
                 }",
             );
         }
-        let (parts, pattern, clone) = match self.secured {
-            true => (
+        let (parts, pattern, clone) = if self.secured {
+            (
                 "(::std::sync::Arc<S>, ::std::sync::Arc<A>)",
                 "(service, auth)",
                 "(::std::sync::Arc::clone(&self.service), ::std::sync::Arc::clone(&self.auth))",
-            ),
-            false => ("::std::sync::Arc<S>", "service", "::std::sync::Arc::clone(&self.service)"),
+            )
+        } else {
+            ("::std::sync::Arc<S>", "service", "::std::sync::Arc::clone(&self.service)")
         };
         let fields = if self.secured { "service, auth" } else { "service" };
         let enable = if error_format::is_used(service) {
@@ -379,11 +384,10 @@ impl<'a> Server<'a> {
             400 => (String::new(), ""),
             status => (format!("::doudou_rt::codec::with_invalid_status({status}, "), ")"),
         };
-        let (before, after) = match service.is_lenient {
-            true => {
-                (format!("::doudou_rt::imported::with_chosen_status({before}"), format!("{after})"))
-            }
-            false => (before, after.to_owned()),
+        let (before, after) = if service.is_lenient {
+            (format!("::doudou_rt::imported::with_chosen_status({before}"), format!("{after})"))
+        } else {
+            (before, after.to_owned())
         };
         let mut format = error_format::of_request(service, "route");
         let (before, after, choose) = if service.envelope.is_some() {
@@ -450,9 +454,10 @@ impl<'a> Server<'a> {
         if self.secured {
             let is_used = methods.iter().any(|method| knows_caller(method) || scopes_keys(method));
             let caller = format!("{}caller", unused_unless(is_used));
-            let call = match methods.iter().any(|method| is_secured_stream(self.service, method)) {
-                true => format!("({caller}, validity) = ::doudou_rt::codec::admit_with_validity"),
-                false => format!("{caller} = ::doudou_rt::codec::admit"),
+            let call = if methods.iter().any(|method| is_secured_stream(self.service, method)) {
+                format!("({caller}, validity) = ::doudou_rt::codec::admit_with_validity")
+            } else {
+                format!("{caller} = ::doudou_rt::codec::admit")
             };
             code.push("let route = ::doudou_rt::codec::entry(ROUTES, operation);");
             lines!(code, "let {call}(&*server.auth, route, parts).await?;");
@@ -560,10 +565,12 @@ impl<'a> Server<'a> {
         }
         let mut values = decode::push_bindings(self.service, method, &locals, code);
         if method.context.is_some() {
-            let principal = match knows_caller(method) {
-                true if method.anonymous => "caller",
-                true => "::doudou_rt::codec::known(caller)?",
-                false => "()",
+            let principal = if !knows_caller(method) {
+                "()"
+            } else if method.anonymous {
+                "caller"
+            } else {
+                "::doudou_rt::codec::known(caller)?"
             };
             if is_download(self.service, method) {
                 code.push("let headers = parts.headers.clone();");

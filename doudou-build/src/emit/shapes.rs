@@ -63,11 +63,10 @@ pub(super) fn of_text(service: &Service, ty: &Type) -> String {
 
 /// Returns an expression for the JSON in `bytes` in its strict spelling.
 pub(super) fn normalised(service: &Service, ty: &Type, bytes: &str) -> String {
-    match service.is_lenient {
-        true => {
-            format!("::doudou_rt::codec::lenient(&{bytes}, &json_shapes::{})?", name(service, ty))
-        }
-        false => bytes.to_owned(),
+    if service.is_lenient {
+        format!("::doudou_rt::codec::lenient(&{bytes}, &json_shapes::{})?", name(service, ty))
+    } else {
+        bytes.to_owned()
     }
 }
 
@@ -107,9 +106,10 @@ pub(super) fn read_body(service: &Service, ty: &Type, bytes: &str) -> String {
 
 /// Returns the expression `form`, with the checks that the JSON part named `wire` needs.
 pub(super) fn checked_form(service: &Service, ty: &Type, form: &str, wire: &str) -> String {
-    let form = match service.is_lenient {
-        true => format!("{form}.lenient({wire:?}, &json_shapes::{})?", name(service, ty)),
-        false => form.to_owned(),
+    let form = if service.is_lenient {
+        format!("{form}.lenient({wire:?}, &json_shapes::{})?", name(service, ty))
+    } else {
+        form.to_owned()
     };
     match of(service, ty) {
         Some(shape) => format!("{form}.limit_work({wire:?}, {shape})?"),
@@ -152,8 +152,8 @@ pub(super) fn emit(service: &Service, has_server: bool, code: &mut Code) {
     let mut pending: Vec<&Type> = roots.filter(|ty| of(service, ty).is_some()).collect();
     let json = service.methods.iter().flat_map(|method| &method.params);
     let json = json.filter(|param| has_server && matches!(param.place, Place::Body | Place::Part));
-    let json = json.filter(|it| {
-        service.is_lenient || checked(service, &it.ty.ty).is_some() || it.converts_form()
+    let json = json.filter(|param| {
+        service.is_lenient || checked(service, &param.ty.ty).is_some() || param.converts_form()
     });
     let served = service.methods.iter().filter(|_| has_server);
     let texts = served.clone().flat_map(|method| text_types(service, method));
@@ -275,10 +275,12 @@ impl<'s> ShapeWriter<'s> {
 
     /// Refers to the type of a field. A declared wire type is left to its deserializer.
     fn part(&mut self, part: &'s TypeRef) -> String {
-        match part.is_declared {
-            true if self.service.is_text(part.ty.without_option()) => "&Shape::Scalar".to_owned(),
-            true => "&Shape::Any".to_owned(),
-            false => self.refer(&part.ty),
+        if !part.is_declared {
+            self.refer(&part.ty)
+        } else if self.service.is_text(part.ty.without_option()) {
+            "&Shape::Scalar".to_owned()
+        } else {
+            "&Shape::Any".to_owned()
         }
     }
 
@@ -290,7 +292,8 @@ impl<'s> ShapeWriter<'s> {
                 TypeKind::Newtype(inner, _) => format!("Shape::Newtype({})", self.part(inner)),
                 TypeKind::Enum(item) => self.variants(item),
                 TypeKind::Tuple(items) => {
-                    let items = Vec::from_iter(items.fields.iter().map(|it| self.part(&it.ty)));
+                    let items: Vec<_> =
+                        items.fields.iter().map(|field| self.part(&field.ty)).collect();
                     format!("Shape::Tuple({})", slice(&items))
                 }
                 TypeKind::Reply(reply) => match &reply.body {
@@ -315,7 +318,8 @@ impl<'s> ShapeWriter<'s> {
     }
 
     fn fields(&mut self, fields: &'s Fields) -> String {
-        let (mut named, mut flattened) = (Vec::new(), Vec::new());
+        let mut named = Vec::new();
+        let mut flattened = Vec::new();
         for field in fields.fields.iter().filter(|field| !field.read_only) {
             let shape = self.part(&field.ty);
             if field.flatten {

@@ -58,7 +58,8 @@ impl Visits<'_> {
     }
 
     fn fields(&mut self, openings: &Openings) -> Option<String> {
-        let visits = openings.fields.iter().filter_map(|it| self.field(it, openings.is_refutable));
+        let visits =
+            openings.fields.iter().filter_map(|field| self.field(field, openings.is_refutable));
         Some(visits.collect::<String>()).filter(|text| !text.is_empty())
     }
 
@@ -76,15 +77,17 @@ impl Visits<'_> {
         };
         let Some(variant) = variant else { return Some(visit) };
         let binding = format!("let {variant} {{ {member}: value, .. }} = value");
-        Some(match is_refutable {
-            true => format!("if {binding} {{\n{visit}}}\n"),
-            false => format!("{{\n{binding};\n{visit}}}\n"),
+        Some(if is_refutable {
+            format!("if {binding} {{\n{visit}}}\n")
+        } else {
+            format!("{{\n{binding};\n{visit}}}\n")
         })
     }
 
     /// Applies `rules`, and with `dives` validates the declared type in `ty`.
     fn value(&mut self, ty: &Type, is_maybe: bool, rules: &[&Rule], dives: bool) -> Option<String> {
-        let (mut code, mut inner) = (Code::default(), Vec::new());
+        let mut code = Code::default();
+        let mut inner = Vec::new();
         for rule in rules {
             match &rule.kind {
                 RuleKind::Inner(rules) => inner.extend(rules),

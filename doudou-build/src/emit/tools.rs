@@ -31,14 +31,15 @@ pub(super) fn service_function(service: &Service) -> String {
             definition = literal(
                 &(definitions.of(name, method) + "\n" + &accepted.arguments(service, method))
             ),
-            arguments = String::from_iter(method.arguments(service).iter().map(line)),
+            arguments = method.arguments(service).iter().map(line).collect::<String>(),
             output = output(service, method),
         );
     }
-    let schemes = BTreeSet::from_iter(service.tools().flat_map(|(.., method)| &method.security));
-    let guard = match schemes.is_empty() {
-        true => "None".to_owned(),
-        false => format!("Some({MODULE}::guard(&self.auth))"),
+    let schemes: BTreeSet<_> = service.tools().flat_map(|(.., method)| &method.security).collect();
+    let guard = if schemes.is_empty() {
+        "None".to_owned()
+    } else {
+        format!("Some({MODULE}::guard(&self.auth))")
     };
     format!(
         "\n\n::doudou_rt::with_mcp! {{
@@ -56,7 +57,7 @@ pub(super) fn service_function(service: &Service) -> String {
                 }})
             }}
         }}",
-        schemes = Vec::from_iter(schemes.into_iter().map(scheme)).join(", "),
+        schemes = schemes.into_iter().map(scheme).collect::<Vec<_>>().join(", "),
         name = service.name,
         version = service.package.version,
         docs = literal(&service.docs),

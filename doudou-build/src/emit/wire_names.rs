@@ -79,7 +79,8 @@ impl Tables<'_> {
     fn fields(&mut self, groups: &[(&str, &Fields)]) -> Vec<String> {
         let mut by_name: BTreeMap<&str, Vec<(String, &Field)>> = BTreeMap::new();
         for (key, fields) in groups {
-            for field in fields.fields.iter().filter(|it| !it.rules.all.is_empty() || it.rules.dive)
+            for field in
+                fields.fields.iter().filter(|field| !field.rules.all.is_empty() || field.rules.dive)
             {
                 let levels = [*key, if field.flatten { "" } else { &field.wire }];
                 let levels: Vec<_> = levels.into_iter().filter(|level| !level.is_empty()).collect();
@@ -114,7 +115,8 @@ impl Tables<'_> {
     /// Returns the table entries for an enum. Garde's paths do not name the variant, so all
     /// variants share one table.
     fn variants(&mut self, item: &Enum) -> Vec<String> {
-        let (mut structs, mut values) = (Vec::new(), Vec::new());
+        let mut structs = Vec::new();
+        let mut values = Vec::new();
         for (tagging, variant) in self.service.declared_variants(item) {
             let key: &str = match tagging {
                 Tagging::External => &variant.wire,

@@ -16,9 +16,10 @@ pub(super) fn push(out: &mut String, depth: usize, line: &str) {
     // Attributes come from the user, and errors are later removed line by line.
     let is_verbatim = || line.starts_with('#') || line.starts_with("::core::compile_error!");
     if !fits(depth, line) && !is_verbatim() {
-        let lines = match line.starts_with("//") {
-            true => split_comment(depth, line),
-            false => split_code(depth, line),
+        let lines = if line.starts_with("//") {
+            split_comment(depth, line)
+        } else {
+            split_code(depth, line)
         };
         if let Some(lines) = lines {
             return lines.iter().for_each(|(depth, line)| push(out, *depth, line));
@@ -67,12 +68,11 @@ fn split_code(depth: usize, line: &str) -> Option<Lines> {
         return Some(continued(line, &calls));
     }
     let is_signature = ["fn ", "pub fn ", "async fn "].iter().any(|start| line.starts_with(start));
-    let group = match is_signature {
-        true => groups.iter().find(|(open, close)| &line[*open..=*open] == "(" && close - open > 1),
-        false => {
-            let long = groups.iter().filter(|(open, close)| close - open > SHORT + 1);
-            long.max_by_key(|(open, close)| (assignment < Some(*open), close - open))
-        }
+    let group = if is_signature {
+        groups.iter().find(|(open, close)| &line[*open..=*open] == "(" && close - open > 1)
+    } else {
+        let long = groups.iter().filter(|(open, close)| close - open > SHORT + 1);
+        long.max_by_key(|(open, close)| (assignment < Some(*open), close - open))
     };
     match (group, assignment) {
         (Some(&(open, close)), _) if assignment.is_none() || fits(depth, &line[..=open]) => {
@@ -125,7 +125,9 @@ impl Outline {
     fn of(line: &str) -> Self {
         let bytes = line.as_bytes();
         let mut outline = Self::default();
-        let (mut at, mut depth, mut open) = (0, 0, 0);
+        let mut at = 0;
+        let mut depth = 0;
+        let mut open = 0;
         while at < bytes.len() {
             let before = |text: &str| bytes[..at].ends_with(text.as_bytes());
             match bytes[at] {

@@ -69,7 +69,8 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
     let Located { modules, module, foreign, undeclared } = locator.locate()?;
     let Products { server, client, mock, .. } = settings.products;
     let sides = check::Sides { server, client, mock };
-    let dependencies = manifest.dependencies().iter().map(|it| it.0.replace('-', "_")).collect();
+    let dependencies =
+        manifest.dependencies().iter().map(|dependency| dependency.0.replace('-', "_")).collect();
     let omits_garde = server && manifest.omits_garde(&settings.checked_cfg()?);
     let mut missing_features = vec![("bigdecimal", "serde"), ("time", "serde-human-readable")];
     missing_features.retain(|(package, feature)| {
@@ -214,7 +215,8 @@ impl Run<'_> {
     /// Reports the changes that break the clients of the baseline document.
     fn compare(&self, service: Option<&Service>, modules: &mut Modules) -> Result<(), Error> {
         let Some(baseline) = self.baseline() else { return Ok(()) };
-        let (path, generated) = (self.paths.root.join(baseline), self.paths.output(DOCUMENT));
+        let path = self.paths.root.join(baseline);
+        let generated = self.paths.output(DOCUMENT);
         modules.sources.watch(&path);
         let Some(service) = service.filter(|_| !has_errors(modules)) else { return Ok(()) };
         let old = match std::fs::read(&path) {
@@ -306,14 +308,15 @@ impl Run<'_> {
         broken: bool,
         diagnostics: &Diagnostics,
     ) -> Result<Vec<(PathBuf, bool)>, Error> {
-        let (service, source) = (generated.as_ref().map(|it| it.0), self.paths.source_name());
+        let service = generated.as_ref().map(|generated| generated.0);
+        let source = self.paths.source_name();
         // `#[service]` underlines errors only if it runs after this build script.
         let underlined = service.filter(|_| self.script.is_some() && !self.foreign);
         // Errors in an incomplete module tree are mostly consequences of the missing part.
-        let (in_trait, elsewhere): (Vec<_>, Vec<_>) = diagnostics
-            .for_build()
-            .filter(|_| !broken)
-            .partition(|error| underlined.is_some_and(|it| handover::is_in_trait(error, it)));
+        let (in_trait, elsewhere): (Vec<_>, Vec<_>) =
+            diagnostics.for_build().filter(|_| !broken).partition(|error| {
+                underlined.is_some_and(|service| handover::is_in_trait(error, service))
+            });
         let owns_documents = self.register(service, &in_trait, diagnostics)?;
         let mut writer = Writer::new(self.paths);
         // rustc reports syntax errors best. Keeping the last output avoids follow-up errors.
@@ -351,10 +354,11 @@ impl Run<'_> {
     /// Fails the build if methods were left out because a file outside the service can't be read.
     /// rustc normally rejects that file too, but incomplete code must never build.
     fn guard(&self, diagnostics: &Diagnostics) -> String {
-        let cause = diagnostics.iter().find(|it| it.reporter == Reporter::Rustc);
+        let cause = diagnostics.iter().find(|diagnostic| diagnostic.reporter == Reporter::Rustc);
         let cause = cause.filter(|_| diagnostics.for_build().next().is_some());
         cause.map_or_else(String::new, |cause| {
-            let (source, at) = (self.paths.source_name(), diagnostics.locate(cause.primary.0));
+            let source = self.paths.source_name();
+            let at = diagnostics.locate(cause.primary.0);
             frame::error(&format!("can't generate code for {source}: {at}: {}", cause.message))
         })
     }

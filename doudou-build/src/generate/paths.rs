@@ -37,7 +37,8 @@ impl Paths {
             (None, Some(_)) => files::below_src(&root, &source),
             (None, None) => files::module_parts(&root, &source),
         };
-        let (name, alias) = (parts.join("_"), parts.last().cloned().unwrap_or_default());
+        let name = parts.join("_");
+        let alias = parts.last().cloned().unwrap_or_default();
         let paths = Self { root, source, out_dir, name, alias };
         if same_file(&paths.source, &paths.output("rs")) {
             return Err(Error::option(format!(

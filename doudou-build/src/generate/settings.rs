@@ -50,7 +50,8 @@ impl Settings {
                 "`.proto(…)` needs a feature; run `cargo add doudou-rt --features grpc`".to_owned(),
             ));
         }
-        let is_plain = |it: char| it.is_alphanumeric() || it == '_' || it == '-';
+        let is_plain =
+            |character: char| character.is_alphanumeric() || character == '_' || character == '-';
         match &self.name {
             Some(name) if name.is_empty() || !name.chars().all(is_plain) => Err(Error::option(
                 format!("`.name({name:?})` is invalid: use letters, digits, `_` and `-`"),
@@ -92,12 +93,12 @@ fn checked_attribute(text: &str, name: &str, service: &Service) -> Result<String
     let parse = |text: &str| Attribute::parse_outer.parse_str(text);
     let mut attributes = parse(text).map_err(|_| {
         let inner = text.trim().trim_start_matches(['#', '!', '[']).trim_end_matches(']');
-        let valid = Some(format!("#[{inner}]")).filter(|it| parse(it).is_ok());
+        let valid = Some(format!("#[{inner}]")).filter(|attribute| parse(attribute).is_ok());
         let valid = valid.as_deref().unwrap_or("#[name(…)]");
         Error::option(format!("`{text}` is not an attribute: write `{valid}`"))
     })?;
     let mut changed = false;
-    for attribute in attributes.iter_mut().filter(|it| it.path().is_ident("derive")) {
+    for attribute in attributes.iter_mut().filter(|attribute| attribute.path().is_ident("derive")) {
         let derives = attribute
             .parse_args_with(Punctuated::<syn::Path, Token![,]>::parse_terminated)
             .map_err(|error| {
@@ -105,7 +106,8 @@ fn checked_attribute(text: &str, name: &str, service: &Service) -> Result<String
             })?;
         let mut kept = Vec::new();
         for path in &derives {
-            let derive = path.segments.last().map(|it| it.ident.to_string()).unwrap_or_default();
+            let derive =
+                path.segments.last().map(|segment| segment.ident.to_string()).unwrap_or_default();
             if !can_derive(&derive, name, service) {
                 return Err(Error::option(format!(
                     "`{name}` can't derive `{derive}` because its fields don't implement it: \
@@ -120,8 +122,13 @@ fn checked_attribute(text: &str, name: &str, service: &Service) -> Result<String
     if !changed {
         return Ok(text.to_owned());
     }
-    attributes.retain(|it| !matches!(&it.meta, syn::Meta::List(list) if list.tokens.is_empty()));
-    Ok(attributes.iter().map(|it| format!("#[{}]\n", it.meta.to_token_stream())).collect())
+    attributes.retain(
+        |attribute| !matches!(&attribute.meta, syn::Meta::List(list) if list.tokens.is_empty()),
+    );
+    Ok(attributes
+        .iter()
+        .map(|attribute| format!("#[{}]\n", attribute.meta.to_token_stream()))
+        .collect())
 }
 
 fn can_derive(derive: &str, name: &str, service: &Service) -> bool {

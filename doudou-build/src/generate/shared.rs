@@ -54,7 +54,8 @@ pub(super) fn claim(error: &ErrorDef, paths: &Paths, modules: &mut Modules) -> b
     let mut implementers = IMPLEMENTERS.lock().unwrap_or_else(PoisonError::into_inner);
     let others = implementers.entry(key).or_default();
     others.retain(|other| (&other.source, &other.name) != (&paths.source, &paths.name));
-    let mut is_included = |it: &Paths| modules.includes(&[&it.name, &it.alias], &it.output("rs"));
+    let mut is_included =
+        |paths: &Paths| modules.includes(&[&paths.name, &paths.alias], &paths.output("rs"));
     // If not even this service's inclusion is found, a macro probably hides all of them.
     let claimed = others.is_empty() || (!others.iter().any(&mut is_included) && is_included(paths));
     if claimed {

@@ -42,7 +42,8 @@ impl Run<'_> {
 
 /// Returns the client that is at `path`, or an empty text. Fails if the path can't take a client.
 pub(crate) fn previous(path: &Path) -> Result<String, Error> {
-    let (name, shown) = (path.to_string_lossy(), path.display());
+    let name = path.to_string_lossy();
+    let shown = path.display();
     let stem = [".ts", ".mts", ".cts"].iter().find_map(|extension| name.strip_suffix(extension));
     if stem.is_none_or(|stem| stem.ends_with(".d")) {
         return Err(Error::option(format!(

@@ -45,7 +45,8 @@ pub(crate) fn checked_types(types: &[TypeDef]) -> Vec<bool> {
         field.flatten || field.ty.never_null || (is_option && field.is_required_key())
     };
     let mut checked = vec![false; types.len()];
-    let (mut parents, mut pending) = (vec![Vec::new(); types.len()], Vec::new());
+    let mut parents = vec![Vec::new(); types.len()];
+    let mut pending = Vec::new();
     for (number, def) in types.iter().enumerate() {
         let parts = || def.kind.parts().into_iter().filter(|part| !part.is_declared);
         parts().for_each(|part| part.ty.each_named(&mut |child| parents[child.0].push(number)));

@@ -63,7 +63,8 @@ impl Envelope {
 
     /// Returns the code that the runtime sends for an error without one of its own.
     pub(crate) fn default_code(&self, status: u16) -> EnvelopeCode {
-        let code_of = |status| self.defaults.iter().find(|it| it.status == status)?.code.clone();
+        let code_of =
+            |status| self.defaults.iter().find(|default| default.status == status)?.code.clone();
         code_of(Some(status)).or_else(|| code_of(None)).unwrap_or_else(|| match self.success_code {
             EnvelopeCode::Integer(_) => EnvelopeCode::Integer(status.into()),
             EnvelopeCode::Text(_) => EnvelopeCode::Text(status.to_string()),

@@ -40,7 +40,8 @@ pub(crate) fn first_reached(
 
 /// Lists the vertices that are part of a cycle, by Kosaraju's algorithm.
 pub(crate) fn cyclic(graph: &[Vec<usize>]) -> Vec<usize> {
-    let (mut seen, mut finished) = (vec![false; graph.len()], Vec::new());
+    let mut seen = vec![false; graph.len()];
+    let mut finished = Vec::new();
     let mut pending: Vec<_> = (0..graph.len()).map(|vertex| (vertex, false)).collect();
     while let Some((vertex, is_finished)) = pending.pop() {
         if is_finished {

@@ -21,7 +21,8 @@ impl IdempotencyKey {
     pub(crate) fn kept_for(self) -> String {
         let seconds = self.keep.as_secs();
         let mut units = [(86_400, "day"), (3_600, "hour"), (60, "minute")].into_iter();
-        let (size, unit) = units.find(|it| seconds.is_multiple_of(it.0)).unwrap_or((1, "second"));
+        let (size, unit) =
+            units.find(|unit| seconds.is_multiple_of(unit.0)).unwrap_or((1, "second"));
         format!("{} {unit}{}", seconds / size, if seconds == size { "" } else { "s" })
     }
 }

@@ -246,7 +246,8 @@ impl Method {
 
     /// Whether the method accepts API keys. A cookie holds a session instead.
     pub(crate) fn accepts_keys(&self) -> bool {
-        let is_key = |it: &Scheme| matches!(it, Scheme::ApiKey { place, .. } if *place != "cookie");
+        let is_key =
+            |scheme: &Scheme| matches!(scheme, Scheme::ApiKey { place, .. } if *place != "cookie");
         self.security.iter().any(is_key)
     }
 

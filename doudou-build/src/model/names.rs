@@ -84,7 +84,8 @@ pub(crate) fn is_token(name: &str) -> bool {
 
 /// Adds `name` to `taken` and returns it, with a numeric suffix if it was already there.
 pub(crate) fn unique(name: &str, taken: &mut BTreeSet<String>) -> String {
-    let (mut candidate, mut number) = (name.to_owned(), 1);
+    let mut candidate = name.to_owned();
+    let mut number = 1;
     while !taken.insert(candidate.clone()) {
         number += 1;
         candidate = format!("{name}_{number}");

@@ -74,7 +74,8 @@ impl PathTemplate {
         if text == "/" {
             return Ok(template);
         }
-        let (mut at, mut names) = (1, BTreeSet::new());
+        let mut at = 1;
+        let mut names = BTreeSet::new();
         for segment in text[1..].split('/') {
             let range = at..at + segment.len();
             at = range.end + 1;
@@ -123,13 +124,14 @@ impl PathTemplate {
 
     /// Returns the texts and parameters of the path. They alternate, starting with a text.
     pub(crate) fn pieces(&self) -> Vec<Piece<'_>> {
-        let (path, rest, mut names) = (self.to_string(), self.rest(), self.params());
+        let path = self.to_string();
+        let rest = self.rest();
+        let mut names = self.params();
         let mut pieces = Vec::new();
         for text in path.split(BRACES).step_by(2).filter(|text| !text.is_empty()) {
             pieces.push(Piece::Text(text.to_owned()));
-            pieces.extend(names.next().map(|name| match Some(name) == rest {
-                true => Piece::Rest(name),
-                false => Piece::Param(name),
+            pieces.extend(names.next().map(|name| {
+                if Some(name) == rest { Piece::Rest(name) } else { Piece::Param(name) }
             }));
         }
         pieces
@@ -175,14 +177,16 @@ impl Segment {
             let error = error("two parameters need text between them");
             return Err(error.with_help("add a separator: `{first}-{second}`"));
         }
-        let (mut encoded, mut at) = (String::new(), start);
+        let mut encoded = String::new();
+        let mut at = start;
         for (index, part) in text.split(BRACES).enumerate() {
             if index % 2 == 0 {
                 encoded += &canonical(part).map_err(|(offset, bad)| forbidden(bad, at + offset))?;
             } else if !is_name(part.strip_prefix('*').unwrap_or(part)) {
-                let help = match part.ends_with('?') {
-                    true => "a segment can't be optional: write a second method without it",
-                    false => "write the name of a parameter of the method, as in `{id}`",
+                let help = if part.ends_with('?') {
+                    "a segment can't be optional: write a second method without it"
+                } else {
+                    "write the name of a parameter of the method, as in `{id}`"
                 };
                 return Err(
                     error(&format!("`{part}` isn't a valid parameter name")).with_help(help)
@@ -302,9 +306,10 @@ fn canonical(segment: &str) -> Result<String, (usize, char)> {
 }
 
 fn push_byte(byte: u8, text: &mut String) {
-    match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-        true => text.push(char::from(byte)),
-        false => text.push_str(&format!("%{byte:02X}")),
+    if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+        text.push(char::from(byte));
+    } else {
+        text.push_str(&format!("%{byte:02X}"));
     }
 }
 

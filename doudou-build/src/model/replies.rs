@@ -35,13 +35,15 @@ impl Reply {
 
     /// Returns the media types or ranges of the body, in lower case and without parameters.
     pub(crate) fn media_types(&self) -> Vec<String> {
-        let essence = |it: &str| it.split(';').next().unwrap_or_default().trim().to_lowercase();
+        let essence = |media_type: &str| {
+            media_type.split(';').next().unwrap_or_default().trim().to_lowercase()
+        };
         let is_raw = matches!(self.format, BodyFormat::Text | BodyFormat::Bytes);
         match &self.declared_types[..] {
             _ if self.body.is_none() => Vec::new(),
             [] if is_raw && self.header("content-type").is_some() => vec!["*/*".to_owned()],
             [] => vec![self.format.media_type().to_owned()],
-            declared => declared.iter().map(|it| essence(it)).collect(),
+            declared => declared.iter().map(|media_type| essence(media_type)).collect(),
         }
     }
 }
@@ -183,8 +185,10 @@ impl Method {
     /// Whether a successful response can have a body of this format.
     pub(crate) fn may_send(&self, service: &Service, format: BodyFormat) -> bool {
         match self.reply(service) {
-            Some(_) => self.responses(service).iter().any(|it| it.reply.format == format),
-            None => self.output.as_ref().is_some_and(|it| BodyFormat::of(&it.ty) == format),
+            Some(_) => {
+                self.responses(service).iter().any(|response| response.reply.format == format)
+            }
+            None => self.output.as_ref().is_some_and(|output| BodyFormat::of(&output.ty) == format),
         }
     }
 

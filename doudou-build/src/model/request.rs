@@ -24,23 +24,28 @@ impl Param {
     /// Returns the media type that clients send instead of the default for the kind of body. They
     /// prefer JSON to a form.
     pub(crate) fn sent_media_type(&self) -> Option<&str> {
-        let is_sent = |it: &&str| !(it.contains("/*") || self.place == Place::Body && is_form(it));
+        let is_sent = |media_type: &&str| {
+            !(media_type.contains("/*") || self.place == Place::Body && is_form(media_type))
+        };
         self.media_types.iter().map(String::as_str).find(is_sent)
     }
 
     /// Whether this is a value that the server reads from a urlencoded form.
     pub(crate) fn takes_form(&self) -> bool {
-        self.place == Place::Body && self.media_types.iter().any(|it| has_essence(it, FORM))
+        self.place == Place::Body
+            && self.media_types.iter().any(|media_type| has_essence(media_type, FORM))
     }
 
     /// Whether this is a value that the server reads from the parts of a multipart form.
     pub(crate) fn takes_parts(&self) -> bool {
-        self.place == Place::Body && self.media_types.iter().any(|it| has_essence(it, MULTIPART))
+        self.place == Place::Body
+            && self.media_types.iter().any(|media_type| has_essence(media_type, MULTIPART))
     }
 
     /// Whether this is a value that the server reads from a form, and never from JSON.
     pub(crate) fn is_form_only(&self) -> bool {
-        (self.takes_form() || self.takes_parts()) && self.media_types.iter().all(|it| is_form(it))
+        (self.takes_form() || self.takes_parts())
+            && self.media_types.iter().all(|media_type| is_form(media_type))
     }
 
     /// Whether a form is converted to JSON before this value is read.
@@ -63,7 +68,8 @@ impl Service {
             Type::List(item, None) => is_scalar(item),
             ty => is_scalar(ty),
         };
-        self.fields_of(ty).is_some_and(|all| all.iter().all(|it| !it.flatten && is_text(&it.ty.ty)))
+        self.fields_of(ty)
+            .is_some_and(|all| all.iter().all(|field| !field.flatten && is_text(&field.ty.ty)))
     }
 }
 
@@ -74,7 +80,7 @@ pub(crate) fn flat_fields<'a>(ty: &Type, defs: &'a [TypeDef]) -> Vec<&'a Field> 
     let mut open = |ty: &Type| {
         let Type::Named(id) = *ty else { return None };
         let TypeKind::Struct(own) = &defs[id.0].kind else { return None };
-        let mut stack = Vec::from_iter(own.fields.iter().rev());
+        let mut stack: Vec<_> = own.fields.iter().rev().collect();
         stack.sort_by_key(|field| !field.flatten);
         seen.insert(id).then_some(stack)
     };
@@ -91,7 +97,7 @@ pub(crate) fn flat_fields<'a>(ty: &Type, defs: &'a [TypeDef]) -> Vec<&'a Field> 
 
 /// Whether a media type is `essence`, apart from its case and its parameters.
 pub(crate) fn has_essence(media_type: &str, essence: &str) -> bool {
-    media_type.split(';').next().is_some_and(|it| it.trim().eq_ignore_ascii_case(essence))
+    media_type.split(';').next().is_some_and(|name| name.trim().eq_ignore_ascii_case(essence))
 }
 
 /// Whether a media type is that of a urlencoded or multipart form.
@@ -104,7 +110,8 @@ pub(crate) fn is_scalar_union(ty: &Type, defs: &[TypeDef]) -> bool {
     let Type::Named(id) = ty else { return false };
     let TypeKind::Enum(item) = &defs[id.0].kind else { return false };
     let is_scalar = |data: &Data| matches!(data, Data::Value(value) if is_text(&value.ty, defs));
-    item.tagging == Tagging::Untagged && item.variants.iter().all(|it| is_scalar(&it.data))
+    item.tagging == Tagging::Untagged
+        && item.variants.iter().all(|variant| is_scalar(&variant.data))
 }
 
 /// Whether the type is an untagged enum with a string in each variant. Unlike other unions, serde

@@ -59,9 +59,12 @@ impl Service {
         let buffers_decimal = |def: &TypeDef| {
             let buffered = match &def.kind {
                 TypeKind::Enum(own) if own.has_tag() => def.kind.parts(),
-                kind => {
-                    kind.fields().into_iter().filter(|it| it.flatten).map(|it| &it.ty).collect()
-                }
+                kind => kind
+                    .fields()
+                    .into_iter()
+                    .filter(|field| field.flatten)
+                    .map(|field| &field.ty)
+                    .collect(),
             };
             buffered.iter().any(|part| self.reaches_extern(&part.ty, is_decimal))
         };

@@ -243,7 +243,7 @@ pub(crate) fn is_decimal(ty: &Type, defs: &[TypeDef]) -> bool {
 pub(crate) fn is_json_number(ty: &Type, defs: &[TypeDef]) -> bool {
     match ty {
         Type::Named(id) => {
-            matches!(&defs[id.0].kind, TypeKind::Newtype(it, _) if is_json_number(&it.ty, defs))
+            matches!(&defs[id.0].kind, TypeKind::Newtype(inner, _) if is_json_number(&inner.ty, defs))
         }
         ty => ty.is_built_in("Number"),
     }
@@ -254,7 +254,8 @@ pub(crate) fn reachable<'a>(
     roots: impl Iterator<Item = &'a Type>,
     defs: &'a [TypeDef],
 ) -> BTreeSet<TypeId> {
-    let (mut found, mut pending) = (BTreeSet::new(), roots.collect::<Vec<_>>());
+    let mut found = BTreeSet::new();
+    let mut pending = roots.collect::<Vec<_>>();
     while let Some(ty) = pending.pop() {
         ty.each_named(&mut |id| {
             if found.insert(id) {

@@ -77,7 +77,7 @@ impl PlaceSyntax {
 pub fn check(item: &ItemTrait) -> Vec<Finding> {
     // That macro has rewritten every method, so other findings would be untrue.
     let mut lifetimes = item.items.iter().flat_map(|item| match item {
-        TraitItem::Fn(function) => Vec::from_iter(function.sig.generics.lifetimes()),
+        TraitItem::Fn(function) => function.sig.generics.lifetimes().collect::<Vec<_>>(),
         _ => Vec::new(),
     });
     if lifetimes.any(|param| param.lifetime.ident == "async_trait") {
@@ -248,17 +248,19 @@ fn path_extractor(input: &FnArg) -> Option<&syn::Path> {
 
 /// Reports a plain `fn`. It may be a helper or a macro's output, so other findings could be untrue.
 fn not_async(sig: &syn::Signature) -> Finding {
-    let (name, output) = (&sig.ident, super::inspect::words(&sig.output));
-    let (message, help) = match output.iter().any(|word| word.ends_with("Future")) {
-        true => (
+    let name = &sig.ident;
+    let output = super::inspect::words(&sig.output);
+    let (message, help) = if output.iter().any(|word| word.ends_with("Future")) {
+        (
             format!("`#[service]` got `{name}` as a `fn` that returns a future"),
             "write `async fn`; if you did, remove the macro above `#[service]` that rewrites it"
                 .to_owned(),
-        ),
-        false => (
+        )
+    } else {
+        (
             format!("`{name}` isn't async"),
             format!("{}; for a route, write `async fn`", Habit::named("+helper").cure),
-        ),
+        )
     };
     Finding::new(sig.fn_token.span(), message, "").with_help(help)
 }
@@ -285,11 +287,10 @@ fn check_signature(function: &TraitItemFn, findings: &mut Vec<Finding>) {
     });
     if !takes_self {
         let span = sig.receiver().map_or_else(|| sig.ident.span(), Spanned::span);
-        let help = match super::inspect::words(&sig.output).contains("Self") {
-            true => Habit::named("+helper").cure,
-            false => {
-                "requests run concurrently: make `&self` the first parameter, and keep mutable state behind a lock or in a database"
-            }
+        let help = if super::inspect::words(&sig.output).contains("Self") {
+            Habit::named("+helper").cure
+        } else {
+            "requests run concurrently: make `&self` the first parameter, and keep mutable state behind a lock or in a database"
         };
         findings.push(
             Finding::new(span, format!("`{}` doesn't take `&self`", sig.ident), "").with_help(help),
@@ -304,7 +305,8 @@ fn read_method_attributes(
     function: &TraitItemFn,
     findings: &mut Vec<Finding>,
 ) -> (Option<Route>, Option<u16>) {
-    let (mut route, mut status) = (None, None);
+    let mut route = None;
+    let mut status = None;
     for attribute in &function.attrs {
         let Some(name) = attribute.path().get_ident().map(ToString::to_string) else { continue };
         if let Some(verb) = Verb::from_attribute(&name) {
@@ -348,7 +350,9 @@ fn read_param<'a>(input: &'a FnArg, findings: &mut Vec<Finding>) -> Option<Param
         });
         return None;
     };
-    let (mut place, mut limit, mut default) = (None, None, None);
+    let mut place = None;
+    let mut limit = None;
+    let mut default = None;
     for attribute in &param.attrs {
         findings.extend(attributes::stray(attribute, Target::Parameter));
         let ours = attributes::ATTRIBUTES.iter().find(|spec| attribute.path().is_ident(spec.name));
@@ -400,15 +404,18 @@ fn read_param<'a>(input: &'a FnArg, findings: &mut Vec<Finding>) -> Option<Param
 /// Checks that path placeholders and path parameters correspond one to one.
 fn check_path(route: &Route, params: &[ParamSyntax<'_>], findings: &mut Vec<Finding>) {
     let names: Vec<String> = params.iter().map(ParamSyntax::path_name).collect();
-    let free =
-        Vec::from_iter(names.iter().filter(|name| route.path.params().all(|it| it != *name)));
+    let free: Vec<_> = names
+        .iter()
+        .filter(|name| route.path.params().all(|placeholder| placeholder != *name))
+        .collect();
     for name in route.path.params() {
         if names.iter().any(|other| other == name) {
             continue;
         }
         let message = format!("no parameter is named `{name}`");
         let finding = Finding::new(route.span, message, format!("`{{{name}}}` has no value"));
-        let suggestion = closest(name, free.iter().map(|name| &***name).filter(|it| it.len() > 1));
+        let suggestion =
+            closest(name, free.iter().map(|name| &***name).filter(|candidate| candidate.len() > 1));
         findings.push(match suggestion {
             Some(suggestion) => finding.with_help(format!("did you mean `{{{suggestion}}}`?")),
             None if free.is_empty() => {

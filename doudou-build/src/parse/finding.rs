@@ -36,7 +36,8 @@ impl Finding {
         message: impl Into<String>,
         label: impl Into<Box<str>>,
     ) -> Self {
-        let (message, label) = (message.into(), label.into());
+        let message = message.into();
+        let label = label.into();
         let tokens = tokens.to_token_stream();
         Self { tokens, within: None, message, label, help: None, is_tolerated: false }
     }

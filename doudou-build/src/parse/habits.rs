@@ -366,7 +366,10 @@ pub(super) fn status_of(name: &str) -> Option<u16> {
         (504, "gatewaytimeout deadlineexceeded"),
     ];
     let name = name.replace('_', "").to_lowercase();
-    NAMES.iter().find(|(_, parts)| parts.split(' ').any(|part| name.contains(part))).map(|it| it.0)
+    NAMES
+        .iter()
+        .find(|(_, parts)| parts.split(' ').any(|part| name.contains(part)))
+        .map(|entry| entry.0)
 }
 
 #[cfg(test)]
@@ -455,13 +458,15 @@ mod tests {
             async fn n(&self, PATTERN) { plain() } } ITEM";
         for (place, code, text) in KINDS {
             let source =
-                KINDS.iter().fold(SOURCE.replace(place, code), |all, it| all.replace(it.0, ""));
-            let (dir, out) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+                KINDS.iter().fold(SOURCE.replace(place, code), |all, kind| all.replace(kind.0, ""));
+            let dir = tempfile::tempdir().unwrap();
+            let out = tempfile::tempdir().unwrap();
             std::fs::write(dir.path().join("svc.rs"), source).unwrap();
             let builder = crate::configure().root(dir.path()).out_dir(out.path());
-            let all = builder
-                .try_compile("svc.rs")
-                .map_or_else(|it| it.to_string(), |it| it.diagnostics.to_string());
+            let all = builder.try_compile("svc.rs").map_or_else(
+                |error| error.to_string(),
+                |compiled| compiled.diagnostics.to_string(),
+            );
             assert_eq!(all.matches("-->").count(), usize::from(!text.is_empty()), "{code}\n{all}");
             assert!(all.contains(text), "{code}\n{all}");
         }

@@ -105,9 +105,12 @@ pub fn is_job_attribute(attribute: &Attribute) -> bool {
 /// Reads the arguments of `#[jobs]`, and returns the name that replaces that of the package.
 pub fn jobs_name(arguments: TokenStream) -> Result<Option<String>> {
     let mut name = None;
-    let parser = syn::meta::parser(|meta| match meta.path.is_ident("name") {
-        true => read_name(&meta).map(|read| name = Some(read)),
-        false => Err(meta.error("`#[jobs]` takes only `name = \"…\"`")),
+    let parser = syn::meta::parser(|meta| {
+        if meta.path.is_ident("name") {
+            read_name(&meta).map(|read| name = Some(read))
+        } else {
+            Err(meta.error("`#[jobs]` takes only `name = \"…\"`"))
+        }
     });
     parser.parse2(arguments).map(|()| name)
 }
@@ -119,7 +122,8 @@ pub fn read_jobs(item: &ItemTrait) -> (Vec<JobSyntax<'_>>, Vec<Error>) {
             "a trait of jobs can't be generic\nhelp: make the type that implements it generic";
         return (Vec::new(), vec![Error::new_spanned(&item.generics, message)]);
     }
-    let (mut jobs, mut errors) = (Vec::new(), Vec::new());
+    let mut jobs = Vec::new();
+    let mut errors = Vec::new();
     for item in &item.items {
         match item {
             TraitItem::Fn(function) => match read_job(function) {
@@ -158,7 +162,7 @@ fn read_job(function: &TraitItemFn) -> Result<JobSyntax<'_>> {
         schedule: None,
         on_failure: None,
     };
-    for attribute in function.attrs.iter().filter(|it| is_job_attribute(it)) {
+    for attribute in function.attrs.iter().filter(|attribute| is_job_attribute(attribute)) {
         if attribute.path().is_ident("job") {
             attribute.parse_nested_meta(|meta| read_option(&meta, &mut job))?;
         } else if job.schedule.replace(attribute.parse_args_with(read_schedule)?).is_some() {
@@ -184,10 +188,10 @@ fn read_param(input: &FnArg) -> Option<Result<JobParam<'_>>> {
     while let Type::Group(group) = ty {
         ty = &group.elem;
     }
-    let is = |name: &str| matches!(ty, Type::Path(it) if it.path.segments.last().is_some_and(|it| it.ident == name));
+    let is = |name: &str| matches!(ty, Type::Path(named) if named.path.segments.last().is_some_and(|segment| segment.ident == name));
     let refuse = |message| Err(Error::new_spanned(param, message));
     Some(match (&*param.pat, ty) {
-        _ if param.attrs.iter().any(|it| !it.path().is_ident("allow")) => {
+        _ if param.attrs.iter().any(|attribute| !attribute.path().is_ident("allow")) => {
             refuse("a parameter of a job takes no attributes")
         }
         _ if is("Db") => Ok(JobParam::Db),
@@ -215,7 +219,11 @@ fn read_name(meta: &ParseNestedMeta<'_>) -> Result<String> {
 
 fn read_option(meta: &ParseNestedMeta<'_>, job: &mut JobSyntax<'_>) -> Result<()> {
     let key = meta.path.get_ident().map(ToString::to_string).unwrap_or_default();
-    let given = job.counts.iter().map(|it| &it.0).chain(job.durations.iter().map(|it| &it.0));
+    let given = job
+        .counts
+        .iter()
+        .map(|count| &count.0)
+        .chain(job.durations.iter().map(|duration| &duration.0));
     match &*key {
         _ if { given }.any(|given| *given == key) => return Err(meta.error("this is given twice")),
         "name" => job.name = read_name(meta)?,
@@ -226,14 +234,15 @@ fn read_option(meta: &ParseNestedMeta<'_>, job: &mut JobSyntax<'_>) -> Result<()
         }
         "attempts" | "concurrency" | "per_key" => {
             let number: LitInt = meta.value()?.parse()?;
-            let count = number.base10_parse().ok().filter(|it| (1..=1_000_000).contains(it));
+            let count = number.base10_parse().ok().filter(|count| (1..=1_000_000).contains(count));
             let wrong = || Error::new_spanned(&number, "expected a number from 1 to 1000000");
             job.counts.push((key, count.ok_or_else(wrong)?));
         }
         "timeout" | "backoff" | "keep" => {
             let text: LitStr = meta.value()?.parse()?;
             let range = Duration::from_millis(1)..=Duration::from_hours(24 * 365);
-            let time = doudou_text::parse_duration(&text.value()).filter(|it| range.contains(it));
+            let time = doudou_text::parse_duration(&text.value())
+                .filter(|duration| range.contains(duration));
             let wrong =
                 || Error::new_spanned(&text, "expected a time such as \"30s\", \"5m\" or \"2h\"");
             job.durations.push((key, time.ok_or_else(wrong)?));

@@ -21,19 +21,23 @@ pub(crate) fn qualify(docs: &str, modules: &mut Modules, module: ModuleId) -> St
 
 /// Replaces the targets of Markdown links, except in code.
 fn rewrite(docs: &str, mut resolve: impl FnMut(&str) -> Option<String>) -> String {
-    let (mut text, mut rest) = (String::new(), docs);
+    let mut text = String::new();
+    let mut rest = docs;
     while let Some(start) = rest.find(['`', '[', '\\']) {
         text.push_str(&rest[..start]);
         rest = &rest[start..];
-        let Some((label, after)) = rest.strip_prefix('[').and_then(|it| it.split_once(']')) else {
+        let Some((label, after)) =
+            rest.strip_prefix('[').and_then(|bracketed| bracketed.split_once(']'))
+        else {
             let (verbatim, after) = rest.split_at(verbatim_length(rest));
             text.push_str(verbatim);
             rest = after;
             continue;
         };
         let enclosed = |open, close| after.strip_prefix(open)?.split_once(close);
-        let definition =
-            after.strip_prefix(": ").map(|it| it.split_at(it.find('\n').unwrap_or(it.len())));
+        let definition = after.strip_prefix(": ").map(|definition| {
+            definition.split_at(definition.find('\n').unwrap_or(definition.len()))
+        });
         let inline = enclosed('(', ')');
         let (target, after) =
             definition.or(inline).or_else(|| enclosed('[', ']')).unwrap_or((label, after));
@@ -62,7 +66,8 @@ mod tests {
 
     #[test]
     fn every_form_of_link_is_rewritten_and_code_is_not() {
-        let run = |docs| rewrite(docs, |it| (it.trim_matches('`') == "A").then(|| "m::A".into()));
+        let run =
+            |docs| rewrite(docs, |label| (label.trim_matches('`') == "A").then(|| "m::A".into()));
         assert_eq!(run("[`A`], [x](A), [x][A]."), "[`A`](m::A), [x](m::A), [x](m::A).");
         assert_eq!(run("[x]\n\n[x]: A\n"), "[x]\n\n[x]: m::A\n");
         for same in ["`[A]` \\[A] [B] [é", "```\n&[A]\n```", "[A](http://a)", "[A]\n\n[A]: B"] {

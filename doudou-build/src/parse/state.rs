@@ -223,11 +223,10 @@ impl<'a> Types<'a> {
                     "garde" => "remove it: responses aren't validated",
                     _ => "put it on a type or on a named field",
                 };
-                match super::cfg::is_conditional(attrs) {
-                    true => self.tolerate(module, attribute.span(), message, help),
-                    false => {
-                        self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
-                    }
+                if super::cfg::is_conditional(attrs) {
+                    self.tolerate(module, attribute.span(), message, help);
+                } else {
+                    self.refuse::<()>(module, attribute.span(), message, Some(help.into()));
                 }
             }
         }

@@ -91,7 +91,8 @@ impl Types<'_> {
         if item.variants.is_empty() || !self.are_traits_known(id.0, &item.attrs) {
             return;
         }
-        let (name, impls) = (ident_text(&item.ident), self.impls(id.0));
+        let name = ident_text(&item.ident);
+        let impls = self.impls(id.0);
         // Any manual implementation could be `Display` under another name.
         if !impls.macro_words.contains(&name)
             && impls.traits.range((id, String::new())..).next().is_none_or(|(of, _)| *of != id)
@@ -114,7 +115,7 @@ impl Types<'_> {
                 };
                 let from = item.trait_.as_ref().filter(|(path, _)| last_name(path) == "From");
                 let source = from.and_then(|(path, _)| resolve(types_of(path).first()?));
-                if matches!(source, Some(Resolved::Extern(it)) if it == ["doudou_rt", "Violations"])
+                if matches!(source, Some(Resolved::Extern(path)) if path == ["doudou_rt", "Violations"])
                     && let Some(Resolved::Item(id)) = resolve(&item.self_ty)
                     && id.0 == module
                 {
@@ -150,7 +151,8 @@ impl Types<'_> {
         let was_refused = is_manual
             || !cfg::is_conditional(attrs)
                 && derives(attrs).any(|derive| derive.ends_with("_repr"));
-        for missing in SERDE.into_iter().filter(|name| !derived.iter().any(|it| it == name)) {
+        for missing in SERDE.into_iter().filter(|name| !derived.iter().any(|derive| derive == name))
+        {
             is_manual = is_manual || self.impls(id.0).traits.contains(&(id, missing.to_owned()));
         }
         let (cause, kind) = match derived.iter().find(|derive| !SERDE.contains(&derive.as_str())) {
@@ -197,7 +199,7 @@ impl Types<'_> {
         }
         let is_unordered = |name: &str| ["Value", "Number", "Map"].contains(&name);
         let is_incomparable =
-            |it: &Wrapper| it.family().is_some_and(|family| family != Family::Comparable);
+            |wrapper: &Wrapper| wrapper.family().is_some_and(|family| family != Family::Comparable);
         let help = match ty {
             _ if element.wrappers.iter().any(is_incomparable) && self.modules.compiles_output() => {
                 "use a `BTreeSet`, `BTreeMap` or `Vec` inside it".to_owned()
@@ -223,8 +225,9 @@ impl Types<'_> {
 
     /// Whether a type may implement one of the traits: by a derive, an `impl` or a macro.
     pub(super) fn may_implement(&mut self, id: TypeId, traits: &[&str]) -> bool {
-        let (id, name) = (self.origins[id.0].item, self.origins[id.0].name.clone());
-        self.item_may_implement(id, &name, traits)
+        let item = self.origins[id.0].item;
+        let name = self.origins[id.0].name.clone();
+        self.item_may_implement(item, &name, traits)
     }
 
     fn item_may_implement(&mut self, id: ItemId, name: &str, traits: &[&str]) -> bool {
@@ -248,13 +251,14 @@ impl Types<'_> {
                 for at in 0..modules.items(module).len() {
                     match &*modules.item((module, at)) {
                         Item::Macro(item) => {
-                            let (name, words) = (last_name(&item.mac.path), words(&item.mac.tokens));
+                            let name = last_name(&item.mac.path);
+                            let words = words(&item.mac.tokens);
                             let has_files = name == "include" || words.contains("mod");
                             impls.is_incomplete |= has_files && !["include_service", "include_tables"].contains(&&*name);
                             impls.macro_words.extend(words);
                         }
                         Item::Fn(item) => {
-                            let items = item.block.stmts.iter().filter(|it| matches!(it, syn::Stmt::Item(Item::Impl(_))));
+                            let items = item.block.stmts.iter().filter(|statement| matches!(statement, syn::Stmt::Item(Item::Impl(_))));
                             impls.macro_words.extend(items.flat_map(words));
                         }
                         // `const _: () = { impl … };`
@@ -296,7 +300,7 @@ fn type_attributes(item: &Item) -> Option<&[Attribute]> {
 
 /// Whether a type has no derive or attribute whose effect is unknown.
 pub(super) fn has_only_known_derives(attrs: &[Attribute]) -> bool {
-    let mut names = derives(attrs).chain(attrs.iter().map(|it| last_name(it.path())));
+    let mut names = derives(attrs).chain(attrs.iter().map(|attribute| last_name(attribute.path())));
     let is_known = |name: String| UNRELATED.split(' ').chain(SERDE).any(|known| known == name);
     names.all(is_known)
 }

@@ -15,10 +15,15 @@ pub(crate) fn find(root: &Path, path: &Path) -> Result<PathBuf, Error> {
         }
         [true, _] => Ok(candidates[0].clone()),
         [_, true] => Ok(candidates[1].clone()),
-        _ => Err(match [root.join("src"), root.into()].iter().find_map(|it| similar(it, path)) {
-            Some(meant) => Error::Misnamed { path: path.to_owned(), meant },
-            None => Error::NotFound { path: path.to_owned(), candidates },
-        }),
+        _ => Err(
+            match [root.join("src"), root.into()]
+                .iter()
+                .find_map(|directory| similar(directory, path))
+            {
+                Some(meant) => Error::Misnamed { path: path.to_owned(), meant },
+                None => Error::NotFound { path: path.to_owned(), candidates },
+            },
+        ),
     }
 }
 
@@ -30,7 +35,7 @@ fn similar(base: &Path, path: &Path) -> Option<PathBuf> {
     spellings.into_iter().find(|file| base.join(file).is_file()).or_else(|| {
         let entries = std::fs::read_dir(base.join(stem.parent()?)).ok()?.flatten();
         let mut names: Vec<_> =
-            entries.filter_map(|it| it.file_name().into_string().ok()).collect();
+            entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
         names.sort();
         let stems = names.iter().filter_map(|name| name.strip_suffix(".rs"));
         Some(stem.with_file_name(closest(stem.file_name()?.to_str()?, stems)?).with_extension("rs"))

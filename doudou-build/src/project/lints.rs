@@ -34,7 +34,7 @@ impl Lints {
     #[must_use]
     pub fn read(dir: &Path, file: &Path, known: &[String]) -> Self {
         let manifest = Manifest::read(dir);
-        let mut names = Vec::from_iter(manifest.forbidden_lints().chain(in_flags()));
+        let mut names: Vec<_> = manifest.forbidden_lints().chain(in_flags()).collect();
         // A module may belong to any crate of the package.
         let roots = Some(manifest.crate_roots(file, false))
             .filter(|roots| !roots.iter().any(|root| root == file));
@@ -58,9 +58,10 @@ impl Lints {
     pub fn allowed(&self, wanted: &str) -> Vec<String> {
         let is_free = |lint: &String| !self.0.contains(lint);
         let allowed = wanted.split(", ").flat_map(|name| {
-            match self.is_empty() || members(name).iter().all(is_free) {
-                true => vec![name.to_owned()],
-                false => members(name).into_iter().filter(is_free).collect(),
+            if self.is_empty() || members(name).iter().all(is_free) {
+                vec![name.to_owned()]
+            } else {
+                members(name).into_iter().filter(is_free).collect()
             }
         });
         allowed.collect()
@@ -69,7 +70,7 @@ impl Lints {
 
 /// Lists the arguments of `forbid(…)` outside of line comments, whatever their `cfg_attr` says.
 fn in_source(text: &str) -> Vec<String> {
-    let code = String::from_iter(text.lines().filter_map(|line| line.split("//").next()));
+    let code: String = text.lines().filter_map(|line| line.split("//").next()).collect();
     let lists = code.split("forbid(").skip(1).filter_map(|rest| rest.split(')').next());
     lists.flat_map(|list| list.split(',')).map(|name| name.trim().to_owned()).collect()
 }
@@ -77,7 +78,7 @@ fn in_source(text: &str) -> Vec<String> {
 /// Lists the values of `-F` and `--forbid`. In a macro, the process is the compiler.
 fn in_flags() -> Vec<String> {
     let variables = ["CARGO_ENCODED_RUSTFLAGS", "CLIPPY_ARGS"].into_iter().filter_map(env::var_os);
-    let flags = Vec::from_iter(env::args_os().chain(variables)).join(" ".as_ref());
+    let flags = env::args_os().chain(variables).collect::<Vec<_>>().join(" ".as_ref());
     let flags = flags.to_string_lossy().replace("__CLIPPY_HACKERY__", " ");
     let flags = flags.replace(['\x1f', '='], " ").replace(" --forbid", " -F");
     let names = flags.split(" -F").skip(1).filter_map(|rest| rest.split_whitespace().next());

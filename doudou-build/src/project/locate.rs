@@ -52,7 +52,7 @@ impl Locator<'_> {
     fn search(&self, searched: &mut Vec<Modules>) -> Result<Located, Error> {
         let explicit = self.module.map(module_path).transpose()?;
         let first = explicit.as_ref().map(|path| &*path[0]);
-        let named_crate = first.filter(|it| !["crate", "self", "super"].contains(it));
+        let named_crate = first.filter(|segment| !["crate", "self", "super"].contains(segment));
         let is_crate = named_crate.is_some_and(|name| self.manifest.has_crate(name));
         if !is_crate && let Some((mut tree, module)) = self.find(self.manifest, false, searched) {
             let Some(path) = explicit.as_deref().filter(|path| path[0] == "crate") else {
@@ -65,7 +65,7 @@ impl Locator<'_> {
             }
             // Another crate of the package may declare the file under the given path.
             let roots = self.manifest.crate_roots(self.file, true);
-            let mut others = roots.iter().filter_map(|it| self.open(it, self.manifest, false));
+            let mut others = roots.iter().filter_map(|root| self.open(root, self.manifest, false));
             if others.all(|mut other| other.undeclared(&path[1..]).is_some()) {
                 return Err(Error::option(format!(
                     "there is no module `{}`: write `.module({:?})`, or remove the call",
@@ -223,9 +223,16 @@ fn module_path(text: &str) -> Result<Vec<String>, Error> {
 /// Returns the valid module path that is closest to a text.
 fn identifiers(text: &str) -> String {
     let text = text.strip_suffix(".rs").unwrap_or(text).replacen("src/", "crate/", 1);
-    let segments = text.split([':', '/']).filter(|it| !it.is_empty()).map(|segment| {
-        let name = segment.replace(|it: char| it.is_ascii() && !it.is_ascii_alphanumeric(), "_");
-        if name.starts_with(|it: char| it.is_ascii_digit()) { format!("_{name}") } else { name }
+    let segments = text.split([':', '/']).filter(|segment| !segment.is_empty()).map(|segment| {
+        let name = segment.replace(
+            |character: char| character.is_ascii() && !character.is_ascii_alphanumeric(),
+            "_",
+        );
+        if name.starts_with(|character: char| character.is_ascii_digit()) {
+            format!("_{name}")
+        } else {
+            name
+        }
     });
     segments.reduce(|path, name| path + "::" + &name).unwrap_or_else(|| "crate".to_owned())
 }

@@ -13,7 +13,8 @@ enum Token {
 /// Lists the scalar values of a TOML document as text.
 pub(super) fn entries(mut text: &str) -> Vec<Entry> {
     let mut entries = Vec::new();
-    let (mut table, mut key) = (Vec::new(), Vec::new());
+    let mut table = Vec::new();
+    let mut key = Vec::new();
     // The open arrays and inline tables, each with its bracket and its key.
     let mut open: Vec<(char, Vec<String>)> = Vec::new();
     let mut in_value = false;
@@ -43,8 +44,11 @@ fn next_token(text: &mut &str) -> Option<Token> {
     if text.starts_with('#') {
         *text = &text[text.find('\n')?..];
     }
-    if let Some(quote) = ["\"\"\"", "'''", "\"", "'"].into_iter().find(|it| text.starts_with(it)) {
-        let (mut value, mut rest) = (String::new(), text[quote.len()..].chars());
+    if let Some(quote) =
+        ["\"\"\"", "'''", "\"", "'"].into_iter().find(|quote| text.starts_with(quote))
+    {
+        let mut value = String::new();
+        let mut rest = text[quote.len()..].chars();
         while !rest.as_str().starts_with(quote) {
             // Names and paths need no escapes but `\\` and `\"`.
             value.push(match rest.next()? {
@@ -55,7 +59,9 @@ fn next_token(text: &mut &str) -> Option<Token> {
         *text = rest.as_str().trim_start_matches(&quote[..1]);
         return Some(Token::Text(value));
     }
-    let rest = text.trim_start_matches(|it: char| it.is_alphanumeric() || it == '-' || it == '_');
+    let rest = text.trim_start_matches(|character: char| {
+        character.is_alphanumeric() || character == '-' || character == '_'
+    });
     let word = &text[..text.len() - rest.len()];
     let mut rest = rest.chars();
     let token = if word.is_empty() { Token::Sign(rest.next()?) } else { Token::Text(word.into()) };
@@ -74,7 +80,7 @@ mod tests {
                     [target.'cfg(unix)'.dependencies]\na.workspace = true\n\
                     \"b\" = { features = [\n\"#\", # one\n\"y\"\n], package = \"c\" }\nd = \"1.2\"";
         let found: Vec<_> =
-            entries(text).iter().map(|(key, it)| key.join("/") + "=" + it).collect();
+            entries(text).iter().map(|(key, value)| key.join("/") + "=" + value).collect();
         let expected = [
             "package/about=\n[x] \"",
             "package/empty=",

@@ -8,10 +8,11 @@ use std::process::Command;
 pub(super) fn text(root: &Path, path: &Path) -> Option<String> {
     let path = path.to_str()?.replace('\\', "/");
     let listed = |path| git(root, &["ls-tree", "HEAD", "--", path]).map(|entry| !entry.is_empty());
-    match listed(&path)? {
-        true => git(root, &["cat-file", "-p", &format!("HEAD:./{path}")])
-            .map(|text| text.replace("\r\n", "\n")),
-        false => listed("Cargo.toml")?.then(String::new),
+    if listed(&path)? {
+        git(root, &["cat-file", "-p", &format!("HEAD:./{path}")])
+            .map(|text| text.replace("\r\n", "\n"))
+    } else {
+        listed("Cargo.toml")?.then(String::new)
     }
 }
 

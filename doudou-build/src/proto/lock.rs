@@ -57,11 +57,12 @@ impl Locked {
 impl Lock {
     /// Fails with a message and its help.
     pub(super) fn read(path: &Path, text: &str) -> Result<Self, (String, &'static str)> {
-        let folders =
-            Vec::from_iter(path.iter().rev().skip(1).filter_map(|folder| folder.to_str()));
+        let folders: Vec<_> =
+            path.iter().rev().skip(1).filter_map(|folder| folder.to_str()).collect();
         let folders =
             folders.split(|folder| ["proto", "protos", ".", "..", "/"].contains(folder)).next();
-        let package = Vec::from_iter(folders.unwrap_or_default().iter().rev().copied()).join(".");
+        let package =
+            folders.unwrap_or_default().iter().rev().copied().collect::<Vec<_>>().join(".");
         let mut lock =
             Self { path: path.to_owned(), package: package.replace('-', "_"), ..Self::default() };
         let text = text.trim_start_matches('\u{feff}');
@@ -90,7 +91,7 @@ impl Lock {
     }
 
     fn take(&mut self, file: &FileDescriptor, text: &str) {
-        let lines = Vec::from_iter(text.lines());
+        let lines: Vec<_> = text.lines().collect();
         let mut last_lines = HashMap::new();
         for location in
             file.file_descriptor_proto().source_code_info.iter().flat_map(|info| &info.location)
@@ -167,9 +168,8 @@ impl Lock {
         let mut unused = self.types.clone();
         let mut has_new = false;
         for index in 0..schema.types.len() {
-            let signatures = Vec::from_iter(
-                schema.types[index].fields.iter().map(|field| schema.signature(field)),
-            );
+            let signatures: Vec<_> =
+                schema.types[index].fields.iter().map(|field| schema.signature(field)).collect();
             let own = &mut schema.types[index];
             if own.form == Form::Entry {
                 own.fields.iter_mut().zip(1..).for_each(|(field, number)| field.number = number);
@@ -225,7 +225,7 @@ impl Lock {
             return false;
         }
         self.settle_names(own, &locked, found);
-        let mut taken = Vec::from_iter(locked.all().map(|known| known.numbers.clone()));
+        let mut taken: Vec<_> = locked.all().map(|known| known.numbers.clone()).collect();
         let Locked { fields: mut old, mut retired, .. } = locked;
         let mut has_new = false;
         // A field's own name goes before the aliases of others.
@@ -369,7 +369,7 @@ impl Lock {
     /// Keeps a variant such as `A-` from exchanging numbers with `A` when one of them comes or goes.
     fn settle_names(&self, own: &mut Definition, locked: &Locked, found: &mut Vec<Diagnostic>) {
         let is_known = |name: &str| locked.all().any(|known| known.name == name);
-        let names = Vec::from_iter(own.fields.iter().map(|field| field.name.clone()));
+        let names: Vec<_> = own.fields.iter().map(|field| field.name.clone()).collect();
         for field in &mut own.fields {
             let Some([plain, rust]) = &field.rival_names else { continue };
             if field.name == *plain && is_known(rust) && !names.contains(rust) {

@@ -226,7 +226,7 @@ impl<'a> Mapper<'a> {
             .tag
             .iter()
             .map(|(key, _)| Field::new(key, "tag", span, (Label::Plain, Kind::STRING)));
-        let mut all = Vec::from_iter(tag.map(|tag| Field { read_only: true, ..tag }));
+        let mut all: Vec<_> = tag.map(|tag| Field { read_only: true, ..tag }).collect();
         for field in &own.fields {
             if field.flatten {
                 let inner = self.struct_of(&field.ty.ty).filter(|_| depth < MAX_NESTING);
@@ -247,8 +247,8 @@ impl<'a> Mapper<'a> {
             };
             let null = (mapped.label == Label::Nullable).then(|| {
                 let ty = (Label::Null, Kind::Known("google.protobuf.NullValue", ""));
-                let aliases =
-                    Vec::from_iter(field.aliases.iter().map(|alias| format!("{alias}_null")));
+                let aliases: Vec<_> =
+                    field.aliases.iter().map(|alias| format!("{alias}_null")).collect();
                 Field::new("", &format!("{}_null", mapped.name), field.span, ty)
                     .described("", &aliases)
             });
@@ -335,9 +335,13 @@ impl<'a> Mapper<'a> {
 /// Returns a field for each variant. Keys that give the same name, such as `A` and `A-`, are
 /// replaced with the names in Rust.
 fn named_variants(own: &Enum) -> Vec<Field> {
-    let mut fields = Vec::from_iter(own.variants.iter().map(|variant| {
-        Field::new(&variant.wire, &variant.ident, variant.span, (Label::Variant, Kind::VALUE))
-    }));
+    let mut fields: Vec<_> = own
+        .variants
+        .iter()
+        .map(|variant| {
+            Field::new(&variant.wire, &variant.ident, variant.span, (Label::Variant, Kind::VALUE))
+        })
+        .collect();
     let mut uses = HashMap::<String, usize>::new();
     for field in &fields {
         *uses.entry(field.name.replace('_', "")).or_default() += 1;

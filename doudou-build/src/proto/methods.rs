@@ -21,9 +21,10 @@ pub(super) fn map<'a>(service: &'a Service, found: &mut Vec<Diagnostic>) -> Sche
     for (index, method) in methods() {
         if let Err((span, reason)) = mapper.method(index, method) {
             let message = format!("`{}` can't be served as gRPC", method.name);
-            let error = match span == method.span {
-                true => Diagnostic::error(message, span, reason),
-                false => Diagnostic::error(message, method.span, "").with_secondary(span, reason),
+            let error = if span == method.span {
+                Diagnostic::error(message, span, reason)
+            } else {
+                Diagnostic::error(message, method.span, "").with_secondary(span, reason)
             };
             found.push(error.with_help("give the method `#[grpc(skip)]`; it keeps its HTTP route"));
         }

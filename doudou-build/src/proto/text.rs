@@ -11,11 +11,13 @@ use crate::model::{Place, Service};
 pub(super) fn emit(service: &Service, schema: &Schema<'_>, lock: &Lock) -> String {
     let kinds =
         schema.types.iter().flat_map(|own| &own.fields).map(|field| schema.name_of(field.kind));
-    let imports = BTreeSet::from_iter(kinds.filter_map(|name| {
-        let file = name.strip_prefix("google.protobuf.")?.replace("NullValue", "struct");
-        Some(format!("import \"google/protobuf/{}.proto\";\n", file.to_lowercase()))
-    }));
-    let rpcs = String::from_iter(schema.rpcs.iter().map(|own| rpc(schema, own)));
+    let imports: BTreeSet<_> = kinds
+        .filter_map(|name| {
+            let file = name.strip_prefix("google.protobuf.")?.replace("NullValue", "struct");
+            Some(format!("import \"google/protobuf/{}.proto\";\n", file.to_lowercase()))
+        })
+        .collect();
+    let rpcs: String = schema.rpcs.iter().map(|own| rpc(schema, own)).collect();
     let mut parts = vec![
         format!(
             "{MARKER}. Commit this file: it keeps the numbers that callers depend on.\n\
@@ -23,11 +25,11 @@ pub(super) fn emit(service: &Service, schema: &Schema<'_>, lock: &Lock) -> Strin
              syntax = \"proto3\";\n\npackage {};\n",
             lock.package
         ),
-        String::from_iter(imports),
-        String::from_iter(lock.options.iter().map(|option| format!("{option}\n"))),
+        imports.into_iter().collect::<String>(),
+        lock.options.iter().map(|option| format!("{option}\n")).collect::<String>(),
         comment(&service.docs) + &block(&format!("service {}", schema.service), &rpcs),
     ];
-    let mut types = Vec::from_iter(schema.types.iter().filter(|own| own.form != Form::Entry));
+    let mut types: Vec<_> = schema.types.iter().filter(|own| own.form != Form::Entry).collect();
     // In this order, an edit of the trait moves nothing.
     types.sort_by_key(|own| (own.is_unused, &own.name));
     parts.extend(types.into_iter().map(|own| definition(schema, own)));
@@ -42,7 +44,7 @@ fn comment(docs: &str) -> String {
 }
 
 fn block(head: &str, content: &str) -> String {
-    let lines = String::from_iter(content.lines().map(|line| format!("  {line}\n")));
+    let lines: String = content.lines().map(|line| format!("  {line}\n")).collect();
     format!("{head} {{{}{lines}}}\n", if lines.is_empty() { "" } else { "\n" })
 }
 
@@ -51,7 +53,7 @@ fn rpc(schema: &Schema<'_>, Rpc { name, method, messages, is_stream, .. }: &Rpc<
     let headers = method.params_in(Place::Header).map(|param| param.wire.to_lowercase());
     let cookies = method.params_in(Place::Cookie).map(|param| format!("cookie: {}", param.wire));
     let key = method.idempotency_key.map(|_| "idempotency-key".to_owned());
-    let docs = match Vec::from_iter(headers.chain(cookies).chain(key)).join("`, `") {
+    let docs = match headers.chain(cookies).chain(key).collect::<Vec<_>>().join("`, `") {
         names if names.is_empty() => comment(&method.docs),
         names => comment(&format!("{}\n\nMetadata: `{names}`.", method.docs)),
     };
@@ -64,9 +66,12 @@ fn rpc(schema: &Schema<'_>, Rpc { name, method, messages, is_stream, .. }: &Rpc<
 
 fn definition(schema: &Schema<'_>, own: &Definition) -> String {
     let is_enum = matches!(own.form, Form::Enum { .. });
-    let spell = |name: &str| match is_enum {
-        true => format!("{}_{}", own.name.to_shouty_snake_case(), name.to_uppercase()),
-        false => name.to_owned(),
+    let spell = |name: &str| {
+        if is_enum {
+            format!("{}_{}", own.name.to_shouty_snake_case(), name.to_uppercase())
+        } else {
+            name.to_owned()
+        }
     };
     let oneof = |mut name: String, content: &str| {
         while own.fields.iter().any(|field| field.name == name) {
@@ -105,7 +110,7 @@ fn definition(schema: &Schema<'_>, own: &Definition) -> String {
     {
         content = oneof("variant".to_owned(), &content);
     }
-    let mut retired = Vec::from_iter(own.retired.iter().filter(|gone| gone.numbers != (0..=0)));
+    let mut retired: Vec<_> = own.retired.iter().filter(|gone| gone.numbers != (0..=0)).collect();
     retired.sort_by_key(|gone| gone.numbers.start());
     let mut names = BTreeSet::new();
     for gone @ Numbered { numbers, name, .. } in retired {

@@ -69,7 +69,7 @@ fn representatives(
     classes: &[usize],
 ) -> (Vec<usize>, BTreeMap<usize, usize>) {
     let mut seen = BTreeSet::new();
-    let kept = Vec::from_iter(used.filter(|index| seen.insert(classes[*index])));
+    let kept: Vec<_> = used.filter(|index| seen.insert(classes[*index])).collect();
     let places = kept.iter().map(|index| classes[*index]).zip(0..).collect();
     (kept, places)
 }
@@ -82,7 +82,7 @@ fn rename(
 ) {
     let types = distinct(of_types.zip(service.types.iter().map(|ty| ty.name.clone())));
     let errors = distinct(of_errors.zip(service.errors.iter().map(|error| error.name.clone())));
-    let mut taken = BTreeSet::from_iter(types.clone());
+    let mut taken: BTreeSet<_> = types.clone().into_iter().collect();
     let mut follow = |schema: &mut String, old: &str, new: &str| {
         *schema = unique(&schema.replacen(old, new, 1), &mut taken);
     };
@@ -124,7 +124,7 @@ fn of_type(definition: &TypeDef, classes: &[usize]) -> String {
                 };
                 text!(variant.ident, variant.wire, variant.aliases, variant.other, data)
             });
-            text!(item.tagging, item.closed, item.repr) + &String::from_iter(variants)
+            text!(item.tagging, item.closed, item.repr) + &variants.collect::<String>()
         }
     };
     text!(definition.name) + &kind
@@ -135,7 +135,7 @@ fn of_error(error: &ErrorDef, classes: &[usize]) -> String {
         let body = of_fields(&variant.fields, classes) + &of_reply(&variant.reply, classes);
         text!(variant.code, variant.statuses, variant.is_problem, variant.from_problem, body)
     });
-    text!(error.name) + &String::from_iter(variants)
+    text!(error.name) + &variants.collect::<String>()
 }
 
 fn of_reply(reply: &Reply, classes: &[usize]) -> String {
@@ -145,9 +145,9 @@ fn of_reply(reply: &Reply, classes: &[usize]) -> String {
         .map(|variant| text!(variant.ident, variant.statuses, of_reply(&variant.reply, classes)));
     let fields = [&reply.headers, reply.body.as_slice()].map(|own| of_fields(own, classes));
     // The client names the properties of a result as Rust does.
-    let names = Vec::from_iter(reply.fields().into_iter().map(|field| &field.name));
+    let names: Vec<_> = reply.fields().into_iter().map(|field| &field.name).collect();
     text!(reply.format, reply.declared_types, reply.status_field, fields, names)
-        + &String::from_iter(variants)
+        + &variants.collect::<String>()
 }
 
 fn of_fields(fields: &[Field], classes: &[usize]) -> String {

@@ -79,9 +79,12 @@ impl PublicApi {
             groups.push(Group { name, docs: part.docs, methods });
         }
         let classes = identity::classes(&service.types);
-        let forms = Vec::from_iter(formats.iter().map(|(errors, status, envelope)| {
-            (errors.as_ref().map(|errors| identity::of_use(errors, &classes)), status, envelope)
-        }));
+        let forms: Vec<_> = formats
+            .iter()
+            .map(|(errors, status, envelope)| {
+                (errors.as_ref().map(|errors| identity::of_use(errors, &classes)), status, envelope)
+            })
+            .collect();
         if let Some(other) = forms.iter().position(|form| *form != forms[0]) {
             return Err(format!(
                 "{} and {} differ in `#[errors]`, `#[invalid]` or `#[envelope]`, but one API has \
@@ -125,10 +128,10 @@ fn trait_names(members: &[Member<'_>]) -> Vec<String> {
 
 /// Takes pairs of a prefix and a name. Returns the names, with the prefix where several are equal.
 fn distinct(wanted: impl Iterator<Item = (String, String)>) -> Vec<String> {
-    let wanted = Vec::from_iter(wanted);
+    let wanted: Vec<_> = wanted.into_iter().collect();
     let mut uses = BTreeMap::new();
     wanted.iter().for_each(|(_, name)| *uses.entry(name.clone()).or_insert(0) += 1);
-    let mut taken = BTreeSet::from_iter(uses.keys().cloned());
+    let mut taken: BTreeSet<_> = uses.keys().cloned().collect();
     let choose = |(prefix, name): (String, String)| match uses[&name] {
         1 => name,
         _ => unique(&(prefix + &name), &mut taken),

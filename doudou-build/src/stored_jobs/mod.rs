@@ -93,8 +93,9 @@ fn jobs_in<'a>(item: &'a Item, package: &str) -> Vec<Stored<'a>> {
 
 /// Returns the first part of the names of a trait's jobs, if it has `#[jobs]`.
 fn first_part(item: &ItemTrait, package: &str) -> Option<String> {
-    let is_jobs =
-        |it: &&syn::Attribute| it.path().segments.last().is_some_and(|it| it.ident == "jobs");
+    let is_jobs = |attribute: &&syn::Attribute| {
+        attribute.path().segments.last().is_some_and(|segment| segment.ident == "jobs")
+    };
     let given = match &item.attrs.iter().find(is_jobs)?.meta {
         Meta::List(list) => jobs_name(list.tokens.clone()).ok().flatten(),
         _ => None,
@@ -110,7 +111,8 @@ fn describe(
 ) -> (Modules, StoredJob) {
     // As the values of a map, all types are plain JSON.
     let methods = arguments.iter().enumerate().map(|(at, (_, ty))| -> syn::TraitItemFn {
-        let (name, path) = (format_ident!("argument_{at}"), format!("/{at}"));
+        let name = format_ident!("argument_{at}");
+        let path = format!("/{at}");
         parse_quote! {
             #[post(#path)]
             async fn #name(&self, #[body] value: ::std::collections::BTreeMap<::std::string::String, #ty>) -> Result<()>;
@@ -119,18 +121,21 @@ fn describe(
     let item = parse_quote!(pub trait Arguments { #(#methods)* });
     let (mut modules, service) =
         parse::parse_trait(modules, module, &item, cargo::package(None), options);
-    let has_errors = modules.diagnostics.drain(..).any(|it| it.severity == Severity::Error);
+    let has_errors =
+        modules.diagnostics.drain(..).any(|diagnostic| diagnostic.severity == Severity::Error);
     let document = emit::document(&service, OpenApiVersion::default());
     let mut document: Value = serde_json::from_str(&document).unwrap_or_default();
 
-    let (mut properties, mut required, mut opaque) = (Map::new(), Vec::new(), Vec::new());
+    let mut properties = Map::new();
+    let mut required = Vec::new();
+    let mut opaque = Vec::new();
     for (at, (name, ty)) in arguments.into_iter().enumerate() {
-        let method = service.methods.iter().find(|it| it.name == format!("argument_{at}"));
-        let value = method.and_then(|it| it.params.first()).map(|it| &it.ty.ty);
+        let method = service.methods.iter().find(|method| method.name == format!("argument_{at}"));
+        let value = method.and_then(|method| method.params.first()).map(|param| &param.ty.ty);
         let is_optional = match (value, ty) {
             (Some(Type::Map(_, value)), _) => matches!(**value, Type::Option(_)),
             (_, syn::Type::Path(ty)) => {
-                ty.path.segments.last().is_some_and(|it| it.ident == "Option")
+                ty.path.segments.last().is_some_and(|segment| segment.ident == "Option")
             }
             _ => false,
         };
@@ -140,7 +145,8 @@ fn describe(
         );
         let schema = document.pointer(&pointer).cloned();
         // A part of a type may be missing from its schema.
-        if schema.is_none() || has_errors && schema.iter().any(|it| it.to_string().contains("$ref"))
+        if schema.is_none()
+            || has_errors && schema.iter().any(|schema| schema.to_string().contains("$ref"))
         {
             opaque.push((name.clone(), ty.to_token_stream().to_string().replace(' ', "")));
         }

@@ -38,8 +38,11 @@ pub fn comments(text: &str, offset: usize) -> Vec<Comment<'_>> {
     let start_of = |at: usize| Some(text.get(..at)?.rfind('\n').map_or(0, |end| end + 1));
     let Some(mut line) = start_of(offset) else { return Vec::new() };
     let content = |start: usize| text[start..].lines().next().unwrap_or_default().trim();
-    let mut found =
-        Vec::from_iter(content(line).split_once(KEEP).map(|(_, rest)| Comment { line, rest }));
+    let mut found: Vec<_> = content(line)
+        .split_once(KEEP)
+        .map(|(_, rest)| Comment { line, rest })
+        .into_iter()
+        .collect();
     let mut in_attribute = false;
     while let Some(previous) = line.checked_sub(1).and_then(start_of) {
         line = previous;
@@ -72,7 +75,7 @@ mod tests {
             ("// doudou: keep a\n\n@", ""),
         ] {
             let found = comments(text, text.find('@').unwrap());
-            let names = Vec::from_iter(found.into_iter().flat_map(Comment::names));
+            let names: Vec<_> = found.into_iter().flat_map(Comment::names).collect();
             assert_eq!(names.join(" "), expected, "{text}");
         }
         assert!(comments("// doudou: keep: it is public", 0)[0].is_bare());

@@ -49,7 +49,7 @@ macro_rules! log {
             { $($name = $crate::log!(@text $name $($text)?),)* $(?$debug,)* },
             $format $($arguments)*
         );
-        if ::tracing::dispatcher::get_default(|it| it.is::<::tracing::subscriber::NoSubscriber>()) {
+        if ::tracing::dispatcher::get_default(|dispatcher| dispatcher.is::<::tracing::subscriber::NoSubscriber>()) {
             $crate::log::Line {
                 level: stringify!($level),
                 target: $target,
@@ -149,7 +149,9 @@ impl Settings {
         let get = |name| variables(name).unwrap_or_default().trim().to_owned();
         let directive = |text: &str| match text.split_once('=') {
             Some((target, level)) => Some((target.to_owned(), rank(level)?)),
-            None => Some(rank(text).map_or((text.into(), LEVELS.len()), |it| (String::new(), it))),
+            None => {
+                Some(rank(text).map_or((text.into(), LEVELS.len()), |level| (String::new(), level)))
+            }
         };
         let rust_log =
             if overrides_rust_log(environment) { String::new() } else { get("RUST_LOG") };
@@ -217,9 +219,11 @@ mod tests {
             ("GDD_LOG_LEVEL:error", "RUST_LOG:info", [false, false]),
             ("", "RUST_LOG:warn", [false, true]),
         ] {
-            let get = |it: &str, name: &str| Some(it.strip_prefix(name)?[1..].to_owned());
+            let get =
+                |variable: &str, name: &str| Some(variable.strip_prefix(name)?[1..].to_owned());
             let environment = |name: &str| get(exported, name);
-            let settings = Settings::new(&|it| environment(it).or(get(file, it)), &environment);
+            let settings =
+                Settings::new(&|name| environment(name).or(get(file, name)), &environment);
             let found = ["INFO", "WARN"].map(|level| settings.enables(level, "doudou_db::schema"));
             assert_eq!(found, expected, "{exported}, {file}");
         }

@@ -83,7 +83,7 @@ pub fn is_stored_secret(name: &str) -> bool {
         continuation_token cursor_token delta_token fencing_token idempotency_key_hash \
         idempotency_token next_token page_token pagination_token public_key_hash quote_token \
         resume_token sync_token version_token";
-    let is_in = |list: &str| is_among(name, &Vec::from_iter(list.split(' ')));
+    let is_in = |list: &str| is_among(name, &list.split(' ').collect::<Vec<_>>());
     (is_secret_name(name) || is_in(COLUMNS)) && !is_in(HARMLESS)
 }
 
@@ -165,7 +165,7 @@ fn hide_parameters(text: &str) -> String {
         Some((name, _)) if is_secret_name(name) => format!("{name}={HIDDEN}"),
         _ => pair.to_owned(),
     });
-    format!("{address}?{}{rest}", Vec::from_iter(pairs).join("&"))
+    format!("{address}?{}{rest}", pairs.collect::<Vec<_>>().join("&"))
 }
 
 /// Finds the password in the text after `://`. It may have an unescaped `/`, `?` or `@`.

@@ -6,17 +6,19 @@ pub fn closest<'a>(
     candidates: impl IntoIterator<Item = &'a str>,
 ) -> Option<&'a str> {
     let written: Vec<char> = written.chars().collect();
-    let (mut best, mut least) = (None, usize::MAX);
+    let mut best = None;
+    let mut least = usize::MAX;
     for candidate in candidates {
         let length = candidate.chars().count();
         let bound = least.min(length.div_ceil(3) + 1);
         // Each missing character and each unknown one costs an edit.
         if length.abs_diff(written.len()) < bound
             && candidate.chars().filter(|c| !written.contains(c)).count() < bound
-            && let distance = distance(&written, &Vec::from_iter(candidate.chars()))
+            && let distance = distance(&written, &candidate.chars().collect::<Vec<_>>())
             && distance < bound
         {
-            (best, least) = (Some(candidate), distance);
+            best = Some(candidate);
+            least = distance;
         }
     }
     best
@@ -24,7 +26,7 @@ pub fn closest<'a>(
 
 /// Whether two names are [alike](is_alike), or one typing error apart.
 pub fn is_slip(one: &str, other: &str) -> bool {
-    let [a, b] = [one, other].map(|name| Vec::from_iter(name.to_ascii_uppercase().chars()));
+    let [a, b] = [one, other].map(|name| name.to_ascii_uppercase().chars().collect::<Vec<_>>());
     is_alike(one, other) || a.len().abs_diff(b.len()) <= 1 && distance(&a, &b) <= 1
 }
 

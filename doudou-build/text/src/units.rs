@@ -18,7 +18,8 @@ pub fn parse_duration(text: &str) -> Option<Duration> {
 /// some of them, such as `.5s` and `+1s`.
 fn go_duration(text: &str) -> Option<Duration> {
     let is_numeric = |c: char| c.is_ascii_digit() || c == '.';
-    let (mut rest, mut nanos) = (text.strip_prefix('+').unwrap_or(text), 0_u64);
+    let mut rest = text.strip_prefix('+').unwrap_or(text);
+    let mut nanos = 0_u64;
     loop {
         let (number, after) = rest.split_at(rest.find(|c| !is_numeric(c))?);
         let (unit, after) = after.split_at(after.find(is_numeric).unwrap_or(after.len()));

@@ -36,12 +36,15 @@ impl Target {
     /// # Errors
     /// Fails if the variables are incomplete or invalid, or if neither of two databases wins.
     pub fn choose(lookup: Lookup<'_>, profile: &Profile) -> Result<Chosen, Error> {
-        let is_own = |it: &Variable| it.file.as_ref().is_none_or(|it| profile.paths.contains(it));
+        let is_own = |variable: &Variable| {
+            variable.file.as_ref().is_none_or(|file| profile.paths.contains(file))
+        };
         // `doudou deploy` takes no URL from `.env` either.
         let hides_url = profile.selection == Selection::Name
             && statements(profile).any(|(name, _)| matches!(name, "DB_HOST" | "DB_SCHEMA"));
-        let lookup =
-            |name: &str| Ok(lookup(name)?.filter(|it| !(hides_url && name == URL) || is_own(it)));
+        let lookup = |name: &str| {
+            Ok(lookup(name)?.filter(|variable| !(hides_url && name == URL) || is_own(variable)))
+        };
         let mut chosen = Self::from_variables(&lookup).map_err(|error| {
             let hidden = [URL, "DB_HOST", "DB_SCHEMA", "DB_USER"];
             match (error, emptied(&hidden, &lookup, profile)) {
@@ -87,12 +90,14 @@ impl Target {
     /// # Errors
     /// Fails if a value is invalid, or if the URL declares another zone.
     pub fn read_zone(&mut self, lookup: Lookup<'_>) -> Result<Option<String>, Error> {
-        let confirmed = lookup(settings::TIME_ZONE_CONFIRMED.about.name)?.map(|it| it.value);
+        let confirmed =
+            lookup(settings::TIME_ZONE_CONFIRMED.about.name)?.map(|variable| variable.value);
         let confirmed = settings::TIME_ZONE_CONFIRMED.read(&|_| confirmed.clone())?;
         let name = settings::TIME_ZONE.about.name;
         let variable = lookup(name)?;
         let zone = settings::TIME_ZONE.read(&|_| Some(variable.as_ref()?.value.clone()))?;
-        let variable = variable.map(|it| (it.origin(name), settings::is_local(&it.value)));
+        let variable =
+            variable.map(|variable| (variable.origin(name), settings::is_local(&variable.value)));
         let is_local = matches!(variable, Some((_, true)));
         if let Some(declaration) = self.declaration_mut() {
             declaration.variable = variable.or(declaration.variable.take());
@@ -128,7 +133,9 @@ impl Target {
             }
             "DB_SCHEMA" => database == value || self.has_namespace(value),
             // Kubernetes sets it to a URL for any service named `db`.
-            _ => port.zip(value.trim().parse().ok()).is_none_or(|(own, it): (_, u16)| own == it),
+            _ => port
+                .zip(value.trim().parse().ok())
+                .is_none_or(|(own, other): (_, u16)| own == other),
         };
         (!fits).then(|| format!("`{value}`"))
     }
@@ -137,10 +144,12 @@ impl Target {
 /// Describes the variables that a profile leaves empty because it refers to one that isn't set.
 fn emptied(names: &[&str], lookup: Lookup<'_>, profile: &Profile) -> Option<String> {
     let empty = names.iter().filter(|name| lookup(name).is_ok_and(|found| found.is_none()));
-    let all = Vec::from_iter(empty.filter_map(|name| {
-        let entry = profile.entries.get(*name).filter(|entry| entry.is_truncated)?;
-        Some(format!("{name} ({})", entry.location()))
-    }));
+    let all: Vec<_> = empty
+        .filter_map(|name| {
+            let entry = profile.entries.get(*name).filter(|entry| entry.is_truncated)?;
+            Some(format!("{name} ({})", entry.location()))
+        })
+        .collect();
     let all = Some(all.join(", ")).filter(|all| !all.is_empty())?;
     Some(format!("an unset variable empties {all}, whatever .env says"))
 }
@@ -237,11 +246,14 @@ fn silent_profile(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Opt
     // A profile that passes on the environment's database may list variables that aren't needed.
     let is_passed_on = |name| {
         profile.entries.get(name).is_some_and(|entry| !entry.is_truncated)
-            && lookup(name).is_ok_and(|it| it.is_some_and(|it| it.file.is_none()))
+            && lookup(name)
+                .is_ok_and(|variable| variable.is_some_and(|variable| variable.file.is_none()))
     };
     let needed = NAMING.iter().filter(|_| !is_passed_on(URL) && !is_passed_on("DB_HOST"));
     let mut unresolved = needed.filter_map(|name| Some((name, profile.entries.get(*name)?)));
-    let (problem, cure) = if let Some((name, entry)) = unresolved.find(|it| it.1.is_truncated) {
+    let (problem, cure) = if let Some((name, entry)) =
+        unresolved.find(|variable| variable.1.is_truncated)
+    {
         let problem = format!("names no database ({}: {name} is empty)", entry.location());
         (problem, "set the variable that it refers to".to_owned())
     } else if let Some((wrong, entry, meant)) = misspelling(profile) {
@@ -249,9 +261,10 @@ fn silent_profile(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Opt
     } else if *selection == Selection::Path && statements(profile).next().is_none() {
         ("names no database".to_owned(), format!("set {URL} there, or leave out `--env`"))
     } else if !others.is_empty() {
-        let cure = match !profile.is_development() && source.as_ref().is_some_and(is_borrowed) {
-            true => format!("correct the name, or set {URL} in .env.{name}.local"),
-            false => format!("correct the name, or create .env.{name}, which may be empty"),
+        let cure = if !profile.is_development() && source.as_ref().is_some_and(is_borrowed) {
+            format!("correct the name, or set {URL} in .env.{name}.local")
+        } else {
+            format!("correct the name, or create .env.{name}, which may be empty")
         };
         (format!("has no file (there is {})", others.join(", ")), cure)
     } else if falls_back {
@@ -260,16 +273,20 @@ fn silent_profile(chosen: &Chosen, lookup: Lookup<'_>, profile: &Profile) -> Opt
     } else {
         return None;
     };
-    let (place, origin) = (chosen.target.place(), &chosen.origin);
+    let place = chosen.target.place();
+    let origin = &chosen.origin;
     Some(format!("{subject} {problem}, so {place} is used, from {origin}; {cure}"))
 }
 
 /// Finds a variable of a profile that nearly has the name of one that names a database.
 fn misspelling(profile: &Profile) -> Option<(&str, &Entry, &'static str)> {
-    let mut unknown = profile.entries.iter().filter(|(it, _)| settings::names().all(|n| n != *it));
+    let mut unknown =
+        profile.entries.iter().filter(|(name, _)| settings::names().all(|n| n != *name));
     unknown.find_map(|(name, entry)| {
         // `LB_HOST` and `DB2_HOST` name other things.
-        let start = name.get(..2).filter(|_| !name.contains(|it: char| it.is_ascii_digit()))?;
+        let start = name
+            .get(..2)
+            .filter(|_| !name.contains(|character: char| character.is_ascii_digit()))?;
         let mut alike = NAMING.into_iter().filter(|meant| meant[..2].eq_ignore_ascii_case(start));
         let meant = alike.find(|meant| doudou_text::is_slip(name, meant))?;
         Some((&**name, entry, meant))

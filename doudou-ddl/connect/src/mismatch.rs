@@ -36,10 +36,12 @@ impl<'a> Mismatch<'a> {
     /// future is a sign if some zone explains it.
     pub(crate) fn add_rows(&mut self, columns: impl IntoIterator<Item = (String, i64)>) {
         let now = Timestamp::now().as_second();
-        let mut future = columns.into_iter().filter(|it| it.1 <= 14 * 60 + 5).filter_map(|it| {
-            let seconds = it.1 * 60 - i64::from(self.zone.offset_of_local(now + it.1 * 60));
-            (seconds >= 20 * 60).then_some((it.0, seconds as i32))
-        });
+        let mut future =
+            columns.into_iter().filter(|column| column.1 <= 14 * 60 + 5).filter_map(|column| {
+                let seconds =
+                    column.1 * 60 - i64::from(self.zone.offset_of_local(now + column.1 * 60));
+                (seconds >= 20 * 60).then_some((column.0, seconds as i32))
+            });
         let Some((column, seconds)) = future.next() else { return };
         let ahead = &offset_text(seconds)[1..];
         self.signs.push(format!("the newest time in `{column}` is {ahead} hours in the future"));
@@ -55,7 +57,9 @@ impl<'a> Mismatch<'a> {
     pub(crate) fn removal(&self) -> String {
         let gives_way = self.declaration.has_local_url && self.declaration.parameters.len() <= 1;
         let listed = self.declaration.listed_parameters().filter(|_| !gives_way);
-        listed.map(|it| format!(", and remove {it} from the URL")).unwrap_or_default()
+        listed
+            .map(|parameters| format!(", and remove {parameters} from the URL"))
+            .unwrap_or_default()
     }
 
     /// Returns the step without which `DB_TIME_ZONE` would contradict a new zone in the URL.
@@ -70,7 +74,7 @@ impl<'a> Mismatch<'a> {
 
     /// Returns the warning. `columns` have times without a zone, the most affected first.
     pub(crate) fn text(&self, columns: &[String]) -> String {
-        let named = Vec::from_iter(columns.iter().take(NAMED).map(|name| format!("`{name}`")));
+        let named: Vec<_> = columns.iter().take(NAMED).map(|name| format!("`{name}`")).collect();
         let affected = match columns.len().saturating_sub(NAMED) {
             _ if named.is_empty() => "every new column of times".to_owned(),
             0 => named.join(", "),

@@ -26,7 +26,8 @@ pub(crate) fn invalid(why: &str) -> Error {
 
 /// Whether a connection to the host never leaves this machine.
 pub(crate) fn is_loopback(host: &str) -> bool {
-    host.eq_ignore_ascii_case("localhost") || host.parse().is_ok_and(|it: IpAddr| it.is_loopback())
+    host.eq_ignore_ascii_case("localhost")
+        || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }
 
 /// Checks that the files of the CAs, the client's certificate and its key can be used.

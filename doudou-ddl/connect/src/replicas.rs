@@ -33,6 +33,6 @@ impl Replicas {
 
 impl fmt::Display for Replicas {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&Vec::from_iter(self.0.iter().map(Target::to_string)).join(" "))
+        f.write_str(&self.0.iter().map(Target::to_string).collect::<Vec<_>>().join(" "))
     }
 }

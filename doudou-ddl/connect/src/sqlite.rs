@@ -22,7 +22,8 @@ fn parse(url: &str) -> Result<(SqliteConnectOptions, Option<&'static str>), Erro
         Error::Options(format!("invalid SQLite URL: {error}; example: sqlite://app.db?mode=rwc"))
     };
     let (file, query) = url.split_once('?').unwrap_or((url, ""));
-    let (mut mode, mut others) = (None, Vec::new());
+    let mut mode = None;
+    let mut others = Vec::new();
     for parameter in query.split('&') {
         let (name, value) = parameter.split_once('=').unwrap_or((parameter, ""));
         if name.eq_ignore_ascii_case("journal_mode") {
@@ -38,7 +39,9 @@ fn parse(url: &str) -> Result<(SqliteConnectOptions, Option<&'static str>), Erro
     }
     let options = format!("{file}?{}", others.join("&")).parse();
     let options = options.map_err(|error: sqlx::Error| invalid(error.to_string()))?;
-    let writes = !others.iter().any(|it| ["mode=ro", "immutable=1", "immutable=true"].contains(it));
+    let writes = !others
+        .iter()
+        .any(|parameter| ["mode=ro", "immutable=1", "immutable=true"].contains(parameter));
     Ok((options, mode.filter(|_| writes)))
 }
 

@@ -63,7 +63,8 @@ impl Target {
     /// Returns the kind of database that a URL names, without checking the rest.
     pub fn kind_of(url: &str) -> Option<Kind> {
         let (start, rest) = url.split_once([':', '='])?;
-        let names_mysql = rest.get(..8).is_some_and(|it| it.eq_ignore_ascii_case("mysql://"));
+        let names_mysql =
+            rest.get(..8).is_some_and(|prefix| prefix.eq_ignore_ascii_case("mysql://"));
         match (&*start.trim().to_ascii_lowercase(), &url[start.len()..=start.len()]) {
             ("jdbc", ":") if names_mysql => Some(Kind::MySql),
             ("mysql" | "mariadb", ":") => Some(Kind::MySql),
@@ -163,7 +164,7 @@ impl Target {
             #[cfg(feature = "sqlite")]
             Self::Sqlite(_) => Vec::new(),
         };
-        Vec::from_iter(all.into_iter().flatten()).join("&")
+        all.into_iter().flatten().collect::<Vec<_>>().join("&")
     }
 
     /// Declares the zone of this process as `loc=Local` does, even if that is UTC here.

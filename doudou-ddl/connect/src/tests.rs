@@ -7,7 +7,9 @@ use super::*;
 
 fn choose(process: &[(&str, &str)], file: &str) -> Result<Chosen, String> {
     let files = Files::parse(Path::new(".env"), file.as_bytes(), &|_| None);
-    let environment = |name: &str| process.iter().find(|it| it.0 == name).map(|it| it.1.to_owned());
+    let environment = |name: &str| {
+        process.iter().find(|variable| variable.0 == name).map(|variable| variable.1.to_owned())
+    };
     Target::choose(&|name| Ok(Variable::find(name, &environment, &files)), &files.profile)
         .map_err(|error| error.to_string())
 }

@@ -88,7 +88,8 @@ pub struct Chosen {
 impl Target {
     /// Applies the precedence of the variables.
     pub(crate) fn from_variables(lookup: Lookup<'_>) -> Result<Chosen, Error> {
-        let exported = |name: &str| Some(lookup(name).ok()?.filter(|it| it.rank == 0)?.value);
+        let exported =
+            |name: &str| Some(lookup(name).ok()?.filter(|variable| variable.rank == 0)?.value);
         let is_complete = exported("DATABASE_URL").is_none()
             && REQUIRED.into_iter().all(|name| exported(name).is_some());
         let mut chosen = match from_url(lookup) {
@@ -119,7 +120,9 @@ impl Target {
                 *user = value;
                 replaced.push("DB_USER");
             }
-            if let Some(value) = exported("DB_PASSWD").filter(|it| Some(it) != password.as_ref()) {
+            if let Some(value) =
+                exported("DB_PASSWD").filter(|value| Some(value) != password.as_ref())
+            {
                 *password = Some(value);
                 replaced.push("DB_PASSWD");
             }
@@ -141,7 +144,10 @@ impl Target {
         [
             ("DB_HOST", differs("DB_HOST", host)),
             ("DB_SCHEMA", differs("DB_SCHEMA", database)),
-            ("DB_PORT", port.zip(other_port).is_some_and(|(own, it)| it.trim().parse() != Ok(own))),
+            (
+                "DB_PORT",
+                port.zip(other_port).is_some_and(|(own, other)| other.trim().parse() != Ok(own)),
+            ),
         ]
         .into_iter()
         .find_map(|(name, differs)| differs.then_some(name))
@@ -151,11 +157,11 @@ impl Target {
     pub(crate) fn parts(&self) -> (Vec<&str>, Option<u16>, &str) {
         match self {
             #[cfg(feature = "mysql")]
-            Self::MySql(it) => (vec![&it.host], Some(it.port), &it.schema),
+            Self::MySql(options) => (vec![&options.host], Some(options.port), &options.schema),
             #[cfg(feature = "postgres")]
-            Self::Postgres(it) => {
-                let hosts = it.hosts.iter().map(|host| &*host.name);
-                (hosts.collect(), Some(it.hosts[0].port), &it.database)
+            Self::Postgres(options) => {
+                let hosts = options.hosts.iter().map(|host| &*host.name);
+                (hosts.collect(), Some(options.hosts[0].port), &options.database)
             }
             #[cfg(feature = "sqlite")]
             Self::Sqlite(_) => (Vec::new(), None, ""),
@@ -167,7 +173,7 @@ impl Target {
     pub(crate) fn has_namespace(&self, name: &str) -> bool {
         match self {
             #[cfg(feature = "postgres")]
-            Self::Postgres(it) => it.schema.as_deref().unwrap_or("public") == name,
+            Self::Postgres(options) => options.schema.as_deref().unwrap_or("public") == name,
             #[allow(unreachable_patterns, reason = "PostgreSQL may be the only database")]
             _ => false,
         }
@@ -198,7 +204,7 @@ fn from_url(lookup: Lookup<'_>) -> Result<Option<Chosen>, Error> {
     let origin = url.origin("DATABASE_URL");
     let refused = RefCell::new(None);
     let others =
-        |name: &str| Some(lookup(name).map_err(|it| refused.replace(Some(it))).ok()??.value);
+        |name: &str| Some(lookup(name).map_err(|error| refused.replace(Some(error))).ok()??.value);
     let parsed = Target::parse_with(&url.value, &others);
     refused.take().map_or(Ok(()), Err)?;
     let (target, warnings) =
@@ -219,9 +225,10 @@ fn from_parts(lookup: Lookup<'_>) -> Result<Chosen, Error> {
     if let (true, Some(host), Some(name)) =
         (missing.is_empty(), lookup("DB_HOST")?, lookup("DB_SCHEMA")?)
     {
-        let origin = match host.file == name.file {
-            true => host.source("DB_HOST and DB_SCHEMA"),
-            false => format!("{} and {}", host.source("DB_HOST"), name.source("DB_SCHEMA")),
+        let origin = if host.file == name.file {
+            host.source("DB_HOST and DB_SCHEMA")
+        } else {
+            format!("{} and {}", host.source("DB_HOST"), name.source("DB_SCHEMA"))
         };
         let winner = if host.rank <= name.rank { host } else { name };
         return Ok(Chosen::new(server(lookup)?, origin, winner));

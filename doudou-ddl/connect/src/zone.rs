@@ -52,7 +52,8 @@ fn parse_offset(text: &str) -> Option<TimeZone> {
     let digits = text.strip_prefix(['+', '-'])?;
     let joined = digits.split_at_checked(2).filter(|_| digits.len() == 4);
     let (hours, minutes) = digits.split_once(':').or(joined).unwrap_or((digits, "0"));
-    let number = |text: &str, most| text.parse::<u8>().ok().filter(|it| *it <= most).map(i32::from);
+    let number =
+        |text: &str, most| text.parse::<u8>().ok().filter(|number| *number <= most).map(i32::from);
     let seconds = number(hours, 14)? * 3600 + number(minutes, 59)? * 60;
     let seconds = if text.starts_with('-') { -seconds } else { seconds };
     Offset::from_seconds(seconds).ok().map(TimeZone::fixed)
@@ -60,7 +61,8 @@ fn parse_offset(text: &str) -> Option<TimeZone> {
 
 /// Writes an offset as `+08:00`.
 pub(crate) fn offset_text(offset: i32) -> String {
-    let (sign, minutes) = (if offset < 0 { '-' } else { '+' }, offset.abs() / 60);
+    let sign = if offset < 0 { '-' } else { '+' };
+    let minutes = offset.abs() / 60;
     format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60)
 }
 
@@ -143,7 +145,13 @@ pub(crate) fn coming_year() -> impl Iterator<Item = i64> {
 
 /// Lists the distinct offsets: `+01:00 or +02:00`.
 pub(crate) fn offsets_text(offsets: impl IntoIterator<Item = i32>) -> String {
-    Vec::from_iter(BTreeSet::from_iter(offsets).into_iter().map(offset_text)).join(" or ")
+    offsets
+        .into_iter()
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .map(offset_text)
+        .collect::<Vec<_>>()
+        .join(" or ")
 }
 
 #[cfg(test)]

@@ -65,8 +65,8 @@ mod tests {
     #[test]
     fn each_item_has_its_result_in_order() {
         for count in 0..5 * super::BATCH {
-            let items = Vec::from_iter(0..count);
-            assert_eq!(super::map(&items, |item| item + 1), Vec::from_iter(1..=count));
+            let items: Vec<_> = (0..count).collect();
+            assert_eq!(super::map(&items, |item| item + 1), (1..=count).collect::<Vec<_>>());
         }
     }
 }

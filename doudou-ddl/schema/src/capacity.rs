@@ -30,7 +30,9 @@ impl Capacity {
             (Self::Text(length), Self::Labels(labels)) => {
                 labels.iter().all(|label| label.len() as u64 <= *length)
             }
-            (Self::Labels(all), Self::Labels(labels)) => labels.iter().all(|it| all.contains(it)),
+            (Self::Labels(all), Self::Labels(labels)) => {
+                labels.iter().all(|label| all.contains(label))
+            }
             (Self::Sized(family, size), Self::Sized(same, other)) => {
                 family == same && other <= size
             }

@@ -23,7 +23,8 @@ pub struct Missing {
 }
 
 fn create_table(table: &Table, dialect: &dyn Dialect, name: &str) -> String {
-    let ((text, options), (short, key)) = (dialect.storage(), dialect.names());
+    let (text, options) = dialect.storage();
+    let (short, key) = dialect.names();
     let mut columns =
         table.columns.replace("{name}", short).replace("{key}", key).replace("{text}", text);
     columns = columns.replace("{place}", &dialect.counter("place"));

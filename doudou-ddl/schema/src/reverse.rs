@@ -41,9 +41,10 @@ pub async fn describe(
 ) -> Result<Reversed, Error> {
     let mut declared = declared.to_vec();
     choose_former_names(&mut declared, &stored.tables);
-    let mut described = match declared.is_empty() {
-        true => stored.clone(),
-        false => connection.describe_like(&declared, prefix).await?,
+    let mut described = if declared.is_empty() {
+        stored.clone()
+    } else {
+        connection.describe_like(&declared, prefix).await?
     };
     let mut scan = Scan { connection, uses: HashMap::new(), result: Reversed::default() };
     for column in described.tables.iter().flat_map(|table| &table.columns) {
@@ -74,9 +75,10 @@ pub async fn describe(
 pub fn keep_instants(connection: &Connection, table: &mut Table, declared: &Table) {
     for field in &declared.columns {
         if is_local_instant(connection, field, table)
-            && let Some(column) = table.columns.iter_mut().find(|it| it.name == field.name)
+            && let Some(column) = table.columns.iter_mut().find(|column| column.name == field.name)
         {
-            (column.ty, column.sql_type) = (field.ty.clone(), field.sql_type.clone());
+            column.ty = field.ty.clone();
+            column.sql_type = field.sql_type.clone();
         }
     }
 }
@@ -108,7 +110,7 @@ pub async fn views(
     mapping: Mapping,
 ) -> Result<Described, Error> {
     let versions = records::list(connection).await?;
-    let used = Vec::from_iter(versions.iter().flat_map(Version::columns));
+    let used: Vec<_> = versions.iter().flat_map(Version::columns).collect();
     let mut described = connection.views(prefix, mapping).await?;
     described.tables.retain(|view| {
         let start = format!("{}.", view.full_name());

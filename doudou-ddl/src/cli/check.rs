@@ -88,8 +88,8 @@ impl ExternalDrift {
             }));
         }
         // A refusal has its cure already.
-        let refused =
-            BTreeSet::from_iter(pass.refusals().filter_map(|finding| finding.table.as_ref()));
+        let refused: BTreeSet<_> =
+            pass.refusals().filter_map(|finding| finding.table.as_ref()).collect();
         if self.tables.iter().any(|table| !refused.contains(table)) {
             if lines.is_empty() {
                 return pending::external(&pass.survey);
@@ -104,7 +104,7 @@ impl ExternalDrift {
     fn tenant_keys(&self, Compared { release, pass, .. }: &Compared<'_>) -> Vec<String> {
         let tables = release.tables().iter().filter(|_| pass.is_refused());
         let tables = tables.filter(|table| table.columns.iter().any(|column| column.is_tenant));
-        let names = BTreeSet::from_iter(tables.map(|table| table.full_name().to_string()));
+        let names: BTreeSet<_> = tables.map(|table| table.full_name().to_string()).collect();
         let is_key = |change: &Change| {
             matches!(change.object, Object::PrimaryKey | Object::Index(_) | Object::ForeignKey(_))
         };

@@ -63,7 +63,8 @@ impl Compared<'_> {
 
     /// Returns the cost of a statement as it would run.
     pub(crate) fn cost(&self, statement: &Statement) -> Option<Cost> {
-        let (algorithm, lock) = self.sync.map(|it| (it.algorithm, it.lock)).unwrap_or_default();
+        let (algorithm, lock) =
+            self.sync.map(|sync| (sync.algorithm, sync.lock)).unwrap_or_default();
         let apply = ApplyOptions { algorithm, lock, ..ApplyOptions::default() };
         self.connection.cost_with(statement, &apply)
     }
@@ -100,8 +101,10 @@ impl Compared<'_> {
     fn own_tables(&self) -> String {
         let jobs = self.for_jobs.iter().map(|table| (&*table.name, table.feature.name()));
         let all = jobs.chain(self.for_records.iter().map(|name| (*name, "records")));
-        all.map(|(name, it)| output::tame(&format!("create the table {name} for {it}\n\n")))
-            .collect()
+        all.map(|(name, feature)| {
+            output::tame(&format!("create the table {name} for {feature}\n\n"))
+        })
+        .collect()
     }
 
     /// Formats the plan for the database's own client.
@@ -119,8 +122,8 @@ impl Compared<'_> {
             &self.forecast.statements,
             &statements,
         );
-        let jobs =
-            String::from_iter(self.for_jobs.iter().map(|table| format!("\n{};\n", table.sql)));
+        let jobs: String =
+            self.for_jobs.iter().map(|table| format!("\n{};\n", table.sql)).collect();
         format!("-- {}\n{}{body}{jobs}", self.heading(), script::head(&self.summary(), plan))
     }
 
@@ -156,17 +159,20 @@ impl Compared<'_> {
 
     /// Counts the tables to create and to change, and all objects to drop.
     pub(crate) fn summary(&self) -> String {
-        let next = self.pass.survey.differences().iter().filter(|it| it.verdict == Verdict::Next);
-        let filled = Vec::from_iter(next.map(|difference| &*difference.table));
+        let next = self
+            .pass
+            .survey
+            .differences()
+            .iter()
+            .filter(|difference| difference.verdict == Verdict::Next);
+        let filled: Vec<_> = next.map(|difference| &*difference.table).collect();
         text::summary(&self.pass.plan, self.for_jobs.len(), &self.forecast.changes, &filled)
     }
 
     /// Returns the report for a sync that has nothing to run, or `None` if it has.
     pub(crate) fn nothing_to_do(&self) -> Option<String> {
-        let (kept, pending) = (
-            text::kept(&self.pass.plan.kept),
-            pending::remaining(&self.pass.survey) + &self.external_tables(),
-        );
+        let kept = text::kept(&self.pass.plan.kept);
+        let pending = pending::remaining(&self.pass.survey) + &self.external_tables();
         let summary = match self.declared.declared.len() {
             _ if !self.for_records.is_empty() => self.own_tables() + "no other table changes",
             _ if !pending.is_empty() => "nothing to do now".to_owned(),
@@ -220,7 +226,7 @@ pub(crate) async fn compare(
         return Err(Failure::new("`--time-zone` has no effect on this database: leave it out"));
     }
     let dropped = compare.drop_table.iter().map(|name| selection::full_name(name, &session.prefix));
-    let dropped = Vec::from_iter(dropped);
+    let dropped: Vec<_> = dropped.collect();
     let mut options = selection::options(session);
     options.dropped_tables.clone_from(&dropped);
     options.ignored_tables.extend(declared.views.iter().map(|view| view.name.clone()));
@@ -291,9 +297,10 @@ pub(crate) async fn compare(
         if saved.is_none() {
             selection::require_drops(&dropped, &pass, &declared.declared)?;
         }
-        let mut for_jobs = match has_jobs(&folder) {
-            true => own_tables::missing(Feature::Jobs, connection, &session.prefix).await?,
-            false => Vec::new(),
+        let mut for_jobs = if has_jobs(&folder) {
+            own_tables::missing(Feature::Jobs, connection, &session.prefix).await?
+        } else {
+            Vec::new()
         };
         // The feature doesn't show whether the program has jobs, so their tables are no drift.
         if matches!(purpose, Purpose::Check) {
@@ -309,10 +316,8 @@ pub(crate) async fn compare(
         }
         for_jobs.retain(|table| saved.is_none_or(|saved| saved.own_tables.contains(&table.name)));
         let is_protected = protection::is_on(connection).await?;
-        let for_records = match release.begins_records {
-            true => records::missing(connection).await?,
-            false => Vec::new(),
-        };
+        let for_records =
+            if release.begins_records { records::missing(connection).await? } else { Vec::new() };
         then(Compared {
             declared,
             options: compare,
@@ -344,11 +349,11 @@ pub(crate) fn failure(error: &Error, places: &BTreeMap<String, String>) -> Failu
         ),
         Error::Conflicts(conflicts) => (
             "the structs can't be applied to this database",
-            conflicts.iter().map(|it| (&*it.table, &*it.message)).collect(),
+            conflicts.iter().map(|conflict| (&*conflict.table, &*conflict.message)).collect(),
         ),
         Error::Definitions(refusals) => (
             "the server rejects the declared tables",
-            refusals.iter().map(|it| (&*it.table, &*it.message)).collect(),
+            refusals.iter().map(|refusal| (&*refusal.table, &*refusal.message)).collect(),
         ),
         Error::LockUnavailable(_) => {
             return Failure::new(format!(

@@ -14,7 +14,7 @@ const WIDEST: usize = 8;
 /// Returns the diagram. A foreign key has a line only if its parent is among the tables.
 pub(crate) fn diagram(tables: &[Table], type_of: impl Fn(&Table, &Column) -> String) -> String {
     let mut text = "erDiagram\n".to_owned();
-    let drawn = HashSet::<_>::from_iter(tables.iter().map(Table::full_name));
+    let drawn: HashSet<_> = tables.iter().map(Table::full_name).collect();
     // Mermaid puts the tables of one generation into one row. Turned, the row can be scrolled.
     text.extend((widest_generation(tables) > WIDEST).then_some("  direction LR\n"));
     for table in tables {
@@ -38,10 +38,10 @@ pub(crate) fn diagram(tables: &[Table], type_of: impl Fn(&Table, &Column) -> Str
 /// Returns the size of the largest generation. The first has the tables without a parent, and each
 /// further one those whose parents are in earlier ones. The tables of cycles come last.
 fn widest_generation(tables: &[Table]) -> usize {
-    let mut rest = Vec::from_iter(tables);
+    let mut rest: Vec<_> = tables.iter().collect();
     let mut widest = 0;
     loop {
-        let names = HashSet::<_>::from_iter(rest.iter().map(|table| table.full_name()));
+        let names: HashSet<_> = rest.iter().map(|table| table.full_name()).collect();
         rest.retain(|table| {
             let mut parents = table.foreign_keys.iter().map(|key| &key.parent);
             parents.any(|parent| names.contains(parent) && *parent != table.full_name())
@@ -62,7 +62,8 @@ fn attribute(table: &Table, column: &Column, sql_type: &str) -> String {
         ("FK", table.foreign_keys.iter().any(|key| key.columns.contains(name))),
         ("UK", table.indexes.iter().any(|index| is_unique(index) && is_alone(index))),
     ];
-    let marks = Vec::from_iter(marks.iter().filter(|mark| mark.1).map(|mark| mark.0)).join(", ");
+    let marks =
+        marks.iter().filter(|mark| mark.1).map(|mark| mark.0).collect::<Vec<_>>().join(", ");
     // Mermaid takes no comma or quote in a type, so its arguments are left out.
     let (head, rest) = sql_type.split_once('(').unwrap_or((sql_type, ""));
     let bare = format!("{head}{}", rest.rsplit_once(')').map_or("", |(_, tail)| tail));
@@ -70,7 +71,7 @@ fn attribute(table: &Table, column: &Column, sql_type: &str) -> String {
     let spelled = word(name);
     let comment = if spelled == *name { String::new() } else { quoted(name) };
     let parts = [word(&bare) + list, spelled, marks, comment];
-    Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join(" ")
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
 fn is_unique(index: &Index) -> bool {
@@ -79,7 +80,8 @@ fn is_unique(index: &Index) -> bool {
 
 /// Returns the ends of a foreign key's line: whether a row needs a parent, and how many share one.
 fn cardinality(table: &Table, key: &ForeignKey) -> String {
-    let is_optional = key.columns.iter().filter_map(|it| table.column(it)).any(|it| it.nullable);
+    let is_optional =
+        key.columns.iter().filter_map(|name| table.column(name)).any(|column| column.nullable);
     let is_single = table.keys().filter(|index| is_unique(index)).any(|index| {
         let within = index.columns().filter(|name| key.columns.iter().any(|own| own == name));
         within.count() == index.parts.len()
@@ -95,18 +97,19 @@ fn is_letter(letter: char) -> bool {
 /// Joins the letters of a text with underscores, as a word that is no keyword and no Markdown.
 fn word(text: &str) -> String {
     let parts = text.split(|letter| !is_letter(letter)).filter(|part| !part.is_empty());
-    let word = Vec::from_iter(parts).join("_");
+    let word = parts.collect::<Vec<_>>().join("_");
     let start = word.split(|letter: char| !letter.is_ascii()).next().unwrap_or_default();
     let is_keyword = ["PK", "FK", "UK"].iter().any(|mark| start.eq_ignore_ascii_case(mark));
-    match is_keyword || !word.starts_with(|letter: char| !letter.is_ascii_digit()) {
-        true => format!("_{word}"),
-        false => word,
+    if is_keyword || !word.starts_with(|letter: char| !letter.is_ascii_digit()) {
+        format!("_{word}")
+    } else {
+        word
     }
 }
 
 /// Quotes a text. Each character that Mermaid, Markdown or HTML could read becomes an entity code.
 fn quoted(text: &str) -> String {
-    let letters = Vec::from_iter(text.chars());
+    let letters: Vec<_> = text.chars().collect();
     let is_letter_at = |at: usize| letters.get(at).is_some_and(|letter| is_letter(*letter));
     // Mermaid takes any line with `direction LR` for a command.
     let has_command = text.to_lowercase().contains("direction ");
@@ -119,5 +122,5 @@ fn quoted(text: &str) -> String {
         };
         if is_plain { letter.to_string() } else { format!("#{};", u32::from(*letter)) }
     };
-    format!("\"{}\"", String::from_iter(letters.iter().enumerate().map(escape)))
+    format!("\"{}\"", letters.iter().enumerate().map(escape).collect::<String>())
 }

@@ -80,9 +80,10 @@ fn compare<'a>(before: &[&'a str], after: &[&'a str]) -> Vec<(char, &'a str)> {
     };
     for (i, one) in old.iter().enumerate().rev() {
         for (j, other) in new.iter().enumerate().rev() {
-            let best = match one == other {
-                true => length(&lengths, i + 1, j + 1) + 1,
-                false => length(&lengths, i + 1, j).max(length(&lengths, i, j + 1)),
+            let best = if one == other {
+                length(&lengths, i + 1, j + 1) + 1
+            } else {
+                length(&lengths, i + 1, j).max(length(&lengths, i, j + 1))
             };
             if let Some(cell) = lengths.get_mut(i).and_then(|row| row.get_mut(j)) {
                 *cell = best;
@@ -90,12 +91,14 @@ fn compare<'a>(before: &[&'a str], after: &[&'a str]) -> Vec<(char, &'a str)> {
         }
     }
     let mut lines: Vec<_> = start.iter().map(|line| (' ', *line)).collect();
-    let (mut i, mut j) = (0, 0);
+    let mut i = 0;
+    let mut j = 0;
     loop {
         match (old.get(i), new.get(j)) {
             (Some(one), Some(other)) if one == other => {
                 lines.push((' ', *one));
-                (i, j) = (i + 1, j + 1);
+                i += 1;
+                j += 1;
             }
             (Some(one), other)
                 if other.is_none() || length(&lengths, i + 1, j) >= length(&lengths, i, j + 1) =>

@@ -16,7 +16,8 @@ pub(crate) fn plan(database: &str, summary: &str, sections: &[Section], details:
     let details = anstream::adapter::strip_str(details).to_string();
     if !details.is_empty() {
         let longest = details.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
-        let (fence, details) = ("`".repeat(longest.max(2) + 1), details.trim_end());
+        let fence = "`".repeat(longest.max(2) + 1);
+        let details = details.trim_end();
         let _ = writeln!(
             text,
             "\n<details>\n<summary>Statements</summary>\n\n{fence}text\n{details}\n{fence}\n\n</details>"
@@ -30,10 +31,11 @@ fn inline(line: &str) -> String {
     let line = tame(line).replace('\n', " ");
     let line = line.trim();
     let has_spans = line.matches('`').count().is_multiple_of(2) && !line.contains("``");
-    let letters = Vec::from_iter(line.chars());
+    let letters: Vec<_> = line.chars().collect();
     let is_letter_at = |at: usize| letters.get(at).is_some_and(|letter| letter.is_alphanumeric());
     let start = letters.iter().take_while(|letter| letter.is_ascii_digit()).count();
-    let (mut text, mut is_code) = (String::new(), false);
+    let mut text = String::new();
+    let mut is_code = false;
     for (at, &letter) in letters.iter().enumerate() {
         is_code ^= has_spans && letter == '`';
         let is_syntax = match letter {

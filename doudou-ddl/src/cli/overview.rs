@@ -61,13 +61,13 @@ pub(crate) fn complete(compared: &Compared<'_>) -> Vec<Section> {
 /// Lists the changes that aren't losses. The parts of a new table are left out.
 fn other_changes(Compared { pass, forecast, for_jobs, .. }: &Compared<'_>) -> Vec<String> {
     let created = pass.plan.statements.iter().filter(|one| one.effect() == Effect::Create);
-    let created = BTreeSet::from_iter(created.map(|statement| &*statement.table));
+    let created: BTreeSet<_> = created.map(|statement| &*statement.table).collect();
     let line = |table: &str, change: &Change| {
         let is_shown = change.object == Object::Table || !created.contains(table);
         is_shown.then(|| format!("{table}: {} {change}", text::verb(change)))
     };
-    let mut lines =
-        Vec::from_iter(for_jobs.iter().map(|table| format!("{}: add table", table.name)));
+    let mut lines: Vec<_> =
+        for_jobs.iter().map(|table| format!("{}: add table", table.name)).collect();
     for (table, change) in pass.plan.changes_by_table().filter(|(_, change)| !is_loss(change)) {
         lines.extend(line(table, change));
     }
@@ -98,10 +98,13 @@ pub(crate) fn saved_guards(Compared { options, release, pass, .. }: &Compared<'_
 fn guards(compared: &Compared<'_>) -> Vec<String> {
     let has = |test: fn(&Sync) -> bool| compared.sync.is_some_and(test);
     let others = given([
-        (has(|it| it.allowed().contains(&Allow::Drop)), "`--allow-drop`: every drop is allowed"),
-        (has(|it| it.allow_data_loss), "`--allow-data-loss`: the counted values may be lost"),
-        (has(|it| it.any_database), "`--any-database`: the plan may be for another database"),
-        (has(|it| it.no_advisory_lock), "`--no-advisory-lock`: another sync may run at once"),
+        (
+            has(|sync| sync.allowed().contains(&Allow::Drop)),
+            "`--allow-drop`: every drop is allowed",
+        ),
+        (has(|sync| sync.allow_data_loss), "`--allow-data-loss`: the counted values may be lost"),
+        (has(|sync| sync.any_database), "`--any-database`: the plan may be for another database"),
+        (has(|sync| sync.no_advisory_lock), "`--no-advisory-lock`: another sync may run at once"),
         (
             compared.allows_unsafe_topology,
             "`DB_ALLOW_UNSAFE_TOPOLOGY`: a cluster on which a guarantee doesn't hold is accepted",
@@ -152,7 +155,7 @@ fn losses(
     };
     let first =
         pass.plan.changes_by_table().filter(|(_, change)| is_loss(change) && is_shown(change));
-    let mut lines = Vec::from_iter(first.map(|(table, change)| line(table, change)));
+    let mut lines: Vec<_> = first.map(|(table, change)| line(table, change)).collect();
     for (table, change) in forecast.losses.iter().filter(|(_, change)| is_shown(change)) {
         let is_drop = change.sign() == Sign::Remove;
         lines.push(
@@ -166,7 +169,7 @@ fn losses(
 fn heavy(compared: &Compared<'_>) -> Vec<String> {
     let statements = &compared.pass.plan.statements;
     let created = statements.iter().filter(|one| one.effect() == Effect::Create);
-    let created = BTreeSet::from_iter(created.map(|one| &one.table));
+    let created: BTreeSet<_> = created.map(|one| &one.table).collect();
     let first = statements.iter().filter_map(|statement| {
         let mut cost = compared.cost(statement).filter(Cost::is_heavy)?.to_string();
         let others = compared.connection.locked_with(statement).join(", ");
@@ -177,8 +180,9 @@ fn heavy(compared: &Compared<'_>) -> Vec<String> {
     });
     let later = compared.forecast.heavy.iter().map(|(one, cost)| (one, format!("later, {cost}")));
     let line = |(statement, cost): (&Statement, String)| {
-        let size = statement.estimate.map(|it| format!(" ({})", text::size(it)));
-        let (table, objects) = (&statement.table, text::objects(statement));
+        let size = statement.estimate.map(|estimate| format!(" ({})", text::size(estimate)));
+        let table = &statement.table;
+        let objects = text::objects(statement);
         format!("{table}{}: {objects}: {cost}", size.unwrap_or_default())
     };
     first.chain(later).filter(|(one, _)| !created.contains(&one.table)).map(line).collect()

@@ -62,13 +62,19 @@ pub(crate) fn lines(
     survey: &Survey,
     test: fn(&Difference) -> bool,
 ) -> impl Iterator<Item = String> {
-    survey.differences().iter().filter(move |it| test(it)).map(Difference::to_string)
+    survey
+        .differences()
+        .iter()
+        .filter(move |difference| test(difference))
+        .map(Difference::to_string)
 }
 
 /// Formats the changes that remain after a sync. Empty if there are none.
 pub(crate) fn remaining(survey: &Survey) -> String {
-    let waiting =
-        section("postponed", lines(survey, |it| matches!(it.verdict, Verdict::Waits { .. })));
+    let waiting = section(
+        "postponed",
+        lines(survey, |difference| matches!(difference.verdict, Verdict::Waits { .. })),
+    );
     let left =
         |change: &Difference| matches!(change.verdict, Verdict::Left(_)) && !change.is_external;
     waiting + &section("not done", lines(survey, left))
@@ -79,8 +85,8 @@ pub(crate) fn external(survey: &Survey) -> Vec<String> {
     let differences = survey.differences().iter();
     let differences =
         differences.filter(|difference| difference.is_external && difference.is_pending());
-    let cures =
-        BTreeSet::from_iter(differences.clone().map(|difference| difference.verdict.to_string()));
+    let cures: BTreeSet<_> =
+        differences.clone().map(|difference| difference.verdict.to_string()).collect();
     differences
         .map(|Difference { table, change, .. }| format!("{table}: {change}"))
         .chain(cures)
@@ -94,7 +100,10 @@ pub(crate) fn tenants(survey: &Survey) -> String {
 
 /// Formats the work that follows a plan's statements, and what remains. Empty if there is nothing.
 pub(crate) fn text(survey: &Survey, forecast: &[String]) -> String {
-    let next = survey.work().into_iter().chain(lines(survey, |it| it.verdict == Verdict::Next));
+    let next = survey
+        .work()
+        .into_iter()
+        .chain(lines(survey, |difference| difference.verdict == Verdict::Next));
     [
         section("then", next),
         section("with these statements", forecast.iter().map(|sql| format!("{sql};"))),

@@ -54,7 +54,7 @@ impl Content {
 /// Removes the white space that editors and mail programs add or remove.
 fn tidy(text: &str) -> String {
     let lines = text.trim_start_matches('\u{feff}').trim().lines();
-    Vec::from_iter(lines.map(str::trim_end)).join("\n")
+    lines.map(str::trim_end).collect::<Vec<_>>().join("\n")
 }
 
 /// The part of a database that must be the one that a plan was saved for.
@@ -104,7 +104,8 @@ impl PlanFile {
             .filter(|_| fingerprint(&[body]) == checksum)
             .ok_or_else(|| damaged("it was changed after it had been saved"))?;
         let content = serde_json::from_str(data).map_err(|error| damaged(&error.to_string()))?;
-        let (checksum, path) = (checksum.to_owned(), path.to_owned());
+        let checksum = checksum.to_owned();
+        let path = path.to_owned();
         Ok(Self { content, checksum, path, other_progress: OnceCell::new() })
     }
 
@@ -120,9 +121,10 @@ impl PlanFile {
     ) -> Result<SavedPlan, String> {
         let Content { database, plan, .. } = &self.content;
         if !self.content.identity.is(identity, database == place) {
-            let now = match database == place {
-                true => "that address leads to another server now".to_owned(),
-                false => format!("the database is {place}"),
+            let now = if database == place {
+                "that address leads to another server now".to_owned()
+            } else {
+                format!("the database is {place}")
             };
             let problem = format!("the plan was saved for {database}, but {now}");
             match binding {

@@ -33,7 +33,7 @@ async fn has_only_bare_tables(session: &Session<'_>, prefix: &str) -> Option<boo
     let mut connection = session.connect(Waits::default()).await.ok()?;
     let existing = connection.table_names().await;
     let _ = connection.close().await;
-    let existing = Vec::from_iter(existing.ok()?.iter().map(|name| local(name).to_lowercase()));
+    let existing: Vec<_> = existing.ok()?.iter().map(|name| local(name).to_lowercase()).collect();
     let has_any = |tables: &[Table]| {
         let former =
             tables.iter().flat_map(|table| table.renamed_from.iter().chain(&table.earlier_names));

@@ -92,9 +92,10 @@ impl Interrupt {
 
     /// Returns the outcome of a run that a signal has ended.
     pub(crate) fn outcome(&self) -> Outcome {
-        match self.terminated.load(Ordering::Relaxed) {
-            true => Outcome::Terminated,
-            false => Outcome::Interrupted,
+        if self.terminated.load(Ordering::Relaxed) {
+            Outcome::Terminated
+        } else {
+            Outcome::Interrupted
         }
     }
 }
@@ -122,7 +123,7 @@ impl Watch {
 
     /// Ends the display, and returns the summaries of some statements of the last plan.
     pub(crate) fn finish(self, statements: &[Statement]) -> Vec<String> {
-        let wanted = HashSet::<_>::from_iter(statements.iter().map(|statement| &statement.sql));
+        let wanted: HashSet<_> = statements.iter().map(|statement| &statement.sql).collect();
         let found = self.summaries.iter().filter(|(_, sql)| wanted.contains(sql));
         found.map(|(summary, _)| summary.clone()).collect()
     }

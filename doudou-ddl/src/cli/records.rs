@@ -49,7 +49,7 @@ pub(crate) async fn versions(session: &Session<'_>) -> Result<Outcome, Failure> 
     let line = |version: &Version| {
         let seen = format!("seen {} min ago", version.absent_for.as_secs() / 60);
         let state = match version.needed_for {
-            _ if version.is_reader() => Vec::from_iter(version.columns()).join(", "),
+            _ if version.is_reader() => version.columns().collect::<Vec<_>>().join(", "),
             Some(time) => format!("{seen}, kept working for {} min", time.as_secs().div_ceil(60)),
             None => format!("{seen}, gone"),
         };
@@ -80,9 +80,10 @@ pub(crate) async fn forget(
         return Err(Failure::new(IN_DOUBT));
     }
     run(session, async |connection| {
-        let labels = match only_zone {
-            true => records::forget_zone(connection, name).await?,
-            false => records::forget(connection, name).await?,
+        let labels = if only_zone {
+            records::forget_zone(connection, name).await?
+        } else {
+            records::forget(connection, name).await?
         };
         Ok(labels.iter().map(|label| format!("forgot {label}")).collect())
     })

@@ -22,10 +22,7 @@ use super::{domain, edits, output, selection, text};
 
 pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let folder = domain::target(session.common.domain.as_deref());
-    let parsed = match folder.exists() {
-        true => domain::read(&folder, session)?,
-        false => Parsed::default(),
-    };
+    let parsed = if folder.exists() { domain::read(&folder, session)? } else { Parsed::default() };
     if arguments.overwrite && !arguments.dry_run && session.is_in_doubt()? {
         return Err(Failure::new(IN_DOUBT));
     }
@@ -41,7 +38,7 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         // The other tables need no scan. A table may still have the former name of its struct.
         let is_chosen = |table: &Table| selection::is_chosen(&arguments.tables, prefix, table);
         let chosen = parsed.declared.iter().filter(|table| is_chosen(table));
-        let former = Vec::from_iter(chosen.filter_map(|table| table.renamed_from.as_ref()));
+        let former: Vec<_> = chosen.filter_map(|table| table.renamed_from.as_ref()).collect();
         stored.tables.retain(|table| is_chosen(table) || former.contains(&&table.name));
         if !parsed.declared.is_empty() {
             // The next description repeats those that matter.
@@ -51,8 +48,10 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         let external = external_tables(&folder);
         for table in &mut reversed.described.tables {
             if is_listed(&external, prefix, &table.full_name().to_string())
-                && let Some(own) =
-                    parsed.declared.iter().find(|it| it.full_name() == table.full_name())
+                && let Some(own) = parsed
+                    .declared
+                    .iter()
+                    .find(|declared| declared.full_name() == table.full_name())
             {
                 reverse::keep_instants(connection, table, own);
             }
@@ -76,11 +75,10 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         let others = parsed.declared.iter().filter(|table| !is_chosen(table));
         reversed.described.tables.extend(others.cloned());
         output::warn(connection.take_warnings());
-        let fresh = match arguments.overwrite {
-            true => {
-                Some(reverse::describe(connection, &[], prefix, &stored).await?.described.tables)
-            }
-            false => None,
+        let fresh = if arguments.overwrite {
+            Some(reverse::describe(connection, &[], prefix, &stored).await?.described.tables)
+        } else {
+            None
         };
         let unsynced = unsynced_fields(connection, &parsed.declared, &reversed.described.tables);
         let unsynced = unsynced.await?;
@@ -148,7 +146,11 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
 /// Returns the prefix that the project's structs omit, as `doudou crud` remembers it.
 fn omitted_prefix(domain: &Path) -> String {
     let settings = manifest_path(domain).parent().map(package_settings).unwrap_or_default();
-    settings.into_iter().find(|(key, _)| key == CRUD_PREFIX).map(|it| it.1).unwrap_or_default()
+    settings
+        .into_iter()
+        .find(|(key, _)| key == CRUD_PREFIX)
+        .map(|setting| setting.1)
+        .unwrap_or_default()
 }
 
 fn failed(error: &EmitError) -> Failure {
@@ -157,7 +159,8 @@ fn failed(error: &EmitError) -> Failure {
 
 fn summary(edits: &[FileEdit]) -> String {
     let new = edits.iter().filter(|edit| edit.before.is_none()).count();
-    let changed = |edit: &&FileEdit| edit.before.as_ref().is_some_and(|it| *it != edit.after);
+    let changed =
+        |edit: &&FileEdit| edit.before.as_ref().is_some_and(|before| *before != edit.after);
     match (new, edits.iter().filter(changed).count()) {
         (0, 0) if !edits.is_empty() => "no file changes: see the lines with `!`".to_owned(),
         (0, 0) => "nothing to do: the structs match the tables".to_owned(),

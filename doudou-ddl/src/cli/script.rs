@@ -36,7 +36,7 @@ pub(crate) fn body(
 ) -> String {
     let mut script = String::new();
     let preface = overview.to_owned() + &pending::text(survey, forecast);
-    preface.lines().filter(|it| !it.is_empty()).for_each(|it| comment(&mut script, it));
+    preface.lines().filter(|line| !line.is_empty()).for_each(|line| comment(&mut script, line));
     if survey.has_only_statements() {
         losses(plan).for_each(|loss| comment(&mut script, &format!("warning: {loss}")));
         return script + statements;
@@ -106,7 +106,11 @@ ALTER TABLE `biz_user`
         let plan = text::tests::example();
         assert_eq!(
             head("summary", &plan)
-                + &String::from_iter(plan.statements.iter().map(|it| statement(it, &it.sql, None))),
+                + &plan
+                    .statements
+                    .iter()
+                    .map(|planned| statement(planned, &planned.sql, None))
+                    .collect::<String>(),
             expected
         );
     }

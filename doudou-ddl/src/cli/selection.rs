@@ -91,7 +91,7 @@ pub(crate) fn leave_out(session: &Session<'_>, declared: &[Table], described: &m
     let names = declared.iter().flat_map(|table| {
         table.renamed_from.iter().chain([&table.name]).map(move |name| (name.to_lowercase(), table))
     });
-    let own = HashMap::<_, _>::from_iter(names);
+    let own: HashMap<_, _> = names.collect();
     // A missing struct is easy to overlook, so a copy must have the columns too, not only the name.
     let is_copy = |table: &&Table| {
         let ends = table.name.char_indices().map(|(at, _)| &table.name[at..]);
@@ -110,9 +110,8 @@ pub(crate) fn leave_out(session: &Session<'_>, declared: &[Table], described: &m
         declared.iter().map(|table| Name::new(&table.name, table.renamed_from.as_ref())),
         copies,
     );
-    let fate = |name: &str, full_name: &str| match own.contains_key(&name.to_lowercase()) {
-        true => Fate::Kept,
-        false => scope.fate(full_name),
+    let fate = |name: &str, full_name: &str| {
+        if own.contains_key(&name.to_lowercase()) { Fate::Kept } else { scope.fate(full_name) }
     };
     described.omitted.retain(|kept| fate(&kept.table, &kept.table) != Fate::Ignored);
     described.approximate.retain(|name| fate(name, name) == Fate::Kept);
@@ -135,7 +134,7 @@ pub(crate) fn only(
 ) -> Result<(), Failure> {
     let Described { tables, omitted, approximate } = described;
     let names = tables.iter().map(|table| table.full_name().to_string());
-    let names = Vec::from_iter(names.chain(omitted.iter().map(|kept| kept.table.clone())));
+    let names: Vec<_> = names.chain(omitted.iter().map(|kept| kept.table.clone())).collect();
     for pattern in patterns.chunks(1) {
         if !names.iter().any(|name| is_listed(pattern, prefix, name)) {
             return Err(Failure::new(format!("`--tables`: no table matches `{}`", pattern[0])));

@@ -63,7 +63,8 @@ impl Variables {
             return Err(Error::Options(format!("{name} isn't UTF-8")));
         }
         let environment = |_: &str| exported.flatten().map(str::to_owned);
-        if let Some(entry) = self.files.entry(name, &environment).filter(|it| it.is_truncated) {
+        if let Some(entry) = self.files.entry(name, &environment).filter(|entry| entry.is_truncated)
+        {
             return Err(Error::Options(format!(
                 "{}: a `$` in {name} starts the name of a variable that is not set; put the \
                  value in single quotes to keep the `$`, or write ${{NAME}} for a variable",
@@ -111,7 +112,8 @@ pub(crate) struct Database {
 
 /// Chooses the database: that of `--url`, or else the service's.
 pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Database, Failure> {
-    let (lookup, profile) = (|name: &str| variables.get(name), &variables.files.profile);
+    let lookup = |name: &str| variables.get(name);
+    let profile = &variables.files.profile;
     let (mut target, origin, doubt) = match &common.url {
         Some(url) => {
             let (mut target, warnings) =
@@ -120,7 +122,9 @@ pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Databas
             output::warn(warnings.iter().map(|warning| format!("--url: {warning}")));
             output::warn(target.read_zone_of(&lookup, profile).map_err(failed)?);
             let other = target.contradiction(&lookup, profile);
-            let other = other.map(|it| format!("{it}, but --url selects {}", target.place()));
+            let other = other.map(|contradiction| {
+                format!("{contradiction}, but --url selects {}", target.place())
+            });
             // Two flags contradict each other. The other ways to select a profile always gave way.
             let doubt = other.clone().filter(|_| profile.selection == Selection::Name);
             output::warn(other.filter(|_| doubt.is_none()));

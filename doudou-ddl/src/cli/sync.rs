@@ -112,7 +112,7 @@ fn mismatch(
     Ok(if saved.prefix != session.prefix {
         Some(format!("the plan was saved with another prefix: pass `--pre={}`", saved.prefix))
     } else if let Some(saved) = saved.zone.as_ref().filter(|saved| **saved != zone) {
-        let [saved, zone] = [saved, &zone].map(|it| if it.is_empty() { "UTC" } else { it });
+        let [saved, zone] = [saved, &zone].map(|zone| if zone.is_empty() { "UTC" } else { zone });
         Some(format!("the plan was saved with the time zone `{saved}`, but now it is `{zone}`"))
     } else {
         (arguments.compare != Compare::default() && arguments.compare != saved.options).then(|| {
@@ -127,7 +127,8 @@ fn review(
     arguments: &Sync,
     compared: &Compared<'_>,
 ) -> Result<ControlFlow<Outcome, Option<Plan>>, Failure> {
-    let (pass, quiet) = (&compared.pass, session.common.quiet);
+    let pass = &compared.pass;
+    let quiet = session.common.quiet;
     if let Some(text) = compared.nothing_to_do() {
         compared.warn();
         if !quiet {
@@ -189,11 +190,12 @@ fn review(
 
 /// Returns the flag that allows only the plan's drops, if one of them is refused.
 fn single_drops(pass: &Pass, later: &[(String, Change)]) -> Option<String> {
-    let all = pass.plan.changes_by_table().chain(later.iter().map(|(table, it)| (&**table, it)));
-    let drops = Vec::from_iter(all.filter(|(_, change)| change.allow == Some(Allow::Drop)));
+    let all =
+        pass.plan.changes_by_table().chain(later.iter().map(|(table, change)| (&**table, change)));
+    let drops: Vec<_> = all.filter(|(_, change)| change.allow == Some(Allow::Drop)).collect();
     drops.iter().find(|(_, change)| change.is_refused(&pass.allow))?;
-    let paths = BTreeSet::from_iter(drops.iter().map(|(table, change)| change.path(table)));
-    let paths = Vec::from_iter(paths).join(",");
+    let paths: BTreeSet<_> = drops.iter().map(|(table, change)| change.path(table)).collect();
+    let paths = paths.into_iter().collect::<Vec<_>>().join(",");
     Some(output::tame(&format!(
         "to allow only these drops: --allow-drop={}\n",
         shlex::try_quote(&paths).ok()?
@@ -257,7 +259,7 @@ async fn apply(
         Err(Error::Graver(changes)) => {
             tell("the database has changed since the confirmation, and the plan is now riskier:");
             let again = |change| format!("{}; review the new plan", text::with_rows(change));
-            Ok(refused(&Vec::from_iter(changes.iter().map(again))))
+            Ok(refused(&changes.iter().map(again).collect::<Vec<_>>()))
         }
         Err(error @ Error::Conflicts(_)) if !has_work => {
             let failure = failure(&error, &declared.places);
@@ -287,11 +289,15 @@ fn lines(changes: &[RefusedChange]) -> Vec<String> {
 
 /// Prints the changes that turned out to need a person after the first pass.
 fn print_rest(rest: &Pass) -> Outcome {
-    let left = rest.survey.differences().iter().filter(|it| matches!(it.verdict, Verdict::Left(_)));
+    let left = rest
+        .survey
+        .differences()
+        .iter()
+        .filter(|difference| matches!(difference.verdict, Verdict::Left(_)));
     // The plan has named the differences in another program's tables.
     let lines: Vec<_> = left
         .filter(|difference| !difference.is_external)
-        .map(|it| output::tame(&it.to_string()))
+        .map(|difference| output::tame(&difference.to_string()))
         .chain(pending::refusals(rest, &rest.allow))
         .collect();
     if lines.is_empty() {

@@ -68,12 +68,12 @@ fn push_group(text: &mut String, group: &[Statement], allowed: Option<&[Allow]>,
 
 fn push_risk(text: &mut String, change: &Change, allowed: Option<&[Allow]>) {
     let Some(risk) = risk(change) else { return };
-    let (style, refusal) = match allowed.is_some_and(|allowed| change.is_refused(allowed)) {
-        true => (RED, format!("; refused {}", remedy(change))),
-        false if change.risk == Risk::Rebuild && change.lost_constraints.is_empty() => {
-            (DIM, String::new())
-        }
-        false => (YELLOW, String::new()),
+    let (style, refusal) = if allowed.is_some_and(|allowed| change.is_refused(allowed)) {
+        (RED, format!("; refused {}", remedy(change)))
+    } else if change.risk == Risk::Rebuild && change.lost_constraints.is_empty() {
+        (DIM, String::new())
+    } else {
+        (YELLOW, String::new())
     };
     let _ = writeln!(text, "        {style}{}{refusal}{style:#}", tame(&risk));
 }
@@ -174,7 +174,7 @@ pub(crate) fn summary(
 ) -> String {
     let changes =
         plan.changes_by_table().chain(later.iter().map(|(table, change)| (&**table, change)));
-    let mut signs = BTreeMap::from_iter(filled.iter().map(|table| (*table, Sign::Change)));
+    let mut signs: BTreeMap<_, _> = filled.iter().map(|table| (*table, Sign::Change)).collect();
     for (table, change) in changes.clone() {
         let known = signs.entry(table).or_insert(Sign::Change);
         if *known == Sign::Change && change.object == Object::Table {
@@ -203,7 +203,7 @@ pub(crate) fn summary(
             (_, true) => format!("{count} {kind}es"),
             (_, false) => format!("{count} {kind}s"),
         });
-        text += &format!(" ({})", Vec::from_iter(kinds).join(", "));
+        text += &format!(" ({})", kinds.collect::<Vec<_>>().join(", "));
     }
     text
 }

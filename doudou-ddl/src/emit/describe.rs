@@ -123,7 +123,10 @@ pub(super) fn field(table: &Table, column: &Column, naming: &mut Naming<'_>) -> 
         Type::Enum { name, labels } => (None, Some(naming.enumeration(name, labels))),
         _ => (None, None),
     };
-    let of_enum = own_enum.as_ref().map(|it| &it.name).or(shared_enum.as_ref().map(|it| &it.name));
+    let of_enum = own_enum
+        .as_ref()
+        .map(|enumeration| &enumeration.name)
+        .or(shared_enum.as_ref().map(|shared| &shared.name));
     let (doc, comment) = doc_or_attribute(&column.comment);
     Field {
         column: column.name.clone(),
@@ -166,8 +169,8 @@ pub(super) fn column_items(column: &Column) -> Vec<Item> {
         optional("collation", column.collation.as_ref()),
         default,
         optional("on_update", column.on_update.as_ref()),
-        optional("generated", generated.map(|it| &it.expression)),
-        flag("stored", generated.is_some_and(|it| it.stored)),
+        optional("generated", generated.map(|generated| &generated.expression)),
+        flag("stored", generated.is_some_and(|generated| generated.stored)),
         flag("invisible", column.invisible),
         column.srid.map(|srid| Item::plain(format!("srid = {srid}"))),
         optional("extra", column.extra.as_ref()),
@@ -230,9 +233,12 @@ pub(super) fn variants(labels: &[String]) -> Vec<(String, String)> {
 
 /// Writes the name of an enum's type: `mood`, `auth.mood`, `"a.b"`.
 fn type_name(ty: &TableName) -> String {
-    let part = |name: &String| match name.contains(['.', '"']) {
-        true => format!("\"{}\"", name.replace('"', "\"\"")),
-        false => name.clone(),
+    let part = |name: &String| {
+        if name.contains(['.', '"']) {
+            format!("\"{}\"", name.replace('"', "\"\""))
+        } else {
+            name.clone()
+        }
     };
     ty.namespace.iter().chain([&ty.name]).map(part).collect::<Vec<_>>().join(".")
 }

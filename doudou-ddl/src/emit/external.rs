@@ -18,8 +18,9 @@ pub fn list_as_external<'a>(
     found: impl IntoIterator<Item = &'a Table>,
 ) -> Option<FileEdit> {
     let listed = external_tables(domain);
-    let names = found.into_iter().filter(|it| !it.is_view).map(|it| it.full_name().to_string());
-    let names = Vec::from_iter(names.filter(|name| !is_listed(&listed, prefix, name)));
+    let names =
+        found.into_iter().filter(|table| !table.is_view).map(|table| table.full_name().to_string());
+    let names: Vec<_> = names.filter(|name| !is_listed(&listed, prefix, name)).collect();
     if listed.is_empty() || names.is_empty() {
         return None;
     }
@@ -32,8 +33,8 @@ pub fn list_as_external<'a>(
             // A list with one name per line stays one.
             let space = &before[at..before.len() - before[at..].trim_start().len()];
             let end = if space.is_empty() { ", " } else { "," };
-            let items = names.iter().map(|it| format!("{space}{}{end}", serde_json::json!(it)));
-            after.insert_str(at, &String::from_iter(items));
+            let items = names.iter().map(|name| format!("{space}{}{end}", serde_json::json!(name)));
+            after.insert_str(at, &items.collect::<String>());
             format!("+ {all} in `{EXTERNAL_TABLES}`")
         }
         None => format!("! add {all} to `{EXTERNAL_TABLES}`"),

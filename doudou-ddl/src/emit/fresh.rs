@@ -64,7 +64,8 @@ pub(super) fn modules(
     for (table, name) in tables.iter().zip(names) {
         let described = describe(table, naming);
         let enums = described.fields.iter().filter_map(|field| field.own_enum.as_ref());
-        let types = enums.map(|it| &it.name).chain([&described.name]).cloned().collect();
+        let types =
+            enums.map(|enumeration| &enumeration.name).chain([&described.name]).cloned().collect();
         let text = render::file(&[described], std::slice::from_ref(&name), &naming.derives);
         modules.push(Module { name, types, text });
     }

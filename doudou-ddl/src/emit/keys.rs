@@ -66,8 +66,11 @@ pub(super) fn place(table: &Table, naming: &Naming<'_>) -> Placed {
             None => placed.of_table.push(Item::list("check", items)),
         }
     }
-    placed.of_table.extend(table.exclusions.iter().map(|it| {
-        Item::list("exclude", vec![Item::text("name", &it.name), Item::text("sql", &it.definition)])
+    placed.of_table.extend(table.exclusions.iter().map(|exclusion| {
+        Item::list(
+            "exclude",
+            vec![Item::text("name", &exclusion.name), Item::text("sql", &exclusion.definition)],
+        )
     }));
     placed
 }
@@ -120,15 +123,16 @@ fn name(name: &str, is_named: bool) -> Option<Item> {
 
 /// Writes `index`, or `index(name = "…", desc)`.
 fn index_on_field(index: &Index) -> Item {
-    let mut items = Vec::from_iter(name(&index.name, index.is_named));
+    let mut items: Vec<_> = name(&index.name, index.is_named).into_iter().collect();
     if let [part] = &*index.parts {
         items.extend(part.prefix.map(|length| Item::plain(format!("prefix = {length}"))));
         items.extend(part_options(part));
     }
     items.extend(options(index));
-    match items.is_empty() {
-        true => Item::plain(kind(index.kind)),
-        false => Item::list(kind(index.kind), items),
+    if items.is_empty() {
+        Item::plain(kind(index.kind))
+    } else {
+        Item::list(kind(index.kind), items)
     }
 }
 
@@ -218,9 +222,10 @@ fn column_list(name: &str, columns: &[String]) -> Option<Item> {
 
 /// Writes the referenced table. With `schema`, a name gets no prefix.
 fn parent(key: &ForeignKey, naming: &Naming<'_>) -> String {
-    match key.parent.namespace.is_some() && !naming.structs.contains_key(&key.parent) {
-        true => literal(&key.parent.name),
-        false => target(&key.parent, naming),
+    if key.parent.namespace.is_some() && !naming.structs.contains_key(&key.parent) {
+        literal(&key.parent.name)
+    } else {
+        target(&key.parent, naming)
     }
 }
 
@@ -232,7 +237,8 @@ fn references(key: &ForeignKey, referenced: &str, naming: &Naming<'_>) -> Item {
 }
 
 fn foreign_key(key: &ForeignKey, naming: &Naming<'_>) -> Item {
-    let (parent, referenced) = (parent(key, naming), words(&key.references));
+    let parent = parent(key, naming);
+    let referenced = words(&key.references);
     let items = name(&key.name, key.is_named).into_iter().chain([
         Item::plain(format!("columns({})", words(&key.columns))),
         Item::plain(format!("references({parent}({referenced}))")),
@@ -242,7 +248,8 @@ fn foreign_key(key: &ForeignKey, naming: &Naming<'_>) -> Item {
 
 /// Returns the options of a foreign key.
 fn rules(key: &ForeignKey, naming: &Naming<'_>) -> impl Iterator<Item = Item> {
-    let action = |name, it: Option<Action>| Some(Item::text(name, &it?.as_sql().to_lowercase()));
+    let action =
+        |name, action: Option<Action>| Some(Item::text(name, &action?.as_sql().to_lowercase()));
     let has_struct = naming.structs.contains_key(&key.parent);
     let items = [
         optional("schema", key.parent.namespace.as_ref().filter(|_| !has_struct)),

@@ -40,7 +40,8 @@ impl fmt::Display for Lines {
 /// Compares imports as rustfmt's 2024 style does: numbers by value, underscores first. Modules are
 /// sorted bytewise instead.
 pub(super) fn order(one: &str, other: &str) -> Ordering {
-    let (mut a, mut b) = (one, other);
+    let mut a = one;
+    let mut b = other;
     loop {
         let (Some(x), Some(y)) = (a.chars().next(), b.chars().next()) else {
             return a.len().cmp(&b.len()).then_with(|| one.cmp(other));
@@ -48,20 +49,22 @@ pub(super) fn order(one: &str, other: &str) -> Ordering {
         if x.is_ascii_digit() && y.is_ascii_digit() {
             let (number_a, rest_a) = number(a);
             let (number_b, rest_b) = number(b);
-            let (value_a, value_b) =
-                (number_a.trim_start_matches('0'), number_b.trim_start_matches('0'));
+            let value_a = number_a.trim_start_matches('0');
+            let value_b = number_b.trim_start_matches('0');
             let by_value = value_a.len().cmp(&value_b.len()).then_with(|| value_a.cmp(value_b));
             if by_value != Ordering::Equal {
                 return by_value;
             }
-            (a, b) = (rest_a, rest_b);
+            a = rest_a;
+            b = rest_b;
             continue;
         }
         let by_char = rank(x).cmp(&rank(y));
         if by_char != Ordering::Equal {
             return by_char;
         }
-        (a, b) = (a.split_at(x.len_utf8()).1, b.split_at(y.len_utf8()).1);
+        a = a.split_at(x.len_utf8()).1;
+        b = b.split_at(y.len_utf8()).1;
     }
 }
 

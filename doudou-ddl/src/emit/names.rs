@@ -41,7 +41,7 @@ fn words(name: &str) -> Vec<String> {
         if parts || (c.is_uppercase() && before.is_lowercase()) {
             words.push(String::new());
         }
-        if let (false, Some(word)) = (parts, words.last_mut()) {
+        if !parts && let Some(word) = words.last_mut() {
             word.push(c);
         }
         before = c;
@@ -52,9 +52,10 @@ fn words(name: &str) -> Vec<String> {
 
 /// Whether a character is valid within an identifier.
 fn is_legal(c: char) -> bool {
-    match c.is_ascii() {
-        true => c.is_ascii_alphanumeric() || c == '_',
-        false => c.is_alphanumeric() && syn::parse_str::<syn::Ident>(&format!("a{c}")).is_ok(),
+    if c.is_ascii() {
+        c.is_ascii_alphanumeric() || c == '_'
+    } else {
+        c.is_alphanumeric() && syn::parse_str::<syn::Ident>(&format!("a{c}")).is_ok()
     }
 }
 
@@ -71,9 +72,10 @@ pub(super) fn upper_camel(name: &str, otherwise: &str) -> String {
         }
         let mut chars = word.chars();
         camel.extend(chars.next().into_iter().flat_map(char::to_uppercase));
-        match word.chars().any(char::is_lowercase) {
-            true => camel.push_str(chars.as_str()),
-            false => camel.extend(chars.flat_map(char::to_lowercase)),
+        if word.chars().any(char::is_lowercase) {
+            camel.push_str(chars.as_str());
+        } else {
+            camel.extend(chars.flat_map(char::to_lowercase));
         }
     }
     if camel.is_empty() {
@@ -99,9 +101,10 @@ pub(super) fn of_named_enum(ty: &str) -> String {
 }
 
 fn avoiding_taken(name: String, suffix: &str) -> String {
-    match TAKEN.contains(&&*name) || name == "Self_" {
-        true => format!("{}{suffix}", name.trim_end_matches('_')),
-        false => name,
+    if TAKEN.contains(&&*name) || name == "Self_" {
+        format!("{}{suffix}", name.trim_end_matches('_'))
+    } else {
+        name
     }
 }
 
@@ -113,17 +116,20 @@ pub(super) fn of_enum(of_struct: &str, column: &str) -> String {
 /// Returns a table's module name. It is ASCII because rustc requires that of module files.
 pub(super) fn of_module(table: &str) -> String {
     let ascii = table.chars().fold(String::new(), |mut name, c| {
-        match c.is_ascii() || !is_legal(c) {
-            true => name.push(c),
-            false => name.extend(format!("_u{:x}_", u32::from(c)).chars()),
+        if c.is_ascii() || !is_legal(c) {
+            name.push(c);
+        } else {
+            name.extend(format!("_u{:x}_", u32::from(c)).chars());
         }
         name
     });
     let snake = snake(&ascii, "table");
-    match is_identifier(&snake) {
-        true => snake,
-        false if snake.starts_with(|c: char| c.is_ascii_digit()) => format!("t{snake}"),
-        false => format!("{snake}_"),
+    if is_identifier(&snake) {
+        snake
+    } else if snake.starts_with(|c: char| c.is_ascii_digit()) {
+        format!("t{snake}")
+    } else {
+        format!("{snake}_")
     }
 }
 
@@ -131,9 +137,10 @@ pub(super) fn of_module(table: &str) -> String {
 pub(super) fn of_field(column: &str) -> String {
     // A name that rustc accepts as snake case is unchanged.
     let small = column.chars().all(|c| is_legal(c) && !c.is_uppercase());
-    let snake = match small && !column.trim_matches('_').contains("__") {
-        true => column.to_owned(),
-        false => snake(column, "column"),
+    let snake = if small && !column.trim_matches('_').contains("__") {
+        column.to_owned()
+    } else {
+        snake(column, "column")
     };
     let raw = format!("r#{snake}");
     match () {
@@ -146,10 +153,7 @@ pub(super) fn of_field(column: &str) -> String {
 
 fn snake(name: &str, otherwise: &str) -> String {
     let snake = words(name).join("_").to_lowercase();
-    match snake.is_empty() {
-        true => otherwise.to_owned(),
-        false => snake,
-    }
+    if snake.is_empty() { otherwise.to_owned() } else { snake }
 }
 
 /// A set of names in use.

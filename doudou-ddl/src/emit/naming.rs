@@ -93,10 +93,13 @@ impl<'a> Naming<'a> {
             *counts.entry(plain(table).to_lowercase()).or_default() += 1;
         }
         let mut order: Vec<_> = tables.iter().enumerate().collect();
-        order.sort_by_key(|(_, it)| (it.namespace.is_some(), it.name.contains(char::is_uppercase)));
+        order.sort_by_key(|(_, table)| {
+            (table.namespace.is_some(), table.name.contains(char::is_uppercase))
+        });
         let mut modules = vec![String::new(); tables.len()];
         for (at, table) in order {
-            let (name, own) = (plain(table), short(table));
+            let name = plain(table);
+            let own = short(table);
             let is_contested = counts[&name.to_lowercase()] > 1 || self.types.has(&name);
             let stem = match &table.namespace {
                 Some(namespace) if is_contested => format!("{namespace}_{own}"),

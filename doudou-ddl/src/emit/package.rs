@@ -49,7 +49,8 @@ pub(super) fn note_missing_crates(domain: &Path, edits: &mut [FileEdit]) {
     for (name, arguments) in CRATES {
         let path = format!("{name}::");
         let begins_to_use = |edit: &&mut FileEdit| {
-            edit.after.contains(&path) && !edit.before.as_ref().is_some_and(|it| it.contains(&path))
+            edit.after.contains(&path)
+                && !edit.before.as_ref().is_some_and(|before| before.contains(&path))
         };
         if let Some(edit) = edits.iter_mut().find(begins_to_use)
             && !depends_on(domain, name)

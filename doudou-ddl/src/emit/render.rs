@@ -18,8 +18,10 @@ pub(super) fn file(structs: &[Struct], module: &[String], derives: &Derives) -> 
     }
     let fields = structs.iter().flat_map(|described| &described.fields);
     let enums = fields.filter_map(|field| field.shared_enum.as_ref());
-    let mut paths: Vec<_> =
-        enums.filter(|it| it.module != module).map(|it| it.path_from(module)).collect();
+    let mut paths: Vec<_> = enums
+        .filter(|enumeration| enumeration.module != module)
+        .map(|enumeration| enumeration.path_from(module))
+        .collect();
     paths.sort_by(|one, other| module::order(one, other));
     paths.dedup();
     if !paths.is_empty() {
@@ -46,10 +48,12 @@ fn of_struct(described: &Struct, derives: &Derives) -> String {
     for key in &described.keys {
         let _ = writeln!(text, "{}", attribute("dd", std::slice::from_ref(key), 0));
     }
-    let fields: String = described.fields.iter().map(|it| field(it, "    ")).collect();
-    let _ = match fields.is_empty() {
-        true => writeln!(text, "pub struct {};", described.name),
-        false => writeln!(text, "pub struct {} {{\n{fields}}}", described.name),
+    let fields: String =
+        described.fields.iter().map(|described_field| field(described_field, "    ")).collect();
+    let _ = if fields.is_empty() {
+        writeln!(text, "pub struct {};", described.name)
+    } else {
+        writeln!(text, "pub struct {} {{\n{fields}}}", described.name)
     };
     text
 }
@@ -111,14 +115,13 @@ pub(super) fn field(field: &Field, indent: &str) -> String {
     if !field.items.is_empty() {
         let _ = writeln!(text, "{indent}{}", attribute("dd", &field.items, indent.len()));
     }
-    let ty = match field.nullable {
-        true => format!("Option<{}>", field.ty.name),
-        false => field.ty.name.clone(),
-    };
+    let ty =
+        if field.nullable { format!("Option<{}>", field.ty.name) } else { field.ty.name.clone() };
     let line = format!("{indent}pub {}: {ty},", field.name);
-    let _ = match line.width() > LINE {
-        true => writeln!(text, "{indent}pub {}:\n{indent}    {ty},", field.name),
-        false => writeln!(text, "{line}"),
+    let _ = if line.width() > LINE {
+        writeln!(text, "{indent}pub {}:\n{indent}    {ty},", field.name)
+    } else {
+        writeln!(text, "{line}")
     };
     text
 }
@@ -139,10 +142,7 @@ pub(super) fn of_enum(described: &Enum, derives: &Derives) -> String {
 
 /// Renders a variant, with a rename attribute if its name differs from its label.
 pub(super) fn variant(name: &str, label: &str, indent: &str) -> String {
-    match name == label {
-        true => format!("{indent}{name},\n"),
-        false => renamed_variant(name, label, indent),
-    }
+    if name == label { format!("{indent}{name},\n") } else { renamed_variant(name, label, indent) }
 }
 
 /// Renders a variant with a rename attribute.

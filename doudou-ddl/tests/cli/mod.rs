@@ -76,7 +76,8 @@ fn a_bare_prefix_needs_its_variable() {
 
 #[test]
 fn a_local_file_causes_a_warning_only_if_it_has_no_effect() {
-    let (url, host) = ("DATABASE_URL=sqlite::memory:\n", "# CR\rDB_HOST=localhost\r");
+    let url = "DATABASE_URL=sqlite::memory:\n";
+    let host = "# CR\rDB_HOST=localhost\r";
     let run = |shared, local| {
         let folder = Folder::new().with("domain/mod.rs", STRUCT);
         folder.with(".env", shared).with(".env.local", local).run("plan", &[])

@@ -60,7 +60,7 @@ fn read(domain: &str, kind: Kind) -> Parsed {
 }
 
 fn errors(domain: &str, kind: Kind) -> Vec<String> {
-    read(domain, kind).diagnostics.iter().map(|it| it.message.clone()).collect()
+    read(domain, kind).diagnostics.iter().map(|diagnostic| diagnostic.message.clone()).collect()
 }
 
 fn name(namespace: Option<&str>, name: &str) -> TableName {
@@ -73,7 +73,7 @@ fn fields_keep_their_meaning_and_their_sql() {
     assert_eq!(parsed.diagnostics.to_string(), "");
     let [account, order, partition, admin] = &parsed.declared[..] else { panic!() };
     let role = Type::Enum { name: name(Some("auth"), "Odd.Role"), labels: vec!["Admin".into()] };
-    let types: Vec<_> = account.columns[1..].iter().map(|it| it.ty.clone()).collect();
+    let types: Vec<_> = account.columns[1..].iter().map(|column| column.ty.clone()).collect();
     assert_eq!(types, [Type::Text, Type::List(role.into()), Type::Uuid, Type::Bool, Type::Address]);
     assert_eq!(account.columns[0].auto, Some(Auto::Always));
     assert_eq!(account.columns[1].sql_type.as_deref(), Some("citext"));
@@ -84,7 +84,8 @@ fn fields_keep_their_meaning_and_their_sql() {
     assert!(
         matches!(&order.columns[2].ty, Type::Enum { name, .. } if name.name == "app_order_state")
     );
-    let (index, key) = (&order.indexes[0], &order.foreign_keys[0]);
+    let index = &order.indexes[0];
+    let key = &order.foreign_keys[0];
     let part = &index.parts[0];
     assert_eq!(
         (part.collation.as_deref(), part.ops.as_deref()),
@@ -124,7 +125,7 @@ fn only_mysql_has_mysqls_limits() {
     ] {
         let domain = format!("#[derive(Table)] pub struct A {{ {field} }}");
         let counts =
-            [Kind::MySql, Kind::Sqlite, Kind::Postgres].map(|it| errors(&domain, it).len());
+            [Kind::MySql, Kind::Sqlite, Kind::Postgres].map(|kind| errors(&domain, kind).len());
         assert_eq!(counts, [1, 0, 0], "{field}");
     }
 }
@@ -151,7 +152,10 @@ fn mistakes_are_errors_on_every_database() {
 fn count_warnings(domain: &str, text: &str) -> [usize; 3] {
     [Kind::MySql, Kind::Sqlite, Kind::Postgres].map(|kind| {
         let found = read(domain, kind).diagnostics;
-        assert!(!found.has_errors() && found.iter().all(|it| it.message.contains(text)), "{found}");
+        assert!(
+            !found.has_errors() && found.iter().all(|diagnostic| diagnostic.message.contains(text)),
+            "{found}"
+        );
         found.iter().count()
     })
 }

@@ -73,7 +73,8 @@ fn compare(file: &Path, found: Option<&str>) -> Option<String> {
         }
         return None;
     }
-    let (expected, found) = (expected.unwrap_or_default(), found.unwrap_or_default());
+    let expected = expected.unwrap_or_default();
+    let found = found.unwrap_or_default();
     let line = expected.lines().zip(found.lines()).take_while(|(a, b)| a == b).count();
     let at = |text: &str| text.lines().skip(line).take(5).collect::<Vec<_>>().join("\n");
     Some(format!(
@@ -166,7 +167,8 @@ fn broken_sources_never_panic() {
     let rounds = std::env::var("DOUDOU_ROUNDS").map_or(40, |rounds| rounds.parse().unwrap());
     let file = std::env::temp_dir().join(format!("doudou-broken-{}.rs", std::process::id()));
     let mut seed = 7;
-    let (mut parsed_whole, mut refused) = (0, 0);
+    let mut parsed_whole = 0;
+    let mut refused = 0;
     for name in names().iter().filter(|name| *name != "bad_sizes") {
         let Ok(source) = std::fs::read_to_string(domain(name)) else { continue };
         for _ in 0..rounds {
@@ -191,7 +193,8 @@ fn threads_change_neither_tables_nor_diagnostics() {
     std::fs::write(folder.join("mod.rs"), root.concat()).unwrap();
     let [sequential, parallel] = ["// mod", ""].map(|last_line| {
         for n in 0..80 {
-            let (other, broken) = ((n + 33) % 79, if n == 79 { "struct" } else { "" });
+            let other = (n + 33) % 79;
+            let broken = if n == 79 { "struct" } else { "" };
             let text = format!(
                 "use super::*;
                 pub enum Kind{n} {{ A{n} }}

@@ -19,6 +19,7 @@ pub fn is_root_path(text: &str) -> bool {
     let Some(path) = text.strip_prefix('/') else { return text.is_empty() };
     let is_literal =
         |byte: u8| byte.is_ascii_alphanumeric() || b"-._~!$&'()*+,;=:@".contains(&byte);
-    let is_segment = |it: &str| !matches!(it, "" | "." | "..") && it.bytes().all(is_literal);
+    let is_segment =
+        |segment: &str| !matches!(segment, "" | "." | "..") && segment.bytes().all(is_literal);
     path.split('/').next() != Some("go-doudou") && path.split('/').all(is_segment)
 }

@@ -53,7 +53,8 @@ mod tests {
             ("86400001", 86_400_000),
             ("99999999999999999999999999999", 86_400_000),
         ] {
-            let (left, time) = (left(&[text]).unwrap(), Duration::from_millis(time));
+            let left = left(&[text]).unwrap();
+            let time = Duration::from_millis(time);
             assert!(left >= time && left < time + slack, "{text}: {left:?}");
         }
     }

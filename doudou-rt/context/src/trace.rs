@@ -59,8 +59,10 @@ impl TraceContext {
         flags: u8,
         state: Option<HeaderValue>,
     ) -> Option<Self> {
-        let (trace, parent) = (u128::from_be_bytes(trace), u64::from_be_bytes(span));
-        let (flags, recorded) = (flags & KNOWN_FLAGS, true);
+        let trace = u128::from_be_bytes(trace);
+        let parent = u64::from_be_bytes(span);
+        let flags = flags & KNOWN_FLAGS;
+        let recorded = true;
         (trace != 0 && parent != 0).then_some(Self {
             trace: TraceId(trace),
             parent: SpanId(parent),
@@ -232,7 +234,7 @@ fn is_state(text: &str) -> bool {
     let members: Vec<&str> = text
         .split(',')
         .map(|member| member.trim_matches([' ', '\t']))
-        .filter(|it| !it.is_empty())
+        .filter(|member| !member.is_empty())
         .collect();
     let mut keys = Vec::new();
     (1..=MAX_MEMBERS).contains(&members.len())
@@ -297,7 +299,8 @@ mod tests {
 
     #[test]
     fn a_malformed_traceparent_is_ignored() {
-        let (zero_trace, zero_parent) = ("0".repeat(32), "0".repeat(16));
+        let zero_trace = "0".repeat(32);
+        let zero_parent = "0".repeat(16);
         for wrong in [
             String::new(),
             "00-1-2-01".to_owned(),
@@ -357,7 +360,8 @@ mod tests {
     #[test]
     fn a_child_is_another_span_of_the_same_trace() {
         let trace = read(&[&format!("00-{TRACE}-{PARENT}-01")], &["a=1"]).unwrap();
-        let (one, other) = (trace.child(), trace.child());
+        let one = trace.child();
+        let other = trace.child();
         assert_eq!((one.trace_id(), one.state()), (trace.trace_id(), Some("a=1")));
         assert!(one.parent_id() != trace.parent_id() && one.parent_id() != other.parent_id());
         let mut headers = HeaderMap::new();

@@ -103,7 +103,7 @@ impl Context {
         Self {
             request_id: current.request_id().map(str::to_owned),
             traceparent: current.trace.as_ref().map(ToString::to_string),
-            tracestate: current.trace.as_ref().and_then(|it| it.state()).map(str::to_owned),
+            tracestate: current.trace.as_ref().and_then(|trace| trace.state()).map(str::to_owned),
             ..Self::default()
         }
     }
@@ -133,7 +133,7 @@ impl Context {
         let trace = self.traceparent.as_ref().and_then(|parent| {
             let mut headers = HeaderMap::new();
             headers.insert(TRACEPARENT, parent.parse().ok()?);
-            if let Some(state) = self.tracestate.as_ref().and_then(|it| it.parse().ok()) {
+            if let Some(state) = self.tracestate.as_ref().and_then(|state| state.parse().ok()) {
                 headers.insert("tracestate", state);
             }
             TraceContext::from_headers(&headers).map(Box::new)

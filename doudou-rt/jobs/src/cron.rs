@@ -157,14 +157,16 @@ mod tests {
     /// Returns the local times of the ticks in Berlin between two times.
     fn berlin(cron: &str, start: &str, end: &str) -> Vec<String> {
         let ticks = Rule { cron: cron.into(), zone: "Europe/Berlin".into() }.ticks().unwrap();
-        let [start, end] = [start, end].map(|it| it.parse::<Timestamp>().unwrap().as_millisecond());
+        let [start, end] =
+            [start, end].map(|time| time.parse::<Timestamp>().unwrap().as_millisecond());
         let all = ticks.between(start, end, MOST_MISSED);
         // A restart at any minute changes nothing.
         for middle in (start..end).step_by(60_000 * 7) {
-            let parts = [(start, middle), (middle, end)].map(|it| ticks.between(it.0, it.1, 99));
+            let parts = [(start, middle), (middle, end)]
+                .map(|interval| ticks.between(interval.0, interval.1, 99));
             assert_eq!(parts.concat(), all, "{cron} with a restart at {middle}");
         }
-        all.iter().map(|it| ticks.zoned(*it).unwrap().strftime("%H:%M%z").to_string()).collect()
+        all.iter().map(|tick| ticks.zoned(*tick).unwrap().strftime("%H:%M%z").to_string()).collect()
     }
 
     #[test]

@@ -302,7 +302,7 @@ pub(crate) fn check_name(what: &str, name: Option<&str>, kind: &str) -> Result<(
 /// ```
 pub fn store_all<I: IntoIterator<Item = Later>>(jobs: I) -> Storing<Vec<Option<String>>> {
     // A future that held the caller's closures would often not be provably `Send`.
-    let jobs = Vec::from_iter(jobs);
+    let jobs: Vec<_> = jobs.into_iter().collect();
     Box::pin(async move {
         let Some(store) = jobs.first().map(|job| Store::of(&job.db)) else { return Ok(Vec::new()) };
         if !jobs.iter().all(|job| job.db.is_same_handle(&store.db)) {

@@ -97,7 +97,8 @@ impl Signals {
     /// Passes on the notifications of other processes. Returns if the database has none.
     pub(crate) async fn listen(self: Arc<Self>, db: Db) {
         let receive = |payload: &str| {
-            if let Some((_, kind)) = payload.split_once(' ').filter(|it| it.0 != self.origin) {
+            if let Some((_, kind)) = payload.split_once(' ').filter(|parts| parts.0 != self.origin)
+            {
                 self.wake(kind.into(), Duration::ZERO);
             }
         };

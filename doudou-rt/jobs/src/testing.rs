@@ -134,7 +134,8 @@ impl TestWorker {
                         id: lease.id.to_string(),
                         error: ended.error,
                     });
-                    let changes = Vec::from_iter(ended.change.map(|change| (lease, change)));
+                    let changes: Vec<_> =
+                        ended.change.map(|change| (lease, change)).into_iter().collect();
                     worker.store.write(&changes, worker.lease()).await?;
                 }
                 if has_more {

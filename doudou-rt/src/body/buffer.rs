@@ -117,7 +117,8 @@ mod tests {
     #[test]
     fn a_buffer_in_use_is_not_reused() {
         respond(2 * SMALL);
-        let (first, second) = (respond(2 * SMALL), respond(2 * SMALL));
+        let first = respond(2 * SMALL);
+        let second = respond(2 * SMALL);
         assert_ne!(first.as_ptr(), second.as_ptr());
     }
 }

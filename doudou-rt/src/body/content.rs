@@ -115,7 +115,8 @@ impl Content {
         match self {
             Self::Memory(bytes) => {
                 // Offsets into memory fit in a `usize`.
-                let (start, length) = (start as usize, length as usize);
+                let start = start as usize;
+                let length = length as usize;
                 Stretch::Memory(bytes.slice(start..start + length))
             }
             Self::File { file, .. } => {
@@ -127,7 +128,8 @@ impl Content {
 
     /// Writes all bytes to a file, replacing its content.
     pub(crate) async fn save_as(&self, path: &Path) -> io::Result<()> {
-        let (content, path) = (self.clone(), path.to_owned());
+        let content = self.clone();
+        let path = path.to_owned();
         blocking(move || {
             replace(&path, |mut target| match &content {
                 Self::Memory(bytes) => io::Write::write_all(&mut target, bytes),
@@ -210,7 +212,8 @@ impl Spool {
     }
 
     async fn flush(&mut self) -> io::Result<()> {
-        let (buffer, file) = (std::mem::take(&mut self.buffer), self.file.take());
+        let buffer = std::mem::take(&mut self.buffer);
+        let file = self.file.take();
         let written = buffer.len() as u64;
         let (mut buffer, file) = blocking(move || {
             let file = match file {
@@ -414,8 +417,10 @@ mod tests {
     #[tokio::test]
     async fn readers_of_one_file_do_not_get_in_each_others_way() {
         let (bytes, content) = spooled(700_000).await;
-        let (mut one, mut two) = (content.part(1, 300_000), content.part(200_000, 500_000));
-        let (mut first, mut second) = (Vec::new(), Vec::new());
+        let mut one = content.part(1, 300_000);
+        let mut two = content.part(200_000, 500_000);
+        let mut first = Vec::new();
+        let mut second = Vec::new();
         while !(one.is_end_stream() && two.is_end_stream()) {
             for (body, read) in [(&mut one, &mut first), (&mut two, &mut second)] {
                 if let Some(frame) = body.frame().await {

@@ -41,7 +41,8 @@ impl Disposition {
     pub(crate) fn parse(header: &str) -> Self {
         let (kind, mut rest) = header.split_once(';').unwrap_or((header, ""));
         let mut found = Self { kind: kind.trim().to_ascii_lowercase(), ..Self::default() };
-        let (mut extended, mut sections) = (None, BTreeMap::new());
+        let mut extended = None;
+        let mut sections = BTreeMap::new();
         while let Some((name, tail)) = rest.split_once('=') {
             let (value, tail) = value(tail.trim_start());
             let place = match &*name.trim().to_ascii_lowercase() {

@@ -195,7 +195,8 @@ impl Incoming {
     where
         B: Body<Data = Bytes, Error = BoxError> + Send + Sync + 'static,
     {
-        let (connection, client) = (self.connection.clone(), self.peer());
+        let connection = self.connection.clone();
+        let client = self.peer();
         let extra = Some(Box::new(Extra {
             client: Some(client),
             tee: None,
@@ -219,7 +220,8 @@ impl Incoming {
 
     /// Returns the `timeout` annotation of the matching route.
     pub(crate) fn timeout(&self, method: &Method, path: &str) -> Option<Duration> {
-        let connection = self.connection.as_ref().filter(|it| !it.timeouts().is_empty())?;
+        let connection =
+            self.connection.as_ref().filter(|connection| !connection.timeouts().is_empty())?;
         let router = connection.router();
         *connection.timeouts().get(router.index(self.find(router, method, path)?))?
     }
@@ -252,9 +254,10 @@ impl Incoming {
 
     fn too_large(&self) -> BodyError {
         let limit = match &self.source {
-            Source::Wire(_) => {
-                self.connection.as_ref().map_or(u64::MAX, |it| it.config().body_limit)
-            }
+            Source::Wire(_) => self
+                .connection
+                .as_ref()
+                .map_or(u64::MAX, |connection| connection.config().body_limit),
             Source::Layer { limit, .. } => *limit,
         };
         BodyError::TooLarge { limit }

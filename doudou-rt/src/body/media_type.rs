@@ -22,7 +22,8 @@ pub(crate) fn matches(declared: &str, found: &str) -> bool {
 
 /// Decodes a text body: ISO 8859-1 if its `charset` says so, otherwise UTF-8.
 pub(crate) fn decode_text(headers: &HeaderMap, body: &[u8]) -> Option<String> {
-    let mut parameters = content_type(headers).split(';').filter_map(|it| it.split_once('='));
+    let mut parameters =
+        content_type(headers).split(';').filter_map(|parameter| parameter.split_once('='));
     let is_latin_1 = parameters.any(|(name, value)| {
         name.trim().eq_ignore_ascii_case("charset")
             && value.trim_matches([' ', '"']).eq_ignore_ascii_case("iso-8859-1")

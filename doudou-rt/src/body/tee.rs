@@ -47,7 +47,8 @@ impl Content {
         if headers.contains_key(CONTENT_ENCODING) {
             return Self::Other;
         }
-        let value = headers.get(CONTENT_TYPE).and_then(|it| it.to_str().ok()).unwrap_or_default();
+        let value =
+            headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let essence = value.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
         match essence.as_str() {
             "application/problem+json" => Self::Problem,
@@ -134,7 +135,7 @@ impl Drop for Tee {
             .then(|| values.hide(&self.redacted(), self.is_truncated()));
         tracing::debug!(
             target: BODIES,
-            request_id = self.request_id.as_ref().and_then(|it| it.to_str().ok()),
+            request_id = self.request_id.as_ref().and_then(|id| id.to_str().ok()),
             headers = values.hide(&self.headers, false),
             bytes = self.total,
             body,

@@ -156,7 +156,8 @@ impl CallSpec {
     /// Reports an attempt's outcome to the balancer and the metrics.
     pub(super) fn settle(&self, pick: &mut Pick, attempt: &Attempt) {
         if let Err(error) = &attempt.answer {
-            let (service, node) = (&*self.nodes.service, redact_url(pick.base_url()));
+            let service = &*self.nodes.service;
+            let node = redact_url(pick.base_url());
             tracing::debug!(service, %node, %error, "an attempt failed");
         }
         if let Some(metrics) = &self.nodes.metrics {

@@ -286,7 +286,8 @@ impl<T, E: ProblemType> Future for Call<T, E> {
             effect.fail(error);
         }
         if let Ok(answer) = &mut answer {
-            (answer.shape, answer.is_kept) = (self.shape, self.keeps_response);
+            answer.shape = self.shape;
+            answer.is_kept = self.keeps_response;
             if let Some(substitute) = self.substitute
                 && let Some(copy) = answer.copy_as(substitute)
                 && let Ok(result) = (self.read)(copy)

@@ -127,7 +127,8 @@ impl ClientCredentials {
         let discovery = Discovery::new(&account.oauth_provider).map_err(|reason| {
             ConfigError::Settings { mistakes: vec![format!("{label} {reason}")] }
         })?;
-        let (id, secret) = (account.oauth_client_id, account.oauth_client_secret);
+        let id = account.oauth_client_id;
+        let secret = account.oauth_client_secret;
         Ok(Self::of(Grant { discovery, id, secret, parameters: Vec::new() }))
     }
 
@@ -154,7 +155,8 @@ impl ClientCredentials {
     /// and its deadline.
     pub(super) fn authorize(self, mut request: Request, mode: ReadMode) -> Exchange {
         Box::pin(async move {
-            let (start, own) = (Instant::now(), request.options().timeout);
+            let start = Instant::now();
+            let own = request.options().timeout;
             let limit = own.into_iter().chain(request.inherited_timeout()).min();
             let token = timeout(limit.unwrap_or(NO_LIMIT), self.0.token()).await;
             let token = token.map_err(|_| ClientError::TimedOut { attempts: 0 })?;
@@ -164,7 +166,8 @@ impl ClientCredentials {
                 request = request.timeout(own.saturating_sub(start.elapsed()));
             }
             let answer = exchange::begin(request, mode).await;
-            let status = answer.as_ref().map_or_else(ClientError::answered, |it| Some(it.status));
+            let status =
+                answer.as_ref().map_or_else(ClientError::answered, |answer| Some(answer.status));
             if status == Some(StatusCode::UNAUTHORIZED) {
                 self.0.current.compare_and_swap(&token, None);
             }
@@ -235,12 +238,14 @@ impl Grant {
         let metadata = self.discovery.metadata().await?;
         let url = self.discovery.endpoint("token_endpoint", metadata.token_endpoint.as_deref())?;
         let methods = metadata.token_endpoint_auth_methods_supported;
-        let is_basic = methods.is_none_or(|all| all.iter().any(|it| it == "client_secret_basic"));
+        let is_basic =
+            methods.is_none_or(|all| all.iter().any(|method| method == "client_secret_basic"));
         let mut request = self.discovery.post(url.clone()).body(self.form(is_basic));
         if is_basic {
             // RFC 6749, section 2.3.1.
             let encode = |text: &str| form_urlencoded::byte_serialize(text.as_bytes()).collect();
-            let (id, secret): (String, String) = (encode(&self.id), encode(self.secret.expose()));
+            let id: String = encode(&self.id);
+            let secret: String = encode(self.secret.expose());
             request = request.basic_auth(id, Some(secret));
         }
         let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
@@ -261,8 +266,9 @@ impl Grant {
             ));
         };
         header.set_sensitive(true);
-        let seconds =
-            reply.expires_in.and_then(|it| it.as_u64().or_else(|| it.as_str()?.parse().ok()));
+        let seconds = reply.expires_in.and_then(|expires_in| {
+            expires_in.as_u64().or_else(|| expires_in.as_str()?.parse().ok())
+        });
         let lifetime = seconds.map_or(DEFAULT_LIFETIME, Duration::from_secs).min(NO_LIMIT);
         // `exp` is in whole seconds, so a token may expire almost a second early.
         let margin = (lifetime / 10).clamp(Duration::from_secs(1), Duration::from_secs(30));

@@ -31,7 +31,8 @@ pub(super) fn begin(
     request: Request,
     mode: ReadMode,
 ) -> Result<Exchange, ClientError<Problem>> {
-    let (options, inherited) = (request.options(), request.inherited_timeout());
+    let options = request.options();
+    let inherited = request.inherited_timeout();
     let mut request = request.prepare().map_err(ClientError::Request)?;
     let default = matches!(channel, Channel::Default(_)).then_some(timeouts::CALL);
     let own = options.timeout.or(default);
@@ -74,7 +75,8 @@ impl DirectCall {
 
     /// Makes up to [`KEYED_ATTEMPTS`] attempts of a request that has an idempotency key.
     async fn run_with_retries(self, limit: Duration) -> Result<Answer, ClientError<Problem>> {
-        let (deadline, mut attempts) = (Instant::now() + limit.min(timeouts::NO_LIMIT), 0);
+        let deadline = Instant::now() + limit.min(timeouts::NO_LIMIT);
+        let mut attempts = 0;
         loop {
             attempts += 1;
             let attempt = timeout_at(deadline, self.attempt()).await;
@@ -82,7 +84,8 @@ impl DirectCall {
             // There is neither another node nor a budget for a call that was shed.
             let failure =
                 failure.filter(|failure| !failure.is_overload() && self.repeat.allows(*failure));
-            let wait = failure.map(|it| it.retry_after().unwrap_or_else(|| backoff(attempts)));
+            let wait =
+                failure.map(|failure| failure.retry_after().unwrap_or_else(|| backoff(attempts)));
             match wait.filter(|wait| attempts < KEYED_ATTEMPTS && *wait < deadline - Instant::now())
             {
                 Some(wait) => sleep(wait).await,

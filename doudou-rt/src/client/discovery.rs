@@ -60,7 +60,8 @@ impl Discovery {
         let mut url = url.ok_or("must be an issuer URL such as https://id.example.com")?;
         let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
         url.set_query(None);
-        let (is_https, is_local) = (url.scheme() == "https", is_local(url.as_str()));
+        let is_https = url.scheme() == "https";
+        let is_local = is_local(url.as_str());
         if is_https && !cfg!(feature = "client-tls") {
             return Err("has https, which needs the feature `client-tls` of doudou-rt");
         }

@@ -28,7 +28,7 @@ pub(super) enum ReadMode {
 impl ReadMode {
     /// Whether any response is streamed.
     pub(super) fn is_streamed(self) -> bool {
-        matches!(self, Self::Declared(it) if it.variants.iter().any(|variant| variant.streamed))
+        matches!(self, Self::Declared(declared) if declared.variants.iter().any(|variant| variant.streamed))
     }
 
     /// Returns the index of a response's variant, and whether it is streamed. The result is small

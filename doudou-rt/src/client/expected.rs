@@ -63,7 +63,7 @@ impl Expected {
     /// Whether a variant can't notice an HTML page while it decodes the body.
     pub(super) fn accepts_any_body(&self) -> bool {
         let mut declared = self.variants.iter().map(|variant| variant.media_type);
-        !declared.clone().any(|it| it == "text/html")
-            && declared.any(|it| !it.is_empty() && !it.ends_with("json"))
+        !declared.clone().any(|media_type| media_type == "text/html")
+            && declared.any(|media_type| !media_type.is_empty() && !media_type.ends_with("json"))
     }
 }

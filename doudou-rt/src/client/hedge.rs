@@ -107,7 +107,8 @@ fn bucket(time: Duration) -> usize {
 
 /// Returns the exclusive upper bound of a bucket.
 fn upper(bucket: usize) -> Duration {
-    let (power, step) = (SHORTEST + bucket as u32 / STEPS, bucket as u64 % u64::from(STEPS));
+    let power = SHORTEST + bucket as u32 / STEPS;
+    let step = bucket as u64 % u64::from(STEPS);
     Duration::from_nanos((u64::from(STEPS) + step + 1) << (power - 2))
 }
 

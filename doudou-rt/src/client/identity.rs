@@ -48,7 +48,8 @@ fn basic(user: &str, password: &str) -> HeaderValue {
 #[cold]
 pub(super) fn take_credentials(url: &mut Url) -> Option<HeaderValue> {
     let decode = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
-    let (user, password) = (decode(url.username()), url.password().map(decode));
+    let user = decode(url.username());
+    let password = url.password().map(decode);
     if user.is_empty() && password.is_none() {
         return None;
     }

@@ -68,7 +68,7 @@ mod tests {
         let stream = futures_util::stream::poll_fn(move |context| {
             receiver
                 .poll_recv(context)
-                .map(|bytes| bytes.map(|it| Ok::<_, io::Error>(Frame::data(it))))
+                .map(|bytes| bytes.map(|chunk| Ok::<_, io::Error>(Frame::data(chunk))))
         });
         let body = reqwest::Body::wrap(StreamBody::new(stream));
         let mut body = IdleTimeoutBody::new(body, Duration::from_secs(60));

@@ -103,7 +103,7 @@ impl Nodes {
     pub(super) fn take_from_budget(&self, is_hedge: bool) -> bool {
         let may =
             (is_hedge || self.limits.retries.has_budget()) && self.budget.take(Instant::now());
-        if let (false, Some(metrics)) = (may, &self.metrics) {
+        if !may && let Some(metrics) = &self.metrics {
             metrics.exhausted.inc();
         }
         may

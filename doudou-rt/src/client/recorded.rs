@@ -45,7 +45,7 @@ fn begin_span(request: &mut reqwest::Request) -> Option<OpenSpan> {
     // A trace that the program has chosen for the call stays.
     if let Some(trace) = span.trace()
         && TraceContext::from_headers(request.headers())
-            .is_none_or(|it| it.trace_id() == trace.trace_id())
+            .is_none_or(|existing| existing.trace_id() == trace.trace_id())
     {
         trace.write(request.headers_mut());
     }
@@ -58,6 +58,10 @@ pub(super) async fn finish(
     sending: impl Future<Output = reqwest::Result<reqwest::Response>>,
 ) -> reqwest::Result<reqwest::Response> {
     let result = sending.await;
-    span.end(result.as_ref().map_or(Outcome::Failed, |it| Outcome::Status(it.status().as_u16())));
+    span.end(
+        result
+            .as_ref()
+            .map_or(Outcome::Failed, |response| Outcome::Status(response.status().as_u16())),
+    );
     result
 }

@@ -40,9 +40,10 @@ pub(super) async fn follow(
     mut response: Response,
 ) -> Result<Response, ClientError<Problem>> {
     // Other calls notice a page when they decode the body.
-    let accepts_any_body = matches!(mode, ReadMode::Declared(it) if it.accepts_any_body())
+    let accepts_any_body = matches!(mode, ReadMode::Declared(declared) if declared.accepts_any_body())
         || request.method == Method::HEAD;
-    let (mut count, mut is_temporary) = (0, false);
+    let mut count = 0;
+    let mut is_temporary = false;
     let refusal = loop {
         let is_result = mode.variant(response.status(), response.headers()).is_some();
         let Some(url) = target(&response).filter(|_| !is_result) else {
@@ -68,7 +69,8 @@ pub(super) async fn follow(
         if accepts_any_body && is_temporary && is_page(&next) {
             break Refusal::Page;
         }
-        (count, response) = (count + 1, next);
+        count += 1;
+        response = next;
     };
     response.extensions_mut().insert(refusal);
     Ok(response)

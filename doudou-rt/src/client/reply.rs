@@ -334,5 +334,8 @@ impl Answer {
 fn empty_container(json: &[u8], error: &serde_json::Error) -> Option<&'static [u8]> {
     let message = (json.trim_ascii() == b"null").then(|| error.to_string())?;
     let containers = [("expected a sequence", b"[]"), ("expected a map", b"{}")];
-    containers.into_iter().find(|it| message.contains(it.0)).map(|it| &it.1[..])
+    containers
+        .into_iter()
+        .find(|container| message.contains(container.0))
+        .map(|container| &container.1[..])
 }

@@ -132,7 +132,8 @@ impl<'a> Attempts<'a> {
     }
 
     fn on_timer(&mut self) -> Option<Finished> {
-        let (spec, now) = (self.spec, Instant::now());
+        let spec = self.spec;
+        let now = Instant::now();
         if now >= spec.deadline {
             let fair = spec.nodes.limits.attempt_timeout.unwrap_or(FAIR).min(FAIR);
             self.running.drain(..).for_each(|running| spec.time_out(running, fair));

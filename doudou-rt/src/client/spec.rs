@@ -50,8 +50,10 @@ impl CallSpec {
         request: Request,
         mode: ReadMode,
     ) -> Result<Self, ClientError<Problem>> {
-        let (start, limits) = (Instant::now(), &nodes.limits);
-        let (options, inherited) = (request.options(), request.inherited_timeout());
+        let start = Instant::now();
+        let limits = &nodes.limits;
+        let options = request.options();
+        let inherited = request.inherited_timeout();
         let mut request = request.prepare().map_err(ClientError::Request)?;
         let configured = options.timeout.or(limits.timeout);
         let own = configured.unwrap_or(timeouts::CALL);

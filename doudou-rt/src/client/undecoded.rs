@@ -55,7 +55,8 @@ pub(super) fn locate(error: serde_json::Error, json: &[u8]) -> serde_json::Error
     let lines = json.split_inclusive(|byte| *byte == b'\n').take(error.line().saturating_sub(1));
     let end = lines.map(<[u8]>::len).sum::<usize>() + error.column();
     // serde_json reports an unwanted list or object before it, and all else after the value.
-    let is_ahead = ["map", "sequence"].iter().any(|it| message.contains(&format!("type: {it},")));
+    let is_ahead =
+        ["map", "sequence"].iter().any(|kind| message.contains(&format!("type: {kind},")));
     let at = pointer::at_end(&json[..end.min(json.len())], is_ahead);
     // chrono's text for a date-time without an offset reads like a broken connection.
     let message =
@@ -94,8 +95,10 @@ mod tests {
             (r#"{"a": ["#, "EOF while parsing"),
         ] {
             let error = serde_json::from_str::<BTreeMap<String, Vec<Job>>>(json).unwrap_err();
-            let facts = |it: &serde_json::Error| (it.classify(), it.line(), it.column());
-            let (before, located) = (facts(&error), super::locate(error, json.as_bytes()));
+            let facts =
+                |error: &serde_json::Error| (error.classify(), error.line(), error.column());
+            let before = facts(&error);
+            let located = super::locate(error, json.as_bytes());
             assert_eq!(facts(&located), before, "{json}");
             let message = located.to_string();
             assert!(message.starts_with(expected), "{json}: {message}");

@@ -135,9 +135,10 @@ pub(crate) fn append(
     }
     let mut pairs = form_urlencoded::Serializer::for_suffix(query, 0);
     // With `=`, an empty text would be a blank input, which stands for no value.
-    match text.is_empty() {
-        true => pairs.append_key_only(name),
-        false => pairs.append_pair(name, text),
+    if text.is_empty() {
+        pairs.append_key_only(name)
+    } else {
+        pairs.append_pair(name, text)
     };
     Ok(())
 }

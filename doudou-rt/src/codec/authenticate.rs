@@ -130,7 +130,8 @@ fn find(scheme: Scheme, parts: &Parts) -> Result<Option<Credentials<'_>>, Malfor
             let decoded = BASE64_STANDARD.decode(encoded).map_err(|_| Malformed)?;
             let text = String::from_utf8(decoded).map_err(|_| Malformed)?;
             let (user, password) = text.split_once(':').ok_or(Malformed)?;
-            let (user, password) = (user.to_owned().into(), password.to_owned().into());
+            let user = user.to_owned().into();
+            let password = password.to_owned().into();
             Ok(Some(Credentials::Basic { user, password }))
         }
         Scheme::Bearer => token(parts, "bearer"),
@@ -215,9 +216,12 @@ impl Refusals {
 fn challenges(route: &Route, wrong: Option<Scheme>) -> HeaderMap {
     const WRONG_TOKEN: HeaderValue =
         HeaderValue::from_static("Bearer realm=\"doudou\", error=\"invalid_token\"");
-    let challenge = |scheme: &Scheme| match wrong == Some(*scheme) {
-        true => (WWW_AUTHENTICATE, WRONG_TOKEN),
-        false => (WWW_AUTHENTICATE, scheme.challenge()),
+    let challenge = |scheme: &Scheme| {
+        if wrong == Some(*scheme) {
+            (WWW_AUTHENTICATE, WRONG_TOKEN)
+        } else {
+            (WWW_AUTHENTICATE, scheme.challenge())
+        }
     };
     let mut headers = HeaderMap::new();
     for (name, value) in route.security.iter().map(challenge) {
@@ -273,7 +277,7 @@ mod tests {
         }
 
         fn has_scope(&self, principal: &String, scope: &str) -> bool {
-            principal.split(',').any(|it| it == scope)
+            principal.split(',').any(|granted| granted == scope)
         }
     }
 
@@ -368,7 +372,8 @@ mod tests {
             ("wrong", "broken", 503),
         ] {
             for (token, key) in [(one, other), (other, one)] {
-                let (token, key) = (format!("Bearer {token}"), format!("key={key}"));
+                let token = format!("Bearer {token}");
+                let key = format!("key={key}");
                 let result =
                     ask(&EITHER, "/", &[("authorization", &token), ("cookie", &key)]).await;
                 let found = result.err().map_or(200, |response| response.status().as_u16());

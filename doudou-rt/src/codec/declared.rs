@@ -59,7 +59,8 @@ impl Problem {
         let Ok((parts, mut body)) = response.map(Response::into_parts) else {
             return Self::logged();
         };
-        (self.status, self.title) = (parts.status, Self::new(parts.status.as_u16()).title);
+        self.status = parts.status;
+        self.title = Self::new(parts.status.as_u16()).title;
         let body = has_body.then(|| body.take_bytes().unwrap_or_default());
         self.with_message(Message { headers: parts.headers, body, is_declared: true })
     }

@@ -22,9 +22,10 @@ pub(super) fn watch<A: Authenticate>(
     route: &'static Route,
     parts: &Parts,
 ) -> Option<BoxFuture<Problem>> {
-    let revoked: BoxFuture<Problem> = match validity.is_revocable {
-        true => Box::pin(revocation(auth.clone(), route, Arc::new(parts.clone()), validity)),
-        false => Box::pin(validity.end.map(|_| pending())?),
+    let revoked: BoxFuture<Problem> = if validity.is_revocable {
+        Box::pin(revocation(auth.clone(), route, Arc::new(parts.clone()), validity))
+    } else {
+        Box::pin(validity.end.map(|_| pending())?)
     };
     let Some(end) = validity.end else { return Some(revoked) };
     let limited = timeout(end.duration_since(SystemTime::now()).unwrap_or_default(), revoked);

@@ -192,7 +192,9 @@ pub fn items<'a>(
     for value in values.into_iter().filter(|value| !value.is_empty()) {
         match value {
             Cow::Borrowed(text) => items.extend(text.split(separator).map(Cow::Borrowed)),
-            Cow::Owned(text) => items.extend(text.split(separator).map(|it| it.to_owned().into())),
+            Cow::Owned(text) => {
+                items.extend(text.split(separator).map(|item| item.to_owned().into()));
+            }
         }
     }
     items
@@ -236,10 +238,12 @@ pub fn query_flattened<T: DeserializeOwned>(
     members: &[Member],
 ) -> Result<T, Rejection> {
     let fields = urlencoded::split(query.unwrap_or_default().as_bytes());
-    let mut pairs = Vec::from_iter(fields.map(|(name, value)| match urlencoded::decode(name) {
-        Some(name) => (name, urlencoded::decode(value)),
-        None => (String::from_utf8_lossy(name), None),
-    }));
+    let mut pairs: Vec<_> = fields
+        .map(|(name, value)| match urlencoded::decode(name) {
+            Some(name) => (name, urlencoded::decode(value)),
+            None => (String::from_utf8_lossy(name), None),
+        })
+        .collect();
     pairs.retain(|(name, _)| members.is_empty() || find_member(members, name.as_bytes()).is_some());
     pairs.sort_by(|(one, _), (other, _)| one.cmp(other));
     read_struct(members, pairs, &[])
@@ -281,8 +285,9 @@ pub fn query_without<T: DeserializeOwned>(
     keys: &[&str],
 ) -> Result<T, Rejection> {
     let is_key =
-        |field: &str| urlencoded::query_fields(Some(field)).any(|it| keys.contains(&&*it.0));
-    let others: Vec<_> = text.unwrap_or_default().split('&').filter(|it| !is_key(it)).collect();
+        |field: &str| urlencoded::query_fields(Some(field)).any(|pair| keys.contains(&&*pair.0));
+    let others: Vec<_> =
+        text.unwrap_or_default().split('&').filter(|field| !is_key(field)).collect();
     query(Some(&others.join("&")))
 }
 

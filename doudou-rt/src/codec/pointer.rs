@@ -49,7 +49,8 @@ pub(crate) fn at_end(start: &[u8], is_ahead: bool) -> String {
     }
     let start = start.trim_ascii_end();
     let start = start.strip_suffix(b",").filter(|_| !is_ahead).unwrap_or(start);
-    let (mut steps, mut at) = (Vec::new(), 0);
+    let mut steps = Vec::new();
+    let mut at = 0;
     while let Some(byte) = start.get(at) {
         match (byte, steps.last_mut()) {
             (b'[', _) => steps.push(Step::Index(0)),
@@ -60,7 +61,7 @@ pub(crate) fn at_end(start: &[u8], is_ahead: bool) -> String {
             (b'"', step) => {
                 let first = at;
                 at += 1;
-                while start.get(at).is_some_and(|it| *it != b'"') {
+                while start.get(at).is_some_and(|byte| *byte != b'"') {
                     at += if start[at] == b'\\' { 2 } else { 1 };
                 }
                 if let Some(Step::Key(key @ None)) = step {
@@ -75,9 +76,9 @@ pub(crate) fn at_end(start: &[u8], is_ahead: bool) -> String {
     for step in steps {
         let segment = match step {
             Step::Index(index) => Some(index.to_string()),
-            Step::Key(key) => key.and_then(|it| serde_json::from_slice(it).ok()),
+            Step::Key(key) => key.and_then(|key| serde_json::from_slice(key).ok()),
         };
-        segment.iter().for_each(|it| push(&mut found, it));
+        segment.iter().for_each(|segment| push(&mut found, segment));
     }
     found
 }

@@ -83,7 +83,8 @@ impl Rejection {
 impl From<Problem> for Rejection {
     /// Shortens `detail` and `errors`, which may quote the request.
     fn from(problem: Problem) -> Self {
-        let (is_invalid_request, problem) = (problem.status == 400, shorten::problem(problem));
+        let is_invalid_request = problem.status == 400;
+        let problem = shorten::problem(problem);
         let refusal = Refusal { problem, headers: HeaderMap::new(), is_invalid_request };
         Self(Kind::Problem(Box::new(refusal)))
     }
@@ -111,7 +112,8 @@ pub fn with_invalid_status<F: Future<Output = Result<Response, Rejection>>>(
             && refusal.is_invalid_request
         {
             let Problem { status, title, .. } = Problem::new(status);
-            (refusal.problem.status, refusal.problem.title) = (status, title);
+            refusal.problem.status = status;
+            refusal.problem.title = title;
         }
         rejection
     })

@@ -42,7 +42,9 @@ pub fn query_fields(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, 
     std::iter::from_fn(move || {
         while !rest.is_empty() {
             // One pass finds the end of the field, its `=` and any escapes.
-            let (mut end, mut equals, mut is_plain) = (0, None, true);
+            let mut end = 0;
+            let mut equals = None;
+            let mut is_plain = true;
             for byte in rest.bytes().take_while(|&byte| byte != b'&') {
                 match byte {
                     b'=' => equals = equals.or(Some(end)),
@@ -55,8 +57,10 @@ pub fn query_fields(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, 
             rest = rest.get(end + 1..).unwrap_or_default();
             let found = match equals {
                 Some(at) if is_plain => {
-                    let (name, value) = (&field[..at], &field[at + 1..]);
-                    let (bytes, plain) = (value.as_bytes(), Some(value));
+                    let name = &field[..at];
+                    let value = &field[at + 1..];
+                    let bytes = value.as_bytes();
+                    let plain = Some(value);
                     Some((name.into(), Encoded { place: Place::Query, bytes, plain }))
                 }
                 _ => fields(Place::Query, field.as_bytes()).next(),

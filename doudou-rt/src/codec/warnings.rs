@@ -85,7 +85,7 @@ pub(super) fn ignored(name: &str, meant: Option<&str>) {
 /// short names are usually different words, such as `site` and `size`.
 pub(super) fn is_typo(sent: &str, declared: &str) -> bool {
     let letters = |name: &str| name.replace(['_', '-'], "").to_lowercase();
-    let digits = |name: &str| String::from_iter(name.chars().filter(char::is_ascii_digit));
+    let digits = |name: &str| name.chars().filter(char::is_ascii_digit).collect::<String>();
     if !sent
         .bytes()
         .next()
@@ -95,12 +95,15 @@ pub(super) fn is_typo(sent: &str, declared: &str) -> bool {
     {
         return false;
     }
-    let (one, other) = (letters(sent), letters(declared));
-    let shortest = match one.len() == other.len() {
+    let one = letters(sent);
+    let other = letters(declared);
+    let shortest = if one.len() != other.len() {
+        5
+    } else if strsim::levenshtein(&one, &other) == 2 {
         // Two letters have changed places.
-        true if strsim::levenshtein(&one, &other) == 2 => 4,
-        true => 8,
-        false => 5,
+        4
+    } else {
+        8
     };
     is_alike(sent, declared)
         || other.len() >= shortest

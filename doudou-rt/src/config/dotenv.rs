@@ -97,7 +97,7 @@ fn warn_of_env_var(source: &Path) {
     // The other programs of the package have their own settings.
     let mut others = vec![source.join("bin")];
     others.extend(own.as_ref().map(|_| source.join("main.rs")));
-    let mut pending = Vec::from_iter(own.into_iter().chain([source.to_owned()]));
+    let mut pending: Vec<_> = own.into_iter().chain([source.to_owned()]).collect();
     while let Some(path) = pending.pop() {
         let children = fs::read_dir(&path).into_iter().flatten().flatten();
         let children =

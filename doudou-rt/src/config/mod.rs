@@ -285,7 +285,8 @@ impl Config {
     /// Fails if a file cannot be read or parsed, or with a list of all invalid values.
     pub fn from_env() -> Result<Self, ConfigError> {
         let files = dotenv::load()?;
-        let not_utf8 = |it: &&Variable| matches!(env::var(it.name), Err(VarError::NotUnicode(_)));
+        let not_utf8 =
+            |variable: &&Variable| matches!(env::var(variable.name), Err(VarError::NotUnicode(_)));
         if let Some(Variable { name, .. }) = VARIABLES.iter().find(not_utf8) {
             let wrong = WrongValue { name, value: "…".to_owned(), accepts: "encoded as UTF-8" };
             return Err(ConfigError::Values(vec![wrong]));

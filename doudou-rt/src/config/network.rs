@@ -94,7 +94,7 @@ mod tests {
         ] {
             let parsed: Network = network.parse().unwrap();
             assert!(parsed.contains(inside.parse().unwrap()), "{network}");
-            assert!(outside.parse().map_or(true, |it| !parsed.contains(it)), "{network}");
+            assert!(outside.parse().map_or(true, |address| !parsed.contains(address)), "{network}");
             assert_eq!(parsed.to_string().parse(), Ok(parsed));
         }
         for wrong in ["", "x", "10.0.0.0/33", "::1/129", "10.0.0/8", "10.0.0.0/", "10.0.0.0/-1"] {

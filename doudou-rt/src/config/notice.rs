@@ -22,6 +22,7 @@ pub(crate) fn notice(message: fmt::Arguments<'_>) {
 
 /// Formats a log event without a subscriber. Returns `None` unless `GDD_LOG_FORMAT` is `json`.
 pub(crate) fn json_line(level: Level, message: &str) -> Option<String> {
-    let (level, message) = (level.as_str(), format_args!("{message}"));
+    let level = level.as_str();
+    let message = format_args!("{message}");
     Line { level, target: NOTICE, message, texts: &[], values: &[] }.json()
 }

@@ -39,7 +39,8 @@ pub(super) fn origins(text: &str) -> Option<Origins> {
 pub(crate) fn canonical(text: &str) -> Option<HeaderValue> {
     let text = text.strip_suffix('/').unwrap_or(text).to_ascii_lowercase();
     let uri: Uri = text.parse().ok()?;
-    let (scheme, authority) = (uri.scheme_str()?, uri.authority()?);
+    let scheme = uri.scheme_str()?;
+    let authority = uri.authority()?;
     if text != format!("{scheme}://{authority}") || text.contains('@') {
         return None;
     }

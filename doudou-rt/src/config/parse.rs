@@ -207,7 +207,7 @@ pub(super) fn optional<T>(text: &str, read: impl Fn(&str) -> Option<T>) -> Optio
 pub(super) fn buckets(text: &str) -> Option<Vec<f64>> {
     let bounds: Vec<f64> = list(text, |bound| bound.parse().ok())?;
     let rise = bounds.windows(2).all(|pair| pair[0] < pair[1]);
-    (!bounds.is_empty() && rise && bounds.iter().all(|it| it.is_finite() && *it > 0.0))
+    (!bounds.is_empty() && rise && bounds.iter().all(|bound| bound.is_finite() && *bound > 0.0))
         .then_some(bounds)
 }
 
@@ -221,7 +221,7 @@ pub(super) fn list<T>(text: &str, item: impl Fn(&str) -> Option<T>) -> Option<Ve
     if text.is_empty() {
         Some(Vec::new())
     } else {
-        text.split(',').map(|it| item(it.trim())).collect()
+        text.split(',').map(|part| item(part.trim())).collect()
     }
 }
 
@@ -278,7 +278,7 @@ mod tests {
         assert_eq!(names(" Cookie, x-key"), Some(vec!["cookie".to_owned(), "x-key".to_owned()]));
         assert_eq!(names("a,,b"), None);
         assert_eq!(names(""), Some(Vec::new()));
-        assert_eq!(networks("10.0.0.0/8, ::1").map(|it| it.len()), Some(2));
+        assert_eq!(networks("10.0.0.0/8, ::1").map(|networks| networks.len()), Some(2));
         assert_eq!(networks("10.0.0.0/33"), None);
         assert_eq!(buckets("0.1,1"), Some(vec![0.1, 1.0]));
         for wrong in ["", "1,0.5", "1,1", "-1,1", "1,inf", "1,x"] {

@@ -64,7 +64,8 @@ pub(crate) fn settings(config: &Config, overrides: &Overrides) -> Vec<Setting> {
     let mut settings = settings_from(config, process, dotenv::var);
     for setting in &mut settings {
         if let Some(value) = overrides.get(setting.name) {
-            (setting.value, setting.origin) = (Some(value.to_owned()), Origin::Program);
+            setting.value = Some(value.to_owned());
+            setting.origin = Origin::Program;
         }
     }
     settings
@@ -101,7 +102,10 @@ fn of_database() -> impl Iterator<Item = Setting> {
 
 /// Returns the names of the variables whose fields differ from their defaults.
 pub(crate) fn changed_variables(config: &Config) -> impl Iterator<Item = &'static str> {
-    VARIABLES.iter().filter(|it| !is_unchanged_by(it, it.default, config)).map(|it| it.name)
+    VARIABLES
+        .iter()
+        .filter(|variable| !is_unchanged_by(variable, variable.default, config))
+        .map(|variable| variable.name)
 }
 
 /// Returns warnings about variables that the program overrides, that have surrounding spaces, or
@@ -110,11 +114,11 @@ pub(crate) fn value_warnings(
     config: &Config,
     overrides: &Overrides,
 ) -> impl Iterator<Item = String> {
-    let warnings = VARIABLES.iter().filter_map(|it| {
-        let text = dotenv::var(it.name)?;
-        match overrides.get(it.name) {
-            Some(own) => override_warning(it.name, text.trim(), own),
-            None => value_warning(it, &text, config),
+    let warnings = VARIABLES.iter().filter_map(|variable| {
+        let text = dotenv::var(variable.name)?;
+        match overrides.get(variable.name) {
+            Some(own) => override_warning(variable.name, text.trim(), own),
+            None => value_warning(variable, &text, config),
         }
     });
     warnings.chain(redaction_warning(&config.log_redact))
@@ -135,7 +139,7 @@ fn redaction_warning(listed: &[String]) -> Option<String> {
 /// Warns if the program's value for a variable without a field differs from the variable's `text`.
 fn override_warning(name: &str, text: &str, own: &str) -> Option<String> {
     let is_same =
-        text == own || parse::switch(text).is_some_and(|it| Some(it) == parse::switch(own));
+        text == own || parse::switch(text).is_some_and(|is_on| Some(is_on) == parse::switch(own));
     (!text.is_empty() && !is_same).then(|| overridden(name))
 }
 
@@ -144,10 +148,12 @@ fn overridden(name: &str) -> String {
 }
 
 fn value_warning(variable: &Variable, text: &str, config: &Config) -> Option<String> {
-    let (name, text) = (variable.name, variable.trim(text));
+    let name = variable.name;
+    let text = variable.trim(text);
     let shown = (variable.show)(config).unwrap_or_default();
     // A program may add items to a list.
-    let is_extended = text.split(',').all(|item| shown.split(',').any(|it| it == item.trim()));
+    let is_extended =
+        text.split(',').all(|item| shown.split(',').any(|shown_item| shown_item == item.trim()));
     if text.is_empty() || is_unchanged_by(variable, text, config) {
         (text != text.trim()).then(|| {
             format!(
@@ -377,7 +383,7 @@ mod tests {
             ("GDD_IDLE_TIMEOUT", " 1m ", ""),
             ("GDD_LOG_REDACT", "token, cookie", ""),
         ] {
-            let variable = VARIABLES.iter().find(|it| it.name == name).unwrap();
+            let variable = VARIABLES.iter().find(|variable| variable.name == name).unwrap();
             let warning = value_warning(variable, text, &config).unwrap_or_default();
             assert_eq!(warning.split(": ").next(), Some(expected));
         }
@@ -408,8 +414,9 @@ mod tests {
     #[test]
     fn password_secret_and_token_variables_are_marked_secret() {
         let secret = ["PASS", "SECRET", "TOKEN"];
-        for variable in
-            VARIABLES.iter().filter(|it| secret.iter().any(|word| it.name.contains(word)))
+        for variable in VARIABLES
+            .iter()
+            .filter(|variable| secret.iter().any(|word| variable.name.contains(word)))
         {
             let mut config = Config::default();
             // Valid both as a key and as a password.

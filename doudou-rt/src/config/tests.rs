@@ -182,7 +182,8 @@ fn an_error_states_the_rule_that_was_broken() {
         ("GDD_MEM_HOST", "node:80", "without a port"),
         ("GDD_ROUTE_ROOT_PATH", "/a/../b", "`..`"),
     ] {
-        let result = read(&[("GDD_MODE", "micro"), (name, value)]).and_then(|it| it.check());
+        let result =
+            read(&[("GDD_MODE", "micro"), (name, value)]).and_then(|config| config.check());
         let error = result.unwrap_err().to_string();
         assert!(error.starts_with(name) && error.contains(rule), "{error}");
     }

@@ -76,18 +76,22 @@ pub(crate) fn misspelled_variables() -> Vec<UnknownVariable> {
 
 fn set_names() -> impl Iterator<Item = String> {
     let process = env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-    BTreeSet::from_iter(process.chain(Files::find().entries.into_keys())).into_iter()
+    process.chain(Files::find().entries.into_keys()).collect::<BTreeSet<_>>().into_iter()
 }
 
 fn misspelled(names: impl Iterator<Item = String>, known: &[Setting]) -> Vec<UnknownVariable> {
     // Shorter names are near too many others.
-    let unset = || known.iter().filter(|it| it.origin == Origin::Default && it.name.len() > 5);
+    let unset = || {
+        known.iter().filter(|setting| setting.origin == Origin::Default && setting.name.len() > 5)
+    };
     let near = |name: String| {
-        let meant = unset().find(|it| strsim::osa_distance(&name.to_uppercase(), it.name) <= 1)?;
+        let meant = unset()
+            .find(|setting| strsim::osa_distance(&name.to_uppercase(), setting.name) <= 1)?;
         Some(UnknownVariable { name, meant: Some(meant.name) })
     };
     // `unknown` reports the names with the prefix.
-    let is_other = |name: &String| !has_prefix(name) && known.iter().all(|it| it.name != name);
+    let is_other =
+        |name: &String| !has_prefix(name) && known.iter().all(|setting| setting.name != name);
     names.filter(is_other).filter_map(near).collect()
 }
 
@@ -106,7 +110,8 @@ fn unknown(names: impl Iterator<Item = String>) -> Vec<UnknownVariable> {
     let known = known_names();
     // A secret may be given as the name of a file.
     let own = own::settings();
-    let is_file = |name: &str| own.iter().any(|it| name.strip_suffix("_FILE") == Some(it.name));
+    let is_file =
+        |name: &str| own.iter().any(|setting| name.strip_suffix("_FILE") == Some(setting.name));
     let is_known = |name: &str| known.contains(&name) || is_file(name);
     let mut names: Vec<String> = names.filter(|name| has_prefix(name) && !is_known(name)).collect();
     names.sort_unstable();
@@ -124,7 +129,10 @@ fn nearest(name: &str) -> Option<&'static str> {
     let distance = |known: &&str| strsim::damerau_levenshtein(&name, known);
     let overlaps = |known: &&str| name.starts_with(known) || known.starts_with(&name);
     let is_close = |known: &&str| distance(known) * 3 <= known.len() - "GDD_".len();
-    known_names().into_iter().filter(|it| overlaps(it) || is_close(it)).min_by_key(distance)
+    known_names()
+        .into_iter()
+        .filter(|known| overlaps(known) || is_close(known))
+        .min_by_key(distance)
 }
 
 #[cfg(test)]
@@ -174,7 +182,8 @@ mod tests {
         let known = [("DB_SYNC", Origin::Default), ("DB_WAIT", Origin::File)].map(setting);
         let names = ["DB_SYNK", "db_sync", "DB_SYNC", "DB_WAITS", "DB_HOST"].map(str::to_owned);
         let found = misspelled(names.into_iter(), &known);
-        let found: Vec<_> = found.iter().map(|it| (&*it.name, it.meant)).collect();
+        let found: Vec<_> =
+            found.iter().map(|variable| (&*variable.name, variable.meant)).collect();
         assert_eq!(found, [("DB_SYNK", Some("DB_SYNC")), ("db_sync", Some("DB_SYNC"))]);
     }
 

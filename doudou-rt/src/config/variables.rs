@@ -44,7 +44,8 @@ impl Variable {
         default: &'static str,
         doc: &'static str,
     ) -> Self {
-        let (is_secret, empty_is_a_value) = (false, false);
+        let is_secret = false;
+        let empty_is_a_value = false;
         Self {
             name,
             accepts,

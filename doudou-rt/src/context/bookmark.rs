@@ -84,7 +84,7 @@ pub(crate) fn receive(response: &mut HeaderMap) {
     }
     super::Current::note_write();
     let is_other = |cookie: &&HeaderValue| !cookie.as_bytes().starts_with(COOKIE_PREFIX.as_bytes());
-    let others = Vec::from_iter(response.get_all(SET_COOKIE).iter().filter(is_other).cloned());
+    let others: Vec<_> = response.get_all(SET_COOKIE).iter().filter(is_other).cloned().collect();
     response.remove(SET_COOKIE);
     response.extend(others.into_iter().map(|cookie| (SET_COOKIE, cookie)));
 }
@@ -98,7 +98,7 @@ mod tests {
         let exposed = (ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static("etag"));
         let mut response = HeaderMap::from_iter([exposed]);
         send(None, &Method::GET, &mut response);
-        let exposed = Vec::from_iter(response.get_all(ACCESS_CONTROL_EXPOSE_HEADERS));
+        let exposed: Vec<_> = response.get_all(ACCESS_CONTROL_EXPOSE_HEADERS).into_iter().collect();
         assert_eq!(exposed, ["etag", "x-doudou-bookmark"]);
         assert_eq!(response[CACHE_CONTROL], "private");
     }

@@ -60,8 +60,8 @@ impl Origin {
             (Some(one), Some(other)) => {
                 // A proxy that sets one header passes the other on unchecked. If they disagree,
                 // both are ignored.
-                let agree = one.client(is_trusted).map(|it| it.0.ip())
-                    == other.client(is_trusted).map(|it| it.0.ip());
+                let agree = one.client(is_trusted).map(|client| client.0.ip())
+                    == other.client(is_trusted).map(|client| client.0.ip());
                 if agree { one } else { Chain::default() }
             }
         };
@@ -211,7 +211,8 @@ fn usual(headers: &HeaderMap) -> Option<Chain> {
         (!items.is_empty()).then_some(items)
     };
     let addresses = list(&X_FORWARDED_FOR)?;
-    let (protos, hosts) = (list(&X_FORWARDED_PROTO), list(&X_FORWARDED_HOST));
+    let protos = list(&X_FORWARDED_PROTO);
+    let hosts = list(&X_FORWARDED_HOST);
     let count = addresses.len();
     let at = |items: &Option<Vec<String>>, index: usize| {
         let items = items.as_ref()?;
@@ -220,8 +221,8 @@ fn usual(headers: &HeaderMap) -> Option<Chain> {
     let hop = |(index, item): (usize, &String)| Hop {
         from: address(item),
         forwarded: Forwarded {
-            proto: at(&protos, index).and_then(|it| proto(&it)),
-            host: at(&hosts, index).and_then(|it| host(&it)),
+            proto: at(&protos, index).and_then(|text| proto(&text)),
+            host: at(&hosts, index).and_then(|text| host(&text)),
         },
     };
     Some(Chain(addresses.iter().enumerate().map(hop).collect()))
@@ -238,7 +239,7 @@ fn address(text: &str) -> Option<SocketAddr> {
 
 fn proto(text: &str) -> Option<String> {
     let is_scheme = text.starts_with(|c: char| c.is_ascii_alphabetic())
-        && text.bytes().all(|it| it.is_ascii_alphanumeric() || b"+-.".contains(&it));
+        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+-.".contains(&byte));
     is_scheme.then(|| text.to_ascii_lowercase())
 }
 
@@ -262,14 +263,14 @@ mod tests {
         for (name, value) in lines {
             headers.append(HeaderName::try_from(*name).unwrap(), value.parse().unwrap());
         }
-        let trusted = ["10.0.0.0/8", "fd00::/8"].map(|it| it.parse().unwrap());
+        let trusted = ["10.0.0.0/8", "fd00::/8"].map(|network| network.parse().unwrap());
         (Origin::find(&mut headers, peer.parse().unwrap(), &trusted), headers)
     }
 
     fn client(lines: &[(&str, &str)]) -> String {
         let (origin, _) = from(PROXY, lines);
-        origin.map_or("-".to_owned(), |it| {
-            format!("{}{}", it.peer, if it.is_hidden { " hidden" } else { "" })
+        origin.map_or("-".to_owned(), |origin| {
+            format!("{}{}", origin.peer, if origin.is_hidden { " hidden" } else { "" })
         })
     }
 
@@ -388,7 +389,10 @@ mod tests {
                     && is_ours(client.ip())
                 {
                     assert!(
-                        chain.0.iter().all(|hop| hop.from.is_some_and(|it| is_ours(it.ip()))),
+                        chain
+                            .0
+                            .iter()
+                            .all(|hop| hop.from.is_some_and(|address| is_ours(address.ip()))),
                         "{line}"
                     );
                 }

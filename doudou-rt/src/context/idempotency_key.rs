@@ -27,7 +27,8 @@ pub(crate) fn decode(value: &HeaderValue) -> Option<String> {
     let Some(quoted) = text.strip_prefix('"') else {
         return (is_valid(text) && !text.contains([' ', '"'])).then(|| text.to_owned());
     };
-    let (mut characters, mut key) = (quoted.strip_suffix('"')?.chars(), String::new());
+    let mut characters = quoted.strip_suffix('"')?.chars();
+    let mut key = String::new();
     while let Some(character) = characters.next() {
         key.push(match character {
             '\\' => characters.next().filter(|escaped| matches!(escaped, '\\' | '"'))?,

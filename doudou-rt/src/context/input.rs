@@ -163,8 +163,10 @@ impl Input {
 
     /// Formats an error for the log: on one line, and without the secrets of this input.
     pub(crate) fn loggable(&self, error: &str) -> String {
-        let text =
-            self.0.as_ref().map_or_else(|| doudou_text::secret::hide(error), |it| it.hide(error));
+        let text = self
+            .0
+            .as_ref()
+            .map_or_else(|| doudou_text::secret::hide(error), |buffers| buffers.hide(error));
         OneLine(text).to_string()
     }
 }

@@ -99,7 +99,7 @@ impl Redactor {
         let template = format!("{root}{}", route.map_or("", |route| route.path));
         // A rest parameter and the segments after it count as one pattern, because their positions
         // are unknown in a path that only resembles the route.
-        let count = template.split('/').position(|it| it.starts_with("{*"));
+        let count = template.split('/').position(|segment| segment.starts_with("{*"));
         let mut patterns = template.splitn(count.map_or(usize::MAX, |at| at + 1), '/');
         let mut secret = None;
         let segments = path.split('/').map(|segment| {
@@ -140,7 +140,8 @@ impl Redactor {
                 let token = text.split_once(' ').map_or(text, |(_, token)| token.trim());
                 self.values.insert(token);
                 let basic = BASE64_STANDARD.decode(token).unwrap_or_default();
-                if let Ok(Some((_, password))) = str::from_utf8(&basic).map(|it| it.split_once(':'))
+                if let Ok(Some((_, password))) =
+                    str::from_utf8(&basic).map(|credentials| credentials.split_once(':'))
                 {
                     self.values.insert(password);
                 }
@@ -372,7 +373,8 @@ mod tests {
             ("/a/{*token}", "/api/a/x/12:ab", "/api/a/***/***"),
             ("/{*name}/k{token}/a", "/api/x/y/k12:ab/a", "/api/***/***/***/***"),
         ] {
-            let (redactor, route) = (redact(), Route::new("", "GET", template));
+            let redactor = redact();
+            let route = Route::new("", "GET", template);
             assert_eq!(redactor.target(target, "/api", Some(&route)), expected);
             assert_eq!(redactor.values().hide("no bot 12:ab", false), "no bot ***", "{template}");
         }

@@ -107,7 +107,9 @@ fn mix(number: u64) -> u64 {
 
 /// The two hexadecimal digits of each byte.
 const PAIRS: [[u8; 2]; 256] = {
-    let (digits, mut pairs, mut byte) = (b"0123456789abcdef", [[0; 2]; 256], 0);
+    let digits = b"0123456789abcdef";
+    let mut pairs = [[0; 2]; 256];
+    let mut byte = 0;
     while byte < pairs.len() {
         pairs[byte] = [digits[byte >> 4], digits[byte & 0xf]];
         byte += 1;

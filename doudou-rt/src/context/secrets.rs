@@ -88,7 +88,7 @@ impl SecretValues {
         if !value.is_empty()
             && spellings.len() <= MAX_VALUES
             && self.only_in.as_ref().is_none_or(|text| text.contains(value))
-            && !spellings.iter().any(|it| it == value)
+            && !spellings.iter().any(|spelling| spelling == value)
         {
             spellings.push(value.to_owned());
         }

@@ -29,7 +29,8 @@ where
     F: Future<Output: Send + 'static> + Send + 'static,
 {
     let mut ticket = Ticket::update(Ticket::fork);
-    let (mut current, mut scope) = (Current { deadline: None, ..Current::get() }, Scope::get());
+    let mut current = Current { deadline: None, ..Current::get() };
+    let mut scope = Scope::get();
     tokio::spawn(async move {
         let mut future = pin!(future);
         poll_fn(|context| {

@@ -81,7 +81,8 @@ fn of_database(error: &DbError) -> Option<Problem> {
 /// Hides the value that a database quotes in a message. It may be a stored one, of another user.
 #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
 fn without_value(message: &str) -> String {
-    let is_value = |at: &usize| [": ", "value "].iter().any(|it| message[..*at].ends_with(it));
+    let is_value =
+        |at: &usize| [": ", "value "].iter().any(|prefix| message[..*at].ends_with(prefix));
     let Some(start) = message.match_indices(['"', '\'']).map(|(at, _)| at).find(is_value) else {
         return message.to_owned();
     };

@@ -65,7 +65,10 @@ impl ErrorFormat {
             return false;
         }
         // A layer that turns an error into a success may have given it a body of its own.
-        let has_details = response.headers().get(CONTENT_TYPE).is_some_and(|it| it == PROBLEM_JSON);
+        let has_details = response
+            .headers()
+            .get(CONTENT_TYPE)
+            .is_some_and(|content_type| content_type == PROBLEM_JSON);
         response.status().as_u16() >= 400 || response.status().is_success() && has_details
     }
 

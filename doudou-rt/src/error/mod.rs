@@ -104,9 +104,8 @@ impl Error {
     pub fn status(&self) -> StatusCode {
         match &*self.0 {
             Kind::Shown(problem) => problem.status,
-            Kind::Hidden(error) => {
-                cause::of_boxed(error).map_or(StatusCode::INTERNAL_SERVER_ERROR, |it| it.status)
-            }
+            Kind::Hidden(error) => cause::of_boxed(error)
+                .map_or(StatusCode::INTERNAL_SERVER_ERROR, |problem| problem.status),
         }
     }
 

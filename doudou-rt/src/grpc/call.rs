@@ -146,7 +146,7 @@ impl input::Format for Rpc {
         let mut json = Vec::new();
         // This JSON is searched for secrets to redact. Each field gets its own size budget, so that
         // a long list can't use it up and hide a secret in a later field.
-        let budgets = Vec::from_iter(self.locations.iter().map(|_| Budget::new(message, limit)));
+        let budgets: Vec<_> = self.locations.iter().map(|_| Budget::new(message, limit)).collect();
         let found = self.split(message, Budget::new(message, limit).share()).unwrap_or_default();
         for ((field, pieces), budget) in self.request.1.iter().zip(found).zip(&budgets) {
             if let Ok(Some(value)) = decode::field(field, pieces, budget.share()) {

@@ -190,7 +190,7 @@ pub(super) fn split<'a>(
     share: BudgetShare<'_>,
 ) -> Result<Vec<Pieces<'a>>> {
     let Message(_, fields) = message;
-    let mut found = Vec::from_iter(fields.iter().map(|_| Pieces::default()));
+    let mut found: Vec<_> = fields.iter().map(|_| Pieces::default()).collect();
     let mut previous = 0;
     for mut input in pieces.all() {
         while !input.is_empty() {

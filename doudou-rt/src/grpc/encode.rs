@@ -198,7 +198,10 @@ impl<'a> Slot<'a> {
     #[inline(never)]
     fn converted_integer(self, number: i128) -> Result<Written> {
         match self.field.kind {
-            Kind::Octets if let (true, Ok(byte)) = (self.is_item, u8::try_from(number)) => {
+            Kind::Octets
+                if self.is_item
+                    && let Ok(byte) = u8::try_from(number) =>
+            {
                 self.out.push(byte);
                 Ok(Written::Value)
             }

@@ -98,7 +98,8 @@ impl Packed {
             Some(message) => _ = proto_json::to_binary(message, is_wanted, known, &mut start),
             None => start.extend_from_slice(known),
         }
-        let (mut rest, mut end) = (&start[..], 0);
+        let mut rest = &start[..];
+        let mut end = 0;
         while decode_key(&mut rest)
             .and_then(|(number, wire_type)| skip_field(wire_type, number, &mut rest))
             .is_ok()

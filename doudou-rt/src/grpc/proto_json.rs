@@ -214,7 +214,8 @@ impl Node<'_> {
     fn scalar_or_error<E: Error>(self, text: &str, is_string: bool) -> Result<(), E> {
         let field = self.field;
         self.scalar(text, is_string).ok_or_else(|| {
-            let (name, kind) = (field.json_name(), field.kind());
+            let name = field.json_name();
+            let kind = field.kind();
             E::custom(format_args!("`{name}`: `{text:.64}` isn't a valid {kind:?}"))
         })
     }
@@ -232,12 +233,12 @@ impl<'de> DeserializeSeed<'de> for Node<'_> {
         }
         let json = <&RawValue>::deserialize(deserializer)?.get();
         let is_string = json.starts_with('"');
-        let text = match is_string {
-            true if json.contains('\\') => {
-                Cow::Owned(serde_json::from_str::<String>(json).map_err(Error::custom)?)
-            }
-            true => Cow::Borrowed(&json[1..json.len() - 1]),
-            false => Cow::Borrowed(json),
+        let text = if !is_string {
+            Cow::Borrowed(json)
+        } else if json.contains('\\') {
+            Cow::Owned(serde_json::from_str::<String>(json).map_err(Error::custom)?)
+        } else {
+            Cow::Borrowed(&json[1..json.len() - 1])
         };
         self.scalar_or_error(&text, is_string)
     }
@@ -273,7 +274,8 @@ impl<'de> Visitor<'de> for Node<'_> {
                 Members { out, message: &message, is_wanted: &|_| true }.visit_map(map)
             });
         }
-        let (keys, values) = (message.map_entry_key_field(), message.map_entry_value_field());
+        let keys = message.map_entry_key_field();
+        let values = message.map_entry_value_field();
         while let Some(name) = map.next_key::<String>()? {
             self.enclose(|out| {
                 Node { out, field: &keys, is_item: true }

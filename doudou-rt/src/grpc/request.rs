@@ -130,8 +130,8 @@ pub(super) fn content(rpc: &Rpc, message: Bytes, limit: u64) -> Result<Bytes, Re
                 return if fits { Ok(json.into()) } else { Err(blame(field, Error::too_large())) };
             }
             Location::Form(arity) => {
-                let (form, longest) =
-                    (form.get_or_insert_default(), limit.try_into().unwrap_or(usize::MAX));
+                let form = form.get_or_insert_default();
+                let longest = limit.try_into().unwrap_or(usize::MAX);
                 each(field, pieces, share, &mut |text| {
                     arguments::append(form, field.key, arity, text, longest)
                 })?;

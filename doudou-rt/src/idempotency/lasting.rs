@@ -43,7 +43,7 @@ impl Lasting {
 
     /// Runs the writes in the transaction `db`. Returns whether there are any.
     pub(super) async fn write(&self, db: &Db) -> db::Result<bool> {
-        let writes = Vec::from_iter(self.writes().iter().map(|write| write(db.clone())));
+        let writes: Vec<_> = self.writes().iter().map(|write| write(db.clone())).collect();
         let has_any = !writes.is_empty();
         for write in writes {
             write.await?;

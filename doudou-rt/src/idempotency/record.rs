@@ -122,8 +122,10 @@ impl Key {
         };
         let answer =
             serde_json::to_string(&answer).map_err(|error| db::Error::Other(error.into()))?;
-        let (store, keep) = (Store::of(db), keep.as_millis());
-        let (table, now) = (store.table(TABLE), store.now());
+        let store = Store::of(db);
+        let keep = keep.as_millis();
+        let table = store.table(TABLE);
+        let now = store.now();
         let sql =
             format!("UPDATE {table} SET answer = ?, expires_at = {now} + {keep} WHERE id = ?");
         db.internal().execute(&sql, (answer, &self.id)).await.map(drop)
@@ -132,7 +134,8 @@ impl Key {
     /// Reads the record, and deletes it if it has expired or is to be replaced.
     pub(super) async fn find(&self, db: &Db) -> db::Result<Found> {
         let store = Store::of(db);
-        let (table, now) = (store.table(TABLE), store.now());
+        let table = store.table(TABLE);
+        let now = store.now();
         let sql =
             format!("SELECT fingerprint, answer FROM {table} WHERE id = ? AND expires_at > {now}");
         let Some((fingerprint, answer)) =

@@ -176,7 +176,8 @@ impl Keyed {
         let (head, body) = response.into_parts();
         let body = body.collect().await.map_err(db::Error::Other)?.to_bytes();
         if body.len() > MAX_ANSWER {
-            let (name, size) = (self.policy.route.name, body.len());
+            let name = self.policy.route.name;
+            let size = body.len();
             let reason = format!(
                 "the answer of `{name}` has {size} bytes, but `#[idempotency_key]` records at most \
                  1 MiB; its work was rolled back. Return an id instead"

@@ -101,7 +101,7 @@ pub(crate) fn missing(service: &str) -> String {
 /// caller may be deployed later, so that is a warning.
 pub(crate) fn check(routes: impl Iterator<Item = &'static Route>) -> Result<(), ConfigError> {
     let keys = Keys::of_process()?;
-    let callers = std::collections::BTreeSet::from_iter(routes.flat_map(Route::callers));
+    let callers: std::collections::BTreeSet<_> = routes.flat_map(Route::callers).collect();
     for caller in callers.into_iter().filter(|name| keys.public_of(name).next().is_none()) {
         if keys.public.is_empty() {
             return Err(mistake(missing(caller)));

@@ -49,27 +49,31 @@ impl<'de, T: Deserialize<'de>> Reads<'de, T> for Plain {
 
 impl<'de, I: Reads<'de, T>, T> Reads<'de, Option<T>> for Optional<I> {
     fn read<D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
-        Ok(Option::<Item<I, T>>::deserialize(from)?.map(|it| it.0))
+        Ok(Option::<Item<I, T>>::deserialize(from)?.map(|item| item.0))
     }
 }
 
 impl<'de, I: Reads<'de, T>, T> Reads<'de, crate::Maybe<T>> for Optional<I> {
     fn read<D: Deserializer<'de>>(from: D) -> Result<crate::Maybe<T>, D::Error> {
         let value = Option::<Item<I, T>>::deserialize(from)?;
-        Ok(value.map_or(crate::Maybe::Null, |it| crate::Maybe::Value(it.0)))
+        Ok(value.map_or(crate::Maybe::Null, |item| crate::Maybe::Value(item.0)))
     }
 }
 
 impl<'de, I: Reads<'de, T>, T> Reads<'de, Vec<T>> for OrEmpty<I> {
     fn read<D: Deserializer<'de>>(from: D) -> Result<Vec<T>, D::Error> {
         let items = Option::<Vec<Item<I, T>>>::deserialize(from)?;
-        Ok(items.unwrap_or_else(super::absent).into_iter().map(|it| it.0).collect())
+        Ok(items.unwrap_or_else(super::absent).into_iter().map(|item| item.0).collect())
     }
 }
 
 impl<'de, I: Reads<'de, T>, T> Reads<'de, BTreeMap<String, T>> for OrEmpty<I> {
     fn read<D: Deserializer<'de>>(from: D) -> Result<BTreeMap<String, T>, D::Error> {
         let members = Option::<BTreeMap<String, Item<I, T>>>::deserialize(from)?;
-        Ok(members.unwrap_or_else(super::absent).into_iter().map(|(key, it)| (key, it.0)).collect())
+        Ok(members
+            .unwrap_or_else(super::absent)
+            .into_iter()
+            .map(|(key, item)| (key, item.0))
+            .collect())
     }
 }

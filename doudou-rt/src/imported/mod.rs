@@ -52,9 +52,10 @@ pub fn explanation(body: &[u8]) -> String {
 /// # Errors
 /// The value would select a wrong variant.
 pub fn allow_unknown<E: Error>(known: usize) -> Result<(), E> {
-    match known == 1 && unions::is_choosing() {
-        true => Err(E::custom("the value belongs to another variant")),
-        false => Ok(()),
+    if known == 1 && unions::is_choosing() {
+        Err(E::custom("the value belongs to another variant"))
+    } else {
+        Ok(())
     }
 }
 
@@ -148,7 +149,7 @@ macro_rules! __imported_tagged {
                         from,
                         $tag,
                         known,
-                        |it| $name::deserialize(it),
+                        |value| $name::deserialize(value),
                         Self::$unknown,
                     )
                 }
@@ -169,7 +170,7 @@ macro_rules! __imported_untagged {
                     let value = serde::Deserialize::deserialize(from)?;
                     let chosen = $crate::imported::choose(
                         &value,
-                        &[$(|it| $crate::imported::variant(it).map(Self::$variant)),*],
+                        &[$(|value| $crate::imported::variant(value).map(Self::$variant)),*],
                     );
                     Ok(chosen.unwrap_or(Self::$unknown(value)))
                 }

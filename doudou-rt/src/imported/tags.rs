@@ -46,7 +46,7 @@ impl<'de, T> Visitor<'de> for Tagged<'_, T> {
     fn visit_map<A: MapAccess<'de>>(self, members: A) -> Result<T, A::Error> {
         let mut members = Map::deserialize(MapAccessDeserializer::new(members))?;
         let found = members.get(self.tag).ok_or_else(|| Error::missing_field(self.tag))?;
-        let Some(name) = self.known.iter().find(|it| found == **it) else {
+        let Some(name) = self.known.iter().find(|known| found == **known) else {
             return Ok((self.unknown)(members.into()));
         };
         members.remove(self.tag);
@@ -76,6 +76,7 @@ pub fn write_tagged<S: Serializer>(
     };
     members.remove(tag);
     // Some servers need the tag first.
-    let tagged = [(tag, &name)].into_iter().chain(members.iter().map(|(key, it)| (&**key, it)));
+    let tagged =
+        [(tag, &name)].into_iter().chain(members.iter().map(|(key, value)| (&**key, value)));
     to.collect_map(tagged)
 }

@@ -73,11 +73,13 @@ pub fn choose<T: Serialize>(value: &Value, variants: &[fn(&Value) -> Option<T>])
         let _counting = Restore::set(&COUNTING, Some(counting));
         serde_json::to_value(candidate).map_or(0, |written| kept(value, &written))
     };
-    let (mut best, made_up_before) = (None, MADE_UP.get());
+    let mut best = None;
+    let made_up_before = MADE_UP.get();
     for read in variants {
         MADE_UP.set(false);
         let Some(candidate) = read(value) else { continue };
-        let (is_complete, typed) = (!MADE_UP.get(), count(&candidate, Counting::Typed));
+        let is_complete = !MADE_UP.get();
+        let typed = count(&candidate, Counting::Typed);
         if is_complete && typed == all {
             best = Some(((all, true, all), candidate));
             break;
@@ -97,15 +99,16 @@ pub fn choose<T: Serialize>(value: &Value, variants: &[fn(&Value) -> Option<T>])
 fn kept(read: &Value, written: &Value) -> usize {
     match (read, written) {
         (Value::Object(read), Value::Object(_)) => {
-            let member = |(key, it): (&String, &Value)| kept(it, &written[key]);
+            let member = |(key, value): (&String, &Value)| kept(value, &written[key]);
             1 + read.iter().map(member).sum::<usize>()
         }
         (Value::Array(read), Value::Array(written)) => {
             1 + read.iter().zip(written).map(|(read, written)| kept(read, written)).sum::<usize>()
         }
         (Value::Number(read), Value::Number(written)) => {
-            let integer =
-                |it: &serde_json::Number| it.as_i128().or(it.as_f64().map(|it| it as i128));
+            let integer = |number: &serde_json::Number| {
+                number.as_i128().or(number.as_f64().map(|float| float as i128))
+            };
             usize::from(read.as_f64() == written.as_f64() && integer(read) == integer(written))
         }
         // A formatted string may have another spelling.

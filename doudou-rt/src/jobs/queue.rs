@@ -54,7 +54,7 @@ impl Queue {
         &self,
     ) -> doudou_db::Result<Vec<doudou_jobs::topics::SubscriptionStatus>> {
         let mut standings = Vec::new();
-        let mut names = Vec::from_iter(self.worker.subscriptions().map(str::to_owned));
+        let mut names: Vec<_> = self.worker.subscriptions().map(str::to_owned).collect();
         if names.is_empty() && !self.has_worker() {
             names = self.store.recent_subscriptions().await?;
         }

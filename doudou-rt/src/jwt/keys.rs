@@ -61,8 +61,9 @@ impl Key {
             _ => &[],
         };
         let common = &jwk.common;
-        let is_named =
-            |it: &Algorithm| common.key_algorithm.is_none_or(|name| name == (*it).into());
+        let is_named = |algorithm: &Algorithm| {
+            common.key_algorithm.is_none_or(|name| name == (*algorithm).into())
+        };
         let algorithms: Vec<_> = possible.iter().copied().filter(is_named).collect();
         let key = DecodingKey::from_jwk(jwk).ok().filter(|_| !algorithms.is_empty())?;
         Some(Self::new(key, algorithms))
@@ -142,5 +143,5 @@ pub(super) fn verify(keys: &[Key], token: &Token) -> Result<(), Refusal> {
     }
     let known = keys.iter().map(|key| json!({ "kid": key.id, "alg": key.algorithms }));
     let received = json!({ "kid": header.kid, "alg": algorithm });
-    Err(Refusal::new(reason, Value::from_iter(known), received))
+    Err(Refusal::new(reason, known.collect::<Value>(), received))
 }

@@ -390,7 +390,7 @@ impl Shared {
             Source::Own(own) => own.rules.issuers.clone(),
             Source::Provider(provider) => provider.issuers(),
         });
-        Err(kept.unwrap_or_else(|| rules::wrong_issuer(token, &Vec::from_iter(names))))
+        Err(kept.unwrap_or_else(|| rules::wrong_issuer(token, &names.collect::<Vec<_>>())))
     }
 }
 
@@ -401,7 +401,7 @@ impl Issuer {
         let found =
             names.chain(["scope", "scp"]).map(|name| (name, token.claims.get(name).clone()));
         let expected = json!({ "roles": route.roles, "scopes": route.scopes });
-        Refusal::new("the token lacks a role or scope", expected, Value::from_iter(found))
+        Refusal::new("the token lacks a role or scope", expected, found.collect::<Value>())
     }
 }
 

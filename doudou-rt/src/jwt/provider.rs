@@ -86,8 +86,8 @@ impl Provider {
                 provider.refresh().await;
             }
             drop(fetching);
-            let (refresh, failed) =
-                (provider.options.refresh, provider.state.load().failure.is_some());
+            let refresh = provider.options.refresh;
+            let failed = provider.state.load().failure.is_some();
             drop(provider);
             sleep(if failed { refresh.min(PAUSE) } else { refresh }).await;
         }
@@ -220,12 +220,11 @@ impl Provider {
         }
         let metadata = Arc::new(self.discovery.metadata().await?);
         if self.options.rules.issuers.is_empty() && !self.discovery.is_issuer(&metadata.issuer) {
-            let cure = match metadata.issuer.contains(ANY_TENANT) {
-                true => "list the issuers of your tenants in JWT_ISSUER",
-                false => {
-                    "set JWT_PROVIDER to that URL, or JWT_ISSUER if the service must reach it \
+            let cure = if metadata.issuer.contains(ANY_TENANT) {
+                "list the issuers of your tenants in JWT_ISSUER"
+            } else {
+                "set JWT_PROVIDER to that URL, or JWT_ISSUER if the service must reach it \
                           by another"
-                }
             };
             let issuer = metadata.issuer.escape_debug();
             return Err(format!("the provider calls itself `{issuer}`; {cure}"));

@@ -24,9 +24,12 @@ pub(super) struct Rules {
 impl Rules {
     pub(super) fn has_issuer(&self, token: &Token) -> bool {
         let Standard { iss, tid, .. } = &token.standard;
-        self.issuers.iter().any(|issuer| match issuer.contains(ANY_TENANT) {
-            true => tenant(tid).is_some_and(|tenant| *iss == issuer.replace(ANY_TENANT, tenant)),
-            false => iss == issuer,
+        self.issuers.iter().any(|issuer| {
+            if issuer.contains(ANY_TENANT) {
+                tenant(tid).is_some_and(|tenant| *iss == issuer.replace(ANY_TENANT, tenant))
+            } else {
+                iss == issuer
+            }
         })
     }
 
@@ -63,9 +66,10 @@ impl Rules {
 
 /// Returns the refusal of a token whose issuer is none of `expected`.
 pub(super) fn wrong_issuer(token: &Token, expected: &[String]) -> Refusal {
-    let reason = match token.standard.iss.is_string() {
-        true => "the token is from another issuer",
-        false => "the token has no valid claim `iss`",
+    let reason = if token.standard.iss.is_string() {
+        "the token is from another issuer"
+    } else {
+        "the token has no valid claim `iss`"
     };
     Refusal::new(reason, json!(expected), &token.standard.iss)
 }

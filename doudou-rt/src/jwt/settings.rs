@@ -90,9 +90,10 @@ impl JwtSettings {
     pub(super) fn issuers(&self, claims: &'static str) -> Result<Vec<Issuer>, Mistakes> {
         select_backend();
         let mistakes = self.short_times();
-        let sources = match self.jwt_provider.is_empty() {
-            true => vec![self.own(claims, mistakes)?],
-            false => self.providers(mistakes)?,
+        let sources = if self.jwt_provider.is_empty() {
+            vec![self.own(claims, mistakes)?]
+        } else {
+            self.providers(mistakes)?
         };
         Ok(sources.into_iter().map(|source| self.issuer(source)).collect())
     }
@@ -188,7 +189,7 @@ impl JwtSettings {
     fn own(&self, claims: &'static str, mut mistakes: Mistakes) -> Result<Source, Mistakes> {
         let keys = self.jwt_key.as_ref().map(|pem| Pair::of_pem(pem.expose()).ok_or(BAD_KEY));
         let secrets =
-            self.jwt_secret.as_ref().map(|it| read_secrets(it.expose()).ok_or(WEAK_SECRET));
+            self.jwt_secret.as_ref().map(|secret| read_secrets(secret.expose()).ok_or(WEAK_SECRET));
         if keys.is_none() && secrets.is_none() {
             mistakes.push(NO_SECRET.to_owned());
         }

@@ -46,7 +46,7 @@ where
             Method::DELETE,
         ])
         .allow_headers(AllowHeaders::mirror_request())
-        .expose_headers(Vec::from_iter(EXPOSED_HEADERS.split(',').map(HeaderName::from_static)))
+        .expose_headers(EXPOSED_HEADERS.split(',').map(HeaderName::from_static).collect::<Vec<_>>())
         .max_age(PREFLIGHT_MAX_AGE);
     if let [all] = origins.as_slice()
         && all.as_ref() == "*"
@@ -60,7 +60,9 @@ where
 
 /// Parses an origin in the form that browsers send: lower case, without a default port.
 fn origin(text: &str) -> Result<HeaderValue, OriginError> {
-    canonical(text).filter(|it| it == text).ok_or_else(|| OriginError { text: text.to_owned() })
+    canonical(text)
+        .filter(|origin| origin == text)
+        .ok_or_else(|| OriginError { text: text.to_owned() })
 }
 
 /// An invalid origin passed to [`cors()`].

@@ -217,8 +217,10 @@ fn parent(headers: &HeaderMap) -> Telemetry {
 
 /// Returns the trace context of the span, or `None` for a no-op tracer.
 fn trace(context: &Telemetry, parent: &Telemetry) -> Option<TraceContext> {
-    let (span, parent) = (context.span(), parent.span());
-    let (span, parent) = (span.span_context(), parent.span_context());
+    let span = context.span();
+    let parent = parent.span();
+    let span = span.span_context();
+    let parent = parent.span_context();
     if span.span_id() == parent.span_id() {
         return None;
     }
@@ -233,7 +235,8 @@ fn trace(context: &Telemetry, parent: &Telemetry) -> Option<TraceContext> {
 
 /// Builds the name and the request attributes of a span.
 fn describe<Q: 'static>(request: &Request<Q>) -> SpanBuilder {
-    let (path, headers) = (request.uri().path(), request.headers());
+    let path = request.uri().path();
+    let headers = request.headers();
     let body = any_body::native(request).map(Request::body);
     let method = known(request.method());
     let root = body.and_then(Incoming::root);
@@ -243,7 +246,8 @@ fn describe<Q: 'static>(request: &Request<Q>) -> SpanBuilder {
     let forwarded = request.extensions().get::<Forwarded>();
     let of_uri = if request.uri().scheme_str() == Some("https") { "https" } else { "http" };
     let scheme = body.and_then(Incoming::scheme).unwrap_or(of_uri);
-    let scheme = forwarded.and_then(|it| it.proto.clone()).map_or(scheme.into(), Cow::Owned);
+    let scheme =
+        forwarded.and_then(|forwarded| forwarded.proto.clone()).map_or(scheme.into(), Cow::Owned);
     let mut attributes = Vec::with_capacity(12);
     attributes.extend([
         KeyValue::new("http.request.method", method.unwrap_or("_OTHER")),
@@ -260,7 +264,7 @@ fn describe<Q: 'static>(request: &Request<Q>) -> SpanBuilder {
     if let Some(version) = version(request.version()) {
         attributes.push(KeyValue::new("network.protocol.version", version));
     }
-    if let Some(agent) = headers.get(USER_AGENT).and_then(|it| it.to_str().ok()) {
+    if let Some(agent) = headers.get(USER_AGENT).and_then(|value| value.to_str().ok()) {
         attributes.push(KeyValue::new("user_agent.original", agent.to_owned()));
     }
     if let Some(server) = server(request, forwarded) {

@@ -159,7 +159,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             return Err(invalid());
         }
         if detail.table.is_some() {
-            let (table, digests) = (Some(Self::own_tag()), Digests { password });
+            let table = Some(Self::own_tag());
+            let digests = Digests { password };
             let current = serde_json::to_string(&Detail { table, digests, ..detail })?;
             if current != row.detail {
                 // The stored form works too, so a failure does no harm.

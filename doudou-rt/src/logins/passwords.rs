@@ -232,9 +232,10 @@ where
         let stored = Stored::parse(hash);
         let legacy = self.legacy.clone().filter(|_| stored.is_none() && !hash.is_empty());
         // The salt identifies an account however its name is spelled, and a reset clears the limits.
-        let identity = match stored.is_some() || legacy.is_some() {
-            true => digest(&[&stamp(hash)]),
-            false => digest(&[&format!("{:?}", account.to_sql(self.db.backend())?)]),
+        let identity = if stored.is_some() || legacy.is_some() {
+            digest(&[&stamp(hash)])
+        } else {
+            digest(&[&format!("{:?}", account.to_sql(self.db.backend())?)])
         };
         let throttle = Throttle::new(Table(self.db.clone()), &identity, client);
         throttle.check().await?;

@@ -70,7 +70,9 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         self.check(&account)?;
         let rows = self.with_purpose(&row.account, &row.detail).await?;
         // All calls delete in the same order, so the first one gets all rows, without a deadlock.
-        let (db, rows, row) = (&self.table.0, &rows, &row);
+        let db = &self.table.0;
+        let rows = &rows;
+        let row = &row;
         let delete = move |db| async move {
             let table = Table(db);
             let mut is_first = false;

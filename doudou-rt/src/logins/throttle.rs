@@ -104,9 +104,10 @@ impl Throttle {
         };
         let known_for = level(known);
         let for_account = wait(account).min(wait(reserve));
-        let longest = match known_for.is_zero() {
-            true => [pair, address, network].map(wait).into_iter().fold(for_account, Duration::max),
-            false => wait(pair),
+        let longest = if known_for.is_zero() {
+            [pair, address, network].map(wait).into_iter().fold(for_account, Duration::max)
+        } else {
+            wait(pair)
         };
         if !longest.is_zero() {
             return Err(too_many("failed logins", longest).into());
@@ -126,9 +127,10 @@ impl Throttle {
         let write = move |db| async move {
             let mut throttle = self;
             throttle.table = Table(db);
-            match is_right {
-                true => throttle.record_success(&allowed).await,
-                false => throttle.record_failure(&allowed).await,
+            if is_right {
+                throttle.record_success(&allowed).await
+            } else {
+                throttle.record_failure(&allowed).await
             }
         };
         match lasting {

@@ -15,7 +15,7 @@ pub(super) fn prefers_json(headers: &HeaderMap) -> bool {
             // The most specific media range determines the weight.
             let closeness = [&*full, &all, "*/*"].iter().position(|known| *known == name)?;
             let weight = parts.find_map(|part| part.strip_prefix("q=")).map_or(1.0, |weight| {
-                weight.parse().ok().filter(|it| (0.0..=1.0).contains(it)).unwrap_or(0.0)
+                weight.parse().ok().filter(|weight| (0.0..=1.0).contains(weight)).unwrap_or(0.0)
             });
             Some((closeness, weight))
         });

@@ -43,7 +43,8 @@ pub(super) struct TryOut {
 
 impl TryOut {
     pub(super) fn new(services: &[Description], has_own_port: bool) -> Self {
-        let schemes = services.iter().flat_map(|it| it.routes).flat_map(|route| route.security);
+        let schemes =
+            services.iter().flat_map(|service| service.routes).flat_map(|route| route.security);
         let is_cookie =
             |scheme: &Scheme| matches!(scheme, Scheme::ApiKey { place: KeyPlace::Cookie, .. });
         Self { enabled: !has_own_port, cookies: schemes.into_iter().any(is_cookie) }
@@ -97,7 +98,9 @@ async fn sign_in() -> (Html, Option<HeaderValue>) {
 /// Builds the script that configures and starts Swagger UI.
 fn start(documents: &[Document], try_out: &TryOut) -> String {
     let options = if let [_, _, ..] = documents {
-        let urls = documents.iter().map(|it| json!({ "name": it.name, "url": it.path("json") }));
+        let urls = documents
+            .iter()
+            .map(|document| json!({ "name": document.name, "url": document.path("json") }));
         let urls: Vec<_> = urls.collect();
         format!(
             "{{ urls: {}, presets: [SwaggerUIBundle.presets.apis, SwaggerUIStandalonePreset], \
@@ -109,10 +112,11 @@ fn start(documents: &[Document], try_out: &TryOut) -> String {
     };
     let credentials = if try_out.cookies { "same-origin" } else { "omit" };
     let methods = if try_out.enabled { "" } else { "documents.supportedSubmitMethods = [];\n" };
-    let samples = documents.iter().map(|it| {
-        let path = if documents.len() > 1 { it.path("json") } else { "openapi.json".to_owned() };
+    let samples = documents.iter().map(|document| {
+        let path =
+            if documents.len() > 1 { document.path("json") } else { "openapi.json".to_owned() };
         // As text, because JavaScript would round large integers.
-        format!("{}: {}", json!(path), json!(it.samples()))
+        format!("{}: {}", json!(path), json!(document.samples()))
     });
     let samples = samples.collect::<Vec<_>>().join(", ");
     format!(
@@ -161,7 +165,8 @@ mod tests {
 
     #[test]
     fn try_it_out_is_disabled_on_a_separate_management_port() {
-        let (name, openapi) = ("Users", Some("{}"));
+        let name = "Users";
+        let openapi = Some("{}");
         let services = [Description { name, routes: &[], openapi, peer: false }];
         let documents = document::all(&services, &RootPath::default(), false);
         for (has_own_port, expected) in [(true, true), (false, false)] {

@@ -152,7 +152,9 @@ impl Health {
     pub(crate) async fn announce(&self, registry: &Registry) {
         let outcomes = self.outcomes().await;
         let mut pairs = self.checks.iter().zip(&*outcomes);
-        registry.0.set_ready(pairs.all(|(check, it)| check.is_for_probes || it.error.is_none()));
+        registry.0.set_ready(
+            pairs.all(|(check, outcome)| check.is_for_probes || outcome.error.is_none()),
+        );
     }
 
     /// Calls [`announce`](Self::announce) every second, until the future is dropped.
@@ -183,7 +185,7 @@ impl Health {
     pub(super) async fn response(&self, details: bool) -> Response {
         let Readiness { state, outcomes } = self.verdict().await;
         let pairs = || self.checks.iter().zip(&*outcomes);
-        let checks: Value = pairs().map(|(check, it)| check.json(it, details)).collect();
+        let checks: Value = pairs().map(|(check, outcome)| check.json(outcome, details)).collect();
         let problem = match state {
             State::Ready => {
                 return json_response(&json!({ "state": state.name(), "checks": checks }));
@@ -246,7 +248,8 @@ impl Health {
             .checks
             .iter()
             .map(|check| {
-                let (run, limit) = (check.run.clone(), self.limit);
+                let run = check.run.clone();
+                let limit = self.limit;
                 tasks.spawn(async move { within(limit, run).await }).id()
             })
             .collect();
@@ -260,7 +263,7 @@ impl Health {
                     (error.id(), (Some("the check panicked".to_owned()), false))
                 }
             };
-            let place = ids.iter().position(|it| *it == id);
+            let place = ids.iter().position(|other| *other == id);
             if let Some(outcome) = place.and_then(|place| outcomes.get_mut(place)) {
                 *outcome = Outcome { error, may_be_database, took: start.elapsed() };
             }
@@ -376,7 +379,7 @@ mod tests {
         let checks = body["checks"].as_array().unwrap();
         let found: Vec<_> = checks
             .iter()
-            .map(|it| (it["name"].as_str().unwrap(), it["error"].as_str().unwrap_or("")))
+            .map(|check| (check["name"].as_str().unwrap(), check["error"].as_str().unwrap_or("")))
             .collect();
         let expected = [
             ("slow", ""),

@@ -208,7 +208,8 @@ impl Manage {
 
     /// Answers a request from `peer`.
     pub(crate) async fn answer(&self, head: Parts, peer: IpAddr) -> Response {
-        let (method, path) = (&head.method, head.uri.path());
+        let method = &head.method;
+        let path = head.uri.path();
         let refusal = self.access.refuse(&head, peer);
         let is_read = matches!(*method, Method::GET | Method::HEAD);
         let mut response = match (path.strip_prefix(PREFIX), refusal) {

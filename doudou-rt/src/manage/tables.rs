@@ -44,13 +44,13 @@ impl Tables {
                 }
             };
             html.push(&Html::heading("Pending changes"));
-            let changes = survey.differences().iter().map(|it| {
-                let caution = it.caution.iter().map(|caution| format!("; {caution}"));
-                let reason = format!("{}{}", it.verdict, String::from_iter(caution));
+            let changes = survey.differences().iter().map(|difference| {
+                let caution = difference.caution.iter().map(|caution| format!("; {caution}"));
+                let reason = format!("{}{}", difference.verdict, caution.collect::<String>());
                 [
-                    Html::code(&it.table),
-                    with_code(&it.change),
-                    Html::text(state(it)),
+                    Html::code(&difference.table),
+                    with_code(&difference.change),
+                    Html::text(state(difference)),
                     with_code(&reason),
                 ]
             });
@@ -59,17 +59,17 @@ impl Tables {
                 _ => Html::table(["Table", "Change", "State", "Reason"], changes),
             });
             html.push(&Html::heading("Versions"));
-            let versions = survey.versions().map(|it| {
-                let state = match it.needed_for {
-                    _ if it.id == *own => Html::badge("set", "this one"),
+            let versions = survey.versions().map(|version| {
+                let state = match version.needed_for {
+                    _ if version.id == *own => Html::badge("set", "this one"),
                     Some(time) => {
                         Html::text(format_args!("will be kept working for {}", Span(time)))
                     }
                     None => Html::faint("gone"),
                 };
                 [
-                    Html::text(it.label()),
-                    Html::text(format_args!("{} ago", Span(it.absent_for))),
+                    Html::text(version.label()),
+                    Html::text(format_args!("{} ago", Span(version.absent_for))),
                     state,
                 ]
             });
@@ -84,32 +84,32 @@ impl Tables {
                 Ok(survey) => survey,
                 Err(error) => return json!({ "error": error.to_string() }),
             };
-            let pending = survey.differences().iter().map(|it| {
-                let versions = match &it.verdict {
+            let pending = survey.differences().iter().map(|difference| {
+                let versions = match &difference.verdict {
                     Verdict::Waits { versions, .. } => &versions[..],
                     _ => &[],
                 };
                 json!({
-                    "table": it.table,
-                    "change": it.change,
-                    "state": state(it),
-                    "reason": it.verdict.to_string(),
+                    "table": difference.table,
+                    "change": difference.change,
+                    "state": state(difference),
+                    "reason": difference.verdict.to_string(),
                     "waitsFor": versions,
-                    "caution": it.caution,
+                    "caution": difference.caution,
                 })
             });
-            let versions = survey.versions().map(|it| {
+            let versions = survey.versions().map(|version| {
                 json!({
-                    "service": it.service,
-                    "version": it.name,
-                    "id": it.id,
-                    "isThis": it.id == *own,
-                    "absentSeconds": it.absent_for.as_secs(),
-                    "keptSeconds": it.needed_for.map(|time| time.as_secs()),
+                    "service": version.service,
+                    "version": version.name,
+                    "id": version.id,
+                    "isThis": version.id == *own,
+                    "absentSeconds": version.absent_for.as_secs(),
+                    "keptSeconds": version.needed_for.map(|time| time.as_secs()),
                 })
             });
-            json!({ "pending": Value::from_iter(pending), "versions": Value::from_iter(versions) })
+            json!({ "pending": pending.collect::<Value>(), "versions": versions.collect::<Value>() })
         });
-        json!({ "databases": Value::from_iter(databases) })
+        json!({ "databases": databases.collect::<Value>() })
     }
 }

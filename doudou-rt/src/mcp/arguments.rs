@@ -35,7 +35,7 @@ fn scalar(name: &str, value: &RawValue) -> Result<String, Rejection> {
 pub(crate) fn encode(tool: &Tool, arguments: &Arguments<'_>) -> Result<Encoded, Rejection> {
     let locations = tool.arguments;
     // Ignoring a misspelled filter would widen the call.
-    let names = Vec::from_iter(locations.iter().map(|(name, _)| *name));
+    let names: Vec<_> = locations.iter().map(|(name, _)| *name).collect();
     if let Some(unknown) = arguments.keys().find(|name| !names.contains(&name.as_str())) {
         return Err(refuse(
             unknown,
@@ -143,7 +143,7 @@ struct Form(Vec<(&'static str, Arity, Box<RawValue>)>);
 impl Form {
     /// Shows the arguments to layers and logs as a JSON object, and passes them to the method.
     fn into_content(self) -> Content {
-        let members = BTreeMap::from_iter(self.0.iter().map(|(name, _, value)| (name, value)));
+        let members: BTreeMap<_, _> = self.0.iter().map(|(name, _, value)| (name, value)).collect();
         let json = serde_json::to_vec(&members).unwrap_or_default();
         Content {
             passed: Some(Passed(Arc::new(self))),

@@ -21,7 +21,7 @@ pub(super) fn has_format(text: &str, format: &str) -> bool {
             is_date(date) && local.is_some_and(has_seconds)
         }),
         "uuid" => {
-            let lengths = Vec::from_iter(text.split('-').map(str::len));
+            let lengths: Vec<_> = text.split('-').map(str::len).collect();
             matches!(lengths[..], [32] | [8, 4, 4, 4, 12])
                 && text.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit())
         }

@@ -72,7 +72,7 @@ impl Reply<'_> {
         let members = result.as_object().into_iter().flatten();
         let members = members.map(|(name, value)| format!(r#""{name}":{value}"#));
         let members = members.chain(raw.map(|(name, value)| format!(r#""{name}":{value}"#)));
-        let members = Vec::from_iter(members).join(",");
+        let members = members.collect::<Vec<_>>().join(",");
         format!(r#"{{"jsonrpc":"2.0","id":{},"result":{{{members}}}}}"#, self.id)
     }
 }
@@ -148,16 +148,17 @@ impl Endpoint {
     ) -> Result<Message<'a>, Failure> {
         let is_current = is_current(headers, method, params)?;
         let reply = Reply { id, identity: is_current.then(|| self.identity()) };
-        let mut result = match is_current {
-            true => json!({ "ttlMs": CACHE_TIME, "cacheScope": "private" }),
-            false => json!({}),
+        let mut result = if is_current {
+            json!({ "ttlMs": CACHE_TIME, "cacheScope": "private" })
+        } else {
+            json!({})
         };
         let mut list = None;
         match method {
             "tools/call" => return self.call(params, reply).map(Message::Call),
             "tools/list" => {
                 let entries = self.all_tools().filter_map(|tool| tool.definition.lines().next());
-                let definitions = Vec::from_iter(entries);
+                let definitions: Vec<_> = entries.collect();
                 list = Some(format!("[{}]", definitions.join(",")));
             }
             "server/discover" if is_current => {
@@ -185,7 +186,7 @@ impl Endpoint {
 
     fn describe(&self, result: &mut Value) {
         result["capabilities"] = json!({ "tools": {} });
-        let docs = Vec::from_iter(self.services.iter().map(|service| service.docs));
+        let docs: Vec<_> = self.services.iter().map(|service| service.docs).collect();
         result["instructions"] = json!(docs.join("\n\n").trim());
     }
 
@@ -241,7 +242,7 @@ fn is_current(headers: &HeaderMap, method: &str, params: &Object<'_>) -> Result<
 
 /// Returns the decoded value of a header that occurs once.
 fn header(headers: &HeaderMap, name: &str) -> Option<String> {
-    let [value] = Vec::from_iter(headers.get_all(name))[..] else { return None };
+    let [value] = headers.get_all(name).into_iter().collect::<Vec<_>>()[..] else { return None };
     let text = value.to_str().ok()?.trim();
     match text.strip_prefix("=?base64?").and_then(|rest| rest.strip_suffix("?=")) {
         Some(encoded) => String::from_utf8(BASE64_STANDARD.decode(encoded).ok()?).ok(),

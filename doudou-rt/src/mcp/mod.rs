@@ -138,7 +138,7 @@ impl Endpoint {
 
     /// Returns the server's name and version.
     fn identity(&self) -> Value {
-        let names = Vec::from_iter(self.services.iter().map(|tools| tools.service));
+        let names: Vec<_> = self.services.iter().map(|tools| tools.service).collect();
         json!({ "name": names.join(", "), "version": self.services[0].version })
     }
 }

@@ -51,7 +51,7 @@ impl Endpoint {
             .into_iter()
             .chain(status_note(&head))
             .chain(body_note(call.tool, status));
-        let content = Vec::from_iter(texts.map(|text| json!({ "type": "text", "text": text })));
+        let content: Vec<_> = texts.map(|text| json!({ "type": "text", "text": text })).collect();
         let result = json!({ "content": content, "isError": outcome.is_err() });
         head.status = StatusCode::OK;
         head.headers.remove(CONTENT_ENCODING);

@@ -76,7 +76,7 @@ impl<'s> Unknown<'s> {
     fn refusal(self) -> Rejection {
         let Self { key, path, schema } = self;
         let members = parts(schema).into_iter().filter_map(|part| part["properties"].as_object());
-        let names = BTreeSet::from_iter(members.flatten().map(|(name, _)| &**name));
+        let names: BTreeSet<_> = members.flatten().map(|(name, _)| &**name).collect();
         let alike = names.iter().copied().find(|name| is_alike(name, &key));
         let advice = match alike.or_else(|| closest(&key, names.iter().copied())) {
             Some(name) if name == key => "belongs to another variant, or to a group of keys of \
@@ -86,9 +86,9 @@ impl<'s> Unknown<'s> {
             None => "is unknown;".to_owned(),
         };
         let noun = if path.is_empty() { "arguments" } else { "keys" };
-        let path = String::from_iter(path.iter().rev().flat_map(|step| [step, "."]));
+        let path: String = path.iter().rev().flat_map(|step| [step, "."]).collect();
         let more = if names.len() > LISTED { ", …" } else { "" };
-        let names = Vec::from_iter(names.into_iter().take(LISTED)).join(", ");
+        let names = names.into_iter().take(LISTED).collect::<Vec<_>>().join(", ");
         let detail =
             format!("the argument `{path}{key:.64}` {advice} the {noun} are [{names}{more}]");
         Problem::new(400).with_detail(detail).into()
@@ -263,7 +263,8 @@ fn apply<'s, 'j>(schema: &'s Value, node: &'j Node<'j>, is_part: bool) -> Outcom
     outcome.merge(apply_variant(schema, node, is_part).unwrap_or_default());
     if found == "object" {
         apply_members(schema, node, &mut outcome);
-        if let (false, Some(known)) = (is_part, &outcome.known)
+        if !is_part
+            && let Some(known) = &outcome.known
             && schema["additionalProperties"] == false
         {
             outcome.distance.mismatches += node.members.len() - known.len();
@@ -285,9 +286,8 @@ fn apply_variant<'s, 'j>(
         let known = outcome.known.as_ref();
         distance.unknown_keys += known.map_or(0, |known| node.members.len() - known.len());
         // An earlier variant that only needs conversions stays, unless this one fits exactly.
-        let is_nearer = nearest.as_ref().is_none_or(|(least, _)| match least.is_accepted() {
-            true => distance == Distance::default(),
-            false => distance < *least,
+        let is_nearer = nearest.as_ref().is_none_or(|(least, _)| {
+            if least.is_accepted() { distance == Distance::default() } else { distance < *least }
         });
         if is_nearer {
             nearest = Some((distance, outcome));

@@ -51,7 +51,7 @@ impl Endpoint {
     /// Returns the scopes of all tools.
     pub(super) fn scopes(&self) -> Vec<&'static str> {
         let scopes = self.all_tools().flat_map(|tool| tool.route.scopes).copied();
-        BTreeSet::from_iter(scopes).into_iter().collect()
+        scopes.collect::<BTreeSet<_>>().into_iter().collect()
     }
 
     /// Answers a request for the metadata.

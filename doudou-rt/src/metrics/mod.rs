@@ -216,7 +216,8 @@ mod tests {
         let openapi = Some(r#"{"info":{"title":"Users","version":"1.2"}}"#);
         let service = Description { name: "Users", routes: &[], openapi, peer: false };
         let metrics = Metrics::new(&Config::default(), &[service], [].into_iter()).unwrap();
-        let (doudou, rust) = (version::DOUDOU, version::RUST);
+        let doudou = version::DOUDOU;
+        let rust = version::RUST;
         let expected = format!(
             "go_doudou_app_info{{doudou_version=\"{doudou}\",rust_version=\"{rust}\",\
              service=\"Users\",version=\"1.2\"}} 1"

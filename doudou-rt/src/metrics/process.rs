@@ -89,8 +89,9 @@ struct Usage {
 impl Usage {
     fn read() -> Option<Self> {
         let text = |name: &str| fs::read_to_string(format!("/proc/{name}")).ok();
-        let (stat, status, limits) =
-            (text("self/stat")?, text("self/status")?, text("self/limits")?);
+        let stat = text("self/stat")?;
+        let status = text("self/status")?;
+        let limits = text("self/limits")?;
         // Do not count the descriptor of the listing itself.
         let open_files = fs::read_dir("/proc/self/fd").ok()?.count().saturating_sub(1);
         Self::parse(&stat, &status, &limits, open_files as f64)
@@ -100,7 +101,9 @@ impl Usage {
         // The second field is the program name in parentheses, and may contain parentheses itself.
         let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
         let ticks = |number: usize| fields.get(number - 3)?.parse::<f64>().ok();
-        let (user, system, start) = (ticks(14)?, ticks(15)?, ticks(22)?);
+        let user = ticks(14)?;
+        let system = ticks(15)?;
+        let start = ticks(22)?;
         let of_status = |name: &str| {
             let line =
                 status.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))?;

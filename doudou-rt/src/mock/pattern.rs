@@ -90,7 +90,8 @@ fn one_of(class: &Class, random: &mut Random) -> Option<char> {
     let letters = [('a', 'z'), ('A', 'Z'), ('0', '9'), ('!', '~')];
     let readable = letters.iter().find_map(|(first, last)| {
         ranges.iter().find_map(|(start, end)| {
-            let (start, end) = ((*start).max((*first).into()), (*end).min((*last).into()));
+            let start = (*start).max((*first).into());
+            let end = (*end).min((*last).into());
             (start <= end).then_some((start, end))
         })
     });

@@ -50,7 +50,9 @@ struct Samples<'a> {
 impl<'a> Samples<'a> {
     /// Returns the original of a schema that was simplified for client generators.
     fn exact_schema(&self, schema: &'a Value) -> Option<&'a Value> {
-        let target = schema["$ref"].as_str().and_then(|it| self.document.pointer(it.get(1..)?));
+        let target = schema["$ref"]
+            .as_str()
+            .and_then(|reference| self.document.pointer(reference.get(1..)?));
         target.unwrap_or(schema).get("x-exact-schema")
     }
 
@@ -103,7 +105,7 @@ impl<'a> Samples<'a> {
         for (status, mut response) in responses.members() {
             // Only its uses tell the status of a shared response.
             if let Some(pointer) =
-                response.value["$ref"].as_str().and_then(|it| it.strip_prefix('#'))
+                response.value["$ref"].as_str().and_then(|reference| reference.strip_prefix('#'))
                 && let Some(value) = self.document.pointer(pointer)
             {
                 if !self.shared.insert(pointer) {

@@ -24,10 +24,13 @@ pub(super) fn text(schema: &Schema<'_>, name: &str, random: &mut Random) -> Stri
     let length = |value: &Value| usize::try_from(value.as_u64()?).ok();
     let most = schema.smallest("maxLength", length).unwrap_or(usize::MAX);
     let least = schema.largest("minLength", length).unwrap_or(0).clamp(1, LONGEST).min(most);
-    let (mut prefix, mut infix, mut suffix) = (String::new(), String::new(), String::new());
+    let mut prefix = String::new();
+    let mut infix = String::new();
+    let mut suffix = String::new();
     let is_format = schema.text("format").is_some_and(|format| WITH_PATTERN.contains(&format));
     let patterns = schema.all("pattern").filter_map(Value::as_str);
-    let patterns = patterns.filter(|it| !is_format && ![ASCII, ALPHANUMERIC].contains(it));
+    let patterns =
+        patterns.filter(|pattern| !is_format && ![ASCII, ALPHANUMERIC].contains(pattern));
     for expression in patterns.filter_map(|pattern| regex_syntax::parse(pattern).ok()) {
         let properties = expression.properties();
         let is_at_start = properties.look_set_prefix().contains(Look::Start);

@@ -107,7 +107,7 @@ impl<'a> Schema<'a> {
     /// Returns the JSON type. Of a list of types, it is the first other than `null`.
     pub(super) fn kind(&self) -> Option<&'a str> {
         let listed = self.all("type").filter_map(Value::as_array).flatten();
-        self.text("type").or_else(|| listed.filter_map(Value::as_str).find(|it| *it != "null"))
+        self.text("type").or_else(|| listed.filter_map(Value::as_str).find(|ty| *ty != "null"))
     }
 
     /// Returns the example or the constant, in either version of OpenAPI.
@@ -127,7 +127,9 @@ impl<'a> Schema<'a> {
         self.get("default").filter(|default| match default {
             Value::Null => false,
             Value::Bool(_) => true,
-            Value::Number(number) => number.as_f64().is_some_and(|it| self.clamp(it) == it),
+            Value::Number(number) => {
+                number.as_f64().is_some_and(|number| self.clamp(number) == number)
+            }
             Value::String(text) => !text.is_empty(),
             Value::Array(items) => !items.is_empty(),
             Value::Object(members) => !members.is_empty(),

@@ -95,7 +95,7 @@ fn lists_are_as_long_as_they_may_be() {
     let fixed = json!({"type": "array", "items": items, "minItems": 9, "maxItems": 9});
     assert!(lengths(fixed).iter().all(|length| *length == 9));
     let unique = json!({"type": "array", "items": items, "minItems": 2, "uniqueItems": true});
-    assert!(some(&unique).iter().all(|it| *it == json!([it[0], it[0] == false])));
+    assert!(some(&unique).iter().all(|array| *array == json!([array[0], array[0] == false])));
     let none = json!({"type": "array", "items": items, "maxItems": 0});
     assert!(lengths(none).iter().all(|length| *length == 0));
 }

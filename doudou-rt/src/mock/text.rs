@@ -266,7 +266,8 @@ fn text(kind: Kind, random: &mut Random) -> String {
         Kind::UserName => format!("{}{}", word(random), random.below(100)),
         Kind::Uuid => {
             // Version 4 and the variant of RFC 9562.
-            let (high, low) = (random.next(), random.next());
+            let high = random.next();
+            let low = random.next();
             let high = high & !0xf000 | 0x4000;
             let low = low & (u64::MAX >> 2) | 1 << 63;
             format!(

@@ -253,10 +253,12 @@ impl<'a> Maker<'a> {
         let items = self.schema(&items);
         let least = schema.largest("minItems", Value::as_u64).unwrap_or(0);
         let most = schema.smallest("maxItems", Value::as_u64).unwrap_or(u64::MAX);
-        let length = match items.is_deep(&self.around) {
-            true => least,
-            false if self.is_sample() => least.max(1).min(most),
-            false => (1 + place.random.below(3)).max(least).min(most),
+        let length = if items.is_deep(&self.around) {
+            least
+        } else if self.is_sample() {
+            least.max(1).min(most)
+        } else {
+            (1 + place.random.below(3)).max(least).min(most)
         };
         let item = |i: u64| {
             let place = Place { random: place.random.at(&i.to_string()), index: i, ..place };
@@ -324,7 +326,9 @@ fn number(schema: &Schema<'_>, random: &mut Random) -> Value {
 
 fn string(schema: &Schema<'_>, place: Place<'_>) -> String {
     let Place { name, mut random, .. } = place;
-    if let Some(text) = schema.text("format").and_then(|it| text::of_format(it, &mut random)) {
+    if let Some(text) =
+        schema.text("format").and_then(|format| text::of_format(format, &mut random))
+    {
         return text;
     }
     if sample_text::is_alphanumeric(schema) {
@@ -334,7 +338,9 @@ fn string(schema: &Schema<'_>, place: Place<'_>) -> String {
     let least = length(schema.largest("minLength", Value::as_u64)).unwrap_or(0);
     let most = length(schema.smallest("maxLength", Value::as_u64)).unwrap_or(usize::MAX);
     let fits = |text: &String| (least..=most).contains(&text.chars().count());
-    if let Some(text) = schema.text("pattern").and_then(|it| pattern::text(it, &mut random)) {
+    if let Some(text) =
+        schema.text("pattern").and_then(|pattern| pattern::text(pattern, &mut random))
+    {
         return text;
     }
     let named = text::of_name(name, &mut random).filter(fits);

@@ -23,9 +23,10 @@ pub(crate) const MIDWAY: &str = "midway";
 pub(crate) const X_HANDLER_BEGAN: HeaderName = HeaderName::from_static("x-handler-began");
 
 fn unavailable(code: &str, cause: &str, ticket: &Ticket) -> Response {
-    let (began, outcome) = match ticket.is_at_entrance() {
-        true => ("false", "had no effect, so repeat it later"),
-        false => ("true", "was stopped before it wrote to the database"),
+    let (began, outcome) = if ticket.is_at_entrance() {
+        ("false", "had no effect, so repeat it later")
+    } else {
+        ("true", "was stopped before it wrote to the database")
     };
     let detail = format_args!("{cause}; the request {outcome}");
     let mut response = Problem::new(503).with_code(code).with_detail(detail).into_response();

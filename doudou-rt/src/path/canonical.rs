@@ -34,7 +34,8 @@ fn encode(path: &str) -> Option<String> {
         }
         None => true,
     })?;
-    let (mut normal, mut rest) = (path[..first].to_owned(), &path[first..]);
+    let mut normal = path[..first].to_owned();
+    let mut rest = &path[first..];
     while let Some(at) = rest.find('%') {
         let (before, from) = rest.split_at(at);
         normal.push_str(before);

@@ -56,7 +56,8 @@ pub(crate) fn capture<'p>(
     for separator in middle.rsplit(['{', '}']).filter(|text| !text.is_empty()) {
         let at = last_separator(rest, separator)?;
         found(index, &rest[at + separator.len()..]);
-        (index, rest) = (index.checked_sub(1)?, &rest[..at]);
+        index = index.checked_sub(1)?;
+        rest = &rest[..at];
     }
     (!rest.is_empty()).then(|| found(0, rest))
 }
@@ -123,7 +124,11 @@ mod tests {
             ("/{id}/a/{token}", "/1/a/2/", true),
             ("/{id}/a/{token}", "/1/b/2", false),
         ] {
-            assert_eq!(reaches(template, path, |it| it.contains("token")), expected, "{path}");
+            assert_eq!(
+                reaches(template, path, |segment| segment.contains("token")),
+                expected,
+                "{path}"
+            );
         }
     }
 }

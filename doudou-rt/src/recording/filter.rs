@@ -63,7 +63,7 @@ impl Filter {
                     filter.slow = slow.ok_or_else(|| wrong("a duration like `100ms` or `2s`"))?;
                 }
                 "limit" => {
-                    let limit = value.parse().ok().filter(|it| (1..=MAX_LIMIT).contains(it));
+                    let limit = value.parse().ok().filter(|limit| (1..=MAX_LIMIT).contains(limit));
                     filter.limit = limit.ok_or_else(|| wrong("a number from 1 to 1000"))?;
                 }
                 _ => {

@@ -182,7 +182,7 @@ mod tests {
         rows.extend((0..42).map(|at| row(1, "statement", ["a", "b"][at % 2], at as f64, 1.0)));
         rows.push(Row { failed: true, ..row(1, "statement", "a", 42.0, 1.0) });
         rows.push(row(1, "call", "GET mail", 50.0, 920.0));
-        assert_eq!(Vec::from_iter(of(&rows).iter().map(|line| line.count)), [1, 21, 21, 1, 1]);
+        assert_eq!(of(&rows).iter().map(|line| line.count).collect::<Vec<_>>(), [1, 21, 21, 1, 1]);
         let Hint { text, name } = longest(&rows).unwrap();
         assert!(text.starts_with("92\u{a0}%") && name == "GET mail", "{text}");
     }

@@ -100,7 +100,8 @@ impl Records {
         loop {
             let is_wanted = |member: &&Member| {
                 !gathered.asked.contains_key(&member.name)
-                    && (asks_all || gathered.parts.iter().any(|it| involves(it, member, &members)))
+                    && (asks_all
+                        || gathered.parts.iter().any(|part| involves(part, member, &members)))
             };
             let next: Vec<&Member> =
                 Peers::servers(&members).into_iter().filter(is_wanted).collect();
@@ -124,14 +125,17 @@ impl Records {
 
     /// Returns the pairs of caller and callee in this node's records.
     pub(crate) fn edges(&self) -> BTreeSet<(String, String)> {
-        let (mut callers, mut origins) = (BTreeSet::new(), BTreeSet::new());
+        let mut callers = BTreeSet::new();
+        let mut origins = BTreeSet::new();
         for recording in self.recorder.recordings() {
             let entry = recording.entry();
             if matches!(entry.origin, Origin::Request { .. }) {
                 callers.insert(caller(&entry).map_or_else(|| CLIENTS.to_owned(), |(_, name)| name));
             }
             for span in entry.spans.iter().filter(|span| span.kind == Kind::Call) {
-                origins.extend(entry.text(span.text).split_once(' ').map(|(_, it)| it.to_owned()));
+                origins.extend(
+                    entry.text(span.text).split_once(' ').map(|(_, origin)| origin.to_owned()),
+                );
             }
         }
         let callees = origins.iter().map(|origin| self.callee(origin)).collect();
@@ -176,7 +180,8 @@ impl Gathered {
 
     /// Returns whether a member listens at an origin, and why its part is missing.
     pub(super) fn why_missing(&self, origin: &str) -> (bool, String) {
-        let Some(member) = self.members.as_ref().and_then(|it| member_at(it, origin)) else {
+        let Some(member) = self.members.as_ref().and_then(|members| member_at(members, origin))
+        else {
             return (false, format!("no record from {origin}: it is not a member of this cluster"));
         };
         let reason = match self.asked.get(&member.name) {
@@ -190,7 +195,12 @@ impl Gathered {
 
 /// Whether a part has called a member, or was called by the member's service.
 fn involves(part: &Part, member: &Member, members: &Members) -> bool {
-    let is_caller = member.record.as_ref().is_some_and(|it| it.service == part.summary.caller);
+    let is_caller =
+        member.record.as_ref().is_some_and(|record| record.service == part.summary.caller);
     is_caller
-        || part.spans.iter().filter_map(Span::origin).any(|it| listens_at(member, it, members))
+        || part
+            .spans
+            .iter()
+            .filter_map(Span::origin)
+            .any(|origin| listens_at(member, origin, members))
 }

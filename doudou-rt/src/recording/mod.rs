@@ -62,7 +62,7 @@ impl Records {
             service,
             routes: routes
                 .iter()
-                .map(|it| format!("{} {}", it.method, root.join(it.path)))
+                .map(|route| format!("{} {}", route.method, root.join(route.path)))
                 .collect(),
             secret_names: Arc::new(SecretNames::new(&config.log_redact, routes)),
             scheme: if config.tls_cert.as_os_str().is_empty() { "http" } else { "https" },
@@ -96,7 +96,9 @@ impl Records {
 
     /// Returns the name of this node.
     fn node(&self) -> String {
-        self.cluster.as_ref().map_or_else(host_name, |it| it.registry.members().this.to_string())
+        self.cluster
+            .as_ref()
+            .map_or_else(host_name, |cluster| cluster.registry.members().this.to_string())
     }
 
     pub(crate) fn route(&self, index: usize) -> &str {
@@ -127,7 +129,9 @@ impl Records {
 
     /// Returns this node's newest entries with a request id, from the oldest of them.
     fn parts(&self, id: &str) -> Vec<Part> {
-        let (node, mut bytes, mut parts) = (self.node(), 0, Vec::new());
+        let node = self.node();
+        let mut bytes = 0;
+        let mut parts = Vec::new();
         for recording in self.recorder.recordings() {
             let entry = recording.entry();
             if entry.text(entry.id) != id {
@@ -167,5 +171,5 @@ fn names_a_collector() -> bool {
     let exporters = get("OTEL_TRACES_EXPORTER");
     endpoints.into_iter().any(|name| !get(name).is_empty())
         && get("OTEL_SDK_DISABLED") != "true"
-        && (exporters.is_empty() || exporters.split(',').any(|it| it.trim() == "otlp"))
+        && (exporters.is_empty() || exporters.split(',').any(|exporter| exporter.trim() == "otlp"))
 }

@@ -230,8 +230,8 @@ fn status(failed: bool) -> Status {
 
 /// Returns the attributes of an HTTP status, and of a failure.
 fn outcome(status: Option<u16>, failed: bool) -> impl Iterator<Item = KeyValue> {
-    let code = status.map(|it| KeyValue::new("http.response.status_code", i64::from(it)));
-    let error = || status.map_or_else(|| "_OTHER".to_owned(), |it| it.to_string());
+    let code = status.map(|status| KeyValue::new("http.response.status_code", i64::from(status)));
+    let error = || status.map_or_else(|| "_OTHER".to_owned(), |status| status.to_string());
     code.into_iter().chain(failed.then(|| KeyValue::new("error.type", error())))
 }
 
@@ -241,13 +241,14 @@ fn describe_root(
     part: &Part,
     scheme: &'static str,
 ) -> (String, SpanKind, Vec<KeyValue>) {
-    let (summary, name) = (&part.summary, entry.text(entry.name).into_owned());
+    let summary = &part.summary;
+    let name = entry.text(entry.name).into_owned();
     let mut attributes = vec![KeyValue::new("doudou.request_id", summary.id.clone())];
     attributes.extend(outcome(summary.status, summary.failed));
     let Origin::Request { peer, .. } = entry.origin else {
         return (name, SpanKind::Consumer, attributes);
     };
-    let path = summary.path.as_deref().and_then(|it| it.split('?').next()).unwrap_or_default();
+    let path = summary.path.as_deref().and_then(|path| path.split('?').next()).unwrap_or_default();
     let route = summary.route.split_once(' ').map(|(_, route)| route);
     attributes.extend(route.map(|route| KeyValue::new("http.route", route.to_owned())));
     attributes.extend([
@@ -313,11 +314,13 @@ fn describe<'a>(span: &'a Span, system: &str) -> (&'a str, SpanKind, Vec<KeyValu
             attributes.extend(
                 span.origin().map(|origin| KeyValue::new("url.full", format!("{origin}/REDACTED"))),
             );
-            let authority = span.origin().and_then(|it| it.split_once("://")?.1.rsplit_once(':'));
+            let authority =
+                span.origin().and_then(|origin| origin.split_once("://")?.1.rsplit_once(':'));
             if let Some((host, port)) = authority {
                 let host = host.trim_matches(['[', ']']).to_owned();
                 attributes.push(KeyValue::new("server.address", host));
-                attributes.extend(port.parse::<i64>().map(|it| KeyValue::new("server.port", it)));
+                attributes
+                    .extend(port.parse::<i64>().map(|port| KeyValue::new("server.port", port)));
             }
             (first_word, SpanKind::Client, attributes)
         }

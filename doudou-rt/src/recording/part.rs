@@ -136,7 +136,8 @@ impl Records {
     }
 
     pub(super) fn part(&self, entry: &Entry, node: &str) -> Part {
-        let (summary, redactor) = (self.summary(entry, node), self.redactor());
+        let summary = self.summary(entry, node);
+        let redactor = self.redactor();
         let spans = entry.spans.iter().enumerate().map(|(index, span)| {
             let start = span.start.saturating_duration_since(entry.start);
             let is_wait = span.kind == Kind::Wait;
@@ -195,7 +196,8 @@ impl Records {
             return "# No command: the URL or the headers were too long to record.".to_owned();
         }
         let lines = entry.text(entry.headers);
-        let (mut headers, mut host) = (HeaderMap::new(), "localhost");
+        let mut headers = HeaderMap::new();
+        let mut host = "localhost";
         for (name, value) in lines.lines().filter_map(|line| line.split_once(':')) {
             if name == "host" {
                 host = value;

@@ -90,7 +90,8 @@ pub(super) struct Line {
 
 impl Visit for Line {
     fn record_str(&mut self, field: &Field, value: &str) {
-        let (name, value) = (field.name(), self.redactor.log_field(field.name(), value));
+        let name = field.name();
+        let value = self.redactor.log_field(field.name(), value);
         match name {
             "request_id" => {}
             "message" => self.text.extend([" ", &*value]),

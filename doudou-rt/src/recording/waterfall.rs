@@ -92,7 +92,8 @@ impl Waterfall {
         why_missing: WhyMissing<'_>,
     ) -> Option<Self> {
         let has_parent = |part: &Part| {
-            let key = part.parent.as_ref().and_then(|it| it.split_once('-')).map(|(key, _)| key);
+            let key =
+                part.parent.as_ref().and_then(|parent| parent.split_once('-')).map(|(key, _)| key);
             parts.iter().any(|other| Some(&*other.key) == key)
         };
         // Requests come before the jobs that they stored. Parts with a parent come last, and
@@ -144,7 +145,8 @@ impl Builder<'_> {
             return;
         }
         let parts = self.parts;
-        let (part, summary) = (&parts[at], &parts[at].summary);
+        let part = &parts[at];
+        let summary = &parts[at].summary;
         self.omitted = self.omitted.saturating_add(part.omitted);
         self.push(Row {
             depth,
@@ -200,7 +202,8 @@ impl Builder<'_> {
     }
 
     fn add_callee(&mut self, id: &str, origin: &str, call: &Row) {
-        let (parts, mut is_found) = (self.parts, false);
+        let parts = self.parts;
+        let mut is_found = false;
         for (at, part) in parts.iter().enumerate() {
             if part.parent.as_deref() == Some(id) {
                 let travel = (call.duration_ms - part.summary.duration_ms).max(0.0);
@@ -213,7 +216,9 @@ impl Builder<'_> {
         }
         let (is_member, name) = (self.why_missing)(origin);
         if is_member || call.status.is_some() {
-            let (depth, kind, start_ms) = (call.depth + 1, "missing".to_owned(), call.start_ms);
+            let depth = call.depth + 1;
+            let kind = "missing".to_owned();
+            let start_ms = call.start_ms;
             self.push(Row { depth, kind, name, start_ms, ..Row::default() });
         }
     }

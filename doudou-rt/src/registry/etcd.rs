@@ -185,8 +185,12 @@ mod tests {
                 ("GDD_ETCD_PASS", "hunter2"),
                 ("GDD_ETCD_LEASE", "7s"),
             ];
-            let value =
-                |name: &str| variables.iter().find(|it| it.0 == name).map(|it| it.1.to_owned());
+            let value = |name: &str| {
+                variables
+                    .iter()
+                    .find(|variable| variable.0 == name)
+                    .map(|variable| variable.1.to_owned())
+            };
             Etcd::from_config(&Config::from_lookup(value).unwrap())
         };
         assert_eq!(

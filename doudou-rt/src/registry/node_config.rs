@@ -75,7 +75,7 @@ pub(crate) fn node_config(
         port: config.mem_port,
         published_port: None,
         weight_interval: computes_weight.then_some(config.mem_weight_interval),
-        snapshot: Some(config.mem_snapshot.clone()).filter(|it| !it.as_os_str().is_empty()),
+        snapshot: Some(config.mem_snapshot.clone()).filter(|path| !path.as_os_str().is_empty()),
         is_quiet: config.mem_log_disable,
     })
 }
@@ -144,7 +144,9 @@ fn timing(config: &Config) -> Timing {
         indirect_checks: config.mem_indirect_checks as usize,
         suspicion_mult: config.mem_suspicion_mult.unwrap_or(of_profile.suspicion_mult),
         retransmit_mult: config.mem_retransmit_mult,
-        gossip_nodes: config.mem_gossip_nodes.map_or(of_profile.gossip_nodes, |it| it as usize),
+        gossip_nodes: config
+            .mem_gossip_nodes
+            .map_or(of_profile.gossip_nodes, |nodes| nodes as usize),
         gossip_interval: config.mem_gossip_interval.unwrap_or(of_profile.gossip_interval),
         sync_interval: config.mem_sync_interval,
         dead_timeout: config.mem_dead_timeout,
@@ -227,7 +229,7 @@ mod tests {
         for profile in [MemProfile::Lan, MemProfile::Wan] {
             let timing = timing(&Config { mem_profile: profile, ..Config::default() });
             let seconds = [timing.dead_timeout, timing.sync_interval, timing.reclaim_timeout];
-            assert_eq!(seconds.map(|it| it.as_secs()), [30, 5, 3]);
+            assert_eq!(seconds.map(|duration| duration.as_secs()), [30, 5, 3]);
         }
     }
 

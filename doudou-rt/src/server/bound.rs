@@ -138,7 +138,8 @@ impl Listening {
         let overrides = options.overrides;
         #[cfg(feature = "mcp")]
         let tools = crate::mcp::Endpoint::new(&services.router.tools, &overrides)?;
-        let (cors, fallback) = (Cors::new(&overrides)?, options.fallback);
+        let cors = Cors::new(&overrides)?;
+        let fallback = options.fallback;
         let record_limit = overrides.record_limit(&config, options.owns_process)?;
         let sheds_load = overrides.read(&LOAD_SHEDDING)?;
         let http2_streams = overrides.read(&HTTP2_STREAMS)?;
@@ -202,7 +203,8 @@ impl Listening {
             health: usage.serves_health.then(|| health.clone()),
         });
         let pipeline = || {
-            let (metrics, routes) = (metrics.clone(), services.routes().collect());
+            let metrics = metrics.clone();
+            let routes = services.routes().collect();
             let mut pipeline = Pipeline::new(
                 &config,
                 defaults,
@@ -239,13 +241,15 @@ impl Listening {
                 let config = Config { max_connections: 0, ..config.clone() };
                 let options =
                     PortOptions { only_manage: true, http2_streams, ..PortOptions::default() };
-                let (health, tls) = (health.clone(), tls.clone());
+                let health = health.clone();
+                let tls = tls.clone();
                 let shared = Shared::new(config, pipeline(), manage, health, false, options, tls);
                 (None, Some((listener, Arc::new(shared))))
             }
             None => (manage, None),
         };
-        let (pipeline, peer) = (pipeline(), services.need_peer());
+        let pipeline = pipeline();
+        let peer = services.need_peer();
         let shared = Shared::new(config, pipeline, here, health.clone(), peer, options, tls);
         #[cfg(feature = "mcp")]
         let shared = shared.with_tools(tools);
@@ -314,7 +318,8 @@ impl Listening {
                 Listeners::One(listener) => {
                     // A spawned task accepts on a worker thread, so a new connection wakes no other
                     // thread.
-                    let (ticks, shared) = (Ticks::start(&shared.config)?, shared.clone());
+                    let ticks = Ticks::start(&shared.config)?;
+                    let shared = shared.clone();
                     let work = worker::serve(listener, layers, shared, ticks, handle.stage());
                     let mut tasks = JoinSet::new();
                     tasks.spawn(work);

@@ -181,7 +181,8 @@ pub enum TlsError {
 impl TlsError {
     /// Validates the two file names and returns whether TLS is configured.
     pub(super) fn check_both(cert: &Path, key: &Path) -> Result<bool, Self> {
-        let (cert_name, key_name) = ("GDD_TLS_CERT", "GDD_TLS_KEY");
+        let cert_name = "GDD_TLS_CERT";
+        let key_name = "GDD_TLS_KEY";
         for (variable, file) in [(cert_name, cert), (key_name, key)] {
             if doudou_text::secret::looks_like_a_key(&file.to_string_lossy()) && !file.exists() {
                 return Err(Self::NotAFileName { variable });

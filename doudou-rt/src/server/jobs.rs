@@ -64,7 +64,8 @@ impl Jobs {
     pub(super) async fn run(mut self, stop: impl Future<Output = ()>, grace: Duration) {
         self.running.iter_mut().for_each(Running::begin);
         stop.await;
-        let stopping: JoinSet<_> = self.running.into_iter().map(|it| it.stop(grace)).collect();
+        let stopping: JoinSet<_> =
+            self.running.into_iter().map(|running| running.stop(grace)).collect();
         let jobs: usize = stopping.join_all().await.into_iter().sum();
         if jobs > 0 {
             tracing::warn!(jobs, "aborted jobs after GDD_GRACE_TIMEOUT; they will run again");

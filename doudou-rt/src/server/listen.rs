@@ -69,7 +69,8 @@ async fn resolve(host: &str) -> io::Result<Vec<SocketAddr>> {
 
 /// Binds one port on each address that this machine has. Fails if any of them is in use.
 fn bind_all(addresses: &[SocketAddr], mut port: u16) -> io::Result<Vec<StdListener>> {
-    let (mut listeners, mut first_error) = (Vec::new(), None);
+    let mut listeners = Vec::new();
+    let mut first_error = None;
     for mut address in addresses.iter().copied() {
         address.set_port(port);
         match bind(address, |_| Ok(())) {
@@ -116,7 +117,8 @@ fn bind(
 /// stays open, because closing it would reset the clients that have already connected.
 #[cfg(any(target_os = "linux", target_os = "android"))]
 fn spread(first: StdListener, count: usize) -> io::Result<Vec<StdListener>> {
-    let (address, socket) = (first.local_addr()?, socket2::SockRef::from(&first));
+    let address = first.local_addr()?;
+    let socket = socket2::SockRef::from(&first);
     let is_dual_stack = address.is_ipv6() && !socket.only_v6()?;
     socket.set_reuse_port(true)?;
     let configure = |socket: &Socket| {

@@ -503,7 +503,8 @@ impl<S> Server<S> {
     #[must_use]
     pub fn build_info(mut self, user: impl Into<String>, time: impl Into<String>) -> Self {
         let metadata = &mut self.options.metadata;
-        (metadata.build_user, metadata.build_time) = (user.into(), time.into());
+        metadata.build_user = user.into();
+        metadata.build_time = time.into();
         self
     }
 

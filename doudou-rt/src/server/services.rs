@@ -42,7 +42,8 @@ impl Services {
 
     /// The names of the services.
     pub(super) fn names(&self) -> String {
-        let names: Vec<&str> = self.descriptions.iter().map(|it| it.name).collect();
+        let names: Vec<&str> =
+            self.descriptions.iter().map(|description| description.name).collect();
         names.join(", ")
     }
 
@@ -69,7 +70,9 @@ impl Services {
         }
         let routes: Vec<(usize, &Description, &Route)> = (0..)
             .zip(&self.descriptions)
-            .flat_map(|(number, it)| it.routes.iter().map(move |route| (number, it, route)))
+            .flat_map(|(number, description)| {
+                description.routes.iter().map(move |route| (number, description, route))
+            })
             .collect();
         let conflict = |&(number, description, route): &(usize, &Description, &Route)| {
             let method = Method::from_bytes(route.method.as_bytes()).ok()?;

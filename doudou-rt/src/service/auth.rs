@@ -269,9 +269,11 @@ pub trait Authenticate: Send + Sync + 'static {
     /// use doudou_rt::{Authenticate, Error};
     ///
     /// fn without(blocked: u64, users: impl Authenticate<Principal = u64>) -> impl Authenticate {
-    ///     users.and_then(async move |user| match user == blocked {
-    ///         true => Err(Error::forbidden("the account is blocked")),
-    ///         false => Ok(user),
+    ///     users.and_then(async move |user| {
+    ///         if user == blocked {
+    ///             return Err(Error::forbidden("the account is blocked"));
+    ///         }
+    ///         Ok(user)
     ///     })
     /// }
     /// ```

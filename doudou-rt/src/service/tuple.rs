@@ -35,7 +35,8 @@ impl<A: Service, B: Service> Service for (A, B) {
     }
 
     fn envelope(method: &Method, path: &str) -> Option<ErrorFormat> {
-        let (first, second) = (A::envelope(method, path), B::envelope(method, path));
+        let first = A::envelope(method, path);
+        let second = B::envelope(method, path);
         let any = first.or(second)?;
         let of_owner = std::iter::once(method).chain(&METHODS).find_map(|method| {
             A::route(method, path).map(|_| first).or_else(|| B::route(method, path).map(|_| second))
@@ -44,7 +45,8 @@ impl<A: Service, B: Service> Service for (A, B) {
     }
 
     fn call(self, request: Request<Body>) -> impl Future<Output = Response> + Send {
-        let (method, path) = (request.method(), request.uri().path());
+        let method = request.method();
+        let path = request.uri().path();
         if A::route(method, path).is_some() {
             return Either::Left(self.0.call_matched(request));
         }

@@ -25,7 +25,8 @@ async fn send(client: &Client, method: Method) -> Result<u32, doudou_rt::client:
 #[tokio::test]
 async fn an_upload_that_mustnt_be_repeated_is_sent_once() {
     let unwell = || Node::start(|_| Act::Answer(503, 0));
-    let (one, two) = (unwell().await, unwell().await);
+    let one = unwell().await;
+    let two = unwell().await;
     let client = round_robin([one.endpoint(), two.endpoint()]).build().unwrap();
     send(&client, Method::POST).await.unwrap_err();
     assert_eq!(one.requests() + two.requests(), 1);
@@ -33,7 +34,8 @@ async fn an_upload_that_mustnt_be_repeated_is_sent_once() {
 
 #[tokio::test]
 async fn an_upload_that_is_sent_again_is_sent_whole() {
-    let (unwell, node) = (Node::start(|_| Act::Answer(503, 0)).await, Node::answering(1).await);
+    let unwell = Node::start(|_| Act::Answer(503, 0)).await;
+    let node = Node::answering(1).await;
     for (endpoints, method) in [
         ([unwell.endpoint(), node.endpoint()], Method::PUT),
         ([closed_port(), node.endpoint()], Method::POST),
@@ -53,8 +55,8 @@ async fn an_upload_that_is_sent_again_is_sent_whole() {
 
 #[tokio::test]
 async fn downloads_are_retried_only_before_the_body_starts() {
-    let (unwell, breaks) =
-        (Node::start(|_| Act::Answer(503, 0)).await, Node::start(|_| Act::BreakOff).await);
+    let unwell = Node::start(|_| Act::Answer(503, 0)).await;
+    let breaks = Node::start(|_| Act::BreakOff).await;
     let client = round_robin([unwell.endpoint(), breaks.endpoint()]);
     let client = client.timeout(Duration::from_secs(5)).build().unwrap();
     for calls in 1..=4 {

@@ -51,10 +51,11 @@ impl Service for Tells {
         let version = format!("{:?}", parts.version);
         let context = Context::new(&TELL, &mut parts, ());
         let header = context.headers().get("x-request-timeout");
-        let left = context.deadline().map(|it| it.saturating_duration_since(Instant::now()));
+        let left =
+            context.deadline().map(|deadline| deadline.saturating_duration_since(Instant::now()));
         let known = Known {
             version,
-            header: header.map(|it| it.to_str().unwrap().to_owned()),
+            header: header.map(|value| value.to_str().unwrap().to_owned()),
             left: left.map(|left| left.as_millis() as u64),
         };
         Response::new(Body::from(serde_json::to_vec(&known).unwrap()))
@@ -159,9 +160,10 @@ async fn relay(client: &Client, how: &str, time: Option<Duration>) -> Relayed {
 async fn the_deadline_propagates_between_services() {
     let last = Running::start(Tells).await;
     for of_nodes in [false, true] {
-        let second = match of_nodes {
-            true => round_robin([last.endpoint()]).build().unwrap(),
-            false => Client::new(&last.url()).unwrap(),
+        let second = if of_nodes {
+            round_robin([last.endpoint()]).build().unwrap()
+        } else {
+            Client::new(&last.url()).unwrap()
         };
         let first = Running::start(Relays(second)).await;
         let client = Client::new(&first.url()).unwrap();

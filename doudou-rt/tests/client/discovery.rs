@@ -13,7 +13,8 @@ use crate::client::node::{AMPLE_RETRIES, Act, Manual, Node, get, post, round_rob
 
 #[tokio::test]
 async fn a_call_waits_until_the_provider_knows_something() {
-    let (node, told) = (Node::answering(1).await, Manual::nothing());
+    let node = Node::answering(1).await;
+    let told = Manual::nothing();
     let client = Client::builder("numbers").discover(told.clone()).build().unwrap();
     let calls: Vec<_> = (0..3)
         .map(|_| {
@@ -52,12 +53,14 @@ async fn nodes_come_and_go_and_no_call_fails() {
     let told = Manual::nothing();
     let client =
         Client::builder("numbers").discover(told.clone()).retries(AMPLE_RETRIES).build().unwrap();
-    let (first, second) = (Node::answering(1).await, Node::answering(2).await);
+    let first = Node::answering(1).await;
+    let second = Node::answering(2).await;
     told.set([first.endpoint(), second.endpoint()]);
     let ends = Arc::new(AtomicBool::new(false));
     let callers: Vec<_> = (0..4)
         .map(|_| {
-            let (client, ends) = (client.clone(), ends.clone());
+            let client = client.clone();
+            let ends = ends.clone();
             tokio::spawn(async move {
                 let mut calls = 0;
                 while !ends.load(Ordering::Relaxed) {

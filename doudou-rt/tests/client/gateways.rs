@@ -18,7 +18,7 @@ async fn writes_follow_only_307_and_308() {
         [Method::GET, Method::HEAD, Method::POST, Method::PUT, Method::PATCH, Method::DELETE]
     {
         for (status, kind) in
-            [301, 302, 303, 307, 308].into_iter().flat_map(|it| [(it, 0), (it, 1)])
+            [301, 302, 303, 307, 308].into_iter().flat_map(|status| [(status, 0), (status, 1)])
         {
             let act = move |nth| if nth == 0 { Act::Redirect(status) } else { Act::Answer(200, 1) };
             let node = Node::start(act).await;
@@ -27,8 +27,8 @@ async fn writes_follow_only_307_and_308() {
             let result = request.send_empty::<Error>().await;
             if status >= 307 || method.is_safe() {
                 result.unwrap();
-                let (heads, bodies) =
-                    (node.seen.heads.lock().unwrap(), node.seen.bodies.lock().unwrap());
+                let heads = node.seen.heads.lock().unwrap();
+                let bodies = node.seen.bodies.lock().unwrap();
                 assert_eq!((&heads[0], &bodies[0]), (&heads[1], &bodies[1]));
             } else {
                 let error = result.unwrap_err();
@@ -55,7 +55,8 @@ async fn a_redirect_loop_ends() {
 #[tokio::test]
 async fn no_hop_of_a_redirect_leaves_the_origin() {
     let other = Node::answering(1).await;
-    for (start, kind) in ["http://", "//", "https://"].into_iter().flat_map(|it| [(it, 0), (it, 1)])
+    for (start, kind) in
+        ["http://", "//", "https://"].into_iter().flat_map(|start| [(start, 0), (start, 1)])
     {
         let location = format!("{start}{}/müller", other.address);
         let expected =
@@ -83,7 +84,10 @@ async fn a_sign_in_page_is_not_a_download() {
     ] {
         let act = move |nth| match nth % 2 {
             0 => Act::Redirect(status),
-            _ => Act::Headers(200, headers.iter().map(|it| (it.0, it.1.to_owned())).collect()),
+            _ => Act::Headers(
+                200,
+                headers.iter().map(|header| (header.0, header.1.to_owned())).collect(),
+            ),
         };
         let node = Node::start(act).await;
         for client in both_clients(node.endpoint()) {
@@ -183,7 +187,9 @@ async fn proxy_variables_apply_only_to_a_remote_base_url() {
         let url = proxy.endpoint().base_url;
         let mut child = Command::new(std::env::current_exe().unwrap());
         child.arg("proxy_variables_apply").env_remove("NO_PROXY").env_remove("no_proxy");
-        child.envs(["TEST_PROXY", "HTTP_PROXY", "http_proxy", "ALL_PROXY"].map(|it| (it, &*url)));
+        child.envs(
+            ["TEST_PROXY", "HTTP_PROXY", "http_proxy", "ALL_PROXY"].map(|name| (name, &*url)),
+        );
         let output = tokio::task::spawn_blocking(move || child.output()).await.unwrap().unwrap();
         assert!(output.status.success(), "{output:?}");
         return assert_eq!(proxy.requests(), 2);

@@ -10,7 +10,8 @@ const HEDGE: Hedge = Hedge::After(Duration::from_millis(20));
 
 #[tokio::test]
 async fn a_winning_hedge_cancels_the_first_request() {
-    let (slow, fast) = (Node::start(|_| Act::Wait).await, Node::answering(1).await);
+    let slow = Node::start(|_| Act::Wait).await;
+    let fast = Node::answering(1).await;
     let client = round_robin([slow.endpoint(), fast.endpoint()]).hedge(HEDGE).build().unwrap();
     for _ in 0..6 {
         assert_eq!(get(&client).await.unwrap(), 1);
@@ -44,7 +45,8 @@ async fn non_idempotent_calls_are_not_hedged() {
 #[tokio::test]
 async fn hedges_consume_the_retry_budget() {
     let slow = || Node::start(|_| Act::After(Duration::from_millis(40), 1));
-    let (one, two) = (slow().await, slow().await);
+    let one = slow().await;
+    let two = slow().await;
     let retries = Retries { per_second: 0, ..Retries::default() };
     let client = round_robin([one.endpoint(), two.endpoint()]);
     let client = client.hedge(Hedge::After(Duration::from_millis(1))).retries(retries);

@@ -88,7 +88,8 @@ async fn a_post_survives_the_loss_of_the_connection_that_gets_use() {
     let (sender, mut posts) = mpsc::unbounded_channel();
     tokio::spawn(async move {
         loop {
-            let (stream, sender) = (listener.accept().await.unwrap().0, sender.clone());
+            let stream = listener.accept().await.unwrap().0;
+            let sender = sender.clone();
             tokio::spawn(async move {
                 let mut connection = h2::server::handshake(stream).await.unwrap();
                 while let Some(Ok((request, respond))) = connection.accept().await {

@@ -84,13 +84,15 @@ impl Node {
     pub(crate) async fn start(act: impl Fn(usize) -> Act + Send + Sync + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let (seen, act) = (Arc::new(Seen::default()), Arc::new(act));
+        let seen = Arc::new(Seen::default());
+        let act = Arc::new(act);
         let of_node = seen.clone();
         let accepting = tokio::spawn(async move {
             let mut connections = JoinSet::new();
             loop {
                 let (stream, _) = listener.accept().await.unwrap();
-                let (seen, act) = (of_node.clone(), act.clone());
+                let seen = of_node.clone();
+                let act = act.clone();
                 let service = service_fn(move |request| answer(seen.clone(), act.clone(), request));
                 let http = hyper::server::conn::http1::Builder::new();
                 connections.spawn(http.serve_connection(TokioIo::new(stream), service));

@@ -28,10 +28,11 @@ async fn only_idempotent_calls_are_retried_after_502_503_or_504() {
         for _ in 0..4 {
             assert_eq!(get(&client).await.unwrap(), 1);
         }
-        let (ill, well) = (unwell.requests(), node.requests());
+        let ill = unwell.requests();
+        let well = node.requests();
         assert!(ill > 0 && well == 4);
         let answers = [post(&client).await, post(&client).await];
-        let failed: Vec<_> = answers.iter().filter_map(|it| it.as_ref().err()).collect();
+        let failed: Vec<_> = answers.iter().filter_map(|answer| answer.as_ref().err()).collect();
         let [ClientError::Problem(problem)] = failed[..] else { panic!("{answers:?}") };
         assert_eq!(problem.status.as_u16(), status);
         assert_eq!((unwell.requests(), node.requests()), (ill + 1, well + 1));
@@ -41,7 +42,8 @@ async fn only_idempotent_calls_are_retried_after_502_503_or_504() {
 #[tokio::test]
 async fn a_post_is_not_retried_after_the_connection_breaks() {
     for act in [|_| Act::HangUp, |_| Act::BreakOff] {
-        let (node, other) = (Node::start(act).await, Node::start(act).await);
+        let node = Node::start(act).await;
+        let other = Node::start(act).await;
         let client = round_robin([node.endpoint(), other.endpoint()]).build().unwrap();
         for calls in 1..=6 {
             let error = post(&client).await.unwrap_err();
@@ -54,7 +56,8 @@ async fn a_post_is_not_retried_after_the_connection_breaks() {
 #[tokio::test]
 async fn an_interrupted_get_is_retried_on_another_node() {
     for act in [|_| Act::HangUp, |_| Act::BreakOff] {
-        let (broken, node) = (Node::start(act).await, Node::answering(1).await);
+        let broken = Node::start(act).await;
+        let node = Node::answering(1).await;
         let client = round_robin([broken.endpoint(), node.endpoint()]).build().unwrap();
         for _ in 0..4 {
             assert_eq!(get(&client).await.unwrap(), 1);
@@ -147,8 +150,8 @@ async fn the_last_error_tells_how_often_it_was_tried() {
 
 #[tokio::test]
 async fn a_storm_is_kept_within_the_budget() {
-    let (one, two) =
-        (Node::start(|_| Act::Answer(503, 0)).await, Node::start(|_| Act::HangUp).await);
+    let one = Node::start(|_| Act::Answer(503, 0)).await;
+    let two = Node::start(|_| Act::HangUp).await;
     let retries = Retries { per_second: 0, ..Retries::default() };
     let client = round_robin([one.endpoint(), two.endpoint()]).retries(retries).build().unwrap();
     for _ in 0..500 {

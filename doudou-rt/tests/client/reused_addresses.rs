@@ -73,7 +73,8 @@ async fn only_the_same_cluster_and_service_answers() {
         let successor = Node::run(Server::new(counter.clone()), config).await;
         let plain = Endpoint::new(&format!("http://{}", successor.address));
         let mut dead = alive.clone();
-        (dead.id, dead.base_url) = ("dead".into(), plain.base_url.clone());
+        dead.id = "dead".into();
+        dead.base_url = plain.base_url.clone();
 
         match post(&client([dead.clone()])).await {
             Ok(_) => assert!(is_same),

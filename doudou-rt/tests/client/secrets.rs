@@ -65,7 +65,10 @@ fn debug_output_hides_parameters_and_default_headers() {
 async fn debug_output_hides_the_content_of_a_response() {
     let node = Node::answering(4711).await;
     let client = Client::new(&node.endpoint().base_url).unwrap();
-    let text = request(&client).send_with::<_, Error>(|it| Ok(format!("{it:?}"))).await.unwrap();
+    let text = request(&client)
+        .send_with::<_, Error>(|response| Ok(format!("{response:?}")))
+        .await
+        .unwrap();
     assert!(text.contains("content-type"), "{text}");
     assert!(!text.contains("4711") && !text.contains("json"), "{text}");
 }
@@ -81,8 +84,8 @@ async fn failed_calls_leak_nothing_into_errors_or_the_log() {
         .with_env_filter("doudou_rt::client=debug")
         .with_writer(Arc::new(log.reopen().unwrap()))
         .init();
-    let (hangs_up, breaks) =
-        (Node::start(|_| Act::HangUp).await, Node::start(|_| Act::BreakOff).await);
+    let hangs_up = Node::start(|_| Act::HangUp).await;
+    let breaks = Node::start(|_| Act::BreakOff).await;
     let invalid = Endpoint::new("http://127.0.0.1:99999");
     for endpoint in [closed_port(), hangs_up.endpoint(), breaks.endpoint(), invalid] {
         let url = endpoint.base_url.replace("://", "://ann:s3cret@");

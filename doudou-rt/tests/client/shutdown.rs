@@ -44,9 +44,12 @@ struct Customers {
 
 impl Customers {
     fn of(client: &Client) -> Self {
-        let (ends, ordered) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU32::new(0)));
+        let ends = Arc::new(AtomicBool::new(false));
+        let ordered = Arc::new(AtomicU32::new(0));
         let tasks = (0..8).map(|_| {
-            let (client, ends, ordered) = (client.clone(), ends.clone(), ordered.clone());
+            let client = client.clone();
+            let ends = ends.clone();
+            let ordered = ordered.clone();
             tokio::spawn(async move {
                 while !ends.load(Ordering::Relaxed) {
                     let id = ordered.fetch_add(1, Ordering::Relaxed);
@@ -80,7 +83,8 @@ impl Customers {
 /// `GOAWAY` identifies the requests that were not processed.
 #[tokio::test]
 async fn unannounced_shutdown_of_http2_nodes_loses_no_request() {
-    let (orders, told) = (Orders::default(), Manual::nothing());
+    let orders = Orders::default();
+    let told = Manual::nothing();
     let client = Client::builder("orders").discover(told.clone()).http2(true).build().unwrap();
     let customers = Customers::of(&client);
     let mut node = Running::start(orders.clone()).await;
@@ -99,7 +103,8 @@ async fn unannounced_shutdown_of_http2_nodes_loses_no_request() {
 /// HTTP/1 has no such signal, so nodes must drain before closing idle connections.
 #[tokio::test]
 async fn shutdown_of_draining_nodes_loses_no_request() {
-    let (orders, told) = (Orders::default(), Manual::nothing());
+    let orders = Orders::default();
+    let told = Manual::nothing();
     let client = Client::builder("orders").discover(told.clone()).build().unwrap();
     let customers = Customers::of(&client);
     let mut node = Running::start(orders.clone()).await;

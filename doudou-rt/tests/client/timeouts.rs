@@ -17,9 +17,11 @@ type Options = fn(Request) -> Request;
 async fn a_call_ends_at_its_timeout_with_one_address_and_with_several() {
     let node = Node::start(|_| Act::Wait).await;
     for client in both_clients(node.endpoint()) {
-        let cases: [(Options, u64); 2] = [(|it| it, 1), (|it| it.timeout(HOUR), 60)];
+        let cases: [(Options, u64); 2] =
+            [(|request| request, 1), (|request| request.timeout(HOUR), 60)];
         for (options, minutes) in cases {
-            let (before, start) = (node.requests(), Instant::now());
+            let before = node.requests();
+            let start = Instant::now();
             let call = tokio::spawn(options(client.request(Method::POST)).send_download::<Error>());
             until(|| node.requests() > before).await;
             pause();
@@ -41,9 +43,9 @@ async fn a_call_ends_at_its_timeout_with_one_address_and_with_several() {
 async fn a_silent_download_ends_at_its_idle_timeout() {
     let node = Node::start(|_| Act::Silence).await;
     let cases: [(Options, u64); 3] = [
-        (|it| it.timeout(Duration::from_secs(50)), 60),
-        (|it| it.timeout(HOUR), 3600),
-        (|it| it.idle_timeout(Duration::from_secs(5)), 5),
+        (|request| request.timeout(Duration::from_secs(50)), 60),
+        (|request| request.timeout(HOUR), 3600),
+        (|request| request.idle_timeout(Duration::from_secs(5)), 5),
     ];
     for (options, seconds) in cases {
         for client in both_clients(node.endpoint()) {

@@ -30,9 +30,11 @@ async fn a_withdrawal_is_retried_when_the_member_in_use_fails_or_hangs() {
     let process = Process::start().await;
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     for fail in [Proxy::cut, Proxy::silence] {
-        let (used, spare) = (Proxy::to(process.address).await, Proxy::to(process.address).await);
+        let used = Proxy::to(process.address).await;
+        let spare = Proxy::to(process.address).await;
         let addresses = [silent.local_addr().unwrap(), used.address, spare.address];
-        let etcd = Etcd::new(addresses.map(|it| it.to_string())).unwrap().with_lease(PATIENCE);
+        let etcd =
+            Etcd::new(addresses.map(|address| address.to_string())).unwrap().with_lease(PATIENCE);
         spare.cut();
         let registration = register(&etcd, 1).await;
         spare.open();
@@ -47,7 +49,8 @@ async fn a_withdrawal_is_retried_when_the_member_in_use_fails_or_hangs() {
 async fn a_restarted_node_takes_over_its_key_after_a_failed_write() {
     const KEY: &str = "/doudou/users/users-1";
     let process = Process::start().await;
-    let (proxy, mut client) = (Proxy::to(process.address).await, process.client().await);
+    let proxy = Proxy::to(process.address).await;
+    let mut client = process.client().await;
     client.put(KEY, r#"{"host":"old","port":1}"#, None).await.unwrap();
     let etcd = etcd(&proxy.address).with_lease(PATIENCE);
     let registration = etcd.register("Users", "users-1", &Endpoint::new("http://new")).unwrap();

@@ -36,7 +36,7 @@ pub(crate) fn etcd(address: &impl ToString) -> Etcd {
 /// Returns the ports of the endpoints, or `None` while the endpoints are unknown.
 fn ports(endpoints: &Endpoints) -> Option<BTreeSet<u16>> {
     let Endpoints::Known(endpoints) = endpoints else { return None };
-    let port = |it: &Endpoint| it.base_url.rsplit_once(':')?.1.parse().ok();
+    let port = |endpoint: &Endpoint| endpoint.base_url.rsplit_once(':')?.1.parse().ok();
     Some(endpoints.iter().filter_map(port).collect())
 }
 
@@ -45,10 +45,10 @@ async fn until(receiver: &mut watch::Receiver<Endpoints>, expected: &[u16]) {
     let expected: BTreeSet<u16> = expected.iter().copied().collect();
     let reached = receiver.wait_for(|endpoints| {
         let Endpoints::Known(known) = endpoints else { return false };
-        known.iter().all(|it| it.state != EndpointState::Suspect)
+        known.iter().all(|endpoint| endpoint.state != EndpointState::Suspect)
             && ports(endpoints).as_ref() == Some(&expected)
     });
-    let reached = timeout(PATIENCE, reached).await.map(|it| drop(it.unwrap()));
+    let reached = timeout(PATIENCE, reached).await.map(|result| drop(result.unwrap()));
     assert!(reached.is_ok(), "{expected:?} expected, but {:?}", receiver.borrow());
 }
 
@@ -62,7 +62,8 @@ async fn register(etcd: &Etcd, port: u16) -> Registration {
 #[tokio::test]
 async fn a_node_is_found_as_it_registered_and_gone_when_it_is_withdrawn() {
     let process = Process::start().await;
-    let (writer, reader) = (etcd(&process.address), etcd(&process.address));
+    let writer = etcd(&process.address);
+    let reader = etcd(&process.address);
     let mut receiver = reader.watch("users");
     until(&mut receiver, &[]).await;
 
@@ -135,7 +136,8 @@ impl Service for Users {
 async fn a_server_is_announced_while_it_is_ready() {
     let process = Process::start().await;
     let etcd = etcd(&process.address);
-    let (mut users, mut shop) = (etcd.watch("users"), etcd.watch("shop"));
+    let mut users = etcd.watch("users");
+    let mut shop = etcd.watch("shop");
     until(&mut users, &[]).await;
     for mode in [Mode::Mono, Mode::Micro] {
         let config = Config {
@@ -186,7 +188,8 @@ async fn another_cluster_at_an_announced_address_refuses_its_calls() {
     let process = Process::start().await;
     let etcd = etcd(&process.address);
     let start = |cluster: &str| {
-        let (host, mem_cluster) = ("127.0.0.1".to_owned(), cluster.to_owned());
+        let host = "127.0.0.1".to_owned();
+        let mem_cluster = cluster.to_owned();
         Node::run(Server::new(Users), Config { host, port: 0, mem_cluster, ..Config::default() })
     };
     let production = start("production").await;
@@ -195,7 +198,8 @@ async fn another_cluster_at_an_announced_address_refuses_its_calls() {
     until(&mut users, &[production.address.port()]).await;
     let Endpoints::Known(known) = users.borrow().clone() else { panic!() };
     for cluster in ["production", "staging"] {
-        let (successor, mut endpoint) = (start(cluster).await, known[0].clone());
+        let successor = start(cluster).await;
+        let mut endpoint = known[0].clone();
         endpoint.base_url = format!("http://{}", successor.address).into();
         let client = Client::builder("users").discover(Manual::of([endpoint])).build().unwrap();
         let result = get(&client).await;
@@ -209,7 +213,8 @@ async fn another_cluster_at_an_announced_address_refuses_its_calls() {
 async fn the_record_follows_the_readiness_checks() {
     let process = Process::start().await;
     let etcd = etcd(&process.address);
-    let (host, mem_name) = ("127.0.0.1".to_owned(), "late".to_owned());
+    let host = "127.0.0.1".to_owned();
+    let mem_name = "late".to_owned();
     let config = Config { host, port: 0, mem_name, ..Config::default() };
     let registry = Registry::new();
     let (server, switch) =
@@ -226,7 +231,8 @@ async fn a_node_that_is_killed_is_gone_when_its_lease_is_over() {
     let mut receiver = reader.watch("users");
     let _other = register(&reader, 2).await;
     // A separate runtime stands in for another process.
-    let (killed, address) = (tokio::runtime::Runtime::new().unwrap(), process.address);
+    let killed = tokio::runtime::Runtime::new().unwrap();
+    let address = process.address;
     killed.spawn(async move { std::mem::forget(register(&etcd(&address), 1).await) });
     until(&mut receiver, &[1, 2]).await;
     // Keep-alives extend the lease.
@@ -301,11 +307,13 @@ async fn nodes_register_again_after_etcd_loses_its_data() {
     let there = client.get("/doudou/users/users-1", None).await.unwrap();
     assert_eq!(there.kvs().len(), 1);
     let seen = seen.lock().unwrap();
-    let has_first = |it: &Endpoints| ports(it).is_some_and(|ports| ports.contains(&1));
+    let has_first =
+        |endpoints: &Endpoints| ports(endpoints).is_some_and(|ports| ports.contains(&1));
     assert!(seen.iter().all(has_first), "{seen:?}");
-    let is_doubted =
-        |it: &Endpoint| it.base_url.ends_with(":2") && it.state == EndpointState::Suspect;
-    let has_doubted = |it: &Endpoints| match it {
+    let is_doubted = |endpoint: &Endpoint| {
+        endpoint.base_url.ends_with(":2") && endpoint.state == EndpointState::Suspect
+    };
+    let has_doubted = |endpoints: &Endpoints| match endpoints {
         Endpoints::Known(known) => known.iter().any(is_doubted),
         Endpoints::Unknown => false,
     };
@@ -315,7 +323,8 @@ async fn nodes_register_again_after_etcd_loses_its_data() {
 /// Records all later updates.
 fn record(receiver: &watch::Receiver<Endpoints>) -> Arc<Mutex<Vec<Endpoints>>> {
     let seen: Arc<Mutex<Vec<Endpoints>>> = Arc::default();
-    let (mut receiver, recorded) = (receiver.clone(), seen.clone());
+    let mut receiver = receiver.clone();
+    let recorded = seen.clone();
     receiver.mark_unchanged();
     tokio::spawn(async move {
         while receiver.changed().await.is_ok() {
@@ -441,7 +450,8 @@ async fn a_key_that_somebody_deleted_is_written_again() {
 #[tokio::test]
 async fn two_hundred_nodes_come_and_go() {
     let process = Process::start().await;
-    let (writer, reader) = (etcd(&process.address), etcd(&process.address));
+    let writer = etcd(&process.address);
+    let reader = etcd(&process.address);
     let mut receiver = reader.watch("users");
     let all: Vec<u16> = (1001..=1200).collect();
     let registrations: Vec<Registration> = all
@@ -457,7 +467,8 @@ async fn two_hundred_nodes_come_and_go() {
     until(&mut late.watch("Users"), &all).await;
     sleep(LEASE * 3 / 2).await;
     assert_eq!(ports(&receiver.borrow()), Some(all.iter().copied().collect()));
-    let leaving = registrations.into_iter().map(|it| tokio::spawn(it.withdraw()));
+    let leaving =
+        registrations.into_iter().map(|registration| tokio::spawn(registration.withdraw()));
     for left in leaving.collect::<Vec<_>>() {
         timeout(PATIENCE, left).await.unwrap().unwrap().unwrap();
     }

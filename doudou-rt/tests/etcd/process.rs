@@ -52,7 +52,8 @@ impl Process {
         static NEXT: AtomicU8 = AtomicU8::new(1);
         let [.., run] = std::process::id().to_be_bytes();
         let ip = [127, 98, run, NEXT.fetch_add(1, Ordering::Relaxed)];
-        let (address, peers) = ((ip, 23_790).into(), (ip, 23_800).into());
+        let address = (ip, 23_790).into();
+        let peers = (ip, 23_800).into();
         Self { directory, child: None, address, peers, https: false, cluster: vec![peers] }
     }
 
@@ -69,16 +70,19 @@ impl Process {
 
     pub(crate) async fn run(&mut self) {
         let scheme = if self.https { "https" } else { "http" };
-        let (clients, peers) =
-            (format!("{scheme}://{}", self.address), format!("http://{}", self.peers));
+        let clients = format!("{scheme}://{}", self.address);
+        let peers = format!("http://{}", self.peers);
         let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
         let tls = [
             ("--cert-file", "../../tests/fixtures/tls/first.cert.pem"),
             ("--key-file", "../../tests/fixtures/tls/first.key.pem"),
             ("--trusted-ca-file", "etcd/client.cert.pem"),
         ];
-        let cluster: Vec<_> =
-            self.cluster.iter().map(|it| format!("{}=http://{it}", it.ip())).collect();
+        let cluster: Vec<_> = self
+            .cluster
+            .iter()
+            .map(|address| format!("{}=http://{address}", address.ip()))
+            .collect();
         let log = File::create(self.directory.path().join("log")).unwrap();
         let command = Command::new("etcd")
             .args(["--name", &self.peers.ip().to_string(), "--data-dir"])
@@ -249,7 +253,8 @@ async fn carry(near: TcpStream, target: SocketAddr, number: usize, rules: watch:
             rules.send_if_modified(|rules| {
                 let said = rules.until_said.is_some_and(|said| contains(bytes, said));
                 if said {
-                    (rules.until_said, rules.held) = (None, true);
+                    rules.until_said = None;
+                    rules.held = true;
                 }
                 said
             });

@@ -133,7 +133,8 @@ async fn a_stream_of_http2_that_the_client_resets_is_logged_and_its_handler_is_g
     let state = service.state();
     let server = Running::serve(doudou_rt::Server::new(service).config(logged())).await;
     let stream = tokio::net::TcpStream::connect(&server.address).await.unwrap();
-    let (executor, io) = (TokioExecutor::new(), TokioIo::new(stream));
+    let executor = TokioExecutor::new();
+    let io = TokioIo::new(stream);
     let (mut sender, connection) =
         hyper::client::conn::http2::handshake(executor, io).await.unwrap();
     let connection = tokio::spawn(connection);

@@ -11,8 +11,9 @@ async fn one_request_too_many_is_refused_until_another_has_ended() {
     let state = service.state();
     let server = Server::new(service).layer(layer::concurrency_limit(2)).config(config());
     let server = Running::serve(server).await;
-    let (mut one, mut other, mut third) =
-        (server.client().await, server.client().await, server.client().await);
+    let mut one = server.client().await;
+    let mut other = server.client().await;
+    let mut third = server.client().await;
     let rest = async {
         state.waiting.acquire_many(2).await.unwrap().forget();
         let answer = third.get("/show/x", &[]).await;
@@ -31,7 +32,8 @@ async fn a_request_counts_until_its_response_has_ended() {
     let state = service.state();
     let server = Server::new(service).layer(layer::concurrency_limit(1)).config(config());
     let server = Running::serve(server).await;
-    let (mut one, mut other) = (server.client().await, server.client().await);
+    let mut one = server.client().await;
+    let mut other = server.client().await;
     let response = one.send("GET", "/stream", &[], "").await;
     assert!(other.get("/show/x", &[]).await.is_problem(503));
     state.go_on.add_permits(2);

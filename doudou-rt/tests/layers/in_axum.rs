@@ -55,7 +55,8 @@ async fn concurrency_limit() {
 #[tokio::test]
 async fn rate_limits() {
     let rate = Rate::new(1, Duration::from_secs(3600));
-    let per_tenant = layer::rate_limit_per(rate, |it| it.headers().get("x-tenant").cloned());
+    let per_tenant =
+        layer::rate_limit_per(rate, |request| request.headers().get("x-tenant").cloned());
     let caller = |id: u8| {
         root().header("x-tenant", u16::from(id)).extension(Peer(([192, 0, 2, id], 1).into()))
     };

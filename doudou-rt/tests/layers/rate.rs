@@ -16,7 +16,8 @@ fn two() -> Rate {
 async fn excess_requests_get_a_429_with_retry_after() {
     let server = Server::new(Shown::default()).layer(layer::rate_limit(two())).config(config());
     let server = Running::serve(server).await;
-    let (mut one, mut other) = (server.client().await, server.client().await);
+    let mut one = server.client().await;
+    let mut other = server.client().await;
     assert_eq!(one.get("/show/x", &[]).await.status, 200);
     assert_eq!(other.get("/show/x", &[]).await.status, 200);
     for client in [&mut one, &mut other] {

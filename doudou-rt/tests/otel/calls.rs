@@ -68,7 +68,8 @@ async fn a_call_is_a_child_of_the_request_whose_handler_makes_it() {
                 let is_of = |span: &&_| attribute(span, "http.route").as_deref() == Some(route);
                 spans.iter().rev().find(is_of).unwrap()
             };
-            let (caller, called) = (of("/relay/{how}"), of("/show/{name}"));
+            let caller = of("/relay/{how}");
+            let called = of("/show/{name}");
             assert_eq!(called.parent_span_id, caller.span_context.span_id(), "{path}");
             assert_eq!(called.span_context.trace_id(), caller.span_context.trace_id());
             let is_continued = caller.span_context.trace_id().to_string() == TRACE;

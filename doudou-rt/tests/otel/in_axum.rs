@@ -23,7 +23,8 @@ impl Service for Downstream {
     }
 
     async fn call(self, request: Request<doudou_rt::Body>) -> Response {
-        let trace = request.headers().get("traceparent").map_or("", |it| it.to_str().unwrap());
+        let trace =
+            request.headers().get("traceparent").map_or("", |value| value.to_str().unwrap());
         codec::reply(200, trace).unwrap()
     }
 }

@@ -107,8 +107,11 @@ async fn a_span_has_the_name_and_the_attributes_of_the_conventions() {
     client.get("/api/show/x%20y?key=secret", &[("user-agent", "test/1")]).await;
     let span = recorder.next().await;
     assert_eq!(span.name, "GET /api/show/{name}");
-    let mut found: Vec<(&str, String)> =
-        span.attributes.iter().map(|it| (it.key.as_str(), it.value.to_string())).collect();
+    let mut found: Vec<(&str, String)> = span
+        .attributes
+        .iter()
+        .map(|attribute| (attribute.key.as_str(), attribute.value.to_string()))
+        .collect();
     found.sort();
     let expected = [
         ("client.address", "127.0.0.1"),

@@ -129,14 +129,17 @@ impl Script {
     ) -> (StatusCode, String) {
         let service = &query["serviceName"];
         if path.ends_with("/list") {
-            let is_listed = |it: &&Value| it["serviceName"] == *service && it["enabled"] == true;
+            let is_listed = |instance: &&Value| {
+                instance["serviceName"] == *service && instance["enabled"] == true
+            };
             let hosts: Vec<_> = self.instances.iter().filter(is_listed).collect();
             let body =
                 if is_v1 { json!({ "hosts": hosts }) } else { json!({ "code": 0, "data": hosts }) };
             return (StatusCode::OK, body.to_string());
         }
         let port: u16 = query["port"].parse().unwrap();
-        let is_meant = |it: &Value| it["serviceName"] == *service && it["port"] == port;
+        let is_meant =
+            |instance: &Value| instance["serviceName"] == *service && instance["port"] == port;
         let exists = self.instances.iter().any(is_meant);
         if method == Method::GET {
             return (if exists { StatusCode::OK } else { StatusCode::NOT_FOUND }, String::new());
@@ -148,7 +151,7 @@ impl Script {
                 json!({ "code": if exists { known } else { unknown } }).to_string(),
             );
         }
-        self.instances.retain(|it| !is_meant(it));
+        self.instances.retain(|instance| !is_meant(instance));
         if method == Method::POST {
             let mut own = instance(service, port);
             own["ip"] = query["ip"].clone().into();
@@ -212,8 +215,10 @@ async fn foreign_instances_keep_their_weights_and_a_broken_one_is_skipped() {
     let fallback = StaticList::new(["http://unused"]).unwrap();
     let mut endpoints = first_of(nacos.provider(), fallback).watch("orderService");
     let found = listed(&mut endpoints, |all| all.len() > 1).await;
-    let found: Vec<_> =
-        found.iter().map(|it| (&*it.base_url, it.weight, &*it.zone, it.state)).collect();
+    let found: Vec<_> = found
+        .iter()
+        .map(|endpoint| (&*endpoint.base_url, endpoint.weight, &*endpoint.zone, endpoint.state))
+        .collect();
     assert_eq!(
         found,
         [
@@ -233,7 +238,8 @@ async fn the_last_instance_goes_at_once_if_it_is_disabled_but_not_if_it_is_lost(
     listed(&mut lost, |all| all.len() == 1).await;
     nacos.script().instances[0]["enabled"] = false.into();
     nacos.script().instances.pop();
-    let has_changed = |all: &[Endpoint]| all.iter().all(|it| it.state != EndpointState::Alive);
+    let has_changed =
+        |all: &[Endpoint]| all.iter().all(|endpoint| endpoint.state != EndpointState::Alive);
     assert_eq!(listed(&mut disabled, has_changed).await, []);
     assert_eq!(listed(&mut lost, has_changed).await[0].state, EndpointState::Suspect);
 }
@@ -250,7 +256,10 @@ async fn nacos_three_gets_its_writes_through_v1_while_it_has_that() {
     // Only v3 can tell that it is disabled.
     nacos.script().instances[0]["enabled"] = false.into();
     assert_eq!(
-        listed(&mut disabled, |all| all.iter().all(|it| it.state != EndpointState::Alive)).await,
+        listed(&mut disabled, |all| all
+            .iter()
+            .all(|endpoint| endpoint.state != EndpointState::Alive))
+        .await,
         []
     );
 
@@ -276,7 +285,7 @@ async fn a_refused_login_is_not_repeated_for_each_request() {
     let services: Vec<_> = (0..20).map(|number| format!("refused-{number}")).collect();
     let _endpoints: Vec<_> = services.iter().map(|service| provider.watch(service)).collect();
     let has_failed =
-        |service: &String| outages().iter().any(|it| it.service.as_ref() == Some(service));
+        |service: &String| outages().iter().any(|outage| outage.service.as_ref() == Some(service));
     until("each query has failed", async || services.iter().all(has_failed)).await;
     assert!(nacos.script().logins < services.len() / 2);
 }
@@ -293,7 +302,8 @@ async fn a_node_that_the_next_server_does_not_know_yet_gets_a_grace_period() {
     listed(&mut endpoints, |all| all.len() == 2).await;
     first.script().is_broken = true;
     let found =
-        listed(&mut endpoints, |all| all.iter().any(|it| it.base_url.ends_with(":3"))).await;
+        listed(&mut endpoints, |all| all.iter().any(|endpoint| endpoint.base_url.ends_with(":3")))
+            .await;
     let states: Vec<_> = found.iter().map(|endpoint| endpoint.state).collect();
     assert_eq!(states, [EndpointState::Alive, EndpointState::Suspect, EndpointState::Alive]);
 }

@@ -33,8 +33,8 @@ async fn a_node_that_stops_is_known_to_have_left() {
         .registry
         .recent_events()
         .into_iter()
-        .filter(|it| &*it.member == "b")
-        .map(|it| it.kind)
+        .filter(|event| &*event.member == "b")
+        .map(|event| event.kind)
         .collect();
     assert_eq!(kinds.first(), Some(&EventKind::Joined));
     assert_eq!(kinds.last(), Some(&EventKind::Left));

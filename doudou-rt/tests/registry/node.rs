@@ -87,7 +87,8 @@ impl Node {
     ) -> Self {
         let name = config.mem_name.clone();
         let bound = server.registry(registry.clone()).config(config).bind().await.unwrap();
-        let (address, handle) = (bound.local_addr(), bound.handle());
+        let address = bound.local_addr();
+        let handle = bound.handle();
         let task = tokio::spawn(bound.serve(std::future::pending()));
         Self { name, registry, address, handle, task }
     }
@@ -110,7 +111,8 @@ impl Node {
 
     /// Waits until exactly the named members are alive and have records.
     pub(crate) async fn sees_alive(&self, names: &[&str]) {
-        let is_alive = |it: &&Member| it.state == MemberState::Alive && it.record.is_some();
+        let is_alive =
+            |member: &&Member| member.state == MemberState::Alive && member.record.is_some();
         self.sees(|members| {
             let alive = members.all.iter().filter(is_alive).map(|member| &*member.name);
             alive.eq(names.iter().copied())
@@ -158,7 +160,8 @@ impl Drop for Node {
 
 /// Formats the members for a failure message.
 pub(crate) fn shown(members: &Members) -> String {
-    let one = |it: &Member| format!("{} {} {:?}", it.name, it.state, it.record.is_some());
+    let one =
+        |member: &Member| format!("{} {} {:?}", member.name, member.state, member.record.is_some());
     members.all.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 

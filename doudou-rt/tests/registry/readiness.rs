@@ -22,13 +22,14 @@ pub(crate) async fn assert_follows(
 ) {
     let state_in = |endpoints: &Endpoints| {
         let Endpoints::Known(known) = endpoints else { return None };
-        known.iter().find(|it| it.id.starts_with("late")).map(|it| it.state)
+        known.iter().find(|endpoint| endpoint.id.starts_with("late")).map(|endpoint| endpoint.state)
     };
-    let first = timeout(PATIENCE, endpoints.wait_for(|it| state_in(it).is_some())).await;
+    let first =
+        timeout(PATIENCE, endpoints.wait_for(|endpoints| state_in(endpoints).is_some())).await;
     assert_eq!(state_in(&first.unwrap().unwrap()), Some(EndpointState::Unready));
     for state in [EndpointState::Alive, EndpointState::Unready, EndpointState::Alive] {
         switch.send_replace(state == EndpointState::Alive);
-        let seen = endpoints.wait_for(|it| state_in(it) == Some(state));
+        let seen = endpoints.wait_for(|endpoints| state_in(endpoints) == Some(state));
         timeout(PATIENCE, seen).await.unwrap().unwrap();
     }
 }

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use crate::registry::node::{Node, Ping, config};
 
 async fn record_of(node: &Node, name: &str) -> Record {
-    let has_record = |it: &doudou_rt::registry::Members| {
-        it.get(name).is_some_and(|member| member.record.is_some())
+    let has_record = |members: &doudou_rt::registry::Members| {
+        members.get(name).is_some_and(|member| member.record.is_some())
     };
     let members = node.sees(has_record).await;
     members.get(name).unwrap().record.as_deref().unwrap().clone()
@@ -75,7 +75,8 @@ async fn a_computed_weight_is_advertised() {
     let fixed = Config { weight: 0, ..config("b", &seeds) };
     let interval = std::time::Duration::from_secs(1);
     let computed = Config { weight: 0, mem_weight_interval: interval, ..config("c", &seeds) };
-    let (_b, _c) = (Node::start(fixed).await, Node::start(computed).await);
+    let _b = Node::start(fixed).await;
+    let _c = Node::start(computed).await;
     let weight = |members: &doudou_rt::registry::Members, name| {
         members.get(name).and_then(|member| member.record.as_ref()).map(|record| record.weight)
     };

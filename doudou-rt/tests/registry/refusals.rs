@@ -39,7 +39,7 @@ async fn a_name_that_is_in_use_is_refused_and_its_owner_is_not_disturbed() {
     let b = members.get("b").unwrap();
     assert_eq!((b.address, b.state), (place, MemberState::Alive));
     let events = a.registry.recent_events();
-    assert!(!events.iter().any(|it| matches!(it.kind, EventKind::Died | EventKind::Left)));
+    assert!(!events.iter().any(|event| matches!(event.kind, EventKind::Died | EventKind::Left)));
     // Both nodes keep serving requests.
     assert!(owner.answers().await && other.answers().await);
     // The name is free when its owner has left.

@@ -81,7 +81,11 @@ async fn a_response_for_a_cookie_or_a_key_is_private_by_default() {
         let response = request.header(name, format!("{prefix}{token}")).send().await.unwrap();
         assert_eq!(response.status(), 200);
         let lines = response.headers().get_all("cache-control").iter();
-        assert_eq!(Vec::from_iter(lines.map(|line| line.to_str().unwrap())), expected, "{name}");
+        assert_eq!(
+            lines.map(|line| line.to_str().unwrap()).collect::<Vec<_>>(),
+            expected,
+            "{name}"
+        );
     }
 }
 

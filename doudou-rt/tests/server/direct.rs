@@ -41,7 +41,8 @@ impl Service for Generated {
             return rejection.into_response();
         }
         let context = Context::new(&ROUTES[0], &mut parts, ());
-        let (peer, id) = (context.peer().unwrap().ip(), context.request_id().unwrap());
+        let peer = context.peer().unwrap().ip();
+        let id = context.request_id().unwrap();
         Response::new(format!("{peer} {id}").into())
     }
 }

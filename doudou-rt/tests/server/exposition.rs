@@ -66,7 +66,8 @@ impl Exposition {
 
     /// Asserts that the buckets are cumulative and that the `+Inf` bucket equals the count.
     fn check_histogram(&self, name: &str) {
-        let (bucket, count) = (format!("{name}_bucket"), format!("{name}_count"));
+        let bucket = format!("{name}_bucket");
+        let count = format!("{name}_count");
         let counts = self.series.iter().filter(|((found, _), _)| *found == count);
         for ((_, labels), count) in counts {
             let mut buckets: Vec<(f64, f64)> = self

@@ -106,7 +106,7 @@ impl Frames {
 /// Encodes the headers of `GET http://x{path}` with HPACK (RFC 7541).
 pub(crate) fn head(path: &str) -> Vec<u8> {
     let mut head = vec![0x82, 0x86, 0x41, 1, b'x', 0x04];
-    head.push(u8::try_from(path.len()).ok().filter(|it| *it < 127).unwrap());
+    head.push(u8::try_from(path.len()).ok().filter(|length| *length < 127).unwrap());
     head.extend(path.as_bytes());
     head
 }

@@ -96,7 +96,8 @@ async fn an_http2_client_with_a_zero_window_is_disconnected() {
 
 #[tokio::test]
 async fn a_slow_http2_reader_stays_connected() {
-    let (write_timeout, idle_timeout) = (SHORT * 15, SHORT * 15);
+    let write_timeout = SHORT * 15;
+    let idle_timeout = SHORT * 15;
     let server = Running::start(Config { write_timeout, idle_timeout, ..config() }).await;
     let room: u32 = 1_000;
     let mut frames = Frames::connect(&server.address, room).await;

@@ -8,8 +8,8 @@ use doudou_rt::{Body, Description, Response, Route, Service};
 
 /// Whether a path matches a template. A segment in braces is a wildcard.
 fn fits(template: &str, path: &str) -> bool {
-    let (template, path): (Vec<_>, Vec<_>) =
-        (template.split('/').collect(), path.split('/').collect());
+    let template: Vec<_> = template.split('/').collect();
+    let path: Vec<_> = path.split('/').collect();
     template.len() == path.len()
         && template.iter().zip(path).all(|(a, b)| *a == b || a.starts_with('{') && !b.is_empty())
 }

@@ -45,7 +45,7 @@ async fn localhost_is_served_on_both_loopback_addresses_or_not_at_all() {
             };
             let running = Running::run(server(0)).await;
             let [port, manage] = [running.handle.local_addr(), running.handle.manage_addr()]
-                .map(|it| it.unwrap().port());
+                .map(|address| address.unwrap().port());
             for (port, path) in [(port, "/ping"), (manage, "/go-doudou/health/live")] {
                 assert_eq!(
                     Wire::connect(&format!("{ip}:{port}")).await.get(path).await.status,

@@ -282,7 +282,8 @@ impl Guarded {
 
 impl Service for Guarded {
     fn descriptions() -> impl Iterator<Item = Description> {
-        let (name, routes) = ("<i>Guarded</i>", Self::ROUTES);
+        let name = "<i>Guarded</i>";
+        let routes = Self::ROUTES;
         once(Description { name, routes, openapi: None, peer: false })
     }
 
@@ -541,8 +542,8 @@ async fn the_metrics_tell_what_runs_and_what_it_uses() {
         let resident = metrics.value("process_resident_memory_bytes", &[]);
         let taken = metrics.value("process_virtual_memory_bytes", &[]);
         assert!(resident > 1_000_000.0 && taken > resident, "{resident} {taken}");
-        let (open, most) =
-            (metrics.value("process_open_fds", &[]), metrics.value("process_max_fds", &[]));
+        let open = metrics.value("process_open_fds", &[]);
+        let most = metrics.value("process_max_fds", &[]);
         assert!(open > 8.0 && most > open, "{open} {most}");
         assert!(metrics.value("process_threads", &[]) >= 1.0);
         assert!(metrics.value("process_cpu_seconds_total", &[]) >= 0.0);

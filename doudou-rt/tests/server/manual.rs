@@ -34,12 +34,15 @@ fn the_tables_of_settings_match_the_code() {
     for (heading, _) in GROUPS {
         expected += &format!("\n## {heading}\n\n");
         expected += "| Variable | Default | Meaning | Accepts |\n|---|---|---|---|\n";
-        for it in VARIABLES.iter().filter(|it| group(it.name) == heading) {
-            let default = match it.default {
+        for variable in VARIABLES.iter().filter(|variable| group(variable.name) == heading) {
+            let default = match variable.default {
                 "" => String::new(),
                 value => format!("`{}`", value.replace(',', ", ")),
             };
-            expected += &format!("| `{}` | {default} | {} | {} |\n", it.name, it.doc, it.accepts);
+            expected += &format!(
+                "| `{}` | {default} | {} | {} |\n",
+                variable.name, variable.doc, variable.accepts
+            );
         }
     }
     if std::env::var_os("DOUDOU_BLESS").is_some() {

@@ -43,7 +43,8 @@ async fn the_settings_page_shows_the_values_of_the_program() {
         ("GDD_CORS_CREDENTIALS", "off", "default"),
         ("GDD_HEALTH_ENABLE", "off", "program"),
     ] {
-        let shown = page["variables"].as_array().unwrap().iter().find(|it| it["name"] == name);
+        let shown =
+            page["variables"].as_array().unwrap().iter().find(|variable| variable["name"] == name);
         let shown = shown.unwrap();
         assert_eq!([&shown["value"], &shown["from"]], [value, origin], "{name}");
     }

@@ -104,7 +104,7 @@ fn a_secret_file_is_read_as_editors_save_it() {
     let read = |bytes: &[u8]| {
         fs::write(&path, bytes).unwrap();
         let shop = Shop::from_values([("PAYMENT_KEY_FILE", path.to_str().unwrap())]);
-        shop.map(|it| it.payment_key.expose().to_owned()).map_err(|it| it.to_string())
+        shop.map(|shop| shop.payment_key.expose().to_owned()).map_err(|error| error.to_string())
     };
     for bytes in [&b"k 1"[..], b"k 1\n", b"\xEF\xBB\xBFk 1\r\n", b"\xFF\xFEk\0 \x001\0\r\0\n\0"] {
         assert_eq!(read(bytes).as_deref(), Ok("k 1"), "{bytes:?}");
@@ -200,8 +200,12 @@ async fn the_page_shows_own_and_database_settings_without_secrets() {
     assert!(!page.text().contains("hunter") && !listed.text().contains("hunter"));
     let listed: Value = serde_json::from_str(listed.text()).unwrap();
     for (name, value, from) in expected {
-        let found = listed["variables"].as_array().unwrap().iter().filter(|it| it["name"] == name);
-        let found: Vec<_> = found.map(|it| (&it["value"], &it["from"])).collect();
+        let found = listed["variables"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|variable| variable["name"] == name);
+        let found: Vec<_> = found.map(|variable| (&variable["value"], &variable["from"])).collect();
         assert_eq!(found, [(&value, &json!(from))], "{name}");
     }
 }

@@ -134,7 +134,8 @@ async fn dropping_a_per_core_server_closes_all_sockets() {
     let server = start(config()).await;
     let mut wire = Wire::connect(&server.address).await;
     wire.hold().await;
-    let (handle, address) = (server.handle.clone(), server.address.clone());
+    let handle = server.handle.clone();
+    let address = server.address.clone();
     drop(server);
     timeout(PATIENCE, handle.ended()).await.unwrap();
     assert!(wire.answer().await.is_none());

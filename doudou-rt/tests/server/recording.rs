@@ -17,7 +17,7 @@ async fn start(config: Config) -> (Running, Wire) {
 async fn listed(wire: &mut Wire, query: &str, member: &str) -> Value {
     let answer = wire.get(&format!("/go-doudou/requests.json?{query}")).await;
     let list: Value = serde_json::from_str(answer.text()).unwrap();
-    list["requests"].as_array().unwrap().iter().map(|it| it[member].clone()).collect()
+    list["requests"].as_array().unwrap().iter().map(|request| request[member].clone()).collect()
 }
 
 #[tokio::test]

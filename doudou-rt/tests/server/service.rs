@@ -93,7 +93,8 @@ impl Running {
 
     pub(crate) async fn run<S: Stack + Sync>(server: Server<S>) -> Self {
         let bound = server.bind().await.unwrap();
-        let (address, handle) = (bound.local_addr().to_string(), bound.handle());
+        let address = bound.local_addr().to_string();
+        let handle = bound.handle();
         let task = tokio::spawn(bound.serve(std::future::pending()));
         Self { address, handle, task }
     }

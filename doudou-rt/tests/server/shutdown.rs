@@ -19,7 +19,8 @@ async fn timed_no_request_is_lost_when_the_server_stops() {
     let answered = Arc::new(AtomicUsize::new(0));
     let mut clients = Vec::new();
     for _ in 0..CONNECTIONS {
-        let (address, answered) = (server.address.clone(), answered.clone());
+        let address = server.address.clone();
+        let answered = answered.clone();
         clients.push(tokio::spawn(async move {
             let mut wire = Wire::connect(&address).await;
             for index in 0.. {
@@ -151,7 +152,9 @@ async fn http2_streams_are_finished_and_the_client_is_told_to_go_away() {
     let ready = Arc::new(Barrier::new(11));
     let streams: Vec<_> = (0..10)
         .map(|_| {
-            let (mut sender, uri, ready) = (sender.clone(), uri.clone(), ready.clone());
+            let mut sender = sender.clone();
+            let uri = uri.clone();
+            let ready = ready.clone();
             tokio::spawn(async move {
                 let request = Request::get(uri).body(Empty::<Bytes>::new()).unwrap();
                 let response = sender.send_request(request);
@@ -224,7 +227,8 @@ async fn shutdown_hooks_run_in_order_after_the_last_response() {
         let events = events.clone();
         move || events.lock().unwrap().push(event)
     };
-    let (first, second) = (record("first"), record("second"));
+    let first = record("first");
+    let second = record("second");
     let mut server = Running::run(
         Server::new(Echo)
             .config(config())

@@ -141,7 +141,8 @@ async fn a_split_http2_preface_is_recognised_but_only_at_the_start() {
         // Lets the server read the first part alone.
         tokio::time::sleep(Duration::from_millis(2)).await;
         wire.send([&PREFACE[at..], &[0, 0, 0, SETTINGS, 0, 0, 0, 0, 0]].concat()).await;
-        let (acknowledgement, mut received) = ([0, 0, 0, SETTINGS, 1], Vec::new());
+        let acknowledgement = [0, 0, 0, SETTINGS, 1];
+        let mut received = Vec::new();
         while !received.windows(5).any(|bytes| bytes == acknowledgement) {
             let count = timeout(PATIENCE, wire.stream.read_buf(&mut received)).await.unwrap();
             assert!(count.unwrap() > 0 && received.starts_with(&[0]), "{at}");

@@ -17,7 +17,8 @@ impl Files {
     /// Returns settings that point to the files. The server reads them when it binds.
     pub(crate) fn config(&self) -> Config {
         let file = |name: &str| self.0.path().join(name);
-        let (tls_cert, tls_key) = (file("cert.pem"), file("key.pem"));
+        let tls_cert = file("cert.pem");
+        let tls_key = file("key.pem");
         Config { tls_cert, tls_key, ..crate::server::service::config() }
     }
 

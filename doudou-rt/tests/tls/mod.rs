@@ -29,7 +29,8 @@ const SHORT: Duration = Duration::from_millis(200);
 fn config() -> Config {
     let file =
         |name: &str| Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures/tls").join(name);
-    let (tls_cert, tls_key) = (file("first.cert.pem"), file("first.key.pem"));
+    let tls_cert = file("first.cert.pem");
+    let tls_key = file("first.key.pem");
     Config { tls_cert, tls_key, ..crate::server::service::config() }
 }
 

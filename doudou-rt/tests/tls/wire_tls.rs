@@ -26,7 +26,7 @@ pub(crate) async fn connect(address: &str, protocols: &[&str]) -> io::Result<Tls
         .unwrap()
         .with_root_certificates(roots)
         .with_no_client_auth();
-    config.alpn_protocols = protocols.iter().map(|it| it.as_bytes().to_vec()).collect();
+    config.alpn_protocols = protocols.iter().map(|protocol| protocol.as_bytes().to_vec()).collect();
     let stream = timeout(PATIENCE, TcpStream::connect(address)).await.unwrap()?;
     let name = ServerName::try_from("localhost").unwrap();
     timeout(PATIENCE, TlsConnector::from(Arc::new(config)).connect(name, stream)).await.unwrap()

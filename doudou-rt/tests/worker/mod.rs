@@ -133,7 +133,8 @@ async fn a_method_has_a_limit_per_key_a_snooze_and_a_hook() {
 
 #[tokio::test]
 async fn the_attributes_and_parameters_of_a_method_take_effect() {
-    let (db, app) = (database().await, App::default());
+    let db = database().await;
+    let app = App::default();
     let worker = ChoresWorker::new(app.clone());
     let jobs = TestWorker::starting_at(worker, &db, SystemTime::UNIX_EPOCH).await;
     ChoresJobs::note("a".into(), Some(0.1)).later(&db).await.unwrap();
@@ -150,7 +151,8 @@ async fn the_attributes_and_parameters_of_a_method_take_effect() {
 
 #[tokio::test]
 async fn the_jobs_of_other_versions_are_read_by_the_names_of_their_arguments() {
-    let (db, app) = (database().await, App::default());
+    let db = database().await;
+    let app = App::default();
     let jobs =
         TestWorker::starting_at(ChoresWorker::new(app.clone()), &db, SystemTime::UNIX_EPOCH).await;
     for payload in [r#"{"jobs": "old", "gone": 1}"#, r#"{"jobs": 1}"#, "{}"] {
@@ -194,7 +196,8 @@ async fn a_mistake_fails_the_start() {
         }
     }
     impl Wrong for App {}
-    let (db, app) = (database().await, App::default());
+    let db = database().await;
+    let app = App::default();
     let server = || {
         Server::new(Nothing).config(config(HOUR)).jobs(ChoresWorker::new(app.clone()), db.clone())
     };
@@ -214,7 +217,8 @@ async fn a_mistake_fails_the_start() {
 async fn a_shutdown_waits_for_running_jobs_before_its_hooks() {
     for (grace, notes, stored) in [(HOUR, &["slow", "hook"][..], 0), (Duration::ZERO, &["hook"], 1)]
     {
-        let (db, app) = (database().await, App::default());
+        let db = database().await;
+        let app = App::default();
         let hook = Arc::clone(&app.notes);
         let server = Server::new(Nothing)
             .config(config(grace))

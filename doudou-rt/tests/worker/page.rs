@@ -57,7 +57,8 @@ async fn an_operator_sees_retries_and_cancels_jobs() {
 
     let id = ChoresJobs::sign_in("ada".into(), "hunter2".into()).later(&db).await.unwrap().unwrap();
     pages.until("/waiting/0/errors/0/attempt", "1").await;
-    let (retry, cancel) = (format!("{id}/retry"), format!("{id}/cancel"));
+    let retry = format!("{id}/retry");
+    let cancel = format!("{id}/cancel");
     assert_eq!(pages.post(&retry, &[("origin", &origin), ("accept", "text/html")]).await, 303);
     pages.until("/failed/0/attempts", "2").await;
     let foreign = Job::new("other.job", &"its own secret").later(&db);

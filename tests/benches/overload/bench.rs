@@ -60,7 +60,7 @@ fn share(outcomes: &[Outcome]) -> String {
 }
 
 fn p99<'a>(outcomes: impl Iterator<Item = &'a Outcome>) -> String {
-    let mut times = Vec::from_iter(outcomes.map(|outcome| outcome.time.as_millis()));
+    let mut times: Vec<_> = outcomes.map(|outcome| outcome.time.as_millis()).collect();
     times.sort_unstable();
     times.get(times.len() * 99 / 100).map_or("-".to_owned(), u128::to_string)
 }
@@ -107,7 +107,7 @@ async fn surge(
 /// Returns the words of a list that are among the arguments, or else all.
 fn chosen<'a>(words: &[&'a str]) -> Vec<&'a str> {
     let is_named = |word: &&str| std::env::args().any(|argument| argument == *word);
-    let named = Vec::from_iter(words.iter().copied().filter(is_named));
+    let named: Vec<_> = words.iter().copied().filter(is_named).collect();
     if named.is_empty() { words.to_vec() } else { named }
 }
 
@@ -154,7 +154,7 @@ async fn main() {
     let parts = chosen(&["postgres", "mysql", "sqlite", "cpu", "chain"]);
     // The databases only wait, so they run side by side.
     for together in [&PARTS[..3], &PARTS[3..]] {
-        let together = Vec::from_iter(together.iter().filter(|(part, _)| parts.contains(part)));
+        let together: Vec<_> = together.iter().filter(|(part, _)| parts.contains(part)).collect();
         let databases = join_all(together.iter().map(|(part, _)| database(part))).await;
         let pairs = together.iter().zip(&databases);
         join_all(pairs.map(|((part, steps), (url, _))| compare(part, steps, url))).await;

@@ -29,8 +29,8 @@ impl Process {
     /// Starts a service that relays its calls to the nodes in `next`, and waits until it is ready.
     pub(crate) async fn start(name: &str, url: &str, next: &[Self]) -> Self {
         let port = doudou_test_support::mysql_server::free_port();
-        let next =
-            Vec::from_iter(next.iter().map(|node| format!("http://127.0.0.1:{}", node.port)));
+        let next: Vec<_> =
+            next.iter().map(|node| format!("http://127.0.0.1:{}", node.port)).collect();
         let defaults = [("GDD_LOAD_SHEDDING", "on"), ("TOKIO_WORKER_THREADS", "1")];
         let child = Command::new(std::env::current_exe().unwrap())
             .envs(defaults.into_iter().filter(|(name, _)| var(name).is_err()))

@@ -27,9 +27,10 @@ fn copy_folder(from: &Path, to: &Path) {
     std::fs::create_dir(to).unwrap();
     for entry in std::fs::read_dir(from).unwrap().map(Result::unwrap) {
         let copy = to.join(entry.file_name());
-        match entry.path().is_dir() {
-            true => copy_folder(&entry.path(), &copy),
-            false => _ = std::fs::copy(entry.path(), copy).unwrap(),
+        if entry.path().is_dir() {
+            copy_folder(&entry.path(), &copy);
+        } else {
+            _ = std::fs::copy(entry.path(), copy).unwrap();
         }
     }
 }
@@ -106,7 +107,8 @@ fn compare(file: &Path, found: Option<&str>) -> Option<String> {
         }
         return None;
     }
-    let (expected, found) = (expected.unwrap_or_default(), found.unwrap_or_default());
+    let expected = expected.unwrap_or_default();
+    let found = found.unwrap_or_default();
     let line = expected.lines().zip(found.lines()).take_while(|(a, b)| a == b).count();
     let at = |text: &str| text.lines().skip(line).take(5).collect::<Vec<_>>().join("\n");
     Some(format!(
@@ -315,14 +317,16 @@ fn yaml_without_the_document_is_refused() {
 
 #[test]
 fn a_document_to_compare_with_is_watched_and_must_be_there() {
-    let (home, out) = (tempdir().unwrap(), tempdir().unwrap());
+    let home = tempdir().unwrap();
+    let out = tempdir().unwrap();
     let write = |method: &str| {
         let text = format!("#[doudou_rt::service] pub trait A {{ {method} }}");
         std::fs::write(home.path().join("svc.rs"), text).unwrap();
     };
     let builder = doudou_build::configure().root(home.path()).out_dir(out.path());
     let run = || builder.clone().compatible_with("api.json").try_compile("svc.rs");
-    let (generated, kept) = (out.path().join("svc.openapi.json"), home.path().join("api.json"));
+    let generated = out.path().join("svc.openapi.json");
+    let kept = home.path().join("api.json");
 
     write("async fn get_x(&self) -> Result<u8>;");
     let error = run().unwrap_err();
@@ -395,6 +399,6 @@ fn anyhow_in_an_implementation_is_reported_only_where_it_cannot_compile() {
         let builder = doudou_build::configure().root(home.path()).out_dir(out.path());
         let found = builder.try_compile("svc.rs").unwrap().diagnostics;
         let names = found.iter().filter_map(|diagnostic| diagnostic.message.split(' ').next());
-        assert_eq!(Vec::from_iter(names), Vec::from_iter(expected), "{code}");
+        assert_eq!(names.collect::<Vec<_>>(), expected.into_iter().collect::<Vec<_>>(), "{code}");
     }
 }

@@ -86,7 +86,7 @@ fn a_change_of_another_column_never_weakens_a_verdict() {
 /// Returns the changes as a plan and the log describe them.
 fn describe(kind: Kind, old: &str, new: &str) -> String {
     let differences = compare(kind, &tables(kind, old), "v1", &tables(kind, new));
-    Vec::from_iter(differences.iter().map(ToString::to_string)).join("\n")
+    differences.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
 }
 
 #[test]

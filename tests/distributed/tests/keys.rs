@@ -74,7 +74,8 @@ async fn a_repeat_gets_the_first_answer(db: Db) {
     let first = send(&desk, "POST /orders", &[KEY], r#"{"name":"a","items":{"x":1,"y":2}}"#).await;
     assert_eq!((first.status, first.text()), (201, "1"));
     // Another replica gets the key in quotes, and the members in another order.
-    let (replica, body) = (Desk::new(&db), r#"{ "items": {"y": 2, "x": 1}, "name": "a" }"#);
+    let replica = Desk::new(&db);
+    let body = r#"{ "items": {"y": 2, "x": 1}, "name": "a" }"#;
     assert_replay(send(&replica, "POST /orders", &["idempotency-key: \"k\""], body).await, &first);
 
     let file = async || send(&desk, "PUT /files/b?size=4", &["idempotency-key: K"], "note=n").await;
@@ -89,7 +90,9 @@ async fn a_repeat_gets_the_first_answer(db: Db) {
 
 async fn another_request_with_the_same_key_is_refused(db: Db) {
     let desk = Desk::new(&db);
-    let (line, tenant, theme) = ("PUT /files/a?size=1", "tenant: t", "cookie: theme=dark");
+    let line = "PUT /files/a?size=1";
+    let tenant = "tenant: t";
+    let theme = "cookie: theme=dark";
     let first = send(&desk, line, &[KEY, tenant, theme], "note=n").await;
     let unrelated = [KEY, tenant, "cookie: other=1; theme=dark", "x-request-id: 7"];
     assert_replay(send(&desk, line, &unrelated, "note=n").await, &first);
@@ -231,9 +234,11 @@ async fn a_lost_transaction_is_a_503(db: Db) {
 }
 
 async fn a_key_expires(db: Db) {
-    let (desk, clock) = (Desk::new(&db), TestWorker::new(Worker::default(), &db).await);
+    let desk = Desk::new(&db);
+    let clock = TestWorker::new(Worker::default(), &db).await;
     let file = async |key| send(&desk, "PUT /files/a?size=1", &[key], "note=n").await;
-    let (first, order) = (file(KEY).await, post(&desk, &["idempotency-key: week"]).await);
+    let first = file(KEY).await;
+    let order = post(&desk, &["idempotency-key: week"]).await;
     clock.advance(Duration::from_mins(59)).await;
     assert_replay(file(KEY).await, &first);
     clock.advance(Duration::from_mins(2)).await;

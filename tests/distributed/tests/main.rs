@@ -6,8 +6,8 @@
 macro_rules! on_each {
     ($($name:ident),* $(,)?) => {
         on_each!(@ sqlite, ["sqlite::memory:"], $($name)*);
-        on_each!(@ mysql, doudou_test_support::mysql_server::servers().map(|it| &it.url), $($name)*);
-        on_each!(@ postgres, doudou_test_support::production::servers().iter().map(|it| &it.url), $($name)*);
+        on_each!(@ mysql, doudou_test_support::mysql_server::servers().map(|server| &server.url), $($name)*);
+        on_each!(@ postgres, doudou_test_support::production::servers().iter().map(|server| &server.url), $($name)*);
     };
     (@ $module:ident, $urls:expr, $($name:ident)*) => {
         mod $module {$(

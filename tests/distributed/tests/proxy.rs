@@ -78,8 +78,8 @@ impl Proxy {
         let target = (*self.target.lock().unwrap())?;
         let mut server = TcpStream::connect(target).await.ok()?;
         let _ = (client.set_nodelay(true), server.set_nodelay(true));
-        let ((mut from_client, mut to_client), (mut from_server, mut to_server)) =
-            (client.split(), server.split());
+        let (mut from_client, mut to_client) = client.split();
+        let (mut from_server, mut to_server) = server.split();
         let responses = async {
             let mut buffer = vec![0; 4096];
             loop {
@@ -105,8 +105,7 @@ impl Proxy {
 
 /// Serves on a free port of this machine, until the runtime ends.
 pub(crate) async fn serve(service: impl doudou_rt::Service) -> SocketAddr {
-    let mut config = doudou_rt::Config::default();
-    (config.host, config.port) = ("127.0.0.1".to_owned(), 0);
+    let config = doudou_rt::Config { host: "127.0.0.1".to_owned(), port: 0, ..Default::default() };
     let bound = doudou_rt::Server::new(service).config(config).bind().await.unwrap();
     let address = bound.local_addr();
     tokio::spawn(bound.serve(std::future::pending()));

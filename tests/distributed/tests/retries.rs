@@ -12,9 +12,10 @@ use crate::{Desk, order};
 
 /// Returns a client for one URL, or one that discovers its nodes.
 fn client(url: &str, is_balanced: bool) -> DeskClient {
-    match is_balanced {
-        true => DeskClient::discover(url.parse::<StaticList>().unwrap()).unwrap(),
-        false => DeskClient::new(url).unwrap(),
+    if is_balanced {
+        DeskClient::discover(url.parse::<StaticList>().unwrap()).unwrap()
+    } else {
+        DeskClient::new(url).unwrap()
     }
 }
 

@@ -59,7 +59,8 @@ impl Service for Recorder {
 
     async fn call(self, request: http::Request<Body>) -> Response {
         let (head, body) = request.into_parts();
-        let (line, body) = (format!("{} {}", head.method, head.uri), body.collect().await.unwrap());
+        let line = format!("{} {}", head.method, head.uri);
+        let body = body.collect().await.unwrap();
         self.requests.lock().unwrap().push(Received {
             line,
             headers: head.headers,
@@ -158,10 +159,12 @@ async fn credentials_are_added_at_delivery(db: Db) {
 
 #[tokio::test]
 async fn a_failure_that_may_pass_is_retried_with_the_same_key() {
-    let (db, recorder) = (Db::test_on("sqlite::memory:", TABLES).await, Recorder::default());
+    let db = Db::test_on("sqlite::memory:", TABLES).await;
+    let recorder = Recorder::default();
     let (client, delivery) =
         outbox("test.desk", DeskClient::from(testing::client(recorder.clone())));
-    let (jobs, mut keys) = (TestWorker::new(delivery, &db).await, Vec::new());
+    let jobs = TestWorker::new(delivery, &db).await;
+    let mut keys = Vec::new();
     let mut attempts = async |answers: &[(u16, Option<u32>)], has_key: bool| {
         *recorder.answers.lock().unwrap() = answers.iter().copied().collect();
         let later = if has_key {
@@ -171,8 +174,11 @@ async fn a_failure_that_may_pass_is_retried_with_the_same_key() {
         };
         later.await.unwrap();
         jobs.advance(DAY).await;
-        let mut sent: Vec<_> =
-            recorder.take().iter().map(|it| it.headers["idempotency-key"].clone()).collect();
+        let mut sent: Vec<_> = recorder
+            .take()
+            .iter()
+            .map(|request| request.headers["idempotency-key"].clone())
+            .collect();
         let count = sent.len();
         sent.dedup();
         assert!(sent.len() == 1 && !keys.contains(&sent[0]), "{sent:?}");
@@ -244,8 +250,8 @@ async fn a_call_that_cannot_be_stored_is_refused() {
 
 #[tokio::test]
 async fn a_mock_gets_a_stored_call_at_once() {
-    let (db, (sender, calls)) =
-        (Db::test_on("sqlite::memory:", TABLES).await, std::sync::mpsc::channel());
+    let db = Db::test_on("sqlite::memory:", TABLES).await;
+    let (sender, calls) = std::sync::mpsc::channel();
     let call = Call::<(), Error>::mocked(move || {
         sender.send(7).unwrap();
         Ok(())
@@ -257,7 +263,8 @@ async fn a_mock_gets_a_stored_call_at_once() {
 /// Later releases must deliver the calls that this one has stored.
 #[tokio::test]
 async fn the_stored_form_stays_readable() {
-    let (db, recorder) = (Db::test_on("sqlite::memory:", TABLES).await, Recorder::default());
+    let db = Db::test_on("sqlite::memory:", TABLES).await;
+    let recorder = Recorder::default();
     let (client, delivery) = outbox("test.recorder", testing::client(recorder.clone()));
     let jobs = TestWorker::new(delivery, &db).await;
     let first = r#"{"method":"PUT","path":"/a","query":[{"q":"1"}],"headers":[{"h":"2"}],"body":{"json":[3]},"new":0}"#;

@@ -37,9 +37,10 @@ async fn serve() -> doudou_rt::Result<()> {
         server = server.fallback(chat::chat_server::ChatServer::new(chat::Loud));
     }
     let is_ready = || async {
-        match std::fs::exists("unready")? {
-            true => Err(std::io::Error::other("the file exists")),
-            false => Ok(()),
+        if std::fs::exists("unready")? {
+            Err(std::io::Error::other("the file exists"))
+        } else {
+            Ok(())
         }
     };
     Ok(server.ready_check("file", is_ready).layer(by_path).run().await?)

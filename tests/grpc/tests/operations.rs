@@ -25,7 +25,7 @@ async fn metrics_count_each_call_once_with_its_route_and_inner_status() {
     let counted = metrics.lines().filter(|line| line.starts_with("response_status"));
     let expected =
         [201, 400, 409, 500, 504].map(|code| format!(r#"response_status{{status="{code}"}} 1"#));
-    assert_eq!(Vec::from_iter(counted.filter(|line| !line.ends_with(" 0"))), expected);
+    assert_eq!(counted.filter(|line| !line.ends_with(" 0")).collect::<Vec<_>>(), expected);
     assert!(
         metrics.contains(r#"http_requests_total{method="POST",path="/answer"} 4"#),
         "{metrics}"

@@ -46,7 +46,7 @@ pub fn object(fields: &[(&str, Sample)]) -> Sample {
     let join = |form: fn(&Sample) -> &String| {
         let present = fields.iter().filter(|(_, value)| !form(value).is_empty());
         let members = present.map(|(name, value)| format!("{}:{}", json!(name), form(value)));
-        Vec::from_iter(members).join(",")
+        members.collect::<Vec<_>>().join(",")
     };
     both(join(|value| &value.route), join(|value| &value.proto)).within("{$}", "{$}")
 }
@@ -59,7 +59,7 @@ pub fn list(rng: &mut StdRng, item: Make) -> Sample {
 
 pub fn map(rng: &mut StdRng, keys: &[&str], value: Make) -> Sample {
     let entries = (0..rng.random_range(0..4)).map(|_| (pick(rng, keys), value(rng)));
-    object(&Vec::from_iter(BTreeMap::from_iter(entries)))
+    object(&entries.collect::<BTreeMap<_, _>>().into_iter().collect::<Vec<_>>())
 }
 
 pub fn option(rng: &mut StdRng, value: Make) -> Sample {
@@ -107,7 +107,7 @@ pub fn point(rng: &mut StdRng) -> Sample {
 }
 
 pub fn scalars(rng: &mut StdRng) -> Sample {
-    let bytes = Vec::from_iter((0..pick(rng, &[0, 1, 2, 127, 128])).map(|_| rng.random::<u8>()));
+    let bytes: Vec<_> = (0..pick(rng, &[0, 1, 2, 127, 128])).map(|_| rng.random::<u8>()).collect();
     let base64 = json!(BASE64_STANDARD.encode(&bytes));
     let id = bits(rng, 16) as u16;
     object(&[

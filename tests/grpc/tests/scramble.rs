@@ -73,8 +73,8 @@ fn respell(rng: &mut StdRng, own: &FieldDescriptor, mut value: &[u8]) -> Vec<Rec
     let number = own.number();
     let wire_type = own.kind().wire_type();
     let rival = own.containing_oneof().and_then(|oneof| oneof.fields().choose(rng));
-    let mut records =
-        Vec::from_iter(rival.map(|rival| decoy(rival.number(), rival.kind().wire_type())));
+    let mut records: Vec<_> =
+        rival.map(|rival| decoy(rival.number(), rival.kind().wire_type())).into_iter().collect();
     match own.kind() {
         Kind::Message(inner) if own.is_list() || own.is_map() => {
             if own.is_map() && rng.random() {

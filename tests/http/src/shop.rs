@@ -211,7 +211,7 @@ impl Shop for Memory {
 
     async fn watch(&self, count: u32) -> Result<EventStream<ShopEvent>> {
         let sold = (1..count).map(|n| ShopEvent::Sold { good_id: 7, how_many: n });
-        Ok(EventStream::from_iter([ShopEvent::Opened].into_iter().chain(sold)))
+        Ok([ShopEvent::Opened].into_iter().chain(sold).collect::<EventStream<_>>())
     }
 
     async fn post_payment(&self, payment: Payment) -> Result<Receipt> {

@@ -160,7 +160,8 @@ impl Case {
             Some(_) => create,
             None => partitions(create).map_or(create, |start| &create[..start]),
         };
-        let (mut columns, mut keys) = (Vec::new(), Vec::new());
+        let mut columns = Vec::new();
+        let mut keys = Vec::new();
         let mut lines = create.trim_end().lines();
         let head = lines.next().unwrap_or_default();
         for line in lines {
@@ -185,7 +186,8 @@ fn partitions(create: &str) -> Option<usize> {
 /// Returns the candidate file names, most specific first.
 fn variants(file: &str, server: &TestServer) -> [String; 3] {
     let (stem, extension) = file.split_at(file.find('.').unwrap_or(file.len()));
-    let (flavor, major) = (server.flavor(), server.version.0);
+    let flavor = server.flavor();
+    let major = server.version.0;
     [
         format!("{stem}.{flavor}-{major}{extension}"),
         format!("{stem}.{flavor}{extension}"),

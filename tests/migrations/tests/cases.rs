@@ -30,7 +30,8 @@ async fn every_case_gives_its_expected_result() {
             let mut failures = Vec::new();
             // Servers run in order, because the first one blesses the default files. Those are
             // MariaDB's, as are the expected differences from SQLite.
-            let (mut first, mut verdict) = (Server::MariaDb.is_selected(), None);
+            let mut first = Server::MariaDb.is_selected();
+            let mut verdict = None;
             for server in servers().filter(|server| case.is_for(server)) {
                 for wrong in check(&case, server, first, &mut verdict).await {
                     failures.push(format!("== {} on {}: {wrong}", case.name, server.name));
@@ -40,7 +41,8 @@ async fn every_case_gives_its_expected_result() {
             (failures, verdict)
         });
     }
-    let (mut failures, mut counts) = (Vec::new(), BTreeMap::<_, usize>::new());
+    let mut failures = Vec::new();
+    let mut counts = BTreeMap::<_, usize>::new();
     while let Some(found) = running.join_next().await {
         match found {
             Ok((found, verdict)) => {
@@ -134,9 +136,10 @@ async fn definitions(
             wrong.push(format!("`{table}` came from nowhere"));
             continue;
         };
-        let (is, expected) = (case.comparable(is, expected), case.comparable(expected, is));
-        if is != expected {
-            wrong.push(format!("`{table}`\n--- expected\n{expected}\n--- found\n{is}"));
+        let found = case.comparable(is, expected);
+        let expected = case.comparable(expected, is);
+        if found != expected {
+            wrong.push(format!("`{table}`\n--- expected\n{expected}\n--- found\n{found}"));
         }
     }
     let missing = fresh.keys().filter(|table| !now.contains_key(*table));

@@ -279,8 +279,8 @@ async fn reaches_state(database: &Database, state: &str) {
 async fn with_two_statements(database: Database) -> Project {
     let project = Project::new(database, &format!("{USER}{DEPT}"));
     project.run("sync").ended(0);
-    let (user, dept) =
-        (USER.replace("pub dept", "pub a: i32, pub dept"), DEPT.replace("id:", "id: u64, pub a:"));
+    let user = USER.replace("pub dept", "pub a: i32, pub dept");
+    let dept = DEPT.replace("id:", "id: u64, pub a:");
     project.write(&format!("{dept}{user}"));
     project
 }
@@ -436,7 +436,7 @@ async fn the_readme_of_the_project_shows_the_output_on_mysql() {
     project.folder.write(".env", "DB_PREFIX=biz_\n");
     // The notes, and the progress with its times, go to the standard error.
     let is_output = |line: &&str| !line.ends_with(" s\n") && !line.starts_with("note: ");
-    let section = String::from_iter(section.split_inclusive('\n').filter(is_output));
+    let section: String = section.split_inclusive('\n').filter(is_output).collect();
     run_code_blocks(&section, &project).await;
     project
         .run("--pre check")

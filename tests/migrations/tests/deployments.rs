@@ -118,7 +118,7 @@ async fn mysql_8_4_needs_a_unique_referenced_key() {
 async fn mysqls_generated_key_is_replaced_and_its_storage_options_are_kept() {
     let table = "SET sql_generate_invisible_primary_key = ON;
         CREATE TABLE t (n INT NOT NULL) AUTOEXTEND_SIZE=4M; INSERT INTO t VALUES (7), (8)";
-    for server in servers().filter(|it| !it.mariadb && it.version >= (8, 0, 30)) {
+    for server in servers().filter(|server| !server.mariadb && server.version >= (8, 0, 30)) {
         for keyed in
             ["struct T { #[dd(pk, auto)] id: u64, n: i32 }", "struct T { #[dd(pk)] n: i32 }"]
         {
@@ -252,9 +252,12 @@ async fn the_plan_names_its_database_and_precedes_the_question() {
 #[tokio::test]
 async fn a_long_statement_shows_its_share_and_an_estimate() {
     needs!(MariaDb);
-    let mysql = |sql: &str| match sql.contains("events_stages_current") {
-        true => "SELECT 'copying', @done := COALESCE(@done, 0) + 0.25".to_owned(),
-        false => as_mysql(sql, "", ""),
+    let mysql = |sql: &str| {
+        if sql.contains("events_stages_current") {
+            "SELECT 'copying', @done := COALESCE(@done, 0) + 0.25".to_owned()
+        } else {
+            as_mysql(sql, "", "")
+        }
     };
     let (project, proxy) = behind(mysql, WIDER).await;
     let held = holder(&project.database, "t").await;

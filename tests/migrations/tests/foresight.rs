@@ -173,8 +173,8 @@ async fn computed_values_must_fit_their_column() {
     )
     .await;
     let random = r#"struct C { id: i32, #[dd(default = "uuid()", check = "n = ''")] n: String }"#;
-    assert_refused_on(|it| it.mariadb, 1, &[("", random, "column `n`: 2")]).await;
-    assert_refused_on(|it| !it.mariadb, 2, &[("", random, "binary log")]).await;
+    assert_refused_on(|server| server.mariadb, 1, &[("", random, "column `n`: 2")]).await;
+    assert_refused_on(|server| !server.mariadb, 2, &[("", random, "binary log")]).await;
 }
 
 #[tokio::test]
@@ -227,7 +227,7 @@ async fn conflicting_constraints_are_found_in_advance() {
     )
     .await;
     assert_refused_on(
-        |it| !it.mariadb,
+        |server| !server.mariadb,
         2,
         &[
             (
@@ -244,7 +244,8 @@ async fn conflicting_constraints_are_found_in_advance() {
     )
     .await;
     let not_unique = [(key, "struct P { #[dd(index)] id: i32 }", "whole unique key")];
-    assert_refused_on(|it| !it.mariadb && it.version >= (8, 4, 0), 2, &not_unique).await;
+    assert_refused_on(|server| !server.mariadb && server.version >= (8, 4, 0), 2, &not_unique)
+        .await;
 }
 
 #[tokio::test]

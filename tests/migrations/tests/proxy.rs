@@ -25,9 +25,10 @@ impl Proxy {
         let log = Arc::clone(&queries);
         thread::spawn(move || {
             for client in listener.incoming() {
-                let (mut client, mut server) =
-                    (client.unwrap(), TcpStream::connect(&upstream).unwrap());
-                let (mut from, mut to) = (server.try_clone().unwrap(), client.try_clone().unwrap());
+                let mut client = client.unwrap();
+                let mut server = TcpStream::connect(&upstream).unwrap();
+                let mut from = server.try_clone().unwrap();
+                let mut to = client.try_clone().unwrap();
                 thread::spawn(move || io::copy(&mut from, &mut to));
                 let log = Arc::clone(&log);
                 thread::spawn(move || {
@@ -75,10 +76,9 @@ pub(crate) fn as_mysql(query: &str, variable: &str, value: &str) -> String {
 
 /// Makes a query fail with the given error code if it contains `text`.
 pub(crate) fn reject(query: &str, text: &str, code: u16) -> String {
-    match query.contains(text) {
-        true => {
-            format!("SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = {code}, MESSAGE_TEXT = 'rejected'")
-        }
-        false => query.to_owned(),
+    if query.contains(text) {
+        format!("SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = {code}, MESSAGE_TEXT = 'rejected'")
+    } else {
+        query.to_owned()
     }
 }

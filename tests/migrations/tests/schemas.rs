@@ -42,7 +42,8 @@ async fn schemas_come_back_from_structs_to_the_letter() {
     let mut figures = String::new();
     let mut failures = Vec::new();
     for server in servers() {
-        let (mut tables, mut equal) = (0, 0);
+        let mut tables = 0;
+        let mut equal = 0;
         for schema in schemas(server) {
             let module = format!("{}_{}", server.name.replace(['-', '.'], "_"), schema.name);
             let trip = trip(server, &schema, &package.module(&module)).await;
@@ -137,7 +138,8 @@ async fn trip(server: &'static TestServer, schema: &Schema, domain: &Path) -> Tr
         Ok(report) => trip.failures.extend(report.failed.map(|failed| failed.message)),
         Err(error) => trip.failures.push(format!("not made: {error}")),
     }
-    let (there, made) = (tables(&source).await, tables(&target).await);
+    let there = tables(&source).await;
+    let made = tables(&target).await;
     for (name, definition) in &there {
         match made.get(name) {
             Some(made) if made == definition => trip.equal += 1,

@@ -105,7 +105,7 @@ async fn structs_written_from_dangling_foreign_keys_are_accepted() {
 
 #[tokio::test]
 async fn structs_written_from_server_specific_tables_are_accepted() {
-    for server in servers().filter(|it| it.version >= (8, 0, 30)) {
+    for server in servers().filter(|server| server.version >= (8, 0, 30)) {
         let tables = if server.mariadb {
             "CREATE TABLE t (n INT, s TEXT, FULLTEXT (s)) PARTITION BY HASH (n)"
         } else {

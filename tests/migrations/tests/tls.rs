@@ -41,7 +41,8 @@ async fn a_given_ca_is_checked() {
 async fn a_ca_file_replaces_the_roots_of_the_system() {
     needs!(MariaDb);
     let project = Project::with(unusual(), "", "").await;
-    let (authority, other) = (format!("{TLS}/authority.pem"), format!("{TLS}/second.cert.pem"));
+    let authority = format!("{TLS}/authority.pem");
+    let other = format!("{TLS}/second.cert.pem");
     let run = |query: &str| {
         let url = format!("{}?{query}", project.database.url);
         project.run_with("inspect", &[("DATABASE_URL", &url), ("SSL_CERT_FILE", &authority)])
@@ -72,7 +73,8 @@ async fn later_connections_are_verified_too() {
     let url = format!("{url}&tls-cert={TLS}/client.cert.pem&tls-key={TLS}/client.key.pem");
     let (_, driver) = Connection::open(&url.parse().unwrap()).await.unwrap().into_driver();
 
-    let (mut link, long) = (driver.connect().await.unwrap(), "é".repeat(1 << 20));
+    let mut link = driver.connect().await.unwrap();
+    let long = "é".repeat(1 << 20);
     let echo = sqlx::query_scalar::<_, String>("SELECT ?").bind(&long).fetch_one(&mut link).await;
     assert!(echo.unwrap() == long);
     link.close().await.unwrap();
@@ -127,7 +129,8 @@ fn with_broken_tls(url: &str) -> String {
                 continue;
             }
             server.write_all(&response).unwrap();
-            let (mut from, mut to) = (server.try_clone().unwrap(), client.try_clone().unwrap());
+            let mut from = server.try_clone().unwrap();
+            let mut to = client.try_clone().unwrap();
             std::thread::spawn(move || io::copy(&mut from, &mut to));
             let _ = io::copy(&mut client, &mut server);
         }

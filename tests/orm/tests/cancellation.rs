@@ -50,7 +50,8 @@ impl Proxy {
             }
         });
         let mut options = Options::new(&own).unwrap();
-        (options.pool_size, options.wait) = (1, Duration::from_mins(3));
+        options.pool_size = 1;
+        options.wait = Duration::from_mins(3);
         (proxy, Db::connect_with(options).await.unwrap())
     }
 
@@ -60,10 +61,13 @@ impl Proxy {
         let [mut request, mut answer] = [(); 2].map(|()| vec![0; 1 << 16]);
         loop {
             tokio::select! {
-                Ok(count @ 1..) = client.read(&mut request) => match self.intercepts(&mut request[..count]) {
-                    true => client.write_all(&[7, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0]).await.ok()?,
-                    false => server.write_all(&request[..count]).await.ok()?,
-                },
+                Ok(count @ 1..) = client.read(&mut request) => {
+                    if self.intercepts(&mut request[..count]) {
+                        client.write_all(&[7, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0]).await.ok()?;
+                    } else {
+                        server.write_all(&request[..count]).await.ok()?;
+                    }
+                }
                 count = server.read(&mut answer) => {
                     client.write_all(&answer[..count.ok().filter(|count| *count > 0)?]).await.ok()?;
                 }
@@ -88,14 +92,13 @@ impl Proxy {
 /// Starts an endless statement, and drops it once `direct` shows it. Returns whether it is still
 /// running when the pool has its connection back.
 async fn survives_its_drop(db: &Db, direct: &str, mark: &str, before_drop: impl Fn()) -> bool {
-    let (sql, sessions) = match direct.starts_with("mysql") {
-        true => {
-            (format!("SELECT sleep(999) AS {mark}"), "information_schema.processlist WHERE info")
-        }
-        false => (
+    let (sql, sessions) = if direct.starts_with("mysql") {
+        (format!("SELECT sleep(999) AS {mark}"), "information_schema.processlist WHERE info")
+    } else {
+        (
             format!("SELECT pg_sleep(999) AS {mark}"),
             "pg_stat_activity WHERE wait_event = 'PgSleep' AND query",
-        ),
+        )
     };
     let state = if direct.starts_with("mysql") { "AND state = 'User sleep'" } else { "" };
     let count = format!("SELECT count(*) FROM {sessions} = ? {state}");

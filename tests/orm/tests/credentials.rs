@@ -25,7 +25,8 @@ async fn a_token_has_64_characters_and_opens_no_other_table() {
     let db = Db::test(dao::TABLES.with_logins()).await;
     let user = db.insert(named("ada")).await.unwrap();
     db.insert(team::New { name: "ada".into() }).await.unwrap();
-    let (users, teams) = (of_users(&db), of_teams(&db, "shop"));
+    let users = of_users(&db);
+    let teams = of_teams(&db, "shop");
     let tokens = users.start(&user).await.unwrap();
     let link = users.single_use(user.id, "reset", HOUR).await.unwrap();
     assert_eq!(

@@ -39,10 +39,8 @@ async fn a_cancelled_statement_is_stopped_before_its_place_is_used_again() {
                            WHERE db = DATABASE() AND info LIKE 'UPDATE%'";
     for server in mysql_server::servers() {
         let schema = server.database("cancelled").await;
-        let (holder, db) = (
-            start(&schema.url, &[]).await.unwrap(),
-            start(&schema.url, &[("DB_POOL_SIZE", "1")]).await.unwrap(),
-        );
+        let holder = start(&schema.url, &[]).await.unwrap();
+        let db = start(&schema.url, &[("DB_POOL_SIZE", "1")]).await.unwrap();
         holder.insert(named("a").with(user::SCORE.set(0))).await.unwrap();
         let held = holder.transaction(async |holder| -> Result<()> {
             holder.patch(1, user::SCORE.set(0)).await?;
@@ -74,12 +72,12 @@ async fn a_statement_that_takes_too_long_is_stopped_and_has_no_effect() {
         ];
         let db = start(&url, &settings).await.unwrap();
         holder.insert(named("a")).await.unwrap();
-        let endless = match url.starts_with("sqlite") {
-            true => {
-                "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n"
-            }
-            false if url.starts_with("postgres") => "SELECT 1 FROM pg_sleep(1000)",
-            false => "SELECT sleep(1000)",
+        let endless = if url.starts_with("sqlite") {
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n"
+        } else if url.starts_with("postgres") {
+            "SELECT 1 FROM pg_sleep(1000)"
+        } else {
+            "SELECT sleep(1000)"
         };
         fails!(db.query::<u64>(endless, ()), Error::Timeout, "DB_TIMEOUT_MS");
         let held = holder.transaction(async |holder| -> Result<()> {
@@ -98,7 +96,8 @@ async fn a_statement_that_takes_too_long_is_stopped_and_has_no_effect() {
 async fn writes_and_readiness_follow_a_failover() {
     needs!(MariaDb);
     let [old, new] = ["-old", "-new"].map(|name| own_server(name, &[]));
-    let (old, new) = (old.database("failover").await, new.database("failover").await);
+    let old = old.database("failover").await;
+    let new = new.database("failover").await;
     // The same schema on both servers, for an account that `read_only` restricts.
     for schema in [&old, &new] {
         let account = "CREATE DATABASE app; CREATE USER app@'127.0.0.1'; GRANT ALL ON app.* TO app@'127.0.0.1'";
@@ -107,8 +106,8 @@ async fn writes_and_readiness_follow_a_failover() {
     }
     let proxy = Proxy::new(&format!("{}app", old.server.url.replace("doudou:secret", "app"))).await;
     let settings = [("DB_TIMEOUT_MS", "20000"), ("DB_SYNC", "off")];
-    let (writer, checked) =
-        (start(&proxy.url, &settings).await.unwrap(), start(&proxy.url, &settings).await.unwrap());
+    let writer = start(&proxy.url, &settings).await.unwrap();
+    let checked = start(&proxy.url, &settings).await.unwrap();
     fill(&writer, 5).await;
     old.run("SET GLOBAL read_only = 1").await.unwrap();
     fails!(checked.ready()(), Error::ReadOnly);

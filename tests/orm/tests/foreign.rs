@@ -43,9 +43,10 @@ async fn the_values_of_another_tool_compare_sort_and_sum_rightly_on_sqlite() {
         Uuid::nil()
     );
     for (price, is_adopted) in [("decimal", false), ("text", true), ("", false)] {
-        let db = match is_adopted {
-            true => sqlx::SqlitePool::connect("sqlite::memory:").await.unwrap().into(),
-            false => Db::connect("sqlite::memory:").await.unwrap(),
+        let db = if is_adopted {
+            sqlx::SqlitePool::connect("sqlite::memory:").await.unwrap().into()
+        } else {
+            Db::connect("sqlite::memory:").await.unwrap()
         };
         let db = sales(db, price, &rows).await;
         for row in db.list(sale::all()).await.unwrap() {
@@ -60,7 +61,8 @@ async fn the_values_of_another_tool_compare_sort_and_sum_rightly_on_sqlite() {
             (sale::TOKEN.asc(), [4, 2, 3, 1]),
             (sale::PAID.desc(), [4, 2, 1, 3]),
         ] {
-            let (mut ids, mut cursor) = (Vec::new(), Some(String::new()));
+            let mut ids = Vec::new();
+            let mut cursor = Some(String::new());
             while let Some(after) = cursor {
                 let page = db.page_after(sale::all().sort(order), Some(&after), 1).await.unwrap();
                 ids.extend(page.items.iter().map(|row| row.id));
@@ -98,8 +100,8 @@ async fn an_older_version_writes_the_digits_that_a_newer_one_gave_a_column() {
     let db = Db::connect("sqlite::memory:").await.unwrap();
     let mut schema = dao::TABLES.schema("");
     let table = schema.tables.iter_mut().find(|table| table.name == "sale").unwrap();
-    (table.columns[1].ty, table.columns[2].ty) =
-        ("datetime(6)".parse().unwrap(), "decimal(18,4)".parse().unwrap());
+    table.columns[1].ty = "datetime(6)".parse().unwrap();
+    table.columns[2].ty = "decimal(18,4)".parse().unwrap();
     let mut link = db.sqlite_pool().unwrap().acquire().await.unwrap();
     doudou_ddl::sqlite::apply(&mut link, &schema, &doudou_ddl::Options::default(), &[], None)
         .await

@@ -49,7 +49,8 @@ async fn a_table_without_triggers_pays_nothing_for_them() {
             with_edition(has_edition, rights, async |db, counter, database| {
                 prepare(db, database, "").await;
                 let trips = async |db: Db, name: &str| {
-                    let [old, new] = ["old", "new"].map(|it| move |run| format!("{name}{it}{run}"));
+                    let [old, new] =
+                        ["old", "new"].map(|prefix| move |run| format!("{name}{prefix}{run}"));
                     Ok::<_, Error>([
                         counter.lowest(async |run| db.insert(&row(&old(run), 1)).await).await,
                         counter.lowest(async |run| rename(&db, &old(run), &new(run)).await).await,

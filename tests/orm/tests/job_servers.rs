@@ -16,9 +16,10 @@ async fn an_open_transaction_holds_up_no_other_job_on_a_server() {
 async fn jobs_run_behind_a_pooler() {
     needs!(Postgres);
     let server = &doudou_test_support::postgres_server::servers()[0];
-    let (database, pooler) = (server.database("jobs").await, server.pooler(""));
+    let database = server.database("jobs").await;
+    let pooler = server.pooler("");
     let [direct, pooled] =
-        [server.process.as_ref().unwrap(), &pooler].map(|it| format!(":{}/", it.port));
+        [server.process.as_ref().unwrap(), &pooler].map(|process| format!(":{}/", process.port));
     let url = database.url.replace(&direct, &pooled);
     // It would never return on a direct connection.
     open(&url).await.listen("doudou_jobs", &|_| {}).await.unwrap();
@@ -26,7 +27,8 @@ async fn jobs_run_behind_a_pooler() {
 }
 
 async fn run_jobs_beside_an_open_transaction(url: &str) {
-    let (db, other) = (open(url).await, open(url).await);
+    let db = open(url).await;
+    let other = open(url).await;
     let _running = Running::start(recorder(), other.clone()).await.unwrap();
     let slow = async |db: Db| {
         job(9).later(&db).unique("key").await?;

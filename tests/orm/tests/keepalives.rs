@@ -13,13 +13,12 @@ const MYSQL_PORTS: &str = "SELECT concat(substring_index(host, ':', -1), ' ', @@
 
 /// Returns the seconds until the client's next probe. `ports` has its own port and the server's.
 fn next_probe(ports: &str) -> Option<u32> {
-    let ends = Vec::from_iter(
-        ports.split(' ').map(|port| format!(":{:04X}", port.parse::<u16>().unwrap())),
-    );
+    let ends: Vec<_> =
+        ports.split(' ').map(|port| format!(":{:04X}", port.parse::<u16>().unwrap())).collect();
     // The table can skip a line while other sockets close.
     let timer = (0..100).find_map(|_| {
         let table = std::fs::read_to_string("/proc/net/tcp").unwrap();
-        let mut sockets = table.lines().map(|line| Vec::from_iter(line.split_whitespace()));
+        let mut sockets = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
         let socket = sockets
             .find(|fields| fields[1].ends_with(&ends[0]) && fields[2].ends_with(&ends[1]))?;
         Some(socket[5].to_owned())

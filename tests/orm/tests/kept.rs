@@ -31,7 +31,7 @@ async fn on_servers(settings: &[(&str, &str)], test: impl AsyncFn(Db, &Counter))
         postgres.push(server.database("kept").await);
     }
     let urls = mysql.iter().map(|database| &database.url);
-    let urls = Vec::from_iter(urls.chain(postgres.iter().map(|database| &database.url)));
+    let urls: Vec<_> = urls.chain(postgres.iter().map(|database| &database.url)).collect();
     join_all(urls.iter().map(async |url| {
         start(url, &[]).await.unwrap().insert(named("a")).await.unwrap();
     }))

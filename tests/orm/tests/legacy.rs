@@ -37,7 +37,8 @@ async fn numbers_mark_deleted_rows_and_links() {
 macro_rules! check_form {
     ($db:ident, $table:ident, $live:expr, $deleted:expr) => {{
         use legacy_dao::$table::{ID, MARK, New, all, unique};
-        let (db, table) = (&$db, stringify!($table));
+        let db = &$db;
+        let table = stringify!($table);
         let ids = async || db.list(all().sort(ID.asc()).select(ID)).await.unwrap();
         assert_eq!(db.insert(New { id: 1 }).await.unwrap().mark, $live, "{table}");
         db.insert_many([2, 3, 4].map(|id| New { id })).await.unwrap();

@@ -17,7 +17,7 @@ async fn a_busy_connection_is_not_pinged_after_each_statement() {
     let started = Instant::now();
     let db = start(&schema.url, &[("DB_POOL_SIZE", "1"), ("DB_SYNC", "off")]).await.unwrap();
     let ids = try_join_all((0..100).map(|_| db.query::<u64>("SELECT CONNECTION_ID()", ())));
-    assert_eq!(BTreeSet::from_iter(ids.await.unwrap()).len(), 1);
+    assert_eq!(ids.await.unwrap().into_iter().collect::<BTreeSet<_>>().len(), 1);
     let pings = async || {
         let sql = "SHOW SESSION STATUS LIKE 'Com_admin_commands'";
         db.query::<(String, u64)>(sql, ()).await.unwrap()[0].1

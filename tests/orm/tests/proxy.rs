@@ -28,12 +28,13 @@ impl Proxy {
         let frozen = proxy.frozen.subscribe();
         tokio::spawn(async move {
             while let Ok((mut client, _)) = listener.accept().await {
-                let (target, mut frozen) = (target.lock().unwrap().clone(), frozen.clone());
+                let target = target.lock().unwrap().clone();
+                let mut frozen = frozen.clone();
                 tokio::spawn(async move {
                     let mut server = TcpStream::connect(&target).await.unwrap();
                     tokio::select! {
                         biased;
-                        _ = async { frozen.wait_for(|it| *it == target).await.map(drop) } => {}
+                        _ = async { frozen.wait_for(|address| *address == target).await.map(drop) } => {}
                         _ = tokio::io::copy_bidirectional(&mut client, &mut server) => return,
                     }
                     std::future::pending::<()>().await;

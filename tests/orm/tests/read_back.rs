@@ -168,7 +168,7 @@ async fn concurrent_patches_each_return_their_own_result() {
         let count = async |_| db.patch(1, user::SCORE.increase(1)).await.unwrap().score.unwrap();
         let mut scores = join_all((0..100).map(count)).await;
         scores.sort_unstable();
-        assert_eq!(scores, Vec::from_iter(1..=100));
+        assert_eq!(scores, (1..=100).collect::<Vec<_>>());
     })
     .await;
 }
@@ -263,7 +263,7 @@ async fn a_failure_undoes_exactly_its_own_writes() {
         assert!(names.len() > 100);
         let search = "SELECT name FROM team WHERE MATCH (name) AGAINST ('word') ORDER BY id";
         assert_eq!(database.column(search).await, names);
-        assert_eq!(Vec::from_iter(stored.into_iter().map(|row| row.name)), names);
+        assert_eq!(stored.into_iter().map(|row| row.name).collect::<Vec<_>>(), names);
     })
     .await;
 }

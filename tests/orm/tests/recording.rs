@@ -79,7 +79,8 @@ async fn a_wait_for_a_connection_is_a_span() {
                 async { tokio::join!(db.count(user::NAME.eq("bob")), db.insert(named("bob"))) };
             assert!(tokio::time::timeout(Duration::ZERO, both).await.is_err());
         });
-        let spans = Vec::from_iter(entry.await.spans.iter().map(|span| (span.kind, span.outcome)));
+        let spans: Vec<_> =
+            entry.await.spans.iter().map(|span| (span.kind, span.outcome)).collect();
         assert_eq!(spans, [(Kind::Wait, Outcome::Unfinished); 2], "{url}");
     }
 }

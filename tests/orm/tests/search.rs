@@ -53,7 +53,7 @@ pub(crate) fn titled(id: i32, title: &str) -> book::New {
 
 fn words(random: &mut StdRng, most: usize) -> String {
     let count = random.random_range(1..=most);
-    Vec::from_iter((0..count).map(|_| *VOCABULARY.choose(random).unwrap())).join(" ")
+    (0..count).map(|_| *VOCABULARY.choose(random).unwrap()).collect::<Vec<_>>().join(" ")
 }
 
 #[tokio::test]
@@ -88,17 +88,23 @@ async fn searches_agree_with_a_model() {
         let mut hits = 0;
         for _ in 0..40 * setting("DOUDOU_ROUNDS", 1) {
             let count = random.random_range(1..=3);
-            let terms = Vec::from_iter((0..count).map(|_| {
-                let most = *[1, 1, 3].choose(random).unwrap();
-                (random.random_bool(0.7), words(random, most))
-            }));
-            let text = &String::from_iter(terms.iter().map(|(is_wanted, phrase)| {
-                let sign = if *is_wanted { "" } else { "-" };
-                let quote = if phrase.contains(' ') { "\"" } else { "" };
-                let noise =
-                    ["", "", "-", "\0", "*", "\"\"", "(", "@", "\\", "&|!"].choose(random).unwrap();
-                format!("{sign}{quote}{}{quote} {noise} ", phrase.replace("cat", "CAT"))
-            }));
+            let terms: Vec<_> = (0..count)
+                .map(|_| {
+                    let most = *[1, 1, 3].choose(random).unwrap();
+                    (random.random_bool(0.7), words(random, most))
+                })
+                .collect();
+            let text = &terms
+                .iter()
+                .map(|(is_wanted, phrase)| {
+                    let sign = if *is_wanted { "" } else { "-" };
+                    let quote = if phrase.contains(' ') { "\"" } else { "" };
+                    let noise = ["", "", "-", "\0", "*", "\"\"", "(", "@", "\\", "&|!"]
+                        .choose(random)
+                        .unwrap();
+                    format!("{sign}{quote}{}{quote} {noise} ", phrase.replace("cat", "CAT"))
+                })
+                .collect::<String>();
             let is_found = |id: &i32| {
                 terms.iter().any(|term| term.0)
                     && terms.iter().all(|(is_wanted, phrase)| {
@@ -185,7 +191,7 @@ async fn every_text_is_valid_and_the_best_row_is_first() {
             assert_eq!(best(text).await, [id], "{text}");
         }
         assert_eq!(best("walrus output node").await, [12]);
-        let exclusions = String::from_iter(('一'..).take(999).map(|letter| format!("-{letter} ")));
+        let exclusions: String = ('一'..).take(999).map(|letter| format!("-{letter} ")).collect();
         for text in [
             String::new(),
             "y".repeat(1 << 20),
@@ -197,9 +203,9 @@ async fn every_text_is_valid_and_the_best_row_is_first() {
         }
         let random = &mut StdRng::seed_from_u64(setting("DOUDOU_SEED", 1).into());
         let signs = "\0\n  \"\"'`\\--+*@~<>(){}[]:^&|!?$%_.,😀Ⓐ²𠀀\u{345}";
-        let pieces = Vec::from_iter(signs.split_inclusive(|_| true).chain(VOCABULARY));
+        let pieces: Vec<_> = signs.split_inclusive(|_| true).chain(VOCABULARY).collect();
         for length in (0..100 * setting("DOUDOU_ROUNDS", 1)).map(|round| round % 12) {
-            best(&String::from_iter((0..length).map(|_| *pieces.choose(random).unwrap()))).await;
+            best(&(0..length).map(|_| *pieces.choose(random).unwrap()).collect::<String>()).await;
         }
         for (text, count) in [(None, 14), (Some(" "), 14), (Some("-"), 0), (Some("two"), 1)] {
             assert_eq!(db.count(WORDS.matches_some(text)).await.unwrap(), count);
@@ -217,9 +223,10 @@ async fn every_text_is_valid_and_the_best_row_is_first() {
             is_postgres
         );
         // The whole text would be too much for a `tsvector`, or for MySQL's regular expressions.
-        let long = match is_postgres {
-            true => (0..20_000).map(|number| format!("w{number:060} ")).collect(),
-            false => "a ".repeat(500_000),
+        let long = if is_postgres {
+            (0..20_000).map(|number| format!("w{number:060} ")).collect()
+        } else {
+            "a ".repeat(500_000)
         };
         db.patch(0, [book::BODY.set(long)]).await.unwrap();
         assert_eq!(best("two -\"a b\"").await, [0]);

@@ -17,9 +17,11 @@ const VOCABULARY: &str = "微服务 服务 框架 猫 一只猫 虚拟机 的 �
 const GAPS: [&str; 10] = ["", "", " ", " ", " ", "，", "。\n", "-", "_", "🦦"];
 
 fn text(random: &mut StdRng, most: usize) -> String {
-    let words = Vec::from_iter(VOCABULARY.split(' '));
+    let words: Vec<_> = VOCABULARY.split(' ').collect();
     let count = random.random_range(1..=most);
-    (0..count).flat_map(|_| [&words[..], &GAPS].map(|it| *it.choose(random).unwrap())).collect()
+    (0..count)
+        .flat_map(|_| [&words[..], &GAPS].map(|choices| *choices.choose(random).unwrap()))
+        .collect()
 }
 
 fn is_letter(letter: char) -> bool {
@@ -72,28 +74,35 @@ async fn mixed_texts_agree_with_a_model() {
             db.patch(id, [memo::BODY.set(body.clone())]).await.unwrap();
             rows.push([title, body.unwrap_or_default()]);
         }
-        let model = Vec::from_iter(rows.iter().map(|row| spaced(&row[0]) + "|" + &spaced(&row[1])));
+        let model: Vec<_> =
+            rows.iter().map(|row| spaced(&row[0]) + "|" + &spaced(&row[1])).collect();
         let mut hits = 0;
         for round in 0..100 * setting("DOUDOU_ROUNDS", 1) {
             let mut terms = Vec::new();
             for at in 0..*[1, 1, 2, 3].choose(random).unwrap() {
                 // Any part of a stored text, or else whole words.
-                let source =
-                    Vec::from_iter(rows.choose(random).unwrap().concat().chars().rev().take(60));
+                let source: Vec<_> =
+                    rows.choose(random).unwrap().concat().chars().rev().take(60).collect();
                 let part = source.iter().rev().skip(random.random_range(0..source.len()));
-                let phrase = match random.random_bool(0.5) {
-                    true => part.take(random.random_range(1..=8)).collect(),
-                    false => text(random, 2),
+                let phrase = if random.random_bool(0.5) {
+                    part.take(random.random_range(1..=8)).collect()
+                } else {
+                    text(random, 2)
                 };
-                let phrase = phrase.trim_matches(|it: char| !it.is_alphanumeric()).to_owned();
+                let phrase =
+                    phrase.trim_matches(|character: char| !character.is_alphanumeric()).to_owned();
                 terms.push((phrase, at == 0 || random.random_bool(0.5), random.random_bool(0.3)));
             }
             terms.retain(|term| !term.0.is_empty());
-            let query = &String::from_iter(terms.iter().map(|(phrase, is_wanted, is_prefix)| {
-                let phrase = if round % 3 == 0 { phrase.to_uppercase() } else { phrase.clone() };
-                let sign = if *is_wanted { "" } else { "-" };
-                format!("{sign}\"{phrase}{}\" ", if *is_prefix { "*" } else { "" })
-            }));
+            let query = &terms
+                .iter()
+                .map(|(phrase, is_wanted, is_prefix)| {
+                    let phrase =
+                        if round % 3 == 0 { phrase.to_uppercase() } else { phrase.clone() };
+                    let sign = if *is_wanted { "" } else { "-" };
+                    format!("{sign}\"{phrase}{}\" ", if *is_prefix { "*" } else { "" })
+                })
+                .collect::<String>();
             let (expected, others): (Vec<i32>, Vec<i32>) = (0..50).partition(|id| {
                 let text = &model[*id as usize];
                 terms.iter().any(|term| term.1)
@@ -158,10 +167,10 @@ async fn words_are_found_within_chinese_and_by_their_prefix() {
         assert_eq!(db.list(best.select(memo::ID)).await.unwrap(), [7, 6]);
         assert_eq!(db.purge_where(GRAMS.matches("框架")).await.unwrap(), 2);
         let random = &mut StdRng::seed_from_u64(setting("DOUDOU_SEED", 1).into());
-        let signs =
-            Vec::from_iter("\0 \"'\\-+**([{^$.|?&!:%_aİß猫ー𠀀😀²\u{345}\u{ffff}\u{e000}".chars());
+        let signs: Vec<_> =
+            "\0 \"'\\-+**([{^$.|?&!:%_aİß猫ー𠀀😀²\u{345}\u{ffff}\u{e000}".chars().collect();
         for length in (0..60).map(|round| round % 9).chain([300]) {
-            let text = String::from_iter((0..length).map(|_| *signs.choose(random).unwrap()));
+            let text: String = (0..length).map(|_| *signs.choose(random).unwrap()).collect();
             find(db, &text).await;
             db.count(WORDS.matches(&text)).await.expect(&text);
         }
@@ -214,7 +223,7 @@ async fn long_texts_are_searched_to_their_end() {
         "sea cats ".repeat(300) + end,
         "ox ".repeat(17_000) + "urchin sea" + end,
         // More than 1 MB of different words, and one word of more than 2 kB.
-        String::from_iter((0..18_000).map(|number| format!("w{number:060} "))) + end,
+        (0..18_000).map(|number| format!("w{number:060} ")).collect::<String>() + end,
         "z".repeat(3000) + end,
         "sea cats ".repeat(12_000) + "urchin",
     ];
@@ -276,13 +285,12 @@ async fn mixed_searches_use_their_index() {
             let version = || db.query::<String>("SELECT version()", ());
             let is_mariadb =
                 db.backend() == Backend::MySql && version().await.unwrap()[0].contains("Maria");
-            let plan = match is_mariadb {
+            let plan = if is_mariadb {
                 // `to_sql` writes for MySQL, so the server's counters are read instead.
-                true => {
-                    assert!(rows_read(db, text).await < 20, "{text}");
-                    continue;
-                }
-                false => plan(db, GRAMS.matches(text).to_sql(db.backend()).unwrap()).await,
+                assert!(rows_read(db, text).await < 20, "{text}");
+                continue;
+            } else {
+                plan(db, GRAMS.matches(text).to_sql(db.backend()).unwrap()).await
             };
             // MySQL's parser has no term for one character.
             let is_indexed = db.backend() != Backend::MySql || text != "猫";

@@ -29,7 +29,8 @@ fn the_generator_needs_neither_tokio_nor_sqlx() {
 #[tokio::test]
 async fn sync_adds_in_development_checks_in_production_and_never_drops() {
     let (urls, _guard) = all_urls().await;
-    let (prefix, production) = (("DB_PREFIX", "biz_"), ("GDD_ENV", "prod"));
+    let prefix = ("DB_PREFIX", "biz_");
+    let production = ("GDD_ENV", "prod");
     for url in &urls {
         let db = start(url, &[prefix, production, ("DB_SYNC", "apply")]).await.unwrap();
         let ada = db.insert(named("Ada")).await.unwrap();

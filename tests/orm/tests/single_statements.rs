@@ -15,8 +15,8 @@ use crate::start;
 async fn forward(client: TcpStream, target: String, refuses: bool) -> std::io::Result<()> {
     let server = TcpStream::connect(target).await?;
     client.set_nodelay(true).and(server.set_nodelay(true))?;
-    let ((mut requests, mut to_client), (mut responses, mut to_server)) =
-        (client.into_split(), server.into_split());
+    let (mut requests, mut to_client) = client.into_split();
+    let (mut responses, mut to_server) = server.into_split();
     tokio::spawn(async move { tokio::io::copy(&mut responses, &mut to_client).await });
     loop {
         let mut head = [0; 4];
@@ -26,9 +26,9 @@ async fn forward(client: TcpStream, target: String, refuses: bool) -> std::io::R
         if let (0, [3, sql @ ..]) = (head[3], &body[..]) {
             let sql = String::from_utf8_lossy(sql).into_owned();
             let mut quoted = false;
-            let end = sql.trim_end_matches([';', ' ']).find(|it| {
-                quoted ^= it == '\'';
-                it == ';' && !quoted
+            let end = sql.trim_end_matches([';', ' ']).find(|character| {
+                quoted ^= character == '\'';
+                character == ';' && !quoted
             });
             match end {
                 Some(end) if !refuses => body.truncate(1 + end),
@@ -42,7 +42,7 @@ async fn forward(client: TcpStream, target: String, refuses: bool) -> std::io::R
 }
 
 async fn write(db: &Db, name: &str, level: Option<Isolation>, commits: bool) {
-    let settings = level.map_or_else(Transaction::new, |it| Transaction::new().isolation(it));
+    let settings = level.map_or_else(Transaction::new, |level| Transaction::new().isolation(level));
     let new = team::New { name: name.to_owned() };
     let work = async move |db: Db| {
         let undone = db.transaction(async |db| {

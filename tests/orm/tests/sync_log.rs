@@ -40,7 +40,10 @@ async fn each_change_is_logged_and_an_undeclared_index_is_a_warning() {
             ("INFO", "altered the table `user`: added column `score`"),
             ("WARN", "no struct declares the index `own`"),
         ] {
-            assert!(log.lines().any(|it| it.contains(level) && it.contains(text)), "{text}: {log}");
+            assert!(
+                log.lines().any(|line| line.contains(level) && line.contains(text)),
+                "{text}: {log}"
+            );
         }
     }
 }

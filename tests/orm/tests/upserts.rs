@@ -46,7 +46,8 @@ async fn race(pool: &Db, name: &str, transaction: Option<Transaction>, commit: b
     let first = pool.transaction(async |db| -> Result<()> {
         db.upsert(row.clone(), user::unique::EMAIL_IDX).await?;
         for score in 0..4 {
-            let (pool, row) = (pool.clone(), row.clone().with(SCORE.set(score)));
+            let pool = pool.clone();
+            let row = row.clone().with(SCORE.set(score));
             tasks.spawn(async move {
                 let upsert = async |db: Db| db.upsert(row.clone(), user::unique::EMAIL_IDX).await;
                 let stored = match transaction {

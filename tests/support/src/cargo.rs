@@ -32,11 +32,13 @@ pub fn program(package: &str, file: &str) -> PathBuf {
         return path.into();
     }
     if env::var_os("DOUDOU_WORKSPACE_BUILT").is_none() {
-        let target = file.strip_prefix("examples/").map_or(["--bin", file], |it| ["--example", it]);
+        let target = file
+            .strip_prefix("examples/")
+            .map_or(["--bin", file], |example| ["--example", example]);
         let mut build = command();
         build.args(["build", "--locked", "--offline", "--package", package]).args(target);
         let status = build.current_dir(env!("CARGO_MANIFEST_DIR")).status();
-        assert!(status.is_ok_and(|it| it.success()), "{file} can't be built");
+        assert!(status.is_ok_and(|status| status.success()), "{file} can't be built");
     }
     crate::target().join("debug").join(file)
 }

@@ -176,9 +176,10 @@ impl Dimension {
         let found = builder
             .try_compile("svc.rs")
             .map_or_else(|error| error.to_string(), |output| output.diagnostics.to_string());
-        match found.contains(self.error) && found.is_empty() == self.error.is_empty() {
-            true => Ok(()),
-            false => Err(std::io::Error::other(format!("{}: {found:.600}", self.name))),
+        if found.contains(self.error) && found.is_empty() == self.error.is_empty() {
+            Ok(())
+        } else {
+            Err(std::io::Error::other(format!("{}: {found:.600}", self.name)))
         }
     }
 }

@@ -273,9 +273,10 @@ impl TestServer {
     /// Returns options of `CREATE DATABASE` for a utf8mb4 default that new tables inherit. That of
     /// MariaDB 10 is replaced, because all emoji are equal in it.
     pub fn inherited_default(&self) -> &'static str {
-        match self.mariadb && self.version < (11, 5, 0) {
-            true => "COLLATE utf8mb4_unicode_520_ci",
-            false => "CHARACTER SET utf8mb4",
+        if self.mariadb && self.version < (11, 5, 0) {
+            "COLLATE utf8mb4_unicode_520_ci"
+        } else {
+            "CHARACTER SET utf8mb4"
         }
     }
 

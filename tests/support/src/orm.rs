@@ -17,7 +17,7 @@ macro_rules! fails {
 /// Reads the options from these variables alone.
 pub fn options(variables: &[(&str, &str)]) -> doudou_db::Result<Options> {
     Options::from_variables(|name| {
-        variables.iter().find(|it| it.0 == name).map(|it| it.1.to_owned())
+        variables.iter().find(|variable| variable.0 == name).map(|variable| variable.1.to_owned())
     })
 }
 
@@ -55,7 +55,8 @@ pub async fn urls() -> (Vec<String>, impl Sized) {
 /// Like [`urls`], followed by a new database on each PostgreSQL server.
 #[cfg(unix)]
 pub async fn all_urls() -> (Vec<String>, impl Sized) {
-    let ((urls, guard), mut databases) = (urls().await, Vec::new());
+    let (urls, guard) = urls().await;
+    let mut databases = Vec::new();
     for server in production::servers() {
         databases.push(server.database("data").await);
     }

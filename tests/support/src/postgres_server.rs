@@ -155,7 +155,8 @@ impl Process {
             .spawn()
             .unwrap();
         let url = format!("postgres://doudou:secret@127.0.0.1:{port}/postgres");
-        let (started, mut log) = (Instant::now(), String::new());
+        let started = Instant::now();
+        let mut log = String::new();
         while let Err(error) = on_a_thread(execute(&url, "")) {
             log = std::fs::read_to_string(home.join("log")).unwrap_or(log);
             let gone = guard.try_wait().unwrap().is_some();
@@ -270,7 +271,8 @@ pub struct Database {
 
 impl Drop for Database {
     fn drop(&mut self) {
-        let (server, name) = (self.server, self.name.clone());
+        let server = self.server;
+        let name = self.name.clone();
         let remove = move || {
             // A panic here would hide the cause of a test failure.
             let _ = on_a_thread(async {

@@ -142,7 +142,8 @@ impl Drop for Program {
                 let skipped = text.lines().count().saturating_sub(SHOWN);
                 text.lines().skip(skipped).collect::<Vec<_>>().join("\n")
             };
-            let (out, err) = (end(self.output("stdout")), end(self.output("stderr")));
+            let out = end(self.output("stdout"));
+            let err = end(self.output("stderr"));
             say(&format!("--- standard output of the program\n{out}\n--- its errors\n{err}\n---"));
         }
         let _ = fs::remove_dir_all(&self.home);

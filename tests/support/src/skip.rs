@@ -11,7 +11,8 @@ use std::{env, thread};
 ///
 /// If the file that `DOUDOU_SKIPS` names can't be written.
 pub fn skip(reason: &str) {
-    let (program, thread) = (env::args().next().unwrap_or_default(), thread::current());
+    let program = env::args().next().unwrap_or_default();
+    let thread = thread::current();
     // Cargo names a test program `name-hash`.
     let program = program.rsplit(['/', '\\']).next().and_then(|file| file.split('-').next());
     let [program, test] = [program, thread.name()].map(Option::unwrap_or_default);

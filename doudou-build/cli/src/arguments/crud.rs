@@ -55,7 +55,8 @@ pub(crate) struct Choice {
 
 impl Choice {
     pub(crate) fn of_live(text: &str) -> Result<Self, &'static str> {
-        let is_live = |it: &Self| matches!(it.value, Some(Mark::Null | Mark::Number(0 | 1)));
+        let is_live =
+            |choice: &Self| matches!(choice.value, Some(Mark::Null | Mark::Number(0 | 1)));
         text.parse().ok().filter(is_live).ok_or("write COLUMN=0, COLUMN=1 or COLUMN=null")
     }
 }
@@ -69,8 +70,10 @@ impl FromStr for Choice {
             Some((place, value)) => (place.trim(), Some(value.trim_matches([' ', '"']).parse()?)),
             None => (text, None),
         };
-        let (table, column) = place.rsplit_once('.').map_or((None, place), |it| (Some(it.0), it.1));
-        let (table, column) = (table.map(str::to_owned), column.to_owned());
+        let (table, column) =
+            place.rsplit_once('.').map_or((None, place), |parts| (Some(parts.0), parts.1));
+        let table = table.map(str::to_owned);
+        let column = column.to_owned();
         Ok(Self { table, column, value, text: text.to_owned() })
     }
 }

@@ -33,7 +33,9 @@ pub(super) fn changes(old: &Path, new: &Path, prefix: &str) -> Result<Vec<String
                  and remove the two in separate releases"
             )
         }));
-        for (name, ty) in opaque.iter().chain(job.opaque.iter().filter(|it| !opaque.contains(it))) {
+        for (name, ty) in
+            opaque.iter().chain(job.opaque.iter().filter(|argument| !opaque.contains(argument)))
+        {
             output::warning(format_args!(
                 "the argument `{name}` of the {noun} `{kind}` isn't fully compared: `{ty}` has no \
                  complete schema"

@@ -62,13 +62,15 @@ pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
     // Before any document is read: a pipe can't be read again after the restart.
     enter_build_environment(None)?;
     let workspace = Workspace::load()?;
-    let packages = match arguments.all {
-        true => workspace.packages.iter().filter(|it| declares_service(it.folder())).collect(),
-        false => vec![workspace.select(&arguments.selection)?],
+    let packages = if arguments.all {
+        workspace.packages.iter().filter(|package| declares_service(package.folder())).collect()
+    } else {
+        vec![workspace.select(&arguments.selection)?]
     };
     let inside = if arguments.all { &workspace.root } else { packages[0].folder() };
     let open = |name| Side::open(name, inside, &workspace);
-    let (old, new) = (open(names[0])?, open(names[1])?);
+    let old = open(names[0])?;
+    let new = open(names[1])?;
     let mut compared = Vec::new();
     for package in packages {
         if arguments.all {
@@ -84,11 +86,14 @@ pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
         }
         compared.extend(folders.into_iter().flatten());
     }
-    if let (true, Side::Revision(old)) = (arguments.all, &old) {
+    if arguments.all
+        && let Side::Revision(old) = &old
+    {
         for package in old.members(&workspace) {
             let is_kept = matches!(&new, Side::Revision(new) if new.find(&package.name).is_some());
             let folder = package.folder();
-            if declares_service(folder) && !compared.iter().any(|it| it == folder) && !is_kept {
+            if declares_service(folder) && !compared.iter().any(|other| other == folder) && !is_kept
+            {
                 let was_public = crate::gateway::is_marked(&package);
                 tally.report_in(was_public, &format!("the package `{}` was removed", package.name));
             }
@@ -111,8 +116,8 @@ impl Side {
     fn folder(&self, package: &Package, workspace: &Workspace) -> Option<PathBuf> {
         match self {
             Self::Document(_) => None,
-            Self::Revision(it) => {
-                it.folder_of(package, workspace).filter(|it| declares_service(it))
+            Self::Revision(revision) => {
+                revision.folder_of(package, workspace).filter(|folder| declares_service(folder))
             }
             Self::WorkingTree => Some(package.folder().to_owned()),
         }
@@ -188,7 +193,8 @@ impl Tally {
                 }
             }
             (Some(old), Some(new)) => {
-                let (old, new) = (old.single()?, new.single()?);
+                let old = old.single()?;
+                let new = new.single()?;
                 self.compare(old, new)?;
                 if let Some(change) =
                     old.1.zip(new.1).and_then(|(old, new)| answers::rename(old, new))
@@ -232,12 +238,14 @@ impl Tally {
     ) -> Result<()> {
         // A hidden method is in no document, but can be called all the same.
         let documents = match old.1.zip(new.1) {
-            Some(both) => <[_; 2]>::from(both).map(|it| tooling::whole_document(&it.model)),
+            Some(both) => {
+                <[_; 2]>::from(both).map(|service| tooling::whole_document(&service.model))
+            }
             None => [old.0, new.0].map(str::to_owned),
         };
         let mut changes = tooling::wider_access(&documents[0], &documents[1])
             .context("can't compare the documents")?;
-        let reported = HashSet::<_>::from_iter(breaking.iter().map(|change| &change.message));
+        let reported: HashSet<_> = breaking.iter().map(|change| &change.message).collect();
         changes.retain(|change| !reported.contains(&change.message));
         for change in self.describe(&changes, new.1) {
             output::line(format_args!("{change} [wider access]"));
@@ -248,7 +256,7 @@ impl Tally {
     /// Names the methods that the edition closes to API keys with scopes, or no longer does.
     fn compare_editions(&mut self, old: &Declared, new: &Declared) {
         let [(before, refused), (after, refuses)] =
-            [old, new].map(|it| tooling::unscoped_methods(&it.model));
+            [old, new].map(|service| tooling::unscoped_methods(&service.model));
         for name in after.iter().filter(|name| refused != refuses && before.contains(name)) {
             let keys = "the API keys of `Sessions` that have scopes";
             if refuses {

@@ -30,7 +30,7 @@ pub(super) fn split(old: &str, new: &str, mut all: Vec<Change>) -> Result<[Vec<C
         compat_all(&exposed.to_string(), new).context("can't compare the documents")?;
     public.retain(|change| change.impact == doudou_build::Impact::Breaking);
     let key = |change: &Change| (change.old.clone(), change.kind, change.subject.clone());
-    let keys = Vec::from_iter(public.iter().map(key));
+    let keys: Vec<_> = public.iter().map(key).collect();
     all.retain(|change| !keys.contains(&key(change)));
     Ok([public, all])
 }
@@ -56,7 +56,7 @@ fn operations(document: &str) -> Vec<Operation> {
     for (path, item) in document["paths"].as_object().into_iter().flatten() {
         for (verb, operation) in item.as_object().into_iter().flatten() {
             let route = format!("{} {path}", verb.to_uppercase());
-            let shape = Vec::from_iter(route.split(['{', '}']).step_by(2)).join("{}");
+            let shape = route.split(['{', '}']).step_by(2).collect::<Vec<_>>().join("{}");
             all.push(Operation { route, shape, is_public: operation[MARK] == true });
         }
     }

@@ -38,9 +38,12 @@ pub(super) fn report(old: &Path, new: &Path) -> usize {
                     }
                 }
                 // A table that becomes a view, or the reverse, is neither dropped nor created.
-                let views = Vec::from_iter(
-                    old.iter().chain(&new).filter(|table| table.is_view).map(Table::full_name),
-                );
+                let views: Vec<_> = old
+                    .iter()
+                    .chain(&new)
+                    .filter(|table| table.is_view)
+                    .map(Table::full_name)
+                    .collect();
                 for tables in [&mut old, &mut new] {
                     tables.retain(|table| !views.contains(&table.full_name()));
                 }
@@ -59,11 +62,11 @@ pub(super) fn report(old: &Path, new: &Path) -> usize {
         };
     let [mut safe, mut postponed, mut breaking] = [0; 3];
     for difference in &differences {
-        let own = Vec::from_iter(findings.iter().filter(|finding| finding.is_about(difference)));
+        let own: Vec<_> = findings.iter().filter(|finding| finding.is_about(difference)).collect();
         // A postponed change has no findings yet.
         let later = difference.caution.as_deref().filter(|_| own.is_empty());
         let notes = own.iter().map(|finding| &*finding.text).chain(later).chain(difference.cost);
-        let notes = String::from_iter(notes.map(|note| format!("; {note}")));
+        let notes: String = notes.map(|note| format!("; {note}")).collect();
         let (word, number, details) = match own.iter().find(|finding| finding.is_refusal()) {
             Some(refusal) => ("breaking", &mut breaking, format!(": {}", refusal.text)),
             None if difference.is_pending() => ("postponed", &mut postponed, notes),

@@ -30,7 +30,7 @@ pub(crate) fn rules(routes: &[&Route], service: &str, port: u16) -> Vec<Value> {
         // The service would believe the client's own values.
         "remove": ["Forwarded", "X-Forwarded-Host"],
     });
-    let rules = Vec::from_iter(matches.chunks(MATCHES_PER_RULE).map(|matches| {
+    let rules: Vec<_> = matches.chunks(MATCHES_PER_RULE).map(|matches| {
         json!({
             "matches": matches,
             "filters": [{"type": "RequestHeaderModifier", "requestHeaderModifier": headers}],
@@ -39,6 +39,6 @@ pub(crate) fn rules(routes: &[&Route], service: &str, port: u16) -> Vec<Value> {
             // The server would add the defaults, and a GitOps tool would then see a difference.
             "backendRefs": [{"group": "", "kind": "Service", "name": service, "port": port, "weight": 1}],
         })
-    }));
+    }).collect();
     rules.chunks(RULES_PER_ROUTE).map(Value::from).collect()
 }

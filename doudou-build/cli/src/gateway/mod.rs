@@ -138,9 +138,9 @@ impl Table {
 
     /// Merges the services. The title doesn't use the folder's name, which differs between checkouts.
     pub(crate) fn api(&self) -> Result<PublicApi> {
-        let members = Vec::from_iter(self.servers.iter().flat_map(Server::members));
+        let members: Vec<_> = self.servers.iter().flat_map(Server::members).collect();
         let title = output::list(self.servers.iter().map(|server| &server.package));
-        let mut versions = Vec::from_iter(self.servers.iter().map(|server| &server.version));
+        let mut versions: Vec<_> = self.servers.iter().map(|server| &server.version).collect();
         versions.dedup();
         PublicApi::merge(&title, &output::list(versions), &members)
             .map_err(|error| failure!("{error}"))
@@ -217,7 +217,7 @@ impl Server {
             ..self.built_in(verb, path.clone(), "the MCP endpoint")
         };
         let Some(location) = request else {
-            return Ok(Vec::from_iter(tools.first().map(|_| endpoint(conflicts::ANY))));
+            return Ok(tools.first().map(|_| endpoint(conflicts::ANY)).into_iter().collect());
         };
         if tools.is_empty() {
             return Err(failure!(

@@ -91,11 +91,15 @@ impl Pattern {
 
     /// Returns the precedence of each segment, in the order in which the server compares them.
     fn ranks(&self) -> Vec<usize> {
-        let mut ranks = Vec::from_iter(self.shape.split('/').map(|segment| match segment {
-            _ if segment.contains(REST) => 0,
-            _ if segment.contains(PARAM) => 1 + segment.replace(PARAM, "").len(),
-            _ => usize::MAX,
-        }));
+        let mut ranks: Vec<_> = self
+            .shape
+            .split('/')
+            .map(|segment| match segment {
+                _ if segment.contains(REST) => 0,
+                _ if segment.contains(PARAM) => 1 + segment.replace(PARAM, "").len(),
+                _ => usize::MAX,
+            })
+            .collect();
         if let Some(rest) = ranks.iter().position(|rank| *rank == 0) {
             ranks[rest + 1..].reverse();
         }
@@ -105,9 +109,12 @@ impl Pattern {
 
 /// Returns an expression for a run of escapes in which only the delimiters are still encoded.
 fn decoded(escapes: &str) -> String {
-    let spell = |symbol: char| match ":/?#[]@!$&'()*+,;=%".contains(symbol) {
-        true => format!("%{:02X}", u32::from(symbol)),
-        false => format!("\\x{{{:X}}}", u32::from(symbol)),
+    let spell = |symbol: char| {
+        if ":/?#[]@!$&'()*+,;=%".contains(symbol) {
+            format!("%{:02X}", u32::from(symbol))
+        } else {
+            format!("\\x{{{:X}}}", u32::from(symbol))
+        }
     };
     percent_decode_str(escapes).decode_utf8_lossy().chars().map(spell).collect()
 }

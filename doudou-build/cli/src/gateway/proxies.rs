@@ -60,7 +60,7 @@ impl Proxy<'_> {
         let id = self.id(listen);
         let block = |name: &str, addresses: &[String]| {
             let line = |address| format!("    server {address} fail_timeout=1s;\n");
-            format!("upstream {name} {{\n{}}}\n", String::from_iter(addresses.iter().map(line)))
+            format!("upstream {name} {{\n{}}}\n", addresses.iter().map(line).collect::<String>())
         };
         let services = self.upstreams.iter();
         let blocks =
@@ -76,14 +76,14 @@ impl Proxy<'_> {
         fill(
             template!("nginx.conf"),
             &[
-                ("upstreams", &String::from_iter(blocks)),
+                ("upstreams", &blocks.collect::<String>()),
                 ("default", self.web.as_ref().map_or("\"\"", |_| &id)),
                 ("grpc", if has_rpcs { &grpc } else { "" }),
                 ("listen", listen),
                 ("id", &id),
                 ("header", HEADER),
                 ("host", self.host.unwrap_or("_")),
-                ("routes", &String::from_iter(routes)),
+                ("routes", &routes.collect::<String>()),
             ],
         )
     }

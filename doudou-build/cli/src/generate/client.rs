@@ -32,7 +32,7 @@ pub(crate) fn name(service: &Package) -> String {
 /// Returns the client crate that `doudou link` made for a service.
 pub(crate) fn linked<'a>(workspace: &'a Workspace, service: &Package) -> Option<&'a Package> {
     let client = workspace.packages.iter().find(|package| package.name == name(service))?;
-    client.dependencies.iter().any(|it| it.name == GENERATOR).then_some(client)
+    client.dependencies.iter().any(|dependency| dependency.name == GENERATOR).then_some(client)
 }
 
 fn is_generated(path: &Path) -> bool {
@@ -49,14 +49,15 @@ pub(super) fn copy(
 ) -> Result<Files> {
     let is_language = ["ts", "typescript", "js", "javascript", "java", "python"]
         .iter()
-        .any(|it| folder.ends_with(it));
+        .any(|language| folder.ends_with(language));
     if is_language || files::has_extension(folder, &["tsx", "js", "mjs", "go", "py", "rs"]) {
         return Err(failure!(
             "-c takes the folder of a Rust crate, `ts`, or a file that ends in .ts"
         )
         .help("for another language, give the file of --doc to an OpenAPI generator"));
     }
-    let (manifest_path, library_path) = (folder.join("Cargo.toml"), folder.join("src/lib.rs"));
+    let manifest_path = folder.join("Cargo.toml");
+    let library_path = folder.join("src/lib.rs");
     let own_manifest = manifest_path.exists() && !is_generated(&manifest_path);
     if (own_manifest || library_path.exists()) && !is_generated(&library_path) {
         return Err(failure!("{} contains another crate", files::shown(folder))
@@ -64,8 +65,8 @@ pub(super) fn copy(
     }
 
     let client = generate(package, Purpose::Copy(&service.model.name))?;
-    let (title, code) =
-        (format!(" The client of the service `{}`.", service.model.name), &client.code);
+    let title = format!(" The client of the service `{}`.", service.model.name);
+    let code = &client.code;
     let library = syn::parse2(quote! {
         #![doc = #title]
         #![allow(dead_code, deprecated, unreachable_patterns, unused_imports, clippy::all, rustdoc::all)]
@@ -92,7 +93,8 @@ pub(crate) fn link(
     let strict_mocks = linked(workspace, package).is_none() || has_strict_mocks(folder);
     let client = generate(package, Purpose::Link { strict_mocks })?;
     let root = TextFile::read(&workspace.root.join("Cargo.toml"))?.parse_toml()?;
-    let declared = root.get("workspace").and_then(|it| it.get("dependencies")?.get(GENERATOR));
+    let declared =
+        root.get("workspace").and_then(|workspace| workspace.get("dependencies")?.get(GENERATOR));
     let generator = match (declared, package.doudou_crates().find_map(Dependency::origin)) {
         (Some(_), _) => "workspace = true".to_owned(),
         (None, origin) => {
@@ -139,18 +141,24 @@ fn manifest(
 ) -> Result<String> {
     let written = TextFile::read(&package.manifest_path)?.parse_toml()?;
     let mut needed: Vec<_> = (package.dependencies.iter())
-        .filter(|it| it.kind.is_none() && client.dependencies.contains(&it.identifier()))
+        .filter(|dependency| {
+            dependency.kind.is_none() && client.dependencies.contains(&dependency.identifier())
+        })
         .collect();
     // A crate may be listed for several targets.
-    needed.dedup_by_key(|it| it.identifier());
-    let line = |it: &Dependency| {
-        let key = it.rename.as_ref().unwrap_or(&it.name);
+    needed.dedup_by_key(|dependency| dependency.identifier());
+    let line = |dependency: &Dependency| {
+        let key = dependency.rename.as_ref().unwrap_or(&dependency.name);
         let entry = manifest::dependency(&written, key);
         let keys = match entry.filter(|entry| is_member && manifest::is_inherited(entry)) {
             Some(_) => vec!["workspace = true".to_owned()],
-            None => source_keys(it, entry.and_then(|it| it.get("registry")?.as_str()), folder),
+            None => source_keys(
+                dependency,
+                entry.and_then(|entry| entry.get("registry")?.as_str()),
+                folder,
+            ),
         };
-        format!("{key} = {{ {} }}\n", [keys, features(it)].concat().join(", "))
+        format!("{key} = {{ {} }}\n", [keys, features(dependency)].concat().join(", "))
     };
     Ok(format!(
         "# {MARKER}. Remove this line to maintain the file yourself.\n\
@@ -165,10 +173,12 @@ fn manifest(
 /// Returns the keys that locate a dependency, for a manifest in `folder`.
 fn source_keys(dependency: &Dependency, registry: Option<&str>, folder: &Path) -> Vec<String> {
     let pair = |key: &str, value: &str| format!("{key} = {}", quoted(value));
-    let git =
-        dependency.source.as_ref().and_then(|it| url::Url::parse(it.strip_prefix("git+")?).ok());
-    let mut keys =
-        Vec::from_iter(dependency.rename.iter().map(|_| pair("package", &dependency.name)));
+    let git = dependency
+        .source
+        .as_ref()
+        .and_then(|source| url::Url::parse(source.strip_prefix("git+")?).ok());
+    let mut keys: Vec<_> =
+        dependency.rename.iter().map(|_| pair("package", &dependency.name)).collect();
     if let Some(path) = &dependency.path {
         keys.push(pair("path", &files::relative(path, folder)));
     } else if let Some(url) = git {
@@ -189,6 +199,7 @@ fn features(dependency: &Dependency) -> Vec<String> {
     let is_needed = |feature: &&String| {
         dependency.name != "doudou-rt" || ["client-tls", "identity"].contains(&feature.as_str())
     };
-    let list = output::list(dependency.features.iter().filter(is_needed).map(|it| quoted(it)));
-    Vec::from_iter((!list.is_empty()).then(|| format!("features = [{list}]")))
+    let list =
+        output::list(dependency.features.iter().filter(is_needed).map(|feature| quoted(feature)));
+    (!list.is_empty()).then(|| format!("features = [{list}]")).into_iter().collect()
 }

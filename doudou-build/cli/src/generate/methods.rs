@@ -27,7 +27,8 @@ pub(super) fn complete(package: &Package, service: &Service, arguments: &Generat
         return Ok(false);
     };
     let mut file = TextFile::read(&crates.file(scope))?;
-    let (path, trait_path) = (files::shown(&file.path), files::shown(&crates.file(home)));
+    let path = files::shown(&file.path);
+    let trait_path = files::shown(&crates.file(home));
     if file.text != crates.text(scope) {
         return Err(failure!("{path} changed while it was being read").help("try again"));
     }
@@ -70,12 +71,13 @@ pub(super) fn complete(package: &Package, service: &Service, arguments: &Generat
     } else if !missing.is_empty() {
         let stubs: Vec<_> = missing
             .iter()
-            .map(|it| (*it, Written::new(&mut crates, &it.sig, home, scope)))
+            .map(|method| (*method, Written::new(&mut crates, &method.sig, home, scope)))
             .collect();
         for (method, line) in missing.iter().zip(append(&mut file, &block, &stubs)) {
-            report.push(match arguments.check {
-                true => format!("{path}  lacks {}", method.sig.ident),
-                false => format!("{path}:{line}  + {}", method.sig.ident),
+            report.push(if arguments.check {
+                format!("{path}  lacks {}", method.sig.ident)
+            } else {
+                format!("{path}:{line}  + {}", method.sig.ident)
             });
         }
     }
@@ -98,7 +100,7 @@ pub(crate) fn implementations(
         let is_service = match crates.resolve(scope, &segments_of(path)) {
             Definition::Item(scope, index) => {
                 scope == home
-                    && matches!(&*crates.item(scope, index), Item::Trait(it) if it.ident == service.name)
+                    && matches!(&*crates.item(scope, index), Item::Trait(declared) if declared.ident == service.name)
             }
             // A glob import from the library into a binary.
             Definition::Extern(path) => path == [&*service.name],
@@ -120,8 +122,9 @@ fn choose(
         Type::Path(ty) => segments_of(&ty.path).pop().unwrap_or_default(),
         other => other.to_token_stream().to_string(),
     };
-    let (name, wanted) = (&service.name, arguments.implementation.as_deref());
-    found.retain(|it| wanted.is_none_or(|wanted| type_name(it) == wanted));
+    let name = &service.name;
+    let wanted = arguments.implementation.as_deref();
+    found.retain(|implementation| wanted.is_none_or(|wanted| type_name(implementation) == wanted));
     match found.len() {
         0 if wanted.is_none() && (arguments.doc.is_some() || arguments.client.is_some()) => {
             Ok(None)
@@ -147,7 +150,8 @@ fn append(
     let brace = block.brace_token.span.close();
     let close = brace.byte_range().start;
     let outer = file.indentation(block.span().byte_range().start).unwrap_or_default();
-    let inner = block.items.first().and_then(|it| file.indentation(it.span().byte_range().start));
+    let inner =
+        block.items.first().and_then(|item| file.indentation(item.span().byte_range().start));
     let default = if file.text.contains("\n\t") { "\t" } else { "    " };
     let unit = inner.and_then(|inner| inner.strip_prefix(outer)).unwrap_or(default);
 
@@ -171,16 +175,17 @@ fn append(
 }
 
 fn stub(method: &TraitItemFn, signature: &Written, unit: &str, column: usize) -> String {
-    let conditions = method.attrs.iter().filter(|it| it.path().is_ident("cfg"));
+    let conditions = method.attrs.iter().filter(|attribute| attribute.path().is_ident("cfg"));
     let conditions: String =
-        conditions.filter_map(|it| Some(it.span().source_text()? + "\n")).collect();
+        conditions.filter_map(|condition| Some(condition.span().source_text()? + "\n")).collect();
     let mut head = signature.on_one_line();
     if column + head.chars().count() + " {".len() > LINE_WIDTH {
         head = signature.on_several_lines(unit);
     }
     // The `let` prevents warnings about unused parameters.
-    let names: Vec<_> =
-        signature::parameters(&method.sig).map(|it| it.pat.to_token_stream()).collect();
+    let names: Vec<_> = signature::parameters(&method.sig)
+        .map(|parameter| parameter.pat.to_token_stream())
+        .collect();
     let uses = match &names[..] {
         [] => String::new(),
         [name] => format!("{unit}let _ = {name};\n"),

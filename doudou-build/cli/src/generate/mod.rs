@@ -32,12 +32,14 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
         products.push((path, if is_yaml { service.yaml()? } else { service.document.clone() }));
     }
     let mut joining = None;
-    if let Some(target) = arguments.client.as_deref().filter(|it| typescript::is_target(it)) {
+    if let Some(target) = arguments.client.as_deref().filter(|target| typescript::is_target(target))
+    {
         products.extend(typescript::files(package, &services, target)?);
     } else if let Some(folder) = &arguments.client {
         let folder = files::absolute(folder)?;
         joining = membership::find(&folder)?;
-        let is_member = joining.as_ref().is_some_and(|it| it.root == workspace.root);
+        let is_member =
+            joining.as_ref().is_some_and(|membership| membership.root == workspace.root);
         products.extend(client::copy(package, Declared::only(&services)?, &folder, is_member)?);
     }
     if let Some(linked) = client::linked(&workspace, package) {
@@ -47,7 +49,8 @@ pub(crate) fn generate(arguments: &Generate) -> Result<Outcome> {
     // Git may have converted the line breaks.
     products.retain(|(path, text)| {
         !(path.is_file()
-            && fs::read_to_string(path).is_ok_and(|it| it.replace("\r\n", "\n") == *text))
+            && fs::read_to_string(path)
+                .is_ok_and(|existing| existing.replace("\r\n", "\n") == *text))
     });
 
     let mut outdated = !products.is_empty();
@@ -103,7 +106,9 @@ fn check_document_path(path: &Path) -> Result<()> {
     // The text is not parsed: a document with merge conflicts may be replaced.
     let is_document = |text: String| {
         let bare = text.replace(['"', '\'', ' ', '\t'], "");
-        let has_key = |key| bare.split(['\n', '{', ',', '\u{feff}']).any(|it| it.starts_with(key));
+        let has_key = |key| {
+            bare.split(['\n', '{', ',', '\u{feff}']).any(|fragment| fragment.starts_with(key))
+        };
         text.trim().is_empty() || has_key("openapi:3.") && has_key("info:")
     };
     if path.is_file() && !fs::read_to_string(path).is_ok_and(is_document) {

@@ -49,8 +49,9 @@ fn result(signature: &Signature) -> Option<&Type> {
 pub(super) fn same(crates: &mut Crates, both: [(Scope, &Signature); 2]) -> bool {
     let are_async = both.iter().all(|(_, signature)| signature.asyncness.is_some());
     let [one, other] = both.map(|(scope, signature)| {
-        let types =
-            parameters(signature).map(|it| &*it.ty).chain(result(signature).filter(|_| are_async));
+        let types = parameters(signature)
+            .map(|parameter| &*parameter.ty)
+            .chain(result(signature).filter(|_| are_async));
         types.map(|ty| canonical(crates, scope, ty, &HashMap::new(), 0)).collect::<Vec<_>>()
     });
     one.len() == other.len() && one.iter().zip(&other).all(|(one, other)| one.matches(other))
@@ -69,8 +70,8 @@ fn canonical(
         |name: &str, arguments| Canonical { name: name.to_owned(), scope: None, arguments };
     let path = match ty {
         Type::Path(ty) => &ty.path,
-        Type::Array(it) => {
-            return external("[]", vec![canonical(crates, scope, &it.elem, bound, depth)]);
+        Type::Array(array) => {
+            return external("[]", vec![canonical(crates, scope, &array.elem, bound, depth)]);
         }
         other => return external(&other.to_token_stream().to_string(), Vec::new()),
     };
@@ -79,7 +80,8 @@ fn canonical(
         return argument.clone();
     }
     let mut arguments = Vec::new();
-    if let Some(PathArguments::AngleBracketed(list)) = path.segments.last().map(|it| &it.arguments)
+    if let Some(PathArguments::AngleBracketed(list)) =
+        path.segments.last().map(|segment| &segment.arguments)
     {
         for argument in &list.args {
             if let GenericArgument::Type(ty) = argument {
@@ -98,7 +100,8 @@ fn canonical(
     };
     let name = match &*item {
         Item::Type(alias) if depth < MAX_ALIAS_DEPTH => {
-            let (mut given, mut bound) = (arguments.into_iter(), HashMap::new());
+            let mut given = arguments.into_iter();
+            let mut bound = HashMap::new();
             for parameter in alias.generics.type_params() {
                 let default = || {
                     Some(canonical(
@@ -110,7 +113,7 @@ fn canonical(
                     ))
                 };
                 let argument = given.next().or_else(default);
-                bound.extend(argument.map(|it| (parameter.ident.to_string(), it)));
+                bound.extend(argument.map(|argument| (parameter.ident.to_string(), argument)));
             }
             return canonical(crates, scope, &alias.ty, &bound, depth + 1);
         }
@@ -146,7 +149,8 @@ impl Written {
     }
 
     pub(super) fn on_several_lines(&self, indent: &str) -> String {
-        let lines: String = self.parameters.iter().map(|it| format!("{indent}{it},\n")).collect();
+        let lines: String =
+            self.parameters.iter().map(|parameter| format!("{indent}{parameter},\n")).collect();
         format!("{}(\n{lines}){}", self.head, self.result)
     }
 }

@@ -49,7 +49,7 @@ impl Crates {
             }
             trees.push(tree);
         }
-        let library = package.targets_of("lib").next().map(|it| it.name.replace('-', "_"));
+        let library = package.targets_of("lib").next().map(|target| target.name.replace('-', "_"));
         Ok(Self { trees, library })
     }
 
@@ -59,7 +59,7 @@ impl Crates {
         for (tree, modules) in self.trees.iter().enumerate() {
             for module in modules.ids() {
                 all.extend(
-                    modules.items(module).iter().map(|it| (Scope { tree, module }, it.clone())),
+                    modules.items(module).iter().map(|item| (Scope { tree, module }, item.clone())),
                 );
             }
         }

@@ -33,8 +33,9 @@ pub(super) fn files(
     } else if services.iter().all(|service| service.typescript.is_none()) {
         package.folder().join(DEFAULT_FILE)
     } else {
-        let configured = services.iter().filter_map(|it| Some((it, it.typescript.as_ref()?)));
-        return configured.map(|(it, path)| file(it, path.clone())).collect();
+        let configured =
+            services.iter().filter_map(|service| Some((service, service.typescript.as_ref()?)));
+        return configured.map(|(service, path)| file(service, path.clone())).collect();
     };
     Ok(vec![file(Declared::only(services)?, path)?])
 }

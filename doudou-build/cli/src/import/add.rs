@@ -167,7 +167,7 @@ impl Site {
         let mut found = implementations(&mut crates, home, service);
         found.retain(|(_, block)| block.self_ty.to_token_stream().to_string() == "App");
         let has_files =
-            [ORIGINAL, "src/types.rs"].iter().all(|it| package.folder().join(it).exists());
+            [ORIGINAL, "src/types.rs"].iter().all(|file| package.folder().join(file).exists());
         let Some((scope, block)) = found.pop().filter(|_| has_files) else {
             return Err(failure!(
                 "{} doesn't have the layout of an imported service",

@@ -84,7 +84,7 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
     }
     products.iter().try_for_each(|(path, text)| files::write(&folder.join(path), text))?;
     remove_outdated(&folder, &products)?;
-    workspace.map(|it| it.manifest.save()).transpose()?;
+    workspace.map(|membership| membership.manifest.save()).transpose()?;
     print_usage(&folder, &format!("{}::{}Client", package.replace('-', "_"), api.name), &url);
     source.warn();
     Ok(Outcome::Done)
@@ -92,13 +92,14 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
 
 /// Removes the modules that an earlier run wrote and this one didn't.
 fn remove_outdated(folder: &Path, products: &[(PathBuf, String)]) -> Result<()> {
-    let folders =
-        ["src/operations", "src/types"].iter().filter_map(|it| fs::read_dir(folder.join(it)).ok());
+    let folders = ["src/operations", "src/types"]
+        .iter()
+        .filter_map(|subfolder| fs::read_dir(folder.join(subfolder)).ok());
     for path in folders.flatten().flatten().map(|entry| entry.path()) {
         let is_generated = files::has_extension(&path, &["rs"])
             && fs::read_to_string(&path)
                 .is_ok_and(|text| text.starts_with(&format!("// {MARKER}")));
-        if is_generated && products.iter().all(|it| folder.join(&it.0) != path) {
+        if is_generated && products.iter().all(|product| folder.join(&product.0) != path) {
             fs::remove_file(&path).context(format!("can't remove {}", files::shown(&path)))?;
         }
     }
@@ -132,7 +133,8 @@ fn default_name(title: &str) -> String {
     let title = title.to_ascii_lowercase();
     let words =
         title.split('(').next().unwrap_or_default().split(|c: char| !c.is_ascii_alphanumeric());
-    let words = words.filter(|it| it.starts_with(char::is_alphabetic) && !COMMON.contains(it));
+    let words =
+        words.filter(|word| word.starts_with(char::is_alphabetic) && !COMMON.contains(word));
     let name = words.take(2).collect::<Vec<_>>().join("-");
     if name.is_empty() { "api".to_owned() } else { name }
 }

@@ -13,16 +13,20 @@ use super::write::Writer;
 
 pub(super) fn group(api: &Api, library: &mut syn::File, types: &mut syn::File) {
     let writer = Writer::new(api);
-    let mut taken = BTreeSet::from_iter(api.types.iter().map(|it| it.name.clone()));
+    let mut taken: BTreeSet<_> = api.types.iter().map(|ty| ty.name.clone()).collect();
     for item in &mut library.items {
         let Item::Impl(block) = item else { continue };
         for item in &mut block.items {
             let ImplItem::Fn(function) = item else { continue };
-            let Some(method) = api.methods.iter().find(|it| function.sig.ident == it.name) else {
+            let Some(method) = api.methods.iter().find(|method| function.sig.ident == method.name)
+            else {
                 continue;
             };
-            let fields =
-                Vec::from_iter(method.parameters.iter().filter(|it| is_grouped(method, it)));
+            let fields: Vec<_> = method
+                .parameters
+                .iter()
+                .filter(|parameter| is_grouped(method, parameter))
+                .collect();
             if !fields.is_empty() {
                 let mut name = pascal(method.name.trim_start_matches("r#")) + "Form";
                 while !taken.insert(name.clone()) {
@@ -36,7 +40,7 @@ pub(super) fn group(api: &Api, library: &mut syn::File, types: &mut syn::File) {
 
 /// Whether a parameter becomes a field of its method's form.
 pub(super) fn is_grouped(method: &Method, parameter: &Field) -> bool {
-    let is_in_form = |it: &&Field| matches!(it.place, Place::Text("form", _) | Place::Part);
+    let is_in_form = |field: &&Field| matches!(field.place, Place::Text("form", _) | Place::Part);
     is_in_form(&parameter) && method.parameters.iter().filter(is_in_form).count() >= GROUP_FROM
 }
 
@@ -48,15 +52,18 @@ fn rewrite(
     name: &str,
     writer: &Writer<'_>,
 ) -> Item {
-    let (mut members, mut names, mut others) = (Vec::<syn::Field>::new(), Vec::new(), Vec::new());
+    let mut members = Vec::<syn::Field>::new();
+    let mut names = Vec::new();
+    let mut others = Vec::new();
     // The generator keeps the order of the parameters, but may change their names.
     let parameters = [None].into_iter().chain(method.parameters.iter().map(Some));
     for (input, parameter) in std::mem::take(&mut function.sig.inputs).into_iter().zip(parameters) {
-        match (&input, parameter.filter(|it| is_grouped(method, it))) {
+        match (&input, parameter.filter(|parameter| is_grouped(method, parameter))) {
             (FnArg::Typed(syn::PatType { pat, ty, .. }), Some(field))
                 if let Pat::Ident(pat) = &**pat =>
             {
-                let (ident, docs) = (&pat.ident, writer.parameter_docs(field));
+                let ident = &pat.ident;
+                let docs = writer.parameter_docs(field);
                 members.push(parse_quote!(#(#[doc = #docs])* pub #ident: #ty));
                 names.push(ident.clone());
             }
@@ -64,18 +71,26 @@ fn rewrite(
         }
     }
     let mut variable = "form".to_owned();
-    while method.parameters.iter().any(|it| it.name == variable && !is_grouped(method, it)) {
+    while method
+        .parameters
+        .iter()
+        .any(|parameter| parameter.name == variable && !is_grouped(method, parameter))
+    {
         variable.push('_');
     }
-    let (ty, variable) = (format_ident!("{name}"), format_ident!("{variable}"));
+    let ty = format_ident!("{name}");
+    let variable = format_ident!("{variable}");
     others.push(parse_quote!(#variable: crate::types::#ty));
     function.sig.inputs.extend(others);
     function
         .block
         .stmts
         .insert(0, parse_quote!(let crate::types::#ty { #(#names),* } = #variable;));
-    let default =
-        fields.iter().all(|it| writer.has_default(it, None)).then(|| format_ident!("Default"));
-    let (default, docs) = (default.iter(), format!(" The form of `{}`.", method.origin));
+    let default = fields
+        .iter()
+        .all(|field| writer.has_default(field, None))
+        .then(|| format_ident!("Default"));
+    let default = default.iter();
+    let docs = format!(" The form of `{}`.", method.origin);
     parse_quote!(#[doc = #docs] #[derive(Debug #(, #default)*)] pub struct #ty { #(#members),* })
 }

@@ -20,7 +20,8 @@ pub(super) fn finish(
         for mut item in std::mem::take(&mut block.items) {
             let mut module = None;
             if let ImplItem::Fn(function) = &mut item
-                && let Some(index) = api.methods.iter().position(|it| function.sig.ident == it.name)
+                && let Some(index) =
+                    api.methods.iter().position(|method| function.sig.ident == method.name)
                 && let Some(Stmt::Expr(call, None)) = function.block.stmts.last_mut()
             {
                 *call = parse_quote!(#call.keep_response());
@@ -31,7 +32,7 @@ pub(super) fn finish(
                 }
                 module = modules.find(index);
             }
-            module.map_or(&mut block.items, |it| moved.entry(it).or_default()).push(item);
+            module.map_or(&mut block.items, |module| moved.entry(module).or_default()).push(item);
         }
     }
     if !moved.is_empty() {

@@ -48,24 +48,29 @@ pub(super) fn load(path: &Path, notes: &mut Notes) -> Result<Value> {
         return Err(failure!("doudou doesn't download documents")
             .help("pipe it in, as in `curl URL | doudou client -`"));
     }
-    let (is_piped, mut bytes) = (path == Path::new("-"), Vec::new());
+    let is_piped = path == Path::new("-");
+    let mut bytes = Vec::new();
     let name = if is_piped { "the standard input".to_owned() } else { files::shown(path) };
     let action = format!("can't read {name}");
-    match is_piped {
-        true => io::stdin().read_to_end(&mut bytes),
-        false => fs::File::open(path).and_then(|mut it| it.read_to_end(&mut bytes)),
+    if is_piped {
+        io::stdin().read_to_end(&mut bytes)
+    } else {
+        fs::File::open(path).and_then(|mut file| file.read_to_end(&mut bytes))
     }
     .context(&action)?;
     let parsed = read_value(&bytes);
-    if !parsed.as_ref().is_ok_and(|it| it.get("openapi").or(it.get("swagger")).is_some()) {
+    if !parsed
+        .as_ref()
+        .is_ok_and(|document| document.get("openapi").or(document.get("swagger")).is_some())
+    {
         let start = String::from_utf8_lossy(&bytes[..bytes.len().min(4096)]).to_lowercase();
         let is_damaged = parsed.is_err()
             && ["openapi:", "swagger:", "\"openapi\":", "\"swagger\":"]
                 .iter()
-                .any(|it| start.contains(it))
+                .any(|key| start.contains(key))
             && !start.contains("<html");
         if let Some((_, format, help)) =
-            OTHER_FORMATS.iter().find(|it| start.contains(it.0) && !is_damaged)
+            OTHER_FORMATS.iter().find(|format| start.contains(format.0) && !is_damaged)
         {
             return Err(failure!("{name} is {format}, not an OpenAPI document").help(*help));
         }
@@ -75,7 +80,7 @@ pub(super) fn load(path: &Path, notes: &mut Notes) -> Result<Value> {
     // A pipe has no folder, so its references start in the current one.
     let current =
         env::current_dir().and_then(fs::canonicalize).context("can't read the current folder")?;
-    let main = path.canonicalize().ok().filter(|it| !is_piped && it.is_file());
+    let main = path.canonicalize().ok().filter(|path| !is_piped && path.is_file());
     if document.is_object() {
         Bundle::new(main.unwrap_or_else(|| current.join("-")), &current).include(&mut document);
     }
@@ -94,12 +99,15 @@ struct Bundle {
 
 impl Bundle {
     fn new(main: PathBuf, current: &Path) -> Self {
-        let home = env::home_dir().and_then(|it| it.canonicalize().ok()).unwrap_or_default();
+        let home = env::home_dir().and_then(|home| home.canonicalize().ok()).unwrap_or_default();
         let folder = main.parent().unwrap_or(&main);
-        let repository = folder.ancestors().find(|it| it.join(".git").exists());
+        let repository = folder.ancestors().find(|ancestor| ancestor.join(".git").exists());
         let wider = [Some(current), repository].into_iter().flatten();
-        let wider = wider
-            .filter(|it| folder.starts_with(it) && it.parent().is_some() && !home.starts_with(it));
+        let wider = wider.filter(|candidate| {
+            folder.starts_with(candidate)
+                && candidate.parent().is_some()
+                && !home.starts_with(candidate)
+        });
         let root = wider.min().unwrap_or(folder).to_owned();
         Self {
             main,
@@ -115,7 +123,7 @@ impl Bundle {
         let mut included = document[FILES].as_object().cloned().unwrap_or_default();
         while let Some((name, file)) = self.pending.pop() {
             let bytes = fs::read(&file).map_err(|error| error.to_string());
-            match bytes.and_then(|it| read_value(&it).map_err(|error| error.to_string())) {
+            match bytes.and_then(|bytes| read_value(&bytes).map_err(|error| error.to_string())) {
                 Ok(mut contents) => {
                     if name.starts_with("../") {
                         output::line(format_args!("Read {}", files::shown(&file)));
@@ -143,15 +151,21 @@ impl Bundle {
                 Err(reason) => _ = self.unread.insert(file_of(reference), reason.into()),
             }
         }
-        let mapping = value.get_mut("discriminator").and_then(|it| it.get_mut("mapping"));
+        let mapping = value
+            .get_mut("discriminator")
+            .and_then(|discriminator| discriminator.get_mut("mapping"));
         for (_, mapped) in mapping.and_then(Value::as_object_mut).into_iter().flatten() {
-            if let Some(target) = mapped.as_str().and_then(|it| self.target(it, file).ok()) {
+            if let Some(target) =
+                mapped.as_str().and_then(|reference| self.target(reference, file).ok())
+            {
                 *mapped = target.into();
             }
         }
         match value {
-            Value::Object(members) => members.values_mut().for_each(|it| self.rewrite(it, file)),
-            Value::Array(items) => items.iter_mut().for_each(|it| self.rewrite(it, file)),
+            Value::Object(members) => {
+                members.values_mut().for_each(|member| self.rewrite(member, file));
+            }
+            Value::Array(items) => items.iter_mut().for_each(|item| self.rewrite(item, file)),
             _ => {}
         }
     }

@@ -23,24 +23,26 @@ pub(super) fn merge(api: &mut Api, existing: &BTreeSet<String>) {
         let shape = shape(api, id, if is_service { INLINE_DEPTH } else { 0 });
         groups.entry(shape).or_default().push((index, id));
     }
-    let mut groups = Vec::from_iter(groups.into_values().filter(|group| group.len() > 1));
+    let mut groups: Vec<_> = groups.into_values().filter(|group| group.len() > 1).collect();
     groups.sort_by_key(|group| (Reverse(group.len()), group[0]));
     let mut kept = Usage::of(api).used;
     for (_, id) in groups.iter().flatten().filter(|_| is_service) {
         kept.remove(id);
     }
     let names = kept.iter().map(|id| api.types[*id].name.clone());
-    let mut taken = BTreeSet::from_iter(names.chain([api.name.clone()]));
+    let mut taken: BTreeSet<_> = names.chain([api.name.clone()]).collect();
     taken.extend(existing.iter().cloned());
     for (rank, group) in groups.iter().enumerate() {
         let shared = group[0].1;
-        let former = group.iter().filter(|_| !is_service).map(|it| api.types[it.1].name.clone());
-        let mut aliases = BTreeSet::from_iter(former);
+        let former =
+            group.iter().filter(|_| !is_service).map(|member| api.types[member.1].name.clone());
+        let mut aliases: BTreeSet<_> = former.collect();
         // The document has a schema for each variant, named after the enum and the variant.
         let is_free = |name: &String| {
-            let mut schemas = api.types[shared].variants.iter().map(|it| name.clone() + &it.name);
+            let mut schemas =
+                api.types[shared].variants.iter().map(|variant| name.clone() + &variant.name);
             aliases.contains(name)
-                || !taken.contains(name) && !schemas.any(|it| taken.contains(&it))
+                || !taken.contains(name) && !schemas.any(|schema| taken.contains(&schema))
         };
         let general = ["ApiError", "CommonError"].into_iter().filter(|_| rank == 0);
         let name = general.map(str::to_owned).chain(names_for(api, group)).find(is_free);
@@ -68,22 +70,24 @@ fn shape(api: &Api, id: usize, depth: usize) -> String {
         format!("{wire:?} {place:?} {required} {} ({base})", ty.nullable)
     };
     let variant = |Variant { name, wire, fields, .. }: &Variant| {
-        format!("{name} {wire:?} ({})", String::from_iter(fields.iter().map(field)))
+        format!("{name} {wire:?} ({})", fields.iter().map(field).collect::<String>())
     };
-    let variants = BTreeSet::from_iter(api.types[id].variants.iter().map(variant));
-    format!("{:?} {}", api.types[id].kind, String::from_iter(variants))
+    let variants: BTreeSet<_> = api.types[id].variants.iter().map(variant).collect();
+    format!("{:?} {}", api.types[id].kind, variants.into_iter().collect::<String>())
 }
 
 /// Lists names without end: the words or the tag that the methods share, the enum's rarest status,
 /// and the first method.
 fn names_for(api: &Api, group: &[(usize, usize)]) -> impl Iterator<Item = String> {
-    let methods = || group.iter().map(|it| &api.methods[it.0]);
+    let methods = || group.iter().map(|member| &api.methods[member.0]);
     let first = &api.methods[group[0].0];
-    let is_common = |word: &&str| methods().all(|it| it.name.split('_').any(|own| own == *word));
-    let words = Vec::from_iter(first.name.split('_').filter(is_common)).join(" ");
-    let tag = if methods().all(|it| it.tag == first.tag) { &*first.tag } else { "" };
-    let all = api.methods.iter().filter_map(|it| it.error).flat_map(|id| &api.types[id].variants);
-    let count = |variant: &&Variant| all.clone().filter(|it| it.wire == variant.wire).count();
+    let is_common =
+        |word: &&str| methods().all(|method| method.name.split('_').any(|own| own == *word));
+    let words = first.name.split('_').filter(is_common).collect::<Vec<_>>().join(" ");
+    let tag = if methods().all(|method| method.tag == first.tag) { &*first.tag } else { "" };
+    let all =
+        api.methods.iter().filter_map(|method| method.error).flat_map(|id| &api.types[id].variants);
+    let count = |variant: &&Variant| all.clone().filter(|other| other.wire == variant.wire).count();
     let rarest = api.types[group[0].1].variants.iter().min_by_key(count);
     let status = rarest.map_or("", |variant| variant.name.trim_end_matches("Error"));
     let subjects = [&*words, tag, status, first.name.trim_start_matches("r#")];
@@ -96,7 +100,9 @@ fn names_for(api: &Api, group: &[(usize, usize)]) -> impl Iterator<Item = String
 fn move_descriptions(api: &mut Api, group: &[(usize, usize)]) {
     let shared = group[0].1;
     for (position, variant) in api.types[shared].variants.clone().iter().enumerate() {
-        let own = |id: usize| api.types[id].variants.iter().find(|it| it.wire == variant.wire);
+        let own = |id: usize| {
+            api.types[id].variants.iter().find(|candidate| candidate.wire == variant.wire)
+        };
         let texts = group.iter().filter_map(|(index, id)| Some((*index, &own(*id)?.docs)));
         if texts.clone().any(|(_, text)| *text != variant.docs) {
             for (index, text) in texts.filter(|(_, text)| !text.is_empty()) {

@@ -239,17 +239,23 @@ fn import(
 /// Returns the sorted lines of `[dependencies]`: those given, and those that the code needs.
 fn dependencies(code: &Verified, mut lines: Vec<String>) -> String {
     let code = format!("{}{}", code.service, code.types);
-    lines.extend(DEPENDENCIES.iter().filter(|it| mentions(&code, it.0)).map(|it| it.1.to_owned()));
+    lines.extend(
+        DEPENDENCIES
+            .iter()
+            .filter(|dependency| mentions(&code, dependency.0))
+            .map(|dependency| dependency.1.to_owned()),
+    );
     let rules: String = code
         .split("#[garde(")
         .skip(1)
-        .filter_map(|it| it.split(")]\n").next()?.lines().next())
-        .flat_map(|it| [it, "\n"])
+        .filter_map(|rest| rest.split(")]\n").next()?.lines().next())
+        .flat_map(|rule| [rule, "\n"])
         .collect();
     if !rules.is_empty() {
         let features = [("email", "email"), ("pattern(", "regex"), ("url", "url")];
-        let features = features.iter().filter(|it| mentions(&rules, it.0)).map(|it| it.1);
-        let features = Vec::from_iter(["derive"].into_iter().chain(features));
+        let features =
+            features.iter().filter(|feature| mentions(&rules, feature.0)).map(|feature| feature.1);
+        let features: Vec<_> = ["derive"].into_iter().chain(features).collect();
         // garde leaves out the Unicode tables of `regex`.
         lines.extend(features.contains(&"regex").then(|| REGEX.to_owned()));
         lines.push(format!("garde = {{ version = \"0.23\", features = {features:?} }}"));

@@ -51,9 +51,9 @@ pub(super) struct Api {
 impl Api {
     /// Whether invalid requests get a 422, because some operations declare that and none a 400.
     pub(super) fn rejects_with_422(&self) -> bool {
-        let errors = self.methods.iter().filter_map(|it| it.error);
+        let errors = self.methods.iter().filter_map(|method| method.error);
         let variants = errors.flat_map(|id| &self.types[id].variants);
-        let declares = |status: &str| variants.clone().any(|it| it.wire == status);
+        let declares = |status: &str| variants.clone().any(|variant| variant.wire == status);
         declares("422") && !declares("400")
     }
 }
@@ -128,7 +128,7 @@ pub(super) struct Method {
 impl Method {
     /// Lists the declared types in the signature.
     pub(super) fn types(&self) -> impl Iterator<Item = usize> {
-        let types = self.parameters.iter().map(|it| &it.ty).chain(&self.output);
+        let types = self.parameters.iter().map(|parameter| &parameter.ty).chain(&self.output);
         types.filter_map(Type::declared).chain(self.error)
     }
 }
@@ -327,12 +327,12 @@ pub(super) struct Variant {
 
 impl Variant {
     pub(super) fn body(&self) -> Option<&Field> {
-        self.fields.iter().find(|it| it.is_body())
+        self.fields.iter().find(|field| field.is_body())
     }
 
     /// Adds the field for all other properties. Returns whether it was missing.
     pub(super) fn add_extra(&mut self) -> bool {
-        let is_missing = !self.fields.iter().any(|it| it.place == Place::Flattened);
+        let is_missing = !self.fields.iter().any(|field| field.place == Place::Flattened);
         let ty = Base::Map(Type::plain(ANY).into()).into();
         self.fields.extend(is_missing.then(|| Field::new("extra", Place::Flattened, ty)));
         is_missing
@@ -341,7 +341,8 @@ impl Variant {
 
 impl Definition {
     pub(super) fn set_fields(&mut self, kind: Kind, fields: Vec<Field>) {
-        (self.kind, self.variants) = (kind, vec![Variant { fields, ..Variant::default() }]);
+        self.kind = kind;
+        self.variants = vec![Variant { fields, ..Variant::default() }];
     }
 
     pub(super) fn fields(&self) -> impl Iterator<Item = &Field> {
@@ -354,7 +355,8 @@ pub(super) fn reachable<T: Ord + Copy, I: IntoIterator<Item = T>>(
     roots: impl IntoIterator<Item = T>,
     successors: impl Fn(T) -> I,
 ) -> BTreeSet<T> {
-    let (mut found, mut pending) = (BTreeSet::new(), Vec::from_iter(roots));
+    let mut found = BTreeSet::new();
+    let mut pending: Vec<_> = roots.into_iter().collect();
     while let Some(node) = pending.pop() {
         if found.insert(node) {
             pending.extend(successors(node));

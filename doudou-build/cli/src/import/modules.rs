@@ -34,7 +34,9 @@ impl Modules {
     pub(super) fn by_tag(api: &Api) -> Self {
         let mut modules: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         let mut by_tag: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-        for (index, method) in api.methods.iter().enumerate().filter(|it| !it.1.tag.is_empty()) {
+        for (index, method) in
+            api.methods.iter().enumerate().filter(|entry| !entry.1.tag.is_empty())
+        {
             by_tag.entry(&method.tag).or_default().push(index);
         }
         for methods in by_tag.into_values() {
@@ -48,20 +50,20 @@ impl Modules {
 
     /// Returns the module of a method.
     pub(super) fn find(&self, method: usize) -> Option<&str> {
-        self.0.iter().find(|it| it.1.contains(&method)).map(|it| &**it.0)
+        self.0.iter().find(|module| module.1.contains(&method)).map(|module| &**module.0)
     }
 
     /// Returns the types that only one module uses, by that module.
     pub(super) fn types(&self, api: &Api) -> BTreeMap<&str, BTreeSet<usize>> {
-        let mut roots = BTreeMap::from([(None, Vec::from_iter(api.error_format))]);
+        let mut roots = BTreeMap::from([(None, api.error_format.into_iter().collect::<Vec<_>>())]);
         for (index, method) in api.methods.iter().enumerate() {
             roots.entry(self.find(index)).or_default().extend(method.types());
         }
         let mut owners: BTreeMap<usize, Option<&str>> = BTreeMap::new();
         for (module, roots) in roots {
-            for id in
-                reachable(roots, |id| api.types[id].fields().filter_map(|it| it.ty.declared()))
-            {
+            for id in reachable(roots, |id| {
+                api.types[id].fields().filter_map(|field| field.ty.declared())
+            }) {
                 owners.entry(id).and_modify(|owner| *owner = None).or_insert(module);
             }
         }

@@ -29,7 +29,7 @@ const SYMBOLS: &[(char, &str)] = &[
 fn words(name: &str) -> String {
     let is_word = name.contains(char::is_alphanumeric);
     let is_valid = |c: char| c.is_ascii() || syn::parse_str::<syn::Ident>(&c.to_string()).is_ok();
-    let spell = |(index, c): (usize, char)| match SYMBOLS.iter().find(|it| it.0 == c) {
+    let spell = |(index, c): (usize, char)| match SYMBOLS.iter().find(|symbol| symbol.0 == c) {
         Some((_, word)) if !is_word || index == 0 && "+-!<>".contains(c) => format!(" {word} "),
         _ if c.is_alphanumeric() && is_valid(c) => c.to_string(),
         _ => " ".to_owned(),
@@ -92,7 +92,7 @@ impl Scope {
 
 fn name_fields(fields: &mut [Field], reserved: &[&str]) {
     let mut scope = Scope::with(reserved);
-    let mut fields: Vec<_> = fields.iter_mut().filter(|it| !it.name.is_empty()).collect();
+    let mut fields: Vec<_> = fields.iter_mut().filter(|field| !field.name.is_empty()).collect();
     // `id` keeps its name beside `@id`.
     fields.sort_by_cached_key(|field| snake(&field.name) != field.name);
     for field in fields {
@@ -125,13 +125,14 @@ pub(super) fn assign(api: &mut Api, used: &BTreeSet<usize>, taken: &Taken) {
     let reserved: BTreeSet<String> = scope.0.keys().cloned().collect();
     scope.0.extend(taken.types.iter().map(|name| (name.clone(), 1)));
     let mut reused = BTreeSet::new();
-    let mut order = Vec::from_iter(used.iter().copied());
+    let mut order: Vec<_> = used.iter().copied().collect();
     order.sort_by_key(|id| Reverse(api.types[*id].priority));
     for id in order {
         let ty = &mut api.types[id];
         let name = with_letter(ty.name.clone(), "Type");
-        let second = ty.second_name.take().map(|it| with_letter(it, "Type"));
-        let second = second.or(reserved.get(&name).map(|it| format!("{it}Model")));
+        let second = ty.second_name.take().map(|second_name| with_letter(second_name, "Type"));
+        let second =
+            second.or(reserved.get(&name).map(|reserved_name| format!("{reserved_name}Model")));
         // A named schema is the project's type of that name. Other names were made up.
         let is_reused = |own: &String| {
             ty.priority > 0 && taken.types.contains(own) && reused.insert(own.clone())

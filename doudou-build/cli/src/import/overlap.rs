@@ -30,7 +30,7 @@ struct Object {
 pub(super) fn keep_values(api: &mut Api) {
     for id in 0..api.types.len() {
         let Kind::Untagged { inclusive } = api.types[id].kind else { continue };
-        let variants = Vec::from_iter(api.types[id].fields().map(|it| it.ty.clone()));
+        let variants: Vec<_> = api.types[id].fields().map(|field| field.ty.clone()).collect();
         // A client chooses the variant that keeps the most, which may be a later one.
         let is_client = api.target == Target::Client;
         let mut union = Union {
@@ -41,8 +41,10 @@ pub(super) fn keep_values(api: &mut Api) {
             is_open: false,
         };
         for (index, first) in variants.iter().enumerate() {
-            let others =
-                variants.iter().enumerate().filter(|it| it.0 > index || is_client && it.0 != index);
+            let others = variants
+                .iter()
+                .enumerate()
+                .filter(|other| other.0 > index || is_client && other.0 != index);
             for (_, other) in others {
                 union.cover(first, other);
             }
@@ -66,7 +68,9 @@ struct Union<'a> {
 
 impl Union<'_> {
     fn forms(&self, ty: &Type) -> Vec<Form> {
-        let (mut forms, mut pending, mut seen) = (Vec::new(), vec![ty], BTreeSet::new());
+        let mut forms = Vec::new();
+        let mut pending = vec![ty];
+        let mut seen = BTreeSet::new();
         while let Some(ty) = pending.pop() {
             let id = match &ty.base {
                 Base::Named(id) if seen.insert(*id) => *id,
@@ -76,7 +80,7 @@ impl Union<'_> {
                 }
             };
             let Definition { kind, variants, .. } = &self.types[id];
-            let values = || Some(variants.iter().map(|it| it.wire.clone()).collect());
+            let values = || Some(variants.iter().map(|variant| variant.wire.clone()).collect());
             match kind {
                 Kind::Strings => forms.push(Form::Scalar("string", values())),
                 Kind::Numbers => forms.push(Form::Scalar("number", values())),
@@ -84,9 +88,9 @@ impl Union<'_> {
                     forms.push(Form::Object(Object { id, variant: 0, tag: None }));
                 }
                 Kind::Tagged(tag) => {
-                    forms.extend(variants.iter().enumerate().map(|(variant, it)| {
-                        let tag = Some((tag.clone(), it.wire.clone()));
-                        Form::Object(match &it.fields[..] {
+                    forms.extend(variants.iter().enumerate().map(|(variant, declared)| {
+                        let tag = Some((tag.clone(), declared.wire.clone()));
+                        Form::Object(match &declared.fields[..] {
                             [Field { name, ty: Type { base: Base::Named(id), .. }, .. }]
                                 if name.is_empty() =>
                             {
@@ -97,7 +101,7 @@ impl Union<'_> {
                     }));
                 }
                 Kind::Newtype | Kind::Untagged { .. } => {
-                    pending.extend(self.types[id].fields().map(|it| &it.ty));
+                    pending.extend(self.types[id].fields().map(|field| &field.ty));
                 }
                 _ => forms.push(Form::Any),
             }
@@ -106,16 +110,16 @@ impl Union<'_> {
     }
 
     fn fields(&self, object: &Object) -> &[Field] {
-        self.types[object.id].variants.get(object.variant).map_or(&[], |it| &it.fields)
+        self.types[object.id].variants.get(object.variant).map_or(&[], |variant| &variant.fields)
     }
 
     fn field(&self, object: &Object, wire: &str) -> Option<&Field> {
-        self.fields(object).iter().find(|it| it.place == Place::Json && it.wire == wire)
+        self.fields(object).iter().find(|field| field.place == Place::Json && field.wire == wire)
     }
 
     /// Returns the type of the values in `extra`.
     fn extra(&self, object: &Object) -> Option<Type> {
-        let field = self.fields(object).iter().find(|it| it.place == Place::Flattened)?;
+        let field = self.fields(object).iter().find(|field| field.place == Place::Flattened)?;
         let Base::Map(value) = &field.ty.base else { return None };
         Some((**value).clone())
     }
@@ -127,27 +131,33 @@ impl Union<'_> {
     /// Returns the forms of a property, and whether it is required.
     fn property(&self, object: &Object, wire: &str) -> Option<(Vec<Form>, bool)> {
         let only = |kind, value: String| vec![Form::Scalar(kind, Some([value].into()))];
-        if let Some((_, value)) = object.tag.as_ref().filter(|it| it.0 == wire) {
+        if let Some((_, value)) = object.tag.as_ref().filter(|tag| tag.0 == wire) {
             return Some((only("string", value.clone()), true));
         }
         let field = self.field(object, wire)?;
-        let mut forms = field
-            .constant
-            .map_or_else(|| self.forms(&field.ty), |it| only("boolean", it.to_string()));
+        let mut forms = field.constant.map_or_else(
+            || self.forms(&field.ty),
+            |constant| only("boolean", constant.to_string()),
+        );
         forms.extend(field.ty.nullable.then_some(Form::Scalar("null", None)));
         Some((forms, field.required))
     }
 
     /// Whether `first` may read a value of `other`. Nested objects are assumed to fit.
     fn may_read(&self, first: &Object, other: &Object) -> bool {
-        let names = [first, other].into_iter().flat_map(|it| {
-            self.fields(it).iter().map(|it| &it.wire).chain(it.tag.iter().map(|it| &it.0))
+        let names = [first, other].into_iter().flat_map(|object| {
+            self.fields(object)
+                .iter()
+                .map(|field| &field.wire)
+                .chain(object.tag.iter().map(|tag| &tag.0))
         });
         names.into_iter().all(|name| {
             match (self.property(first, name), self.property(other, name)) {
                 (Some((own, is_needed)), Some((others, is_sent))) => {
                     !is_needed && !is_sent
-                        || own.iter().any(|own| others.iter().any(|it| meet(own, it)))
+                        || own
+                            .iter()
+                            .any(|own| others.iter().any(|other_form| meet(own, other_form)))
                 }
                 (Some((_, true)), None) => {
                     !self.is_closed(other) && (self.inclusive || self.extra(other).is_some())
@@ -205,11 +215,12 @@ impl Union<'_> {
         {
             return;
         }
-        if other.tag.as_ref().is_some_and(|it| self.property(first, &it.0).is_none()) {
+        if other.tag.as_ref().is_some_and(|tag| self.property(first, &tag.0).is_none()) {
             self.open(first);
         }
         for field in self.fields(other).to_vec() {
-            let is_same = |it: &Field| it.place == field.place && it.wire == field.wire;
+            let is_same =
+                |candidate: &Field| candidate.place == field.place && candidate.wire == field.wire;
             match self.fields(first).iter().position(is_same) {
                 Some(index) => self.cover_field(first, index, &field.ty),
                 None if self.property(first, &field.wire).is_none() => {

@@ -90,7 +90,7 @@ pub(crate) fn project(
     let original = format!("{document:#}\n");
     let differences = breaking_changes(&original, &code.product);
 
-    let is_secured = api.methods.iter().any(|it| !it.security.is_empty());
+    let is_secured = api.methods.iter().any(|method| !method.security.is_empty());
     let only_if = |condition: bool, text| if condition { text } else { "" };
     let version = format!("{version:?}");
     let authenticator = format!(", {module}::auth::Auth");
@@ -98,7 +98,7 @@ pub(crate) fn project(
         ("module", module),
         ("Service", &api.name),
         ("version", &version),
-        ("sync", database.map_or("", |it| it.sync)),
+        ("sync", database.map_or("", |database| database.sync)),
         (
             "disabled",
             only_if(
@@ -129,7 +129,8 @@ pub(crate) fn project(
         ("src/original.json".to_owned(), original),
         ("src/svc.rs".to_owned(), code.service),
     ]);
-    let (writer, modules) = (Writer::new(&api), Modules::of(&api));
+    let writer = Writer::new(&api);
+    let modules = Modules::of(&api);
     files
         .extend(writer.stubs(module, app, &modules).into_iter().chain(writer.type_files(&modules)));
     let metadata = super::jackson::metadata(jackson);
@@ -153,7 +154,7 @@ pub(super) fn breaking_changes(original: &str, generated: &str) -> Vec<String> {
 /// Returns the lines of `[dependencies]`, followed by `[build-dependencies]`.
 fn dependencies(code: &Verified, source: &Source, database: Option<&Database<'_>>) -> String {
     let own = |name: &str, more: &str| format!("{name} = {{ {}{more} }}", source.dependency(name));
-    let features = database.map(|it| format!(", features = {:?}", it.features));
+    let features = database.map(|database| format!(", features = {:?}", database.features));
     let tokio = r#"tokio = { version = "1", features = ["macros", "rt-multi-thread"] }"#;
     let mut lines = vec![own("doudou-rt", &features.unwrap_or_default()), tokio.to_owned()];
     let mut for_build = vec![own("doudou-build", "")];
@@ -170,7 +171,7 @@ fn dependencies(code: &Verified, source: &Source, database: Option<&Database<'_>
 
 /// Returns the path of a server URL, which may be empty, or `None` if it has unusual characters.
 fn root_path(url: &str) -> Option<&str> {
-    let rest = url.split_once("//").map_or(url, |it| it.1);
+    let rest = url.split_once("//").map_or(url, |parts| parts.1);
     let is_plain =
         |path: &&str| path.chars().all(|c| c.is_ascii_alphanumeric() || "/-._~".contains(c));
     Some(rest.find('/').map_or("", |at| &rest[at..])).filter(is_plain)

@@ -38,29 +38,30 @@ const REWRITTEN: &[(&str, &str)] = &[
 
 /// Returns the section that lists how values of this API change between reading and writing.
 fn rewritten_values(api: &Api) -> String {
-    let types = Vec::from_iter(Usage::of(api).used.into_iter().map(|id| &api.types[id]));
-    let fields = || types.iter().flat_map(|it| it.fields());
-    let parameters = api.methods.iter().flat_map(|it| &it.parameters);
-    let outputs = api.methods.iter().filter_map(|it| it.output.as_ref());
+    let types: Vec<_> = Usage::of(api).used.into_iter().map(|id| &api.types[id]).collect();
+    let fields = || types.iter().flat_map(|ty| ty.fields());
+    let parameters = api.methods.iter().flat_map(|method| &method.parameters);
+    let outputs = api.methods.iter().filter_map(|method| method.output.as_ref());
     let mut plain = BTreeSet::new();
-    for mut ty in fields().chain(parameters).map(|it| &it.ty).chain(outputs) {
+    for mut ty in fields().chain(parameters).map(|field| &field.ty).chain(outputs) {
         while let Base::List(item) | Base::Map(item) | Base::Events(item) = &ty.base {
             ty = item;
         }
         plain.extend(if let Base::Plain(name) = ty.base { Some(name) } else { None });
     }
-    let used = REWRITTEN.iter().filter(|(part, _)| plain.iter().any(|it| it.contains(part)));
-    let is_optional_null = |it: &Field| it.place == Place::Json && !it.required && it.ty.nullable;
+    let used = REWRITTEN.iter().filter(|(part, _)| plain.iter().any(|name| name.contains(part)));
+    let is_optional_null =
+        |field: &Field| field.place == Place::Json && !field.required && field.ty.nullable;
     let structural = [
-        types.iter().any(|it| matches!(it.kind, Kind::Struct { .. } | Kind::Tagged(_))).then_some(
+        types.iter().any(|ty| matches!(ty.kind, Kind::Struct { .. } | Kind::Tagged(_))).then_some(
             "A property that the document doesn't name is dropped, unless its struct has the field `extra`.",
         ),
         fields().any(is_optional_null).then_some(
             "An optional property that may be `null` treats `null` as absent, unless its type is a `Maybe`.",
         ),
     ];
-    let lines = used.map(|it| it.1).chain(structural.into_iter().flatten());
-    match String::from_iter(lines.flat_map(|line| ["- ", line, "\n"])) {
+    let lines = used.map(|rewrite| rewrite.1).chain(structural.into_iter().flatten());
+    match lines.flat_map(|line| ["- ", line, "\n"]).collect::<String>() {
         none if none.is_empty() => none,
         lines => format!("\n## Values that are read and written again\n\n{lines}"),
     }
@@ -82,11 +83,11 @@ pub(super) fn report(api: &Api, differences: Option<&[String]>) -> String {
     );
     output::line(&summary);
     let mut text = format!("# {TITLE}\n\n{summary}.\n\n## Approximated, corrected or left out\n\n");
-    let mut notes = Vec::from_iter(notes);
+    let mut notes: Vec<_> = notes.iter().collect();
     notes.sort_by_key(|(note, _)| !note.starts_with("operation"));
     for (index, (note, origins)) in notes.iter().enumerate() {
         text += &format!("- {}\n", one_line(note));
-        text.extend(origins.iter().map(|it| format!("  - `{}`\n", one_line(it))));
+        text.extend(origins.iter().map(|origin| format!("  - `{}`\n", one_line(origin))));
         let more = if origins.len() > 1 {
             format!(" and {} more", origins.len() - 1)
         } else {
@@ -107,11 +108,11 @@ pub(super) fn report(api: &Api, differences: Option<&[String]>) -> String {
         let count = output::count(differences.len(), "breaking change");
         output::line(format_args!("{count} against the document{corrected}"));
         text += &format!("\n## Breaking changes against the document{corrected}\n\n");
-        text.extend(differences.iter().map(|it| format!("- {}\n", one_line(it))));
+        text.extend(differences.iter().map(|difference| format!("- {}\n", one_line(difference))));
         text.extend(differences.is_empty().then_some("None.\n"));
         text += UNDOCUMENTED;
     }
-    if !notes.is_empty() || differences.is_some_and(|it| !it.is_empty()) {
+    if !notes.is_empty() || differences.is_some_and(|differences| !differences.is_empty()) {
         output::line(format_args!("{REPORT} has the full list"));
     }
     text

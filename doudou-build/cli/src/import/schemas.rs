@@ -98,7 +98,10 @@ fn with_its_parts(schema: &mut Value, origin: &str, role: Role, visit: Visit<'_>
 /// Collects the names of the components that a value refers to.
 pub(super) fn references(value: &Value, names: &mut Vec<String>) {
     names.extend(value["$ref"].as_str().map(reference_name));
-    members(value).map(|it| it.1).chain(items(value)).for_each(|part| references(part, names));
+    members(value)
+        .map(|member| member.1)
+        .chain(items(value))
+        .for_each(|part| references(part, names));
 }
 
 /// Returns the names of some schemas, and of all that they contain.

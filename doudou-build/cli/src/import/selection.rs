@@ -18,8 +18,9 @@ pub(super) fn select(document: &mut Value, wanted: &[String]) -> Result<()> {
     if wanted.is_empty() {
         return Ok(());
     }
-    let (mut paths, mut found, mut tags) =
-        (serde_json::Map::new(), BTreeSet::new(), BTreeSet::new());
+    let mut paths = serde_json::Map::new();
+    let mut found = BTreeSet::new();
+    let mut tags = BTreeSet::new();
     for (path, item) in members(&document["paths"]) {
         let Ok(Value::Object(item)) = resolve(document, item) else { continue };
         let mut item = item.clone();
@@ -27,12 +28,13 @@ pub(super) fn select(document: &mut Value, wanted: &[String]) -> Result<()> {
             if !VERBS.contains(&&**verb) {
                 return true;
             }
-            let (id, own) =
-                (text(&operation["operationId"]), items(&operation["tags"]).iter().map(text));
+            let id = text(&operation["operationId"]);
+            let own = items(&operation["tags"]).iter().map(text);
             tags.extend(own.clone().map(str::to_owned));
-            let names =
-                Vec::from_iter(own.chain([id]).map(snake).chain([method_name(id, verb, path)]));
-            let matching = Vec::from_iter(wanted.iter().filter(|it| names.contains(&snake(it))));
+            let names: Vec<_> =
+                own.chain([id]).map(snake).chain([method_name(id, verb, path)]).collect();
+            let matching: Vec<_> =
+                wanted.iter().filter(|name| names.contains(&snake(name))).collect();
             found.extend(matching.iter().copied());
             !matching.is_empty()
         });
@@ -40,8 +42,8 @@ pub(super) fn select(document: &mut Value, wanted: &[String]) -> Result<()> {
             paths.insert(path.clone(), item.into());
         }
     }
-    if let Some(name) = wanted.iter().find(|it| !found.contains(it)) {
-        let help = match output::list(tags.iter().take(MAX_LISTED).map(|it| format!("`{it}`"))) {
+    if let Some(name) = wanted.iter().find(|name| !found.contains(name)) {
+        let help = match output::list(tags.iter().take(MAX_LISTED).map(|tag| format!("`{tag}`"))) {
             none if none.is_empty() => "give an `operationId`; the document has no tags".to_owned(),
             tags => format!("give an `operationId`, or a tag such as {tags}"),
         };

@@ -233,7 +233,7 @@ fn remove_default_responses(operation: &mut Value) -> bool {
     };
     // They always include a 403. A lone 404 or 204 is the author's own.
     if !responses.contains_key("200")
-        || !responses.get("403").is_some_and(|it| is_default("403", it))
+        || !responses.get("403").is_some_and(|response| is_default("403", response))
     {
         return false;
     }

@@ -24,18 +24,23 @@ impl Usage {
     pub(super) fn of(api: &Api) -> Self {
         let parts = |id: usize| api.types[id].fields().filter_map(|field| field.ty.declared());
         let inputs = |method: &Method| {
-            Vec::from_iter(method.parameters.iter().filter_map(|it| it.ty.declared()))
+            method
+                .parameters
+                .iter()
+                .filter_map(|parameter| parameter.ty.declared())
+                .collect::<Vec<_>>()
         };
         let methods = || api.methods.iter();
-        let outputs = methods().filter_map(|it| it.output.as_ref()?.declared());
-        let errors = methods().filter_map(|it| it.error).chain(api.error_format);
+        let outputs = methods().filter_map(|method| method.output.as_ref()?.declared());
+        let errors = methods().filter_map(|method| method.error).chain(api.error_format);
         let used = reachable(methods().flat_map(inputs).chain(outputs).chain(errors), parts);
         let mut users = vec![Vec::new(); api.types.len()];
         for id in used.iter().filter(|id| !api.types[**id].kind.is_response()) {
             parts(*id).for_each(|part| users[part].push(*id));
         }
-        let ruled = used.iter().filter(|id| api.types[**id].fields().any(|it| it.ty.has_rules()));
-        let patches = methods().filter(|it| it.origin.starts_with("PATCH "));
+        let ruled =
+            used.iter().filter(|id| api.types[**id].fields().any(|field| field.ty.has_rules()));
+        let patches = methods().filter(|method| method.origin.starts_with("PATCH "));
         Self {
             in_requests: reachable(methods().flat_map(inputs), parts),
             in_patches: reachable(patches.flat_map(inputs), parts),
@@ -72,7 +77,8 @@ fn measure(
         return sizes.get(&id).copied().unwrap_or(usize::MAX);
     }
     sizes.insert(id, usize::MAX);
-    let (mut variants, mut largest) = (std::mem::take(&mut types[id].variants), 1);
+    let mut variants = std::mem::take(&mut types[id].variants);
+    let mut largest = 1;
     for variant in &mut variants {
         let mut total = 0;
         for field in &mut variant.fields {

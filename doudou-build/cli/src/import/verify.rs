@@ -29,7 +29,8 @@ pub(super) fn verify(api: &mut Api, builder: Builder, product: &str) -> Result<V
     loop {
         keep_convertible(api);
         let writer = Writer::new(api);
-        let (service, types) = (writer.service(), writer.types());
+        let service = writer.service();
+        let types = writer.types();
         files::write(&root.join("src/svc.rs"), &service.text)?;
         files::write(&root.join("src/types.rs"), &types.text)?;
         let diagnostics = match builder.try_compile(Path::new("src/svc.rs")) {
@@ -44,7 +45,8 @@ pub(super) fn verify(api: &mut Api, builder: Builder, product: &str) -> Result<V
                 if diagnostics.locate(span).contains("types.rs:") { &types } else { &service };
             // A warning never costs more than the rules, such as a pattern that isn't portable.
             let start = span.range().start;
-            let is_pattern = source.text.get(..start).is_some_and(|it| it.ends_with("pattern("));
+            let is_pattern =
+                source.text.get(..start).is_some_and(|before| before.ends_with("pattern("));
             let is_mistake = found.severity == Severity::Error || found.is_tolerated;
             let part = source.part_at(start).filter(|_| is_mistake || is_pattern);
             refused.extend(part.map(|part| (part, &*found.message)));
@@ -74,8 +76,9 @@ fn keep_convertible(api: &mut Api) {
         api.notes.add(&api.types[id].origin, note);
     }
     let fits = |variant: &Variant| {
-        let has_value =
-            |it: &Field| !matches!(it.place, Place::Text(..)) || !it.required || it.ty.is_list();
+        let has_value = |field: &Field| {
+            !matches!(field.place, Place::Text(..)) || !field.required || field.ty.is_list()
+        };
         let is_filled = |body: &Field| match body.ty.base {
             Base::Named(id) => !unfilled.contains(&id) && !body.ty.nullable,
             _ => body.ty.is(STRING) && !body.ty.nullable,
@@ -83,13 +86,15 @@ fn keep_convertible(api: &mut Api) {
         variant.fields.iter().all(has_value) && variant.body().is_some_and(is_filled)
     };
     for (id, ty) in api.types.iter_mut().enumerate() {
-        for variant in ty.variants.iter_mut().filter(|it| it.from_problem && !fits(it)) {
+        for variant in
+            ty.variants.iter_mut().filter(|variant| variant.from_problem && !fits(variant))
+        {
             variant.from_problem = false;
             let note = format!(
                 "the runtime's own errors lack the body of the response `{}`, which can't be made from a message",
                 variant.wire
             );
-            let users = api.methods.iter().filter(|it| it.error == Some(id));
+            let users = api.methods.iter().filter(|method| method.error == Some(id));
             users.for_each(|method| api.notes.add(&method.origin, &note));
         }
     }
@@ -122,7 +127,7 @@ fn simplify(api: &mut Api, part: Part, reason: &str) -> bool {
             notes.add(&types[id].origin, format!("response {status} left out: {reason}"));
         }
         Part::Type(id) | Part::Variant(id, _) => {
-            methods.iter_mut().for_each(|it| _ = it.error.take_if(|error| *error == id));
+            methods.iter_mut().for_each(|method| _ = method.error.take_if(|error| *error == id));
             notes.add(&types[id].origin, format!("any JSON value: {reason}"));
             types[id].variants.clear();
             return std::mem::take(&mut types[id].kind) != Kind::Any;
@@ -152,7 +157,8 @@ fn simplify_field(
         field.ty.remove_rules();
         "rules left out"
     } else if is_json && !field.ty.is(ANY) {
-        (field.ty, field.boxed) = (Type::plain(ANY), false);
+        field.ty = Type::plain(ANY);
+        field.boxed = false;
         "any JSON value"
     } else if is_text && !field.ty.is(STRING) {
         field.ty = Type::plain(STRING);

@@ -20,8 +20,8 @@ use wiring::{Callee, Wiring};
 
 pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
     let workspace = Workspace::load()?;
-    let (caller, callee) =
-        (find(&workspace, &arguments.caller)?, find(&workspace, &arguments.callee)?);
+    let caller = find(&workspace, &arguments.caller)?;
+    let callee = find(&workspace, &arguments.callee)?;
     if caller.id == callee.id {
         return Err(failure!("{} can't be linked to itself", caller.name)
             .help("a service has its own client in its module `api`"));
@@ -33,16 +33,21 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
     // All edits are prepared before the first is saved.
     let name = client::name(callee);
     let existing = workspace.packages.iter().find(|package| package.name == name);
-    let folder = existing.map_or_else(|| callee.folder().join("client"), |it| it.folder().into());
+    let folder =
+        existing.map_or_else(|| callee.folder().join("client"), |package| package.folder().into());
     let (_, mut crate_files) = client::link(&workspace, callee, &folder)?;
     crate_files.retain(|(path, text)| std::fs::read_to_string(path).ok().as_ref() != Some(text));
-    let root =
-        membership::find(&folder)?.filter(|it| it.root == workspace.root).ok_or_else(|| {
+    let root = membership::find(&folder)?
+        .filter(|membership| membership.root == workspace.root)
+        .ok_or_else(|| {
             failure!("{} can't be a member of the workspace", files::shown(&folder))
                 .help("check `workspace.exclude` in the root Cargo.toml")
         })?;
     let mut edits = vec![root.manifest];
-    let dependency = caller.dependencies.iter().find(|it| it.name == name && it.kind.is_none());
+    let dependency = caller
+        .dependencies
+        .iter()
+        .find(|dependency| dependency.name == name && dependency.kind.is_none());
     if dependency.is_none() {
         // The caller may be the workspace's root package.
         if edits[0].path != caller.manifest_path {
@@ -88,8 +93,9 @@ fn find<'a>(workspace: &'a Workspace, name: &str) -> Result<&'a Package> {
     // A shell completes the name of a folder with a slash.
     let folder = files::absolute(name.as_ref())?;
     let packages = || workspace.packages.iter();
-    let found =
-        packages().find(|it| it.name == name).or(packages().find(|it| it.folder() == folder));
+    let found = packages()
+        .find(|package| package.name == name)
+        .or(packages().find(|package| package.folder() == folder));
     found.ok_or_else(|| {
         let names = output::list(workspace.services().map(|package| &package.name));
         failure!("the workspace has no package `{name}`")
@@ -98,7 +104,8 @@ fn find<'a>(workspace: &'a Workspace, name: &str) -> Result<&'a Package> {
 }
 
 fn explain(caller: &Package, Callee { client, field, runtime, .. }: &Callee, wiring: &Wiring) {
-    let (caller, mock) = (&caller.name, format!("{client}Mock::new()"));
+    let caller = &caller.name;
+    let mock = format!("{client}Mock::new()");
     output::line(match wiring {
         Wiring::Edits(_) => format!(
             "\n{caller} has the client in `self.{field}`, and its tests have `{mock}`.\n\

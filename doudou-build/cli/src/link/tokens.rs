@@ -49,12 +49,15 @@ pub(super) fn literals(tokens: TokenStream, name: &str) -> Vec<Literal> {
         }
         let is_other_syntax = match before_path(before) {
             [.., minus, arrow] if is(minus, "-") && is(arrow, ">") => true,
-            [.., last] => ["struct", "impl", "for", "let"].iter().any(|it| is(last, it)),
+            [.., last] => ["struct", "impl", "for", "let"].iter().any(|keyword| is(last, keyword)),
             [] => false,
         };
         let is_pattern = after.first().is_some_and(|next| is(next, "=") || is(next, ":"));
         let parsed = syn::parse2::<syn::ExprStruct>(from[..2].iter().cloned().collect());
-        if !is_other_syntax && !is_pattern && parsed.is_ok_and(|it| it.dot2_token.is_none()) {
+        if !is_other_syntax
+            && !is_pattern
+            && parsed.is_ok_and(|literal| literal.dot2_token.is_none())
+        {
             found.push(Literal { name: ident.span().byte_range(), fields: Some(fields.clone()) });
         }
     });
@@ -64,7 +67,7 @@ pub(super) fn literals(tokens: TokenStream, name: &str) -> Vec<Literal> {
 /// Finds a unit struct as the first argument of a function `new`, as in `ShopServer::new(App)`.
 pub(super) fn unit_literals(tokens: TokenStream, name: &str) -> Vec<Literal> {
     let firsts = calls(tokens, &["new"]).into_iter().filter_map(|arguments| {
-        let last = arguments.stream().into_iter().take_while(|it| !is(it, ",")).last()?;
+        let last = arguments.stream().into_iter().take_while(|token| !is(token, ",")).last()?;
         is(&last, name).then(|| Literal { name: last.span().byte_range(), fields: None })
     });
     firsts.collect()

@@ -57,7 +57,7 @@ type Obstacle = String;
 type Sources = BTreeMap<PathBuf, TextFile>;
 
 pub(super) fn plan(package: &Package, callee: &Callee) -> Result<Wiring> {
-    if !package.doudou_crates().any(|it| it.name == "doudou-build") {
+    if !package.doudou_crates().any(|dependency| dependency.name == "doudou-build") {
         return Ok(Wiring::Manual("it declares no service".to_owned()));
     }
     let mut crates = Crates::read(package)?;
@@ -67,12 +67,13 @@ pub(super) fn plan(package: &Package, callee: &Callee) -> Result<Wiring> {
         ));
     };
     let client = callee.client.rsplit("::").next().unwrap_or_default();
-    let holds_client = |it: &&syn::Field| tokens::mentions(it.ty.to_token_stream(), client);
+    let holds_client = |field: &&syn::Field| tokens::mentions(field.ty.to_token_stream(), client);
     if let Some(field) = state.fields.iter().find(holds_client) {
         return Ok(Wiring::Present(field.ident.to_token_stream().to_string()));
     }
     let is_own = |path: &PathBuf| {
-        path.ancestors().find(|it| it.join("Cargo.toml").is_file()) == Some(package.folder())
+        path.ancestors().find(|ancestor| ancestor.join("Cargo.toml").is_file())
+            == Some(package.folder())
     };
     let mut sources = Sources::new();
     for path in files::rust_files(package.folder()).into_iter().filter(is_own) {
@@ -134,7 +135,7 @@ fn edit(
     let callee = &Callee { outbox: callee.outbox.clone().filter(|_| has_db), ..callee.clone() };
     let mut is_served = false;
     for (path, file) in sources {
-        let Ok(code) = file.parse_rust().map(|it| it.to_token_stream()) else { continue };
+        let Ok(code) = file.parse_rust().map(|syntax| syntax.to_token_stream()) else { continue };
         let find = if matches!(state.fields, Fields::Unit) {
             tokens::unit_literals
         } else {
@@ -169,12 +170,17 @@ fn edit(
 }
 
 fn add_field(file: &mut TextFile, state: &ItemStruct, callee: &Callee) -> Result<(), Obstacle> {
-    let (name, Callee { client, field, .. }) = (&state.ident, callee);
+    let name = &state.ident;
+    let Callee { client, field, .. } = callee;
     let derives = attributes::arguments(&state.attrs, "derive");
-    if !derives.iter().all(|it| attributes::ends_with(it.path(), &["Clone", "Debug"])) {
+    if !derives.iter().all(|derive| attributes::ends_with(derive.path(), &["Clone", "Debug"])) {
         return Err(format!("`{name}` derives a trait that a client lacks"));
     }
-    if state.fields.iter().any(|it| it.ident.as_ref().is_some_and(|it| it == field)) {
+    if state
+        .fields
+        .iter()
+        .any(|existing| existing.ident.as_ref().is_some_and(|ident| ident == field))
+    {
         return Err(format!("`{name}` has another field `{field}`"));
     }
     let declaration = format!("pub {field}: {client}");
@@ -199,7 +205,8 @@ fn add_value(file: &mut TextFile, literal: &Literal, value: &str) {
 /// Adds an entry to a list in braces: on a line of its own if the closing brace has one.
 fn append(file: &mut TextFile, braces: &Group, entry: &str) {
     let Range { start, end } = braces.span().byte_range();
-    let (close, tokens) = (end - 1, Vec::from_iter(braces.stream()));
+    let close = end - 1;
+    let tokens: Vec<_> = braces.stream().into_iter().collect();
     let last = tokens.last().map_or(start + 1, |last| last.span().byte_range().end);
     if tokens.last().is_some_and(|last| !tokens::is(last, ",")) {
         file.insert(last, ",");
@@ -207,7 +214,7 @@ fn append(file: &mut TextFile, braces: &Group, entry: &str) {
     let Some(outer) = file.indentation(close).map(str::to_owned) else {
         return file.insert(last, &format!(" {entry}"));
     };
-    let first = tokens.first().and_then(|it| file.indentation(it.span().byte_range().start));
+    let first = tokens.first().and_then(|token| file.indentation(token.span().byte_range().start));
     let inner = first.map_or(format!("{outer}    "), str::to_owned);
     file.insert(close - outer.len(), &format!("{inner}{entry},\n"));
 }
@@ -232,7 +239,8 @@ fn discover(
     let [server] = &tokens::calls(body(), &["Server", ":", ":", "new"])[..] else { return None };
     let first = state.name.start.min(server.span().byte_range().start);
     let statements = &function.block.stmts;
-    let index = statements.iter().position(|it| it.span().byte_range().contains(&first))?;
+    let index =
+        statements.iter().position(|statement| statement.span().byte_range().contains(&first))?;
 
     let mut lines = Vec::new();
     let registry = match &tokens::calls(body(), &[".", "registry"])[..] {
@@ -244,7 +252,7 @@ fn discover(
         }
         [argument] => {
             let variable = argument.stream().into_iter().next()?.to_string();
-            let declares = |it: &syn::Stmt| matches!(it, syn::Stmt::Local(it) if tokens::mentions(it.pat.to_token_stream(), &variable));
+            let declares = |statement: &syn::Stmt| matches!(statement, syn::Stmt::Local(local) if tokens::mentions(local.pat.to_token_stream(), &variable));
             statements[..index].iter().any(declares).then_some(variable)?
         }
         _ => return None,
@@ -266,7 +274,8 @@ fn discover(
         add_value(file, state, field);
     }
     let start = statements[index].span().byte_range().start;
-    let separator = file.indentation(start).map_or(" ".to_owned(), |it| format!("\n{it}"));
+    let separator =
+        file.indentation(start).map_or(" ".to_owned(), |indentation| format!("\n{indentation}"));
     lines.iter().for_each(|line| file.insert(start, &format!("{line}{separator}")));
     Some(())
 }

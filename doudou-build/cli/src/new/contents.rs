@@ -183,7 +183,7 @@ pub(super) fn lock_file() -> Files {
     let tested = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/", env!("DOUDOU_LOCK_FILE")));
     let entries = tested.split("[[package]]");
     let is_local = |entry: &str| entry.contains("\nname = ") && !entry.contains("\nsource = ");
-    let entries = Vec::from_iter(entries.filter(|entry| !is_local(entry)));
+    let entries: Vec<_> = entries.filter(|entry| !is_local(entry)).collect();
     Files::from([("Cargo.lock".into(), entries.join("[[package]]"))])
 }
 

@@ -21,8 +21,10 @@ use server::Start;
 
 pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     let folder = files::absolute(&arguments.folder)?;
-    let (shown, is_current) = (files::shown(&folder), folder == files::current_dir()?);
-    let is_occupied = fs::read_dir(&folder).map_or(folder.exists(), |mut it| it.next().is_some());
+    let shown = files::shown(&folder);
+    let is_current = folder == files::current_dir()?;
+    let is_occupied =
+        fs::read_dir(&folder).map_or(folder.exists(), |mut entries| entries.next().is_some());
     if is_occupied && !is_current && !arguments.complete {
         return Err(failure!("{shown} exists and is not an empty folder")
             .help("choose another name, or add the missing files: run `doudou new .` inside it"));
@@ -38,13 +40,13 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     let place = Place {
         source: Source::choose(arguments.doudou.as_deref(), declaring)?.for_folder(&folder),
         is_member,
-        port: free_port(workspace.as_ref().map(|it| &*it.root)).to_string(),
+        port: free_port(workspace.as_ref().map(|workspace| &*workspace.root)).to_string(),
     };
 
     // Sample code would not compile beside the user's own.
     let has_code =
-        ["Cargo.toml", "src/lib.rs", "src/main.rs"].iter().any(|it| folder.join(it).exists());
-    let has = |names: &[&str]| has_code || names.iter().any(|it| folder.join(it).exists());
+        ["Cargo.toml", "src/lib.rs", "src/main.rs"].iter().any(|file| folder.join(file).exists());
+    let has = |names: &[&str]| has_code || names.iter().any(|name| folder.join(name).exists());
     if arguments.from.is_some() && has(&["src", "build.rs", ".env"]) {
         return Err(failure!("the folder already has code or settings")
             .help("use --from with a new folder, then copy src/svc.rs and src/types.rs"));
@@ -144,17 +146,19 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
             output::line(format_args!("  {path:0$}   {purpose}", implementation.len().max(12)));
         }
     }
-    match place.is_member {
-        true => output::line("\nNext: doudou link CALLER CALLEE, or doudou run --all"),
-        false => print_next(&folder, "doudou run")?,
+    if place.is_member {
+        output::line("\nNext: doudou link CALLER CALLEE, or doudou run --all");
+    } else {
+        print_next(&folder, "doudou run")?;
     }
     Ok(Outcome::Done)
 }
 
 fn print_next(folder: &Path, command: &str) -> Result<()> {
-    let enter = match folder == files::current_dir()? {
-        true => String::new(),
-        false => format!("cd {} && ", tools::shell_word(&files::shown(folder))),
+    let enter = if folder == files::current_dir()? {
+        String::new()
+    } else {
+        format!("cd {} && ", tools::shell_word(&files::shown(folder)))
     };
     output::line(format_args!("\nNext: {enter}{command}"));
     Ok(())
@@ -165,7 +169,8 @@ fn free_port(workspace: Option<&Path>) -> u16 {
     let default = doudou_rt::Config::default().port;
     let workspace = workspace.and_then(|root| Workspace::at(root).ok());
     let services = workspace.iter().flat_map(Workspace::services);
-    let taken: Vec<u16> = services.filter_map(|it| Some(it.settings().ok()?.port)).collect();
+    let taken: Vec<u16> =
+        services.filter_map(|service| Some(service.settings().ok()?.port)).collect();
     (default..u16::MAX).find(|port| !taken.contains(port)).unwrap_or(default)
 }
 
@@ -185,9 +190,10 @@ fn init_repository(folder: &Path) {
 /// with all its files.
 fn write(folder: &Path, contents: &Files) -> Result<usize> {
     let (kept, new): (Vec<_>, Vec<_>) =
-        contents.keys().partition(|it| folder.join(it).symlink_metadata().is_ok());
-    let write_to =
-        |root: &Path| new.iter().try_for_each(|it| files::write(&root.join(it), &contents[*it]));
+        contents.keys().partition(|path| folder.join(path).symlink_metadata().is_ok());
+    let write_to = |root: &Path| {
+        new.iter().try_for_each(|path| files::write(&root.join(path), &contents[*path]))
+    };
     if folder.exists() {
         write_to(folder)?;
     } else {

@@ -40,9 +40,10 @@ impl Names {
     /// Derives the names from an existing Cargo.toml, else from the folder's name.
     pub(super) fn of(folder: &Path) -> Result<Self> {
         let manifest = folder.join("Cargo.toml");
-        let package = match manifest.exists() {
-            true => existing(&manifest)?,
-            false => validate(&folder.file_name().unwrap_or_default().to_string_lossy())?,
+        let package = if manifest.exists() {
+            existing(&manifest)?
+        } else {
+            validate(&folder.file_name().unwrap_or_default().to_string_lossy())?
         };
         let mut service = package.to_upper_camel_case();
         if TYPES.contains(&&*service) {

@@ -20,7 +20,8 @@ pub(super) fn is_root(folder: &Path) -> Result<bool> {
 }
 
 pub(super) fn create(folder: &Path, arguments: &New) -> Result<Outcome> {
-    let (shown, exists) = (files::shown(folder), folder.join("Cargo.toml").exists());
+    let shown = files::shown(folder);
+    let exists = folder.join("Cargo.toml").exists();
     if arguments.database.is_some() || arguments.from.is_some() {
         return Err(failure!("this folder is a workspace").help("add a member: doudou new NAME"));
     }

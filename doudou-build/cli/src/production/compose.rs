@@ -86,7 +86,9 @@ pub(super) fn compose(arguments: &Compose) -> Result<()> {
 
 impl<'a> Project<'_, 'a> {
     fn add(&mut self, service: &Service<'a>, gossip_key: &str, rings: &Rings) -> Result<()> {
-        let (workspace, name, port) = (self.system.workspace, &service.name, service.port());
+        let workspace = self.system.workspace;
+        let name = &service.name;
+        let port = service.port();
         let mut environment = self.system.environment(service);
         let mut secret = Variables::new();
         environment.insert("GDD_PORT".into(), port.to_string());
@@ -103,7 +105,7 @@ impl<'a> Project<'_, 'a> {
         let dockerfile = Dockerfile::of(workspace, service)?;
         let arguments = dockerfile.arguments(workspace, service)?;
         let arguments: Variables =
-            arguments.iter().map(|(key, it)| ((*key).into(), literal(it))).collect();
+            arguments.iter().map(|(key, value)| ((*key).into(), literal(value))).collect();
         let path = literal(&files::relative(&dockerfile.path, &workspace.root));
         let published = self.publish(port);
         let mut container = json!({
@@ -117,7 +119,7 @@ impl<'a> Project<'_, 'a> {
             "stop_grace_period": format!("{}s", service.termination_seconds()),
         });
         let has_own =
-            ["DATABASE_URL", "DB_HOST"].iter().any(|it| service.settings.value(it).is_some());
+            ["DATABASE_URL", "DB_HOST"].iter().any(|name| service.settings.value(name).is_some());
         let database = database::preferred(service.package).filter(|_| !has_own);
         if let Some(database) = database {
             secret
@@ -132,7 +134,9 @@ impl<'a> Project<'_, 'a> {
         );
         // `environment` would override `env_file`.
         environment.retain(|name, _| !secret.contains_key(name));
-        service.settings.note_missing(|it| environment.contains_key(it) || secret.contains_key(it));
+        service
+            .settings
+            .note_missing(|name| environment.contains_key(name) || secret.contains_key(name));
         environment.values_mut().for_each(|value| *value = literal(value));
         container["environment"] = json!(environment);
         self.document["services"][name] = container;
@@ -280,7 +284,8 @@ impl<'a> Project<'_, 'a> {
     fn warn_of_left_volumes(&self, root: &Path) {
         let text = fs::read_to_string(root.join(FILE)).unwrap_or_default();
         let earlier = doudou_build::tooling::yaml_documents(&text).unwrap_or_default();
-        let volumes = earlier.iter().filter_map(|it| it["volumes"].as_object()).flatten();
+        let volumes =
+            earlier.iter().filter_map(|document| document["volumes"].as_object()).flatten();
         for (name, _) in volumes.filter(|(name, _)| self.document["volumes"].get(name).is_none()) {
             output::warning(format_args!(
                 "the database in the volume {name} is no longer used. Docker keeps it, but its \

@@ -20,8 +20,8 @@ const DRIVERS: [(Kind, &[&str]); 3] = [
 ];
 
 fn links(package: &Package, features: &[&str]) -> bool {
-    let crates = package.doudou_crates().filter(|it| it.kind.is_none());
-    crates.flat_map(|it| &it.features).any(|name| features.contains(&&**name))
+    let crates = package.doudou_crates().filter(|dependency| dependency.kind.is_none());
+    crates.flat_map(|dependency| &dependency.features).any(|name| features.contains(&&**name))
 }
 
 /// Returns the database that suits production best among those that a package links.

@@ -75,7 +75,8 @@ pub(super) fn push(arguments: &Push) -> Result<()> {
 /// Returns the platform to build for. `None` leaves it to the builder.
 fn platform(arguments: &Push, service: &Service<'_>) -> Option<String> {
     let destination = &service.settings.destination;
-    let exported = || std::env::var("DOCKER_DEFAULT_PLATFORM").ok().filter(|it| !it.is_empty());
+    let exported =
+        || std::env::var("DOCKER_DEFAULT_PLATFORM").ok().filter(|platform| !platform.is_empty());
     let named = arguments.platform.clone().or(destination.platform.clone()).or_else(exported);
     named.or_else(|| kubernetes::platform(destination))
 }

@@ -89,7 +89,7 @@ fn exposing<'a>(system: &'a System<'a>, table: &'a Table) -> impl Iterator<Item 
 }
 
 fn listing(table: &Table) -> String {
-    let mut routes = Vec::from_iter(&table.routes);
+    let mut routes: Vec<_> = table.routes.iter().collect();
     routes.sort_by_key(|route| &route.path.text);
     let paths = routes.iter().map(|route| route.path.text.len()).max().unwrap_or(0);
     let packages = routes.iter().map(|route| route.package.len()).max().unwrap_or(0);
@@ -134,7 +134,7 @@ fn own_proxy<'a>(
     table: &'a Table,
     arguments: &Routes,
 ) -> Result<Proxy<'a>> {
-    let names = Vec::from_iter(exposing(system, table).map(|service| &*service.package.name));
+    let names: Vec<_> = exposing(system, table).map(|service| &*service.package.name).collect();
     let mut replicas = Vec::new();
     for text in &arguments.upstream {
         let (name, list) =
@@ -151,7 +151,7 @@ fn own_proxy<'a>(
     }
     let mut proxy = proxy(system, table, arguments.web.as_deref(), |service| {
         let own = replicas.iter().filter(|(name, _)| *name == service.package.name);
-        let own = Vec::from_iter(own.map(|(_, address)| address.clone()));
+        let own: Vec<_> = own.map(|(_, address)| address.clone()).collect();
         if own.is_empty() { vec![format!("127.0.0.1:{}", service.port())] } else { own }
     })?;
     let mut owners = std::collections::HashMap::new();

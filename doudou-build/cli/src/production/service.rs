@@ -90,9 +90,9 @@ impl<'a> System<'a> {
             return Err(failure!("--env: `{profile}` can't be the name of a profile")
                 .help("use letters, digits, `-` and `_`, as in `staging`"));
         }
-        let is_chosen = |package: &Package| chosen.is_none_or(|it| it.name == package.name);
+        let is_chosen = |package: &Package| chosen.is_none_or(|chosen| chosen.name == package.name);
         let mut packages: Vec<&Package> = workspace.services().collect();
-        packages.extend(chosen.filter(|_| !packages.iter().any(|it| is_chosen(it))));
+        packages.extend(chosen.filter(|_| !packages.iter().any(|package| is_chosen(package))));
         let mut services: Vec<Service<'_>> = Vec::new();
         for package in &packages {
             let name = package.name.to_lowercase().replace('_', "-").trim_matches('-').to_owned();
@@ -102,13 +102,14 @@ impl<'a> System<'a> {
                     .help(format!("change the name in {}", files::shown(&package.manifest_path))));
             }
             let settings = Settings::read(workspace, package, profile)?;
-            let (is_chosen, has_peers) = (is_chosen(package), packages.len() > 1);
+            let is_chosen = is_chosen(package);
+            let has_peers = packages.len() > 1;
             services.push(Service { package, name, settings, is_chosen, has_peers });
         }
         if services.is_empty() {
             return Err(failure!("the workspace has no service").help("add one: doudou new NAME"));
         }
-        if profile != default && !services.iter().any(|it| it.settings.exists) {
+        if profile != default && !services.iter().any(|service| service.settings.exists) {
             let file = files::shown(&workspace.root.join(format!(".env.{profile}")));
             return Err(failure!("there is no profile `{profile}`")
                 .help(format!("create {file} with its settings")));
@@ -146,7 +147,7 @@ impl<'a> System<'a> {
     pub(super) fn seeds(&self, service: &Service<'a>, suffix: &str, listed: &str) -> String {
         let peers = self.cluster(service).into_iter();
         let peers =
-            output::list(peers.map(|it| format!("{}{suffix}:{}", it.name, it.gossip_port())));
+            output::list(peers.map(|peer| format!("{}{suffix}:{}", peer.name, peer.gossip_port())));
         let own = service.settings.public.get("GDD_MEM_SEED").map_or("", |entry| &entry.value);
         let mut seeds = Vec::new();
         for seed in [listed, &peers, own].iter().flat_map(|list| list.split(',')).map(str::trim) {
@@ -199,7 +200,7 @@ impl Service<'_> {
     /// Returns the kind of workload to deploy. The manifest of an earlier release of this command
     /// stays in use until `GDD_MODE` says otherwise.
     pub(super) fn kind(&self) -> Kind {
-        let is_node = match dotenv::process("GDD_MODE").filter(|it| !it.trim().is_empty()) {
+        let is_node = match dotenv::process("GDD_MODE").filter(|mode| !mode.trim().is_empty()) {
             Some(exported) => exported.trim().eq_ignore_ascii_case("micro"),
             None if self.has_plain_manifest(Kind::Deployment) => {
                 self.settings.config.mode == Mode::Micro
@@ -220,7 +221,7 @@ impl Service<'_> {
     }
 
     pub(super) fn port(&self) -> u16 {
-        Some(self.settings.config.port).filter(|it| *it != 0).unwrap_or(Config::default().port)
+        Some(self.settings.config.port).filter(|port| *port != 0).unwrap_or(Config::default().port)
     }
 
     pub(super) fn manage_port(&self) -> Option<u16> {
@@ -244,7 +245,10 @@ impl Service<'_> {
 /// Returns the options that select the same services and profile in another command.
 pub(super) fn options(scope: &Scope) -> String {
     let option = |flag: &str, value: &Option<String>| {
-        value.as_ref().map(|it| format!(" {flag} {}", tools::shell_word(it))).unwrap_or_default()
+        value
+            .as_ref()
+            .map(|value| format!(" {flag} {}", tools::shell_word(value)))
+            .unwrap_or_default()
     };
     let services = if scope.all { " --all".into() } else { option("-p", &scope.selection.package) };
     services + &option("--env", &scope.profile)

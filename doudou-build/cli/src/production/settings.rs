@@ -97,11 +97,13 @@ impl Settings {
     /// Reads the files in the package's folder, and then those in the root of the workspace.
     pub(super) fn read(workspace: &Workspace, package: &Package, profile: &str) -> Result<Self> {
         // The files of a root package are its own, apart from the destination.
-        let is_shared = workspace.packages.iter().all(|it| it.folder() != workspace.root);
+        let is_shared = workspace.packages.iter().all(|package| package.folder() != workspace.root);
         let mut folders = vec![package.folder(), &workspace.root];
         folders.dedup();
         let [mut public, mut secret, mut own] = [(); 3].map(|()| Entries::new());
-        let (mut exists, mut warnings, mut mistake) = (false, Vec::new(), None);
+        let mut exists = false;
+        let mut warnings = Vec::new();
+        let mut mistake = None;
         for suffix in [".local", ""] {
             let is_private = !suffix.is_empty();
             let environment: Environment<'_> = if is_private { &dotenv::process } else { &unset };
@@ -151,8 +153,9 @@ impl Settings {
 
         let mistake = mistake.or(parse(&[&secret]).err());
         let config = parse(&[&public, &inherited])?;
-        let [context, namespace, platform, gateway, host] =
-            OWN.map(|name| own.remove(name).map(|it| it.value).filter(|it| !it.is_empty()));
+        let [context, namespace, platform, gateway, host] = OWN.map(|name| {
+            own.remove(name).map(|entry| entry.value).filter(|value| !value.is_empty())
+        });
         if let Some((name, entry)) = own.first_key_value() {
             return Err(failure!("{}: {name} is not a known variable", location(entry))
                 .help(format!("the command reads {}", output::list(OWN))));
@@ -180,8 +183,9 @@ impl Settings {
 
     /// Returns the assignment of such a value.
     pub(super) fn entry(&self, name: &str) -> Option<&Entry> {
-        let entry =
-            [&self.secret, &self.public, &self.inherited].iter().find_map(|it| it.get(name));
+        let entry = [&self.secret, &self.public, &self.inherited]
+            .iter()
+            .find_map(|entries| entries.get(name));
         entry.filter(|entry| !entry.value.is_empty())
     }
 
@@ -198,7 +202,10 @@ impl Settings {
     /// Fails if a secret value is wrong. Only a command that stores the values checks them, so that
     /// a rollback works on a machine that doesn't export their variables.
     pub(super) fn check_secret(&self) -> Result<()> {
-        let copy = |it: &Failure| Failure { message: it.message.clone(), help: it.help.clone() };
+        let copy = |failure: &Failure| Failure {
+            message: failure.message.clone(),
+            help: failure.help.clone(),
+        };
         self.mistake.as_ref().map(copy).map_or(Ok(()), Err)
     }
 
@@ -210,7 +217,8 @@ impl Settings {
     /// Names the variables that development has and the profile lacks. `is_provided` tells which
     /// come from elsewhere.
     pub(super) fn note_missing(&self, is_provided: impl Fn(&str) -> bool) {
-        let is_set = |name| [&self.secret, &self.public].iter().any(|it| it.contains_key(name));
+        let is_set =
+            |name| [&self.secret, &self.public].iter().any(|entries| entries.contains_key(name));
         let mut missing: Vec<&String> = self.development.iter().collect();
         missing.retain(|name| !is_set(*name) && !is_provided(name));
         missing.retain(|name| !self.inherited.contains_key(*name));
@@ -271,7 +279,7 @@ fn check_expansions(
     let with_all_set = read_file(path, &|name| environment(name).or(Some("set".to_owned())))?;
     for (name, entry) in file.entries.iter().filter(|(name, _)| is_used(name)) {
         let is_lost = entry.value.is_empty()
-            && with_all_set.entries.get(name).is_some_and(|it| !it.value.is_empty());
+            && with_all_set.entries.get(name).is_some_and(|entry| !entry.value.is_empty());
         if entry.is_truncated || is_lost {
             return Err(failure!("{}: {name} uses a variable that is not set", location(entry))
                 .help(
@@ -292,9 +300,10 @@ fn misspelling(name: &str, entry: &Entry) -> Option<String> {
             .chain(doudou_connect::settings::names())
     };
     let upper = name.to_ascii_uppercase();
-    let is_near = |it: &&str| upper.starts_with("GDD_") || it.len().abs_diff(name.len()) <= 1;
+    let is_near =
+        |candidate: &&str| upper.starts_with("GDD_") || candidate.len().abs_diff(name.len()) <= 1;
     let meant = doudou_text::closest(&upper, known()).filter(is_near);
-    let is_wrong = known().all(|it| it != name)
+    let is_wrong = known().all(|candidate| candidate != name)
         && !is_own(name)
         && (meant.is_some() || upper.starts_with("GDD_"));
     let hint = meant.map(|meant| format!("; did you mean {meant}?")).unwrap_or_default();
@@ -304,10 +313,11 @@ fn misspelling(name: &str, entry: &Entry) -> Option<String> {
 /// Parses the settings as the service will. The first layer that has a name wins.
 fn parse(layers: &[&Entries]) -> Result<Config> {
     let entry = |name: &str| layers.iter().find_map(|entries| entries.get(name));
-    Config::from_lookup(|name| entry(name).map(|it| it.value.clone())).map_err(|error| {
+    Config::from_lookup(|name| entry(name).map(|entry| entry.value.clone())).map_err(|error| {
         let ConfigError::Values(wrong) = &error else { return failure!("{error}") };
-        let lines =
-            wrong.iter().filter_map(|it| Some(format!("{}: {it}", location(entry(it.name)?))));
+        let lines = wrong
+            .iter()
+            .filter_map(|error| Some(format!("{}: {error}", location(entry(error.name)?))));
         failure!("{}", lines.collect::<Vec<_>>().join("\n"))
     })
 }

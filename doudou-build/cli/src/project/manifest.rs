@@ -22,9 +22,11 @@ pub(crate) fn is_inherited(entry: &Item) -> bool {
 pub(crate) fn tables<'a>(manifest: &'a Table, kinds: &[&str]) -> Vec<&'a dyn TableLike> {
     let targets = manifest.get("target").and_then(Item::as_table_like);
     let targets =
-        targets.into_iter().flat_map(TableLike::iter).filter_map(|it| it.1.as_table_like());
+        targets.into_iter().flat_map(TableLike::iter).filter_map(|target| target.1.as_table_like());
     let parents = [manifest as &dyn TableLike].into_iter().chain(targets);
-    parents.flat_map(|it| kinds.iter().filter_map(|kind| it.get(kind)?.as_table_like())).collect()
+    parents
+        .flat_map(|parent| kinds.iter().filter_map(|kind| parent.get(kind)?.as_table_like()))
+        .collect()
 }
 
 /// Adds lines to a table such as `workspace.dependencies`, which is created if necessary.
@@ -60,8 +62,12 @@ pub(crate) fn require(
     let Some(own) = dependency(document.as_table(), name) else {
         return add_lines(file, "dependencies", &format!("{name} = {entry}"));
     };
-    let present = package.dependencies.iter().filter(|it| it.name == name && it.kind.is_none());
-    let present = Vec::from_iter(present.flat_map(|it| &it.features).map(String::as_str));
+    let present = package
+        .dependencies
+        .iter()
+        .filter(|dependency| dependency.name == name && dependency.kind.is_none());
+    let present: Vec<_> =
+        present.flat_map(|dependency| &dependency.features).map(String::as_str).collect();
     let wanted = Item::Value(entry.parse::<Value>().context(name)?);
     let wanted = wanted.get("features").and_then(Item::as_array).into_iter().flatten();
     let missing = wanted.filter_map(Value::as_str).filter(|feature| !present.contains(feature));

@@ -31,7 +31,8 @@ impl Revision {
         let folder = scratch.path().canonicalize().context("can't read the temporary folder")?;
         let folder =
             folder.to_str().and_then(without_verbatim_prefix).map_or(folder, PathBuf::from);
-        let (index, tree) = (folder.join("index"), folder.join("tree"));
+        let index = folder.join("index");
+        let tree = folder.join("tree");
         let git = |arguments: &[&str], folder: &Path| {
             let mut command = Command::new("git");
             tools::capture(
@@ -47,9 +48,11 @@ impl Revision {
         git(&["checkout-index", "--all", &format!("--prefix={}/", tree.display())], &repository)?;
 
         let manifests = git(&["ls-files", "-z", "--", ":(glob)**/Cargo.toml"], &repository)?;
-        let folders =
-            manifests.split('\0').filter_map(|it| Some(tree.join(Path::new(it).parent()?)));
-        let named = |it: PathBuf| Some((OtherPackage::read(&it)?.name().to_owned(), it));
+        let folders = manifests
+            .split('\0')
+            .filter_map(|manifest| Some(tree.join(Path::new(manifest).parent()?)));
+        let named =
+            |folder: PathBuf| Some((OtherPackage::read(&folder)?.name().to_owned(), folder));
         let mut packages: Vec<_> = folders.filter_map(named).collect();
         let root = tree.join(files::relative(&workspace.root, &repository));
         packages.sort_by_key(|(_, folder)| (!folder.starts_with(&root), folder.iter().count()));
@@ -63,25 +66,26 @@ impl Revision {
 
     /// Returns the folder of the package of this name.
     pub(crate) fn find(&self, name: &str) -> Option<&Path> {
-        self.packages.iter().find(|it| it.0 == name).map(|it| &*it.1)
+        self.packages.iter().find(|package| package.0 == name).map(|package| &*package.1)
     }
 
     /// Returns the folder that a package has in this revision. It may have been moved or renamed.
     pub(crate) fn folder_of(&self, package: &Package, workspace: &Workspace) -> Option<PathBuf> {
         let place = self.same_place(package.folder());
-        let occupant = self.packages.iter().find(|it| it.1 == place).map(|it| &it.0);
+        let occupant =
+            self.packages.iter().find(|package| package.1 == place).map(|package| &package.0);
         if occupant == Some(&package.name) {
             return Some(place);
         }
         // A namesake that is still in its folder is another package, of another workspace.
         let has_stayed = |folder: &Path| {
             let today = self.repository.join(files::relative(folder, &self.tree));
-            OtherPackage::read(&today).is_some_and(|it| it.name() == package.name)
+            OtherPackage::read(&today).is_some_and(|other| other.name() == package.name)
         };
-        let moved = self.packages.iter().find(|it| it.0 == package.name && !has_stayed(&it.1));
-        let is_renamed =
-            occupant.is_some_and(|old| workspace.packages.iter().all(|it| it.name != *old));
-        moved.map(|it| it.1.clone()).or(is_renamed.then_some(place))
+        let moved = self.packages.iter().find(|old| old.0 == package.name && !has_stayed(&old.1));
+        let is_renamed = occupant
+            .is_some_and(|old| workspace.packages.iter().all(|current| current.name != *old));
+        moved.map(|package| package.1.clone()).or(is_renamed.then_some(place))
     }
 
     /// Returns the members that the workspace has in this revision.
@@ -93,7 +97,8 @@ impl Revision {
         match Workspace::at(&root) {
             Ok(workspace) => workspace.packages,
             Err(failure) => {
-                let (name, reason) = (&self.name, failure.message);
+                let name = &self.name;
+                let reason = failure.message;
                 output::warning(format_args!(
                     "can't look for removed services at `{name}`: {reason}"
                 ));

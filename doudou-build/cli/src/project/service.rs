@@ -104,7 +104,8 @@ impl Declared {
                 diagnostics,
                 document,
                 typescript,
-                baseline: doudou_build::tooling::baseline_path(&builder).map(|it| root.join(it)),
+                baseline: doudou_build::tooling::baseline_path(&builder)
+                    .map(|path| root.join(path)),
                 proto,
                 has_server,
                 builder,
@@ -164,7 +165,8 @@ pub(super) fn report_among<'a>(
     found: impl Iterator<Item = &'a Diagnostic>,
     diagnostics: &Diagnostics,
 ) -> Failure {
-    let errors: Vec<_> = found.filter(|it| it.severity == Severity::Error).collect();
+    let errors: Vec<_> =
+        found.filter(|diagnostic| diagnostic.severity == Severity::Error).collect();
     errors.iter().for_each(|error| output::diagnostic(diagnostics.render(error)));
     failure!("the service has {}", output::count(errors.len(), "error"))
 }

@@ -37,12 +37,12 @@ impl Source {
         let present = SHARED.into_iter().find_map(declared);
         let existing = match present {
             Some(entry) => origin_of(entry, workspace),
-            None => Workspace::at(&workspace.root).ok().and_then(|it| it.origin()),
+            None => Workspace::at(&workspace.root).ok().and_then(|workspace| workspace.origin()),
         };
         let origin = named.or(existing.clone()).map_or_else(Origin::for_projects, Ok)?;
         let is_new = existing.as_ref() != Some(&origin);
         let is_inherited = !is_new || existing.is_none() && present.is_none();
-        let missing: Vec<_> = SHARED.into_iter().filter(|it| declared(it).is_none()).collect();
+        let missing: Vec<_> = SHARED.into_iter().filter(|name| declared(name).is_none()).collect();
         if is_inherited && !missing.is_empty() {
             let lines = declarations(&origin, &missing, &workspace.root, is_new);
             manifest::add_lines(&mut workspace.manifest, "workspace.dependencies", &lines)?;
@@ -72,9 +72,10 @@ impl Source {
     /// Warns if the project now depends on a folder of this machine, or if its crates may be too
     /// old for the new package.
     pub(crate) fn warn(&self) {
-        match self.is_new {
-            true => Self::local_warning(&self.origin).iter().for_each(output::warning),
-            false => Self::note_if_other(&self.origin),
+        if self.is_new {
+            Self::local_warning(&self.origin).iter().for_each(output::warning);
+        } else {
+            Self::note_if_other(&self.origin);
         }
     }
 
@@ -127,6 +128,7 @@ fn origin_of(entry: &Item, workspace: &Membership) -> Option<Origin> {
     if let Some(path) = text("path") {
         return Origin::above(&files::absolute(&workspace.root.join(path)).ok()?);
     }
-    let reference = GIT_REFERENCES.into_iter().find_map(|it| Some((it.into(), text(it)?.into())));
+    let reference =
+        GIT_REFERENCES.into_iter().find_map(|key| Some((key.into(), text(key)?.into())));
     Some(text("git").map_or(Origin::Registry, |url| Origin::Git { url: url.into(), reference }))
 }

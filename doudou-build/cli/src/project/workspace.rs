@@ -90,7 +90,7 @@ impl Workspace {
     /// Returns the packages with a binary that declare a service or have their own `.env`.
     pub(crate) fn services(&self) -> impl Iterator<Item = &Package> {
         self.packages.iter().filter(|package| {
-            let uses = |name| package.doudou_crates().any(|it| it.name == name);
+            let uses = |name| package.doudou_crates().any(|dependency| dependency.name == name);
             package.targets_of("bin").next().is_some()
                 && uses("doudou-rt")
                 && (uses("doudou-build") || package.folder().join(".env").is_file())
@@ -126,7 +126,9 @@ impl Package {
 
     /// Returns the targets of a kind: `lib`, `bin` or `custom-build`.
     pub(crate) fn targets_of(&self, kind: &str) -> impl Iterator<Item = &Target> {
-        self.targets.iter().filter(move |target| target.kind.iter().any(|it| it.ends_with(kind)))
+        self.targets
+            .iter()
+            .filter(move |target| target.kind.iter().any(|candidate| candidate.ends_with(kind)))
     }
 
     pub(crate) fn doudou_crates(&self) -> impl Iterator<Item = &Dependency> {
@@ -160,7 +162,7 @@ impl Package {
         named: impl IntoIterator<Item = &'a str>,
     ) -> BTreeSet<&'a str> {
         let mut enabled = BTreeSet::new();
-        let mut pending = Vec::from_iter(named.into_iter().chain(["default"]));
+        let mut pending: Vec<_> = named.into_iter().chain(["default"]).collect();
         while let Some(name) = pending.pop() {
             if let Some(implied) = self.features.get(name)
                 && enabled.insert(name)

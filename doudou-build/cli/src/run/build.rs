@@ -47,8 +47,10 @@ pub(super) fn build(
     // cargo stays in the terminal's process group: git may ask for a password.
     let cargo = command.stdout(Stdio::piped()).spawn();
     let mut cargo = cargo.map_err(|error| tools::not_started(&command, &error))?;
-    let (stdout, mut inputs) = (cargo.stdout.take(), Inputs::new(&workspace.root));
-    let reader = thread::spawn(move || (stdout.map(|it| read_messages(it, &mut inputs)), inputs));
+    let stdout = cargo.stdout.take();
+    let mut inputs = Inputs::new(&workspace.root);
+    let reader =
+        thread::spawn(move || (stdout.map(|stdout| read_messages(stdout, &mut inputs)), inputs));
     let status = loop {
         match cargo.try_wait().context("can't wait for cargo")? {
             Some(status) => break status,
@@ -62,7 +64,9 @@ pub(super) fn build(
     let messages = messages.unwrap_or_default();
     if !status.success() && messages.errors == 0 {
         // Cargo doesn't report the inputs of a build script that failed.
-        inputs.packages.extend(workspace.packages.iter().map(|it| it.folder().to_owned()));
+        inputs
+            .packages
+            .extend(workspace.packages.iter().map(|package| package.folder().to_owned()));
     }
     let executables = executables(targets, &messages, status.success());
     executables.iter().flatten().for_each(|executable| inputs.read_rule(executable));
@@ -87,8 +91,10 @@ fn executables(
     let executable = |(package, binary): &(&Package, &str)| {
         let mut built = messages.executables.iter();
         built
-            .find(|it| it["package_id"] == package.id && it["target"]["name"] == *binary)
-            .and_then(|it| it["executable"].as_str().map(PathBuf::from))
+            .find(|artifact| {
+                artifact["package_id"] == package.id && artifact["target"]["name"] == *binary
+            })
+            .and_then(|artifact| artifact["executable"].as_str().map(PathBuf::from))
             .ok_or_else(|| failure!("cargo built no binary `{binary}`"))
     };
     targets.iter().map(executable).collect()

@@ -45,7 +45,7 @@ impl Cluster {
         let own = &self.next[service];
         let (host, port) = own.rsplit_once(':').unwrap_or_default();
         let all = self.nodes.values().chain(self.next.values());
-        let seeds: Vec<&str> = all.filter(|it| *it != own).map(String::as_str).collect();
+        let seeds: Vec<&str> = all.filter(|address| *address != own).map(String::as_str).collect();
         command.envs([
             ("GDD_MODE", "micro"),
             ("GDD_MANAGE_ENABLE", "on"),

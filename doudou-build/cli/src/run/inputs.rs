@@ -58,7 +58,9 @@ impl Inputs {
     pub(super) fn read_rule(&mut self, executable: &Path) {
         let rule = fs::read_to_string(executable.with_extension("d")).unwrap_or_default();
         let inputs = rule.split_once(": ").unwrap_or_default().1.replace("\\ ", "\0");
-        inputs.split_ascii_whitespace().for_each(|it| self.add(it.replace('\0', " ").as_ref()));
+        inputs
+            .split_ascii_whitespace()
+            .for_each(|input| self.add(input.replace('\0', " ").as_ref()));
     }
 
     /// Reads what a build script printed. The rule has these files too, but only after a success.
@@ -71,7 +73,7 @@ impl Inputs {
         // The generator dates the inputs that it writes to the start of the script.
         let start = stamp(&file.with_file_name("invoked.timestamp")).map(|(time, _)| time);
         let mut names_inputs = false;
-        for instruction in instructions.map(|it| it.trim_start_matches(':')) {
+        for instruction in instructions.map(|instruction| instruction.trim_start_matches(':')) {
             names_inputs |= instruction.starts_with("rerun-if-");
             if let Some(path) = instruction.strip_prefix("rerun-if-changed=") {
                 let path = folder.join(path.trim());
@@ -88,9 +90,12 @@ impl Inputs {
     /// Adds the files that an error is in, and one that the compiler couldn't read.
     fn read_error(&mut self, error: &Value) {
         let spans = error["spans"].as_array().into_iter().flatten();
-        spans.filter_map(|span| span["file_name"].as_str()).for_each(|it| self.add(it.as_ref()));
-        let missing = error["message"].as_str().and_then(|it| it.strip_prefix("couldn't read `"));
-        if let Some((path, _)) = missing.and_then(|it| it.split_once("`: ")) {
+        spans
+            .filter_map(|span| span["file_name"].as_str())
+            .for_each(|file| self.add(file.as_ref()));
+        let missing =
+            error["message"].as_str().and_then(|message| message.strip_prefix("couldn't read `"));
+        if let Some((path, _)) = missing.and_then(|rest| rest.split_once("`: ")) {
             self.add(path.as_ref());
         }
     }

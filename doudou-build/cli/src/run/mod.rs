@@ -56,9 +56,10 @@ pub(crate) fn run(arguments: &Run) -> Result<Outcome> {
 }
 
 fn select<'a>(workspace: &'a Workspace, arguments: &Run) -> Result<Vec<&'a Package>> {
-    let packages = match arguments.all {
-        true => workspace.services().collect(),
-        false => vec![workspace.select(&arguments.selection)?],
+    let packages = if arguments.all {
+        workspace.services().collect()
+    } else {
+        vec![workspace.select(&arguments.selection)?]
     };
     if packages.is_empty() {
         return Err(failure!("the workspace has no service").help("create one: doudou new NAME"));
@@ -139,11 +140,11 @@ impl Session<'_> {
     fn is_outdated(&self) -> bool {
         let Ok(workspace) = Workspace::load() else { return false };
         let Ok(packages) = select(&workspace, self.arguments) else { return false };
-        let target = |it: &&'_ Package| {
-            Ok((it.id.clone(), it.binary(self.arguments.bin.as_deref())?.to_owned()))
+        let target = |package: &&'_ Package| {
+            Ok((package.id.clone(), package.binary(self.arguments.bin.as_deref())?.to_owned()))
         };
         let first = self.services.iter().filter(|service| service.replica == 1);
-        let running = first.map(|it| (it.package.id.clone(), it.binary.to_owned()));
+        let running = first.map(|service| (service.package.id.clone(), service.binary.to_owned()));
         let wanted: Result<Vec<_>> = packages.iter().map(target).collect();
         wanted.is_ok_and(|wanted| !running.eq(wanted))
     }
@@ -169,9 +170,10 @@ impl Session<'_> {
         let report = |failure, still_running| {
             if !signals::stopping() {
                 output::failure(&failure);
-                output::alert(match still_running {
-                    true => "not reloaded; the old process keeps answering",
-                    false => "not started; waiting for a change",
+                output::alert(if still_running {
+                    "not reloaded; the old process keeps answering"
+                } else {
+                    "not started; waiting for a change"
                 });
             }
         };
@@ -204,7 +206,8 @@ impl Session<'_> {
     }
 
     fn build(&mut self) -> Result<()> {
-        let targets: Vec<_> = self.services.iter().map(|it| (it.package, it.binary)).collect();
+        let targets: Vec<_> =
+            self.services.iter().map(|service| (service.package, service.binary)).collect();
         let began = SystemTime::now();
         let build = build::build(&targets, self.arguments, self.workspace)?;
         self.watcher.add(build.inputs, began);
@@ -222,12 +225,16 @@ impl Session<'_> {
         failed: impl Fn(Failure, bool) -> Result<()>,
     ) -> Result<Vec<String>> {
         let rings = crate::keys::Rings::of_development(self.workspace)?;
-        let outdated: Vec<_> = self.services.iter_mut().filter(|it| it.outdated).collect();
+        let outdated: Vec<_> =
+            self.services.iter_mut().filter(|service| service.outdated).collect();
         if let Some(cluster) = &mut self.cluster {
-            outdated.iter().try_for_each(|it| cluster.reserve(it.name(), it.host()))?;
+            outdated
+                .iter()
+                .try_for_each(|service| cluster.reserve(service.name(), service.host()))?;
         }
-        let start = |it: &mut Service<'_>| it.start(self.cluster.as_ref(), &rings);
-        let mut starting: Vec<_> = outdated.into_iter().map(|it| (start(it), it)).collect();
+        let start = |service: &mut Service<'_>| service.start(self.cluster.as_ref(), &rings);
+        let mut starting: Vec<_> =
+            outdated.into_iter().map(|service| (start(service), service)).collect();
         // A start that hangs must not block the edit that repairs it.
         let edited = || !self.arguments.once && self.watcher.has_changes();
         let mut ready = Vec::new();
@@ -235,7 +242,8 @@ impl Session<'_> {
             sleep(POLL_INTERVAL);
             for (start, service) in std::mem::take(&mut starting) {
                 let name = &service.name().to_owned();
-                let state = start.and_then(|mut it| Ok((it.process.is_ready(name, &edited)?, it)));
+                let state =
+                    start.and_then(|mut start| Ok((start.process.is_ready(name, &edited)?, start)));
                 match state {
                     Ok((false, start)) => {
                         starting.push((Ok(start), service));
@@ -247,7 +255,9 @@ impl Session<'_> {
                     }
                     Err(failure) => failed(failure, service.is_running())?,
                 }
-                self.cluster.iter_mut().for_each(|it| it.finish(name, ready.contains(name)));
+                self.cluster
+                    .iter_mut()
+                    .for_each(|cluster| cluster.finish(name, ready.contains(name)));
             }
         }
         self.front.publish(&self.services);

@@ -69,8 +69,10 @@ impl Process {
     pub(super) fn exited(&mut self) -> Option<ExitStatus> {
         let status = self.group.child.try_wait().ok()??;
         // The last lines explain the exit. The wait is limited: a child may hold the pipe open.
-        let (logger, until) = (self.logger.take(), Instant::now() + Duration::from_secs(1));
-        while logger.as_ref().is_some_and(|it| !it.is_finished()) && Instant::now() < until {
+        let logger = self.logger.take();
+        let until = Instant::now() + Duration::from_secs(1);
+        while logger.as_ref().is_some_and(|logger| !logger.is_finished()) && Instant::now() < until
+        {
             sleep(POLL_INTERVAL);
         }
         Some(status)

@@ -81,9 +81,9 @@ impl Listener {
 /// Lists each process with the index of its package, its number and its name. The further replicas
 /// come last, so that they don't change the ports of the others.
 fn replicas(packages: &[&Package], arguments: &Run) -> Result<Vec<(usize, u8, String)>> {
-    let names = Vec::from_iter(packages.iter().map(|package| package.name.clone()));
-    let mut all = Vec::from_iter((0..).zip(&names).map(|(index, name)| (index, 1, name.clone())));
-    for (name, count) in BTreeMap::from_iter(arguments.front.replicas.clone()) {
+    let names: Vec<_> = packages.iter().map(|package| package.name.clone()).collect();
+    let mut all: Vec<_> = (0..).zip(&names).map(|(index, name)| (index, 1, name.clone())).collect();
+    for (name, count) in arguments.front.replicas.clone().into_iter().collect::<BTreeMap<_, _>>() {
         let index = names.iter().position(|known| *known == name).ok_or_else(|| {
             failure!("--replicas: there is no service `{name}`")
                 .help(format!("choose one of: {}", names.join(", ")))
@@ -97,7 +97,8 @@ impl<'a> Service<'a> {
     /// Binds the ports before the first build, so that early requests wait instead of failing.
     /// A service whose port is taken by an earlier one gets the next port that none has asked for.
     pub(super) fn bind_all(packages: &[&'a Package], arguments: &'a Run) -> Result<Vec<Self>> {
-        let configs = packages.iter().map(|it| it.settings()).collect::<Result<Vec<_>>>()?;
+        let configs =
+            packages.iter().map(|package| package.settings()).collect::<Result<Vec<_>>>()?;
         let wanted = |config: &Config| arguments.port.unwrap_or(config.port);
         let mut reserved: BTreeSet<u16> = configs.iter().map(wanted).collect();
         let replicas = replicas(packages, arguments)?;
@@ -168,7 +169,8 @@ impl<'a> Service<'a> {
     /// Returns the exit status, once, if the process has ended by itself.
     pub(super) fn exited(&mut self) -> Option<ExitStatus> {
         let status = self.running.as_mut()?.0.exited()?;
-        (self.running, self.outdated) = (None, true);
+        self.running = None;
+        self.outdated = true;
         Some(status)
     }
 
@@ -232,7 +234,9 @@ impl<'a> Service<'a> {
     pub(super) fn finish(&mut self, start: Start) {
         let Start { process, program, config, moved, announced } = start;
         self.stop();
-        (self.running, self.config, self.outdated) = (Some((process, program)), config, false);
+        self.running = Some((process, program));
+        self.config = config;
+        self.outdated = false;
         if let Some(listener) = moved {
             self.listener = listener;
         }

@@ -63,7 +63,7 @@ fn is_backup(path: &Path) -> bool {
 /// Whether a file or folder of a package is hidden, or the data of a running program.
 fn is_no_source(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let extension = name.rsplit_once('.').map_or("", |it| it.1);
+    let extension = name.rsplit_once('.').map_or("", |parts| parts.1);
     // SQLite adds `-wal`, `-shm` and `-journal`.
     let kind = extension.split('-').next().unwrap_or_default();
     name.starts_with('.') || ["db", "sqlite", "sqlite3", "log", "out"].contains(&kind)
@@ -72,9 +72,11 @@ fn is_no_source(path: &Path) -> bool {
 /// Lists the files below a folder, also through links. Build output, `.git`, `node_modules` and
 /// the paths that `skip` names are left out.
 fn files_below(folder: &Path, skip: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
-    let (mut found, mut pending, mut links) = (Vec::new(), vec![folder.to_owned()], Vec::new());
+    let mut found = Vec::new();
+    let mut pending = vec![folder.to_owned()];
+    let mut links = Vec::new();
     while let Some(folder) = pending.pop() {
-        for path in fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path()) {
+        for path in fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()) {
             if skip(&path) || is_backup(&path) {
                 continue;
             }
@@ -85,7 +87,7 @@ fn files_below(folder: &Path, skip: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
             // Each link is followed once, because it may lead to a folder above it.
             let link = path.is_symlink().then(|| path.canonicalize().ok()).flatten();
             let is_foreign = path.ends_with(".git") || path.ends_with("node_modules");
-            let is_repeated = link.as_ref().is_some_and(|it| links.contains(it));
+            let is_repeated = link.as_ref().is_some_and(|target| links.contains(target));
             if !is_foreign && !is_repeated && !path.join("CACHEDIR.TAG").exists() {
                 links.extend(link);
                 pending.push(path);
@@ -101,9 +103,9 @@ fn tool_settings() -> Vec<PathBuf> {
     let home = env::var_os("CARGO_HOME").map(PathBuf::from);
     let home = home.or_else(|| Some(env::home_dir()?.join(".cargo")));
     let cargo = current.ancestors().map(|folder| folder.join(".cargo")).chain(home);
-    let cargo = cargo.flat_map(|folder| ["config.toml", "config"].map(|it| folder.join(it)));
+    let cargo = cargo.flat_map(|folder| ["config.toml", "config"].map(|name| folder.join(name)));
     let rustup =
-        |folder: &Path| ["rust-toolchain.toml", "rust-toolchain"].map(|it| folder.join(it));
+        |folder: &Path| ["rust-toolchain.toml", "rust-toolchain"].map(|name| folder.join(name));
     cargo.chain(current.ancestors().flat_map(rustup)).collect()
 }
 
@@ -129,21 +131,28 @@ impl Watcher {
             if sources.insert(package.folder().join("src")) {
                 let roots = ["lib", "bin", "custom-build"]
                     .into_iter()
-                    .flat_map(|it| package.targets_of(it));
+                    .flat_map(|kind| package.targets_of(kind));
                 inputs.extend(roots.map(|target| target.src_path.clone()));
-                let paths = package.dependencies.iter().filter_map(|it| it.path.as_ref());
+                let paths =
+                    package.dependencies.iter().filter_map(|dependency| dependency.path.as_ref());
                 inputs.extend(paths.map(|folder| folder.join("Cargo.toml")));
                 // Cargo runs a build script as soon as it exists.
                 inputs.insert(package.folder().join("build.rs"));
                 pending.extend(workspace.packages.iter().filter(|other| {
-                    package.dependencies.iter().any(|it| it.path.as_deref() == Some(other.folder()))
+                    package
+                        .dependencies
+                        .iter()
+                        .any(|dependency| dependency.path.as_deref() == Some(other.folder()))
                 }));
             }
         }
-        let settings =
-            services.iter().flat_map(|it| settings_folders(it)).map(Path::to_owned).collect();
+        let settings = services
+            .iter()
+            .flat_map(|package| settings_folders(package))
+            .map(Path::to_owned)
+            .collect();
         let target = workspace.target_directory.clone();
-        let homes = services.iter().map(|it| it.folder().to_owned()).collect();
+        let homes = services.iter().map(|package| package.folder().to_owned()).collect();
         let (packages, snapshot) = Default::default();
         let mut watcher =
             Self { sources, settings, inputs, packages, homes, lock, target, snapshot };
@@ -159,7 +168,8 @@ impl Watcher {
             let has_service = self.homes.iter().any(|home| home.starts_with(&path));
             if has_service { &mut self.packages } else { &mut self.inputs }.insert(path);
         }
-        let (watched, now) = (self.scan(), SystemTime::now());
+        let watched = self.scan();
+        let now = SystemTime::now();
         self.snapshot.retain(|path, _| watched.contains_key(path) || !known.contains_key(path));
         self.snapshot
             .extend(inputs.written.into_iter().filter(|(path, _)| watched.contains_key(path)));
@@ -197,7 +207,8 @@ impl Watcher {
             return None;
         }
         thread::sleep(SETTLE_TIME);
-        let (old, new) = (&self.snapshot, self.scan());
+        let old = &self.snapshot;
+        let new = self.scan();
         let paths = old.keys().chain(new.keys()).filter(|path| old.get(*path) != new.get(*path));
         let changed: BTreeSet<PathBuf> = paths.cloned().collect();
         self.snapshot = new;

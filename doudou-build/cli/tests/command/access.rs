@@ -9,7 +9,8 @@ const COMMIT: &str =
 /// that don't override an attribute of the trait.
 fn concerned<'a>(lines: &[&'a str], at: usize) -> Vec<&'a str> {
     let kind = lines[at].trim().split('(').next().unwrap();
-    let (mut names, mut is_overridden) = (Vec::new(), false);
+    let mut names = Vec::new();
+    let mut is_overridden = false;
     for line in lines[at + 1..].iter().map(|line| line.trim()) {
         is_overridden |= line.starts_with(kind) || line.starts_with("#[security(none)");
         if let Some(rest) = line.strip_prefix("async fn ") {
@@ -26,13 +27,13 @@ fn concerned<'a>(lines: &[&'a str], at: usize) -> Vec<&'a str> {
 /// Removes each guard of a file in turn. Returns their number.
 fn remove_each_guard(folder: &Folder, package: &str, file: &str) -> usize {
     let text = folder.read(file);
-    let lines = Vec::from_iter(text.lines());
+    let lines: Vec<_> = text.lines().collect();
     let is_guard = |at: &usize| {
         ["#[security", "#[roles", "#[scopes", "#[callers"]
             .iter()
-            .any(|it| lines[*at].trim().starts_with(it))
+            .any(|attribute| lines[*at].trim().starts_with(attribute))
     };
-    let guards = Vec::from_iter((0..lines.len()).filter(is_guard));
+    let guards: Vec<_> = (0..lines.len()).filter(is_guard).collect();
     for &at in &guards {
         folder.write(file, &[&lines[..at], &lines[at + 1..]].concat().join("\n"));
         let checked =
@@ -41,7 +42,7 @@ fn remove_each_guard(folder: &Folder, package: &str, file: &str) -> usize {
         if !checked.contains("exit 2") {
             let output = folder.run(0, &format!("doudou diff -p {package} || true"));
             for name in concerned(&lines, at) {
-                let is_named = output.lines().any(|it| it.contains(&format!("`{name}` now")));
+                let is_named = output.lines().any(|line| line.contains(&format!("`{name}` now")));
                 assert!(is_named, "{file} without line {}: `{name}` in\n{output}", at + 1);
             }
         }
@@ -97,7 +98,8 @@ fn diff_names_each_method_that_admits_more_callers() {
         folder.run(0, &format!("{COMMIT} --allow-empty"));
         declare(&format!("{BEARER} {after}"), more);
         let output = folder.run(0, "doudou diff || true");
-        let wider = Vec::from_iter(output.lines().filter(|it| it.ends_with(" [wider access]")));
+        let wider: Vec<_> =
+            output.lines().filter(|line| line.ends_with(" [wider access]")).collect();
         assert_eq!(wider.len(), usize::from(!expected.is_empty()), "{before}: {output}");
         wider.iter().for_each(|line| assert_has(line, &["src/svc.rs:", expected]));
     }

@@ -16,7 +16,8 @@ fn reloading_loses_no_request() {
         let "#;
     folder.replace("src/main.rs", "let ", start);
     folder.write("motto.txt", "first");
-    let (settings, port) = (folder.read(".env"), free_ports(12_000));
+    let settings = folder.read(".env");
+    let port = free_ports(12_000);
     let configure = |port: u16, more: &str| {
         folder.write(".env", &(settings.replace("6060", &port.to_string()) + more));
     };

@@ -52,7 +52,8 @@ fn becomes_a_service(server: &'static TestServer) {
     let lax = |sql: &str| on_a_thread(admin.column(&format!("SET sql_mode = ''; {sql}")));
     lax(include_str!("../data/shop.sql"));
     let sql = |sql: &str| lax(&format!("USE shop; {sql}"));
-    let (mut folder, address) = (Folder::empty(), server.url.rsplit_once('@').unwrap().1);
+    let mut folder = Folder::empty();
+    let address = server.url.rsplit_once('@').unwrap().1;
     let new = format!("doudou new --database 'mysql://shop:hunter$2@{address}shop'");
     folder.expect(2, "doudou new crm --database oracle://a/b", &["unsupported database URL"]);
     assert!(!folder.run(2, &format!("{} crm", new.replace("$2", "3"))).contains("hunter"));
@@ -330,7 +331,10 @@ fn the_time_zone_is_a_setting_and_needs_no_code() {
             );
             (
                 output,
-                files.lines().find_map(|it| it.strip_prefix("DB_TIME_ZONE=")).map(str::to_owned),
+                files
+                    .lines()
+                    .find_map(|line| line.strip_prefix("DB_TIME_ZONE="))
+                    .map(str::to_owned),
             )
         };
         let (output, zone) = new("", "none", "", "");

@@ -91,7 +91,8 @@ fn approximations_and_omissions_are_named() {
         ("circular", "Loop"),
         ("no finite value", "Endless"),
     ] {
-        let is_named = report.split("\n- ").any(|it| it.contains(note) && it.contains(origin));
+        let is_named =
+            report.split("\n- ").any(|entry| entry.contains(note) && entry.contains(origin));
         assert!(is_named, "no `{note}` for `{origin}` in:\n{report}");
     }
     assert_code(
@@ -121,7 +122,8 @@ fn approximations_and_omissions_are_named() {
 
 #[test]
 fn only_references_to_files_in_the_current_folder_are_followed() {
-    let (folder, listener) = (Folder::empty(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let folder = Folder::empty();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     listener.set_nonblocking(true).unwrap();
     let url = format!("http://{}/pet.json", listener.local_addr().unwrap());
     let properties = json!({
@@ -492,7 +494,7 @@ fn equal_errors_share_an_enum_with_a_readable_name() {
     let folder = with_document(&json!({"swagger": "2.0", "paths": paths}).to_string());
     folder.expect(0, "doudou new clinic --from api.yaml", &["\n0 breaking changes"]);
     let types = folder.read("clinic/src/types.rs");
-    let enums = Vec::from_iter(types.lines().filter_map(|line| line.strip_prefix("pub enum ")));
+    let enums: Vec<_> = types.lines().filter_map(|line| line.strip_prefix("pub enum ")).collect();
     assert_eq!(enums, ["ApiError {", "ConflictError {", "ListError {"]);
     assert!(types.contains("/// Invalid") && !types.contains("404 of"), "{types}");
     assert_code(&folder, "clinic/src/svc.rs", &[r#"Error 404: 404 of getPet #[post("/getPet")]"#]);

@@ -111,7 +111,7 @@ fn manifests_are_valid_and_follow_the_settings() {
     let documents = doudou_build::tooling::yaml_documents(&all).unwrap();
     assert_eq!(documents.len(), 18);
     let (settings, documents): (Vec<_>, _) =
-        documents.into_iter().partition(|it| it["kind"] == "ConfigMap");
+        documents.into_iter().partition(|document| document["kind"] == "ConfigMap");
     assert_eq!(
         settings[3]["data"],
         json!({

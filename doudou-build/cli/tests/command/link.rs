@@ -96,8 +96,8 @@ impl crate::svc::Orders for App {}
 fn main() { let users = 1; «let registry = doudou_rt::registry::Registry::new(); »Server::new(OrdersServer::new(App« { users: users_client::UsersClient::discover(registry.clone()).expect("can't create the HTTP client") }», Auth))«.registry(registry)».run(); }
 "#;
     for marked in styles(named).into_iter().chain([unit.to_owned()]) {
-        let (folder, (before, after)) =
-            (Folder::workspace(&["orders", "users"]), before_and_after(&marked));
+        let folder = Folder::workspace(&["orders", "users"]);
+        let (before, after) = before_and_after(&marked);
         folder.run(0, "rm -r orders/tests orders/src/main.rs");
         folder.write("orders/src/orders.rs", &before);
         folder.run(0, "doudou link orders users");

@@ -50,7 +50,9 @@ impl Reader {
         let (language, text) = block.split_once('\n').unwrap();
         let (first_line, rest) = text.split_once('\n').unwrap();
         match language {
-            "console" => format!("\n{text}").split("\n$ ").skip(1).for_each(|it| self.run(it)),
+            "console" => {
+                format!("\n{text}").split("\n$ ").skip(1).for_each(|command| self.run(command));
+            }
             "rust,ignore" if first_line.starts_with("// ") => {
                 self.running = None;
                 self.folder.write(first_line.strip_prefix("// ").unwrap(), rest);
@@ -59,7 +61,8 @@ impl Reader {
                 self.running = None;
                 for hunk in rest.split("@@\n") {
                     let without = |mark| -> String {
-                        let lines = hunk.split_inclusive('\n').filter(|it| !it.starts_with(mark));
+                        let lines =
+                            hunk.split_inclusive('\n').filter(|line| !line.starts_with(mark));
                         lines.map(|line| &line[1..]).collect()
                     };
                     let file = first_line.strip_prefix("# ").unwrap();
@@ -78,7 +81,7 @@ impl Reader {
     fn run(&mut self, step: &str) {
         let (command, shown) = step.split_once('\n').unwrap_or((step, ""));
         let shown = shown.replace("12:03:10 ", "");
-        let parts: Vec<&str> = shown.split(['\n', '…']).filter(|it| !it.is_empty()).collect();
+        let parts: Vec<&str> = shown.split(['\n', '…']).filter(|part| !part.is_empty()).collect();
         if let Some(project) = command.strip_prefix("cd ") {
             self.folder.enter(project);
         } else if let Some(job) = command.strip_suffix(" &") {
@@ -137,7 +140,8 @@ fn follow_first_page(reader: &mut Reader) {
             reader.follow_block(&block);
             continue;
         };
-        let (folder, running) = (&reader.folder, reader.running.as_mut().unwrap());
+        let folder = &reader.folder;
+        let running = reader.running.as_mut().unwrap();
         if code.contains("async fn") {
             own_code = folder.read("src/bookshop.rs");
             folder.replace("src/svc.rs", ";\n}", &format!(";\n\n{code}}}"));
@@ -173,8 +177,8 @@ fn the_tutorial_works() {
     assert!(!running.as_ref().unwrap().log.contains("warning: `bookshop`"));
     folder.run(0, "cargo fmt --check && doudou generate --doc written.json");
     let served = folder.run(0, &format!("curl -s localhost:{port}/go-doudou/openapi.json"));
-    let [served, written] =
-        [served, folder.read("written.json")].map(|it| it.parse::<serde_json::Value>().unwrap());
+    let [served, written] = [served, folder.read("written.json")]
+        .map(|json| json.parse::<serde_json::Value>().unwrap());
     for part in ["info", "paths", "components"] {
         assert_eq!(served[part], written[part]);
     }
@@ -240,7 +244,8 @@ fn the_guide_on_grpc_works() {
 
 #[test]
 fn the_guides_that_edit_a_project_work() {
-    let (name, port) = ("guideshop", free_ports(11_500));
+    let name = "guideshop";
+    let port = free_ports(11_500);
     let mut reader =
         Reader { folder: Folder::project(name), name, port, running: None, jobs: Vec::new() };
     reader.follow_block(&reader.blocks("guides/paging.md")[0]);
@@ -255,11 +260,12 @@ fn the_guide_on_several_services_works() {
         Reader { folder: Folder::empty(), name: "bookshop", port, running: None, jobs: Vec::new() };
     let blocks = reader.blocks("guides/several-services.md");
     let (running, testing) =
-        blocks.split_at(blocks.iter().position(|it| it.starts_with("rust,ignore")).unwrap());
+        blocks.split_at(blocks.iter().position(|block| block.starts_with("rust,ignore")).unwrap());
     running.iter().for_each(|block| reader.follow_block(block));
     reader.follow("guides/one-address.md");
 
-    let (folder, running) = (&reader.folder, reader.running.as_mut().unwrap());
+    let folder = &reader.folder;
+    let running = reader.running.as_mut().unwrap();
     assert!(!running.log.contains("warning: `"), "{}", running.log);
     // A new node of the callee replaces the old one. Without a new client, the call would get 404.
     folder.replace("stock/src/svc.rs", "/books/{id}", "/titles/{id}");
@@ -363,7 +369,8 @@ fn the_guide_on_shared_types_works() {
 
 #[test]
 fn the_guide_on_releases_works() {
-    let (name, port) = ("releaseshop", free_ports(14_500));
+    let name = "releaseshop";
+    let port = free_ports(14_500);
     let mut reader =
         Reader { folder: Folder::project(name), name, port, running: None, jobs: Vec::new() };
     let blocks = reader.blocks("guides/releases.md");

@@ -45,10 +45,16 @@ fn a_kind_of_database_sets_the_driver_and_both_urls() {
 
 #[test]
 fn the_sample_is_tested_on_the_server_of_an_empty_database() {
-    let mysql = Vec::from_iter(mysql_server::servers().map(|it| on_a_thread(it.database("new"))));
-    let postgres = postgres_server::servers().iter().map(|it| on_a_thread(it.database("new")));
-    let postgres = Vec::from_iter(postgres);
-    for url in mysql.iter().map(|it| &it.url).chain(postgres.iter().map(|it| &it.url)) {
+    let mysql: Vec<_> =
+        mysql_server::servers().map(|server| on_a_thread(server.database("new"))).collect();
+    let postgres =
+        postgres_server::servers().iter().map(|server| on_a_thread(server.database("new")));
+    let postgres: Vec<_> = postgres.collect();
+    for url in mysql
+        .iter()
+        .map(|database| &database.url)
+        .chain(postgres.iter().map(|database| &database.url))
+    {
         let mut folder = Folder::empty();
         folder.expect(0, &format!("doudou new servershop --database '{url}'"), &["no tables"]);
         folder.enter("servershop");
@@ -63,7 +69,10 @@ fn the_sample_is_tested_on_the_server_of_an_empty_database() {
 #[test]
 fn a_project_starts_from_the_tested_versions() {
     let checksums = |lock: &str| {
-        Vec::from_iter(lock.lines().filter(|line| line.starts_with("checksum")).map(str::to_owned))
+        lock.lines()
+            .filter(|line| line.starts_with("checksum"))
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
     };
     let tested = checksums(&std::fs::read_to_string(repository().join("Cargo.lock")).unwrap());
     let folder = Folder::empty();
@@ -123,7 +132,8 @@ fn a_package_joins_its_workspace() {
     .into_iter()
     .flat_map(styles)
     {
-        let (folder, (before, after)) = (Folder::empty(), before_and_after(&marked));
+        let folder = Folder::empty();
+        let (before, after) = before_and_after(&marked);
         folder.write("Cargo.toml", &before);
         folder.run(0, "doudou new apps/shop");
         let manifest = folder.read("Cargo.toml");

@@ -16,11 +16,11 @@ fn every_command_has_examples_and_every_option_is_documented() {
         .nth(1)
         .unwrap()
         .lines()
-        .map_while(|it| it.split_whitespace().next());
-    for command in commands.filter(|it| !["ddl", "help"].contains(it)) {
+        .map_while(|line| line.split_whitespace().next());
+    for command in commands.filter(|command| !["ddl", "help"].contains(command)) {
         let help = folder.run(0, &format!("doudou {command} --help"));
         let options = help.split_once("Examples:").unwrap().0.split([' ', ',', '\n', '`']);
-        assert_has(&page, &options.filter(|it| it.starts_with("--")).collect::<Vec<_>>());
+        assert_has(&page, &options.filter(|word| word.starts_with("--")).collect::<Vec<_>>());
     }
     folder.expect(0, "doudou -v", &[env!("CARGO_PKG_VERSION")]);
     folder.expect(0, "doudou completions bash", &["--k8sfile"]);
@@ -81,7 +81,8 @@ fn doctor_accepts_the_variables_of_a_registry_only_beside_its_package() {
 
 #[test]
 fn nodes_join_a_seed() {
-    let (folder, port) = (Folder::empty(), free_ports(14_000));
+    let folder = Folder::empty();
+    let port = free_ports(14_000);
     let of_service =
         "GDD_SERVICE_NAME=not-the-seed\nGDD_REGISTER_AS=not-the-seed\nGDD_PUBLISHED_PORTS=80:6060";
     folder.write(".env", &format!("GDD_HOST=127.0.0.1\nGDD_MANAGE_ENABLE=on\n{of_service}"));

@@ -13,10 +13,13 @@ fn crates(folder: &Folder) -> Vec<(String, String)> {
     let command = "cargo metadata -q --no-deps --format-version 1";
     let metadata = folder.run(0, &format!("cd '{}' && {command}", repository().display()));
     let metadata: Value = metadata.parse().unwrap();
-    let published =
-        metadata["packages"].as_array().unwrap().iter().filter(|it| it["publish"].is_null());
+    let published = metadata["packages"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|package| package["publish"].is_null());
     let text = |value: &Value| value.as_str().unwrap().trim_end_matches("/Cargo.toml").to_owned();
-    published.map(|it| (text(&it["name"]), text(&it["manifest_path"]))).collect()
+    published.map(|package| (text(&package["name"]), text(&package["manifest_path"]))).collect()
 }
 
 /// Commits a folder to a new repository, and fetches that into cargo's cache. Returns its URL.
@@ -48,7 +51,8 @@ fn publish(folder: &Folder, files: &Path, name: &str) -> Url {
 /// takes them through git, so that one project covers both ways.
 fn project_on_packed_crates(name: &str) -> Folder {
     let mut folder = Folder::empty();
-    let (crates, root) = (crates(&folder), repository().display());
+    let crates = crates(&folder);
+    let root = repository().display();
     let selection: Vec<_> = crates.iter().map(|(name, _)| format!("-p {name}")).collect();
     let pack = format!(
         "cargo package --manifest-path '{root}/Cargo.toml' {} --no-verify --allow-dirty \

@@ -50,7 +50,8 @@ fn the_habits_of_spring_are_corrected_and_named() {
         ("check `#[envelope]`", "all operations"),
         ("`#[envelope(false)]`", "POST /api/paid"),
     ] {
-        let is_named = report.split("\n- ").any(|it| it.contains(note) && it.contains(origin));
+        let is_named =
+            report.split("\n- ").any(|entry| entry.contains(note) && entry.contains(origin));
         assert!(is_named, "no `{note}` for `{origin}` in:\n{report}");
     }
 }

@@ -11,7 +11,8 @@ use crate::support::{Folder, assert_has, styles};
 fn sent(folder: &Folder, kind: &str) -> Vec<Value> {
     let text = folder.run(0, r#"cat "$CALLS.json""#);
     let objects = Deserializer::from_str(&text).into_iter::<Value>().map(Result::unwrap);
-    let items = objects.flat_map(|it| it["items"].as_array().cloned().unwrap_or_else(|| vec![it]));
+    let items = objects
+        .flat_map(|object| object["items"].as_array().cloned().unwrap_or_else(|| vec![object]));
     items.filter(|object| object["kind"] == kind).collect()
 }
 
@@ -22,7 +23,7 @@ fn last(folder: &Folder, kind: &str) -> Value {
 /// Makes `kubectl get` find an object.
 fn exists(folder: &Folder, object: &Value) {
     let [kind, name] =
-        [&object["kind"], &object["metadata"]["name"]].map(|it| it.as_str().unwrap());
+        [&object["kind"], &object["metadata"]["name"]].map(|value| value.as_str().unwrap());
     let file = format!("calls.{}.{name}", kind.to_lowercase());
     std::fs::write(folder.home.path().join(file), object.to_string()).unwrap();
 }
@@ -82,7 +83,8 @@ fn only_the_files_of_the_profile_reach_a_pod() {
     let hidden = ".env.staging:4: GDD_PORT has no effect";
     folder.expect(0, "doudou deploy --env staging", &["context test", "profile staging", hidden]);
     assert!(folder.calls().iter().all(|call| call.contains(" --context=test")));
-    let (settings, workload) = (last(&folder, "ConfigMap"), last(&folder, "Deployment"));
+    let settings = last(&folder, "ConfigMap");
+    let workload = last(&folder, "Deployment");
     let pod = &workload["spec"]["template"]["spec"];
     assert_eq!(settings["data"]["GDD_WEIGHT"], "3");
     assert_eq!(pod["terminationGracePeriodSeconds"], 70);
@@ -116,7 +118,7 @@ fn a_mistake_in_a_profile_changes_nothing() {
     }
     folder.expect(2, "doudou deploy --env stagign", &["no profile `stagign`", ".env.stagign"]);
     folder.expect(2, "doudou deploy --env local", &["can't be the name"]);
-    assert!(folder.calls().iter().all(|it| it.contains(" get ") || it.contains(" config ")));
+    assert!(folder.calls().iter().all(|call| call.contains(" get ") || call.contains(" config ")));
     // Only `deploy` needs the secret values.
     folder.write(".env.prod.local", "A=${NOT_SET}");
     folder.run(0, &format!("{PUSH} && doudou shutdown"));
@@ -346,7 +348,7 @@ fn each_profile_has_its_own_files_for_gitops() {
     assert!(!production.contains("hunter2"));
     // Flux must keep the settings, and prune everything else.
     let kept: Vec<_> =
-        production.split("---").filter(|it| it.contains("fluxcd.io/prune")).collect();
+        production.split("---").filter(|document| document.contains("fluxcd.io/prune")).collect();
     assert_eq!(kept.len(), 1, "{production}");
     assert_has(kept[0], &["kind: ConfigMap", "immutable: true", "prune: disabled"]);
 

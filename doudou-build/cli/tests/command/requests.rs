@@ -4,7 +4,8 @@ use crate::support::{Folder, assert_has, free_ports, get};
 
 #[test]
 fn requests_are_listed_filtered_and_shown() {
-    let (folder, port) = (Folder::empty(), free_ports(14_700));
+    let folder = Folder::empty();
+    let port = free_ports(14_700);
     let settings = format!(
         "GDD_HOST=127.0.0.1\nGDD_PORT={port}\nGDD_MANAGE_ENABLE=on\nGDD_RECORD=on\n\
          GDD_MANAGE_USER=ada\nGDD_MANAGE_PASS=lovelace"

@@ -43,7 +43,7 @@ fn every_input_of_a_build_is_watched() {
     running.wait_for("watching");
     let mut edit = |file: &str, text: &str, expected: &[&str]| {
         folder.write(file, text);
-        expected.iter().for_each(|it| _ = running.wait_for(it));
+        expected.iter().for_each(|text| _ = running.wait_for(text));
     };
     edit("assets/deep/text", "one", &["built from one", "answers at"]);
     edit("assets/deep/text", "two", &["built from two", "reloaded"]);

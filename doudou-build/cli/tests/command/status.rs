@@ -68,7 +68,7 @@ fn promtool_accepts_the_queries_and_each_alert_fires() {
     let rules = dashboard["panels"].as_array().unwrap().iter().map(|panel| {
         json!({ "record": format!("panel{}", panel["id"]), "expr": panel["targets"][0]["expr"] })
     });
-    let panels = json!({ "groups": [{ "name": "panels", "rules": Value::from_iter(rules) }] });
+    let panels = json!({ "groups": [{ "name": "panels", "rules": rules.collect::<Value>() }] });
     let panels = panels.to_string().replace("$__rate_interval", "5m");
     folder.write("panels.yml", &panels);
     folder.write("tests.yml", tests);

@@ -28,7 +28,8 @@ impl Folder {
     pub(crate) fn empty() -> Self {
         // Not in the target folder: a new package would join this workspace.
         let home = tempfile::tempdir().unwrap();
-        let (bin, current) = (home.path().join("bin"), home.path().join("my work"));
+        let bin = home.path().join("bin");
+        let current = home.path().join("my work");
         fs::create_dir(&bin).unwrap();
         fs::create_dir(&current).unwrap();
         let recorder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/recorder");
@@ -85,7 +86,8 @@ impl Folder {
 
     /// Saves by renaming, as many editors do.
     pub(crate) fn write(&self, file: &str, text: &str) {
-        let (path, temporary) = (self.current.join(file), self.home.path().join("saved"));
+        let path = self.current.join(file);
+        let temporary = self.home.path().join("saved");
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(&temporary, text).unwrap();
         fs::rename(temporary, path).unwrap();
@@ -147,9 +149,10 @@ impl Folder {
     pub(crate) fn start(&self, line: &str) -> Running {
         let mut child =
             self.shell(&format!("exec env {line}")).stdout(Stdio::piped()).spawn().unwrap();
-        let (output, (sender, lines)) = (BufReader::new(child.stdout.take().unwrap()), channel());
+        let output = BufReader::new(child.stdout.take().unwrap());
+        let (sender, lines) = channel();
         thread::spawn(move || {
-            output.lines().map_while(Result::ok).try_for_each(|it| sender.send(it))
+            output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
         });
         Running { child, lines, log: String::new() }
     }

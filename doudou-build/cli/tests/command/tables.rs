@@ -5,7 +5,8 @@ use crate::support::Folder;
 #[test]
 fn diff_says_which_table_changes_are_safe_postponed_or_breaking() {
     let folder = Folder::project("tableshop");
-    let (book, price) = ("src/domain/book.rs", "    pub price: u32,\n");
+    let book = "src/domain/book.rs";
+    let price = "    pub price: u32,\n";
     let hidden = |field: &str| format!("    #[serde(skip)]\n    {field},\n");
     folder.replace(
         book,
@@ -43,7 +44,8 @@ fn diff_says_which_table_changes_are_safe_postponed_or_breaking() {
 #[test]
 fn diff_reports_the_additions_that_the_edition_refuses() {
     let folder = Folder::project("enumshop");
-    let (book, price) = ("src/domain/book.rs", "    pub price: u32,\n");
+    let book = "src/domain/book.rs";
+    let price = "    pub price: u32,\n";
     let rest = "#[serde(skip)] pub stock: Option<u16> }
         #[repr(i32)] pub enum Rank { Low = 0, High = 1 }
         pub enum Kind { Shop, Depot";
@@ -72,7 +74,8 @@ fn diff_reports_the_additions_that_the_edition_refuses() {
 #[test]
 fn diff_reports_types_that_may_not_read_the_stored_values() {
     let folder = Folder::project("jsonshop");
-    let (book, price) = ("src/domain/book.rs", "    pub price: u32,\n");
+    let book = "src/domain/book.rs";
+    let price = "    pub price: u32,\n";
     let rest =
         "#[serde(skip)] #[sqlx(json)] pub place: Option<Place>, #[serde(skip)] pub state: i32,
         #[serde(skip)] pub rank: Rank }

@@ -11,7 +11,7 @@ use crate::support::{Folder, assert_has, free_ports, get, repository};
 #[ignore = "needs `tests/run typescript`"]
 fn the_single_page_application_shows_a_book() {
     let page = fs::read_to_string(repository().join("docs/guides/web.md")).unwrap();
-    let section = page.split("\n## ").find(|it| it.starts_with("A single-page")).unwrap();
+    let section = page.split("\n## ").find(|section| section.starts_with("A single-page")).unwrap();
     let mut folder = Folder::empty();
     section.split("```").skip(1).step_by(2).for_each(|block| follow(&mut folder, block));
     let port = free_ports(17_000);

@@ -21,7 +21,8 @@ pub(super) fn check(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
 fn finite_types(service: &Service) -> Vec<bool> {
     // For each variant, its type and the number of needed types that aren't known to be finite.
     let mut variants = Vec::new();
-    let (mut needed_by, mut pending) = (vec![Vec::new(); service.types.len()], Vec::new());
+    let mut needed_by = vec![Vec::new(); service.types.len()];
+    let mut pending = Vec::new();
     for (owner, def) in service.types.iter().enumerate() {
         for needed in needs(&def.kind) {
             needed.iter().for_each(|inner| needed_by[*inner].push(variants.len()));
@@ -49,13 +50,17 @@ fn needs(kind: &TypeKind) -> Vec<Vec<usize>> {
     };
     let variant = |data: &Data| match data {
         Data::None => Vec::new(),
-        Data::Value(value) => Vec::from_iter(always_holds(&value.ty)),
+        Data::Value(value) => always_holds(&value.ty).into_iter().collect::<Vec<_>>(),
         Data::Fields(fields) => required(fields),
     };
     match kind {
         TypeKind::Struct(fields) | TypeKind::Tuple(fields) => vec![required(fields)],
-        TypeKind::Newtype(inner, _) => vec![Vec::from_iter(always_holds(&inner.ty))],
-        TypeKind::Enum(item) => item.variants.iter().map(|it| variant(&it.data)).collect(),
+        TypeKind::Newtype(inner, _) => {
+            vec![always_holds(&inner.ty).into_iter().collect::<Vec<_>>()]
+        }
+        TypeKind::Enum(item) => {
+            item.variants.iter().map(|declared| variant(&declared.data)).collect()
+        }
         _ => vec![Vec::new()],
     }
 }

@@ -91,7 +91,7 @@ impl Checker<'_> {
             TypeKind::Struct(fields) => self.fields(value, fields, &[]),
             TypeKind::Tuple(Fields { fields, .. }) => value.as_array().is_some_and(|items| {
                 items.len() == fields.len()
-                    && items.iter().zip(fields).all(|(it, field)| self.ty(it, &field.ty.ty))
+                    && items.iter().zip(fields).all(|(item, field)| self.ty(item, &field.ty.ty))
             }),
             TypeKind::Newtype(inner, _) => self.ty(value, &inner.ty),
             TypeKind::Enum(item) => self.variant(value, item),

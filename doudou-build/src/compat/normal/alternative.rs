@@ -163,13 +163,14 @@ impl Alternative<'_> {
     /// Splits a string with the pattern `a|b` into one alternative for each branch.
     pub(in crate::compat) fn by_pattern(self: Rc<Self>) -> Vec<Rc<Self>> {
         let branches: Vec<_> =
-            self.patterns.values().flat_map(|it| pattern::branches(it)).collect();
+            self.patterns.values().flat_map(|pattern| pattern::branches(pattern)).collect();
         if self.types != Types::STRING || self.patterns.len() != 1 || branches.len() < 2 {
             return vec![self];
         }
         let plain = Self { patterns: BTreeMap::new(), ..Self::clone(&self) };
-        let narrowed =
-            |it| Rc::new(Self { patterns: [(pattern::key(it), it)].into(), ..plain.clone() });
+        let narrowed = |branch| {
+            Rc::new(Self { patterns: [(pattern::key(branch), branch)].into(), ..plain.clone() })
+        };
         branches.into_iter().map(narrowed).collect()
     }
 

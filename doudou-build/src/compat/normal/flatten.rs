@@ -56,7 +56,8 @@ impl<'a> Flattening<'a> {
         let mut alternative = self.alternative;
         // An object that must be `{}` is one without fields.
         if alternative.values.take_if(|values| values.keys().eq(["{}"])).is_some() {
-            (alternative.types, alternative.unknown) = (Types::OBJECT, Unknown::Closed);
+            alternative.types = Types::OBJECT;
+            alternative.unknown = Unknown::Closed;
             alternative.fields.clear();
         }
         if alternative.types == Types::ALL {
@@ -84,7 +85,7 @@ impl<'a> Flattening<'a> {
 
     /// Merges the keywords of one node. Returns the other schemas that it includes.
     fn add(&mut self, document: &Document<'a>, node: &Node<'a>, nullable: bool) -> Vec<Node<'a>> {
-        let mut parts = Vec::from_iter(exact(node));
+        let mut parts: Vec<_> = exact(node).into_iter().collect();
         if !parts.is_empty() {
             return parts;
         }
@@ -124,7 +125,9 @@ impl<'a> Flattening<'a> {
                 "const" => forbids_null |= self.add_values(std::slice::from_ref(value)),
                 "enum" if !listed.is_empty() => forbids_null |= self.add_values(listed),
                 "pattern" => {
-                    alternative.patterns.extend(value.as_str().map(|it| (pattern::key(it), it)));
+                    alternative
+                        .patterns
+                        .extend(value.as_str().map(|pattern| (pattern::key(pattern), pattern)));
                 }
                 // Older documents state this rule only in words.
                 "description" if value.as_str().is_some_and(formats::describes_alphanumeric) => {
@@ -163,7 +166,8 @@ impl<'a> Flattening<'a> {
 
     /// Records a union, or returns its variant if it has only one beside `null`.
     fn add_union(&mut self, owner: &Node<'a>, list: &Node<'a>, nullable: bool) -> Option<Node<'a>> {
-        let mut variants: Vec<_> = list.items().filter(|it| !is_null_variant(it.value)).collect();
+        let mut variants: Vec<_> =
+            list.items().filter(|variant| !is_null_variant(variant.value)).collect();
         // A decimal is a string. Older documents add that the server also reads a number.
         if let [text, number] = &variants[..]
             && (text.text("format"), number.text("format")) == (Some("decimal"), None)
@@ -186,7 +190,8 @@ impl<'a> Flattening<'a> {
     /// Restricts the alternative to the listed values. Returns whether they exclude `null`.
     pub(super) fn add_values(&mut self, listed: &[Value]) -> bool {
         let values = listed.iter().filter(|value| !value.is_null());
-        let values: BTreeMap<_, _> = values.map(|it| (value_text(it), it.clone())).collect();
+        let values: BTreeMap<_, _> =
+            values.map(|value| (value_text(value), value.clone())).collect();
         match &mut self.alternative.values {
             Some(known) => known.retain(|text, _| values.contains_key(text)),
             none => *none = Some(values),

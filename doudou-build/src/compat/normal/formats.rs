@@ -22,11 +22,13 @@ pub(super) fn of<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a str> + use<'a>
     let is_unsigned = node.text("x-go-type") == Some("uint64");
     encoding.into_iter().chain(node.text("format")).map(move |format| match format {
         "int64" if is_unsigned => "uint64",
-        _ => FORMAT_ALIASES.iter().find(|it| it.0 == format).map_or(format, |it| it.1),
+        _ => FORMAT_ALIASES.iter().find(|alias| alias.0 == format).map_or(format, |alias| alias.1),
     })
 }
 
 /// Whether a description states garde's `alphanumeric`, in the words of any doudou version.
 pub(super) fn describes_alphanumeric(description: &str) -> bool {
-    [ALPHANUMERIC_TEXT, "It has letters and digits only."].iter().any(|it| description.contains(it))
+    [ALPHANUMERIC_TEXT, "It has letters and digits only."]
+        .iter()
+        .any(|sentence| description.contains(sentence))
 }

@@ -83,7 +83,8 @@ impl Limit {
     fn order(&self, other: &Self, upper: bool) -> Ordering {
         // No float lies between an exclusive bound and its neighbour.
         let is_neighbour = |open: &Self, closed: &Self| {
-            let (bound, closed) = (open.number.float(), closed.number.float());
+            let bound = open.number.float();
+            let closed = closed.number.float();
             open.exclusive && closed == if upper { bound.next_down() } else { bound.next_up() }
         };
         if self.exclusive != other.exclusive
@@ -194,9 +195,11 @@ impl Limits {
     /// Removes the bounds on the number of fields if both are 1. Returns whether they were.
     pub(in crate::compat) fn remove_exactly_one_field(&mut self) -> bool {
         let [.., least, most] = &mut self.0;
-        let found = [*least, *most].map(|it| it.map(|it| it.number)) == [Some(Number::Whole(1)); 2];
+        let found = [*least, *most].map(|bound| bound.map(|bound| bound.number))
+            == [Some(Number::Whole(1)); 2];
         if found {
-            (*least, *most) = (None, None);
+            *least = None;
+            *most = None;
         }
         found
     }
@@ -242,7 +245,7 @@ impl Limits {
         pairs.filter_map(move |(_, ((old, new), (_, called, upper)))| {
             let order = match (old, new) {
                 (None, None) => Ordering::Equal,
-                (None, Some(it)) | (Some(it), None) if implied.contains(&it.number) => {
+                (None, Some(bound)) | (Some(bound), None) if implied.contains(&bound.number) => {
                     Ordering::Equal
                 }
                 (None, Some(_)) => Ordering::Less,

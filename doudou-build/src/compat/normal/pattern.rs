@@ -8,7 +8,8 @@ type Class = BTreeSet<String>;
 /// Returns a key that is equal for patterns that differ only in their escapes, in the spelling of
 /// classes and repetitions, or in which groups capture. The key itself is no valid pattern.
 pub(super) fn key(pattern: &str) -> String {
-    let (mut key, mut rest) = (String::new(), pattern);
+    let mut key = String::new();
+    let mut rest = pattern;
     let synonyms = [("(?:", "("), ("{1,}", "+"), ("{0,}", "*"), ("{0,1}", "?")];
     while let Some(first) = rest.chars().next() {
         let synonym = synonyms.iter().find_map(|(a, b)| Some((rest.strip_prefix(a)?, b)));
@@ -44,7 +45,10 @@ pub(super) fn branches(pattern: &str) -> Vec<&str> {
 
 /// Splits a pattern at each `|` outside of groups. Returns `None` if it has an unmatched `)`.
 fn split(pattern: &str) -> Option<Vec<&str>> {
-    let (mut branches, mut start, mut rest, mut depth) = (Vec::new(), pattern, pattern, 0_usize);
+    let mut branches = Vec::new();
+    let mut start = pattern;
+    let mut rest = pattern;
+    let mut depth = 0_usize;
     while let Some(next) = take(&mut rest) {
         match next {
             '\\' => _ = take(&mut rest),
@@ -87,7 +91,7 @@ fn atom(rest: &mut &str) -> Class {
                     *rest = tail;
                     name.to_owned()
                 }
-                None => String::from_iter(take(rest)),
+                None => take(rest).into_iter().collect::<String>(),
             };
             [format!("\\{kind}{name}")].into()
         }

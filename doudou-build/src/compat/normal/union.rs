@@ -59,14 +59,16 @@ impl<'a> Union<'a> {
         let place = |node| Some(document.resolve(node)?.at);
         let by_target = || {
             let own = place(variant.clone())?;
-            let is_own =
-                |target: &str| document.find(target).and_then(place).is_some_and(|it| it == own);
-            self.mapping.iter().find(|it| is_own(it.0))
+            let is_own = |target: &str| {
+                document.find(target).and_then(place).is_some_and(|pointer| pointer == own)
+            };
+            self.mapping.iter().find(|entry| is_own(entry.0))
         };
-        let by_name = self.mapping.iter().filter(|it| it.0.rsplit('/').next() == name);
-        let mut mapped = Vec::from_iter(by_name.flat_map(|it| it.1).copied());
+        let by_name = self.mapping.iter().filter(|entry| entry.0.rsplit('/').next() == name);
+        let mut mapped: Vec<_> = by_name.flat_map(|entry| entry.1).copied().collect();
         if mapped.is_empty() {
-            mapped = by_target().map_or_else(|| Vec::from_iter(name), |it| it.1.clone());
+            mapped = by_target()
+                .map_or_else(|| name.into_iter().collect::<Vec<_>>(), |entry| entry.1.clone());
         }
         let values = mapped.iter();
         let mut values: Vec<Value> = values.map(|value| (*value).into()).collect();
@@ -103,11 +105,14 @@ impl<'a> Normal<'a> {
         if !values.is_empty() {
             first.forbids_null |= first.add_values(values);
         }
-        let (mut pending, mut alternatives, mut null) = (vec![first], Vec::new(), false);
+        let mut pending = vec![first];
+        let mut alternatives = Vec::new();
+        let mut null = false;
         while let Some(mut next) = pending.pop() {
             let counts = next.unions.iter().map(|union| union.variants.len());
             if counts.len() > 1 && counts.fold(1, usize::saturating_mul) > MAX_COMBINATIONS {
-                next.alternative.unions = next.unions.drain(..).map(|it| it.list.clone()).collect();
+                next.alternative.unions =
+                    next.unions.drain(..).map(|union| union.list.clone()).collect();
             }
             let Some(union) = next.unions.pop_front() else {
                 null |= !next.forbids_null;
@@ -115,7 +120,8 @@ impl<'a> Normal<'a> {
                 continue;
             };
             // A subtype may include its base type, which lists all subtypes.
-            let is_merged = |it: &&Node<'a>| next.seen.contains(&unwrap(document, it).node.id());
+            let is_merged =
+                |variant: &&Node<'a>| next.seen.contains(&unwrap(document, variant).node.id());
             let subtype = union.discriminator.and_then(|_| union.variants.iter().find(is_merged));
             for variant in subtype.map_or(&*union.variants, std::slice::from_ref).iter().rev() {
                 if document.spend(next.seen.len() + next.alternative.size()) {
@@ -150,7 +156,8 @@ fn with_listed_keys<'a>(
         for name in names.iter().filter_map(Value::as_str) {
             alternative.fields.entry(name).or_insert_with(|| values.clone());
         }
-        (alternative.keys, alternative.unknown) = (Vec::new(), Unknown::Closed);
+        alternative.keys = Vec::new();
+        alternative.unknown = Unknown::Closed;
     }
     alternative
 }
@@ -161,12 +168,14 @@ fn expand<'a>(mut alternative: Alternative<'a>, alternatives: &mut Vec<Alternati
         matches!(alternative.unknown, Unknown::Closed) && alternative.required.is_empty();
     if is_choice && alternative.limits.remove_exactly_one_field() {
         for (name, nodes) in std::mem::take(&mut alternative.fields) {
-            let (fields, required) = ([(name, nodes)].into(), [name].into());
+            let fields = [(name, nodes)].into();
+            let required = [name].into();
             alternatives.push(Alternative { fields, required, ..alternative.clone() });
         }
     } else if alternative.formats.contains("ip") {
         alternatives.extend(
-            ["ipv4", "ipv6"].map(|it| Alternative { formats: [it].into(), ..alternative.clone() }),
+            ["ipv4", "ipv6"]
+                .map(|format| Alternative { formats: [format].into(), ..alternative.clone() }),
         );
     } else if alternative.types != Types::NONE {
         alternatives.push(alternative);
@@ -176,7 +185,7 @@ fn expand<'a>(mut alternative: Alternative<'a>, alternatives: &mut Vec<Alternati
 /// Merges the alternatives that list their values into one enum.
 fn merge_enums(alternatives: Vec<Alternative<'_>>) -> Vec<Alternative<'_>> {
     let (enums, mut alternatives): (Vec<_>, Vec<_>) =
-        alternatives.into_iter().partition(|it| it.values.is_some());
+        alternatives.into_iter().partition(|alternative| alternative.values.is_some());
     let merged = enums.into_iter().reduce(|mut all, one| {
         all.values.get_or_insert_default().extend(one.values.into_iter().flatten());
         Alternative { values: all.values, ..Alternative::default() }

@@ -12,7 +12,10 @@ use super::{items, members, schema};
 pub(super) fn lists_fields(root: &Value) -> bool {
     let mut operations = members(&root["paths"]).flat_map(|(_, item)| members(item));
     operations.any(|(_, operation)| {
-        items(&operation["parameters"]).filter(|it| resolve(root, it)["in"] == "body").count() > 1
+        items(&operation["parameters"])
+            .filter(|parameter| resolve(root, parameter)["in"] == "body")
+            .count()
+            > 1
     })
 }
 
@@ -29,7 +32,9 @@ fn is_struct(root: &Value, parameter: &Value) -> bool {
 
 /// Returns the schema of an object with the fields of all parameters.
 pub(super) fn object(root: &Value, parameters: &[&Value], notes: &mut Vec<String>) -> Value {
-    let (mut own, mut parts, mut required) = (json!({ "type": "object" }), Vec::new(), Vec::new());
+    let mut own = json!({ "type": "object" });
+    let mut parts = Vec::new();
+    let mut required = Vec::new();
     for parameter in parameters {
         let mut schema = schema::of_parameter(parameter);
         let name = parameter["name"].as_str().unwrap_or_default();

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 pub(super) fn convert(root: &Value) -> Value {
     let mut document = pick(root, &["info", "tags", "externalDocs", "security"]);
     // The schemas of other files have been moved to `definitions`.
-    document.as_object_mut().map(|it| it.remove("x-files"));
+    document.as_object_mut().map(|members| members.remove("x-files"));
     document["openapi"] = "3.0.3".into();
     if let Some(servers) = servers(root) {
         document["servers"] = servers;
@@ -24,10 +24,14 @@ pub(super) fn convert(root: &Value) -> Value {
     let components = [
         ("schemas", map(&root["definitions"], schema::convert)),
         ("parameters", parameters),
-        ("responses", map(&root["responses"], |it| operation::response(root, it, &produces))),
+        (
+            "responses",
+            map(&root["responses"], |response| operation::response(root, response, &produces)),
+        ),
         ("securitySchemes", map(&root["securityDefinitions"], security_scheme)),
     ];
-    document["components"] = components.into_iter().filter(|it| it.1 != json!({})).collect();
+    document["components"] =
+        components.into_iter().filter(|section| section.1 != json!({})).collect();
     document
 }
 
@@ -38,9 +42,9 @@ fn servers(root: &Value) -> Option<Value> {
     };
     let base = base.unwrap_or_default().trim_end_matches('/');
     let server = |scheme: &str| json!({ "url": format!("{scheme}//{host}{base}") });
-    let mut schemes = Vec::from_iter(items(&root["schemes"]).filter_map(Value::as_str));
+    let mut schemes: Vec<_> = items(&root["schemes"]).filter_map(Value::as_str).collect();
     // Swagger's list has no order, but clients take the first server.
-    schemes.sort_by_key(|scheme| ["https", "http"].map(|it| *scheme != it));
+    schemes.sort_by_key(|scheme| ["https", "http"].map(|preferred| *scheme != preferred));
     let servers: Vec<Value> = schemes.iter().map(|scheme| server(&format!("{scheme}:"))).collect();
     Some(if servers.is_empty() { json!([server("")]) } else { servers.into() })
 }
@@ -48,7 +52,8 @@ fn servers(root: &Value) -> Option<Value> {
 fn security_scheme(old: &Value) -> Value {
     let mut new = pick(old, &["type", "description", "name", "in"]);
     if old["type"] == "basic" {
-        (new["type"], new["scheme"]) = ("http".into(), "basic".into());
+        new["type"] = "http".into();
+        new["scheme"] = "basic".into();
     } else if let Some(flow) = old["flow"].as_str() {
         let flow = match flow {
             "application" => "clientCredentials",

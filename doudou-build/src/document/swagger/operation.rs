@@ -27,22 +27,27 @@ pub(super) fn path_item(root: &Value, item: &Value, lists_fields: bool) -> Value
 }
 
 fn operation(root: &Value, item: &Value, (verb, old): (&str, &Value), lists_fields: bool) -> Value {
-    let (mut new, mut notes) = (pick(old, &UNCHANGED), Vec::new());
-    let key =
-        |parameter| match ["in", "name", "$ref"].map(|it| resolve(root, parameter)[it].as_str()) {
-            // The operation's body replaces that of the path.
-            [body @ Some("body"), ..] => [body, None, None],
-            key => key,
-        };
+    let mut new = pick(old, &UNCHANGED);
+    let mut notes = Vec::new();
+    let key = |parameter| match ["in", "name", "$ref"]
+        .map(|field| resolve(root, parameter)[field].as_str())
+    {
+        // The operation's body replaces that of the path.
+        [body @ Some("body"), ..] => [body, None, None],
+        key => key,
+    };
     let own: HashSet<_> = items(&old["parameters"]).map(key).collect();
-    let inherited = items(&item["parameters"]).filter(|it| !own.contains(&key(it)));
-    let (in_body, others): (Vec<_>, Vec<_>) =
-        inherited.chain(items(&old["parameters"])).partition(|it| is_in_body(resolve(root, it)));
-    let mut others = Vec::from_iter(others.into_iter().map(parameter));
-    let (mut bodies, fields): (Vec<_>, Vec<_>) =
-        in_body.into_iter().map(|it| resolve(root, it)).partition(|it| it["in"] == "body");
-    let are_fields =
-        bodies.len() > 1 || lists_fields && bodies.iter().any(|it| body::is_scalar(root, it));
+    let inherited = items(&item["parameters"]).filter(|parameter| !own.contains(&key(parameter)));
+    let (in_body, others): (Vec<_>, Vec<_>) = inherited
+        .chain(items(&old["parameters"]))
+        .partition(|parameter| is_in_body(resolve(root, parameter)));
+    let mut others: Vec<_> = others.into_iter().map(parameter).collect();
+    let (mut bodies, fields): (Vec<_>, Vec<_>) = in_body
+        .into_iter()
+        .map(|parameter| resolve(root, parameter))
+        .partition(|parameter| parameter["in"] == "body");
+    let are_fields = bodies.len() > 1
+        || lists_fields && bodies.iter().any(|parameter| body::is_scalar(root, parameter));
     if are_fields && ["get", "head"].contains(&verb) {
         notes.push("the body parameters of a GET or HEAD are taken to be query parameters".into());
         others.extend(bodies.drain(..).map(|old| {
@@ -60,16 +65,18 @@ fn operation(root: &Value, item: &Value, (verb, old): (&str, &Value), lists_fiel
     let produces = media_types(root, old, "produces");
     // A shared response has the document's media types, so other types need a copy.
     let shares = produces == media_types(root, root, "produces");
-    new["responses"] = map(&old["responses"], |it| {
-        response(root, if shares { it } else { resolve(root, it) }, &produces)
+    new["responses"] = map(&old["responses"], |declared| {
+        response(root, if shares { declared } else { resolve(root, declared) }, &produces)
     });
     // Downloads are often described by `produces` alone.
     let is_download = !shares && !produces.iter().any(|name| name.contains("json"));
-    let success = new["responses"].get_mut("200").filter(|it| it.get("content").is_none());
+    let success =
+        new["responses"].get_mut("200").filter(|response| response.get("content").is_none());
     if let Some(success) = success.filter(|_| is_download) {
         success["content"] = content(&produces, &json!({}));
     }
-    let mut schemas = members(&old["responses"]).filter_map(|it| resolve(root, it.1).get("schema"));
+    let mut schemas =
+        members(&old["responses"]).filter_map(|response| resolve(root, response.1).get("schema"));
     if schemas.any(|schema| formats(root, schema, &produces) != produces) {
         notes.push("a JSON object or list is not also sent as `text/plain`".into());
     }
@@ -95,7 +102,9 @@ fn request_body(
     let mut new = match bodies {
         [] if fields.is_empty() => return None,
         [] => return Some(form(root, fields, &consumes, notes)),
-        _ if !fields.is_empty() && bodies.iter().all(|it| body::is_scalar(root, it)) => {
+        _ if !fields.is_empty()
+            && bodies.iter().all(|parameter| body::is_scalar(root, parameter)) =>
+        {
             notes.push("the body parameters are taken to be further fields of the form".into());
             return Some(form(root, &[fields, bodies].concat(), &consumes, notes));
         }
@@ -115,7 +124,7 @@ fn request_body(
                 consumes.extend([FORM, MULTIPART]);
             }
             let media = json!({ "schema": body::object(root, bodies, notes) });
-            let is_required = bodies.iter().any(|it| it["required"] == true);
+            let is_required = bodies.iter().any(|body| body["required"] == true);
             json!({ "required": is_required, "content": content(&consumes, &media) })
         }
     };
@@ -163,7 +172,7 @@ pub(super) fn parameter(old: &Value) -> Value {
         pick(old, &["name", "in", "description", "required", "deprecated", "allowEmptyValue"]);
     new["schema"] = schema::of_parameter(old);
     let is_simple =
-        old["collectionFormat"].as_str().is_none_or(|it| ["csv", "multi"].contains(&it));
+        old["collectionFormat"].as_str().is_none_or(|format| ["csv", "multi"].contains(&format));
     if old["type"] == "array" && (old["in"] == "query" || !is_simple) {
         set_list_style(old, &mut new);
     }
@@ -179,12 +188,13 @@ fn set_list_style(old: &Value, new: &mut Value) {
         "tsv" => "tabDelimited",
         _ => "form",
     };
-    (new["style"], new["explode"]) = (style.into(), (format == "multi").into());
+    new["style"] = style.into();
+    new["explode"] = (format == "multi").into();
 }
 
 fn form(root: &Value, fields: &[&Value], consumes: &[&str], notes: &mut Vec<String>) -> Value {
     let mut media = json!({ "schema": body::object(root, fields, notes) });
-    for field in fields.iter().filter(|it| it["type"] == "array" && !has_file(it)) {
+    for field in fields.iter().filter(|field| field["type"] == "array" && !has_file(field)) {
         if let Some(name) = field["name"].as_str() {
             set_list_style(field, &mut media["encoding"][name]);
         }
@@ -226,7 +236,7 @@ pub(super) fn response(root: &Value, old: &Value, produces: &[&str]) -> Value {
 fn formats<'a>(root: &Value, schema: &Value, produces: &[&'a str]) -> Vec<&'a str> {
     let target = resolve(root, schema);
     let is_json = produces.iter().any(|name| name.contains("json"))
-        && (["object", "array"].iter().any(|it| target["type"] == *it)
+        && (["object", "array"].iter().any(|kind| target["type"] == *kind)
             || target.get("properties").or(target.get("allOf")).is_some());
     produces.iter().copied().filter(|name| !(is_json && name.starts_with("text/plain"))).collect()
 }

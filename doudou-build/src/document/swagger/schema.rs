@@ -29,13 +29,15 @@ pub(super) fn convert(old: &Value) -> Value {
         }
     }
     if old["type"] == "file" {
-        (new["type"], new["format"]) = ("string".into(), "binary".into());
+        new["type"] = "string".into();
+        new["format"] = "binary".into();
     }
     if let Some(mut target) = old["$ref"].as_str().map(reference) {
         // OpenAPI 3.0 ignores the siblings of a reference.
-        match new["nullable"] == true || new["readOnly"] == true {
-            true => new["allOf"] = json!([target]),
-            false => new["$ref"] = target["$ref"].take(),
+        if new["nullable"] == true || new["readOnly"] == true {
+            new["allOf"] = json!([target]);
+        } else {
+            new["$ref"] = target["$ref"].take();
         }
     }
     new

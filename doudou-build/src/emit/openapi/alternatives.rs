@@ -23,7 +23,10 @@ impl<'a> Alternative<'a> {
             BodyFormat::Bytes => schemas.schema(&Type::Bytes),
             _ => schemas.value(&body.ty.ty, &about(body)),
         });
-        let content = reply.media_types().into_iter().filter_map(|it| Some((it, schema.clone()?)));
+        let content = reply
+            .media_types()
+            .into_iter()
+            .filter_map(|media_type| Some((media_type, schema.clone()?)));
         Self { headers: reply.headers.iter().collect(), content: content.collect() }
     }
 }
@@ -46,7 +49,8 @@ pub(super) fn merged(schemas: Schemas<'_>, description: &str, all: &[Alternative
 fn headers(schemas: Schemas<'_>, all: &[Alternative<'_>]) -> Vec<(String, Node)> {
     let fields = || all.iter().flat_map(|one| one.headers.iter().copied());
     let mut by_name: HashMap<String, Vec<&Field>> = HashMap::new();
-    fields().for_each(|it| by_name.entry(it.wire.to_ascii_lowercase()).or_default().push(it));
+    fields()
+        .for_each(|field| by_name.entry(field.wire.to_ascii_lowercase()).or_default().push(field));
     let mut described: Vec<(String, Node)> = Vec::new();
     for field in fields() {
         let Some(same) = by_name.remove(&field.wire.to_ascii_lowercase()) else { continue };
@@ -57,10 +61,13 @@ fn headers(schemas: Schemas<'_>, all: &[Alternative<'_>]) -> Vec<(String, Node)>
         if field.deprecated {
             header.set("deprecated", true);
         }
-        if same.iter().filter(|it| super::is_required(&it.ty.ty, &it.rules)).count() >= all.len() {
+        if same.iter().filter(|field| super::is_required(&field.ty.ty, &field.rules)).count()
+            >= all.len()
+        {
             header.set("required", true);
         }
-        let types = same.iter().map(|it| super::text_schema(schemas, &it.ty.ty, &about(it)));
+        let types =
+            same.iter().map(|field| super::text_schema(schemas, &field.ty.ty, &about(field)));
         described.push((field.wire.clone(), header.with("schema", any_of(types))));
     }
     described
@@ -80,7 +87,8 @@ fn content(all: &[Alternative<'_>]) -> Vec<(String, Node)> {
 }
 
 pub(super) fn any_of(schemas: impl Iterator<Item = Node>) -> Node {
-    let (mut distinct, mut seen) = (Vec::from_iter(schemas), BTreeSet::new());
+    let mut distinct: Vec<_> = schemas.into_iter().collect();
+    let mut seen = BTreeSet::new();
     if distinct.len() > 1 {
         distinct.retain(|schema| seen.insert(schema.to_text()));
     }

@@ -23,7 +23,7 @@ fn whole(schemas: Schemas<'_>, method: &Method, param: &Param) -> Node {
     };
     let mut media = object().with("schema", schema);
     if let Some(example) =
-        param.example.as_ref().filter(|it| !(it.is_null() && param.is_optional_body()))
+        param.example.as_ref().filter(|example| !(example.is_null() && param.is_optional_body()))
     {
         media.set("example", example.clone());
     }
@@ -32,7 +32,8 @@ fn whole(schemas: Schemas<'_>, method: &Method, param: &Param) -> Node {
         [] => object().with(default_type, media),
         types => types.iter().fold(object(), |content, name| {
             let parts = parts.as_ref().filter(|_| has_essence(name, MULTIPART));
-            content.with(name, parts.map_or_else(|| media.clone(), |it| with_parts(&media, it)))
+            content
+                .with(name, parts.map_or_else(|| media.clone(), |parts| with_parts(&media, parts)))
         }),
     };
     let mut body = object();
@@ -40,17 +41,17 @@ fn whole(schemas: Schemas<'_>, method: &Method, param: &Param) -> Node {
     if !docs.is_empty() {
         body.set("description", docs);
     }
-    let needed = match param.is_optional_body() {
-        true => param.rules.is_required(),
+    let needed = if param.is_optional_body() {
+        param.rules.is_required()
+    } else if param.is_form_only() {
         // A missing form is read as one without fields.
-        false if param.is_form_only() => {
-            let fields = schemas.service.fields_of(&param.ty.ty).unwrap_or_default();
-            let is_needed = |it: &Field| it.required && is_required(&it.ty.ty, &it.rules);
-            let of_parts = parts.as_ref().and_then(|it| multipart(it)?.get("schema"));
-            fields.iter().any(is_needed) || of_parts.is_some_and(|it| it.has("required"))
-        }
+        let fields = schemas.service.fields_of(&param.ty.ty).unwrap_or_default();
+        let is_needed = |field: &Field| field.required && is_required(&field.ty.ty, &field.rules);
+        let of_parts = parts.as_ref().and_then(|parts| multipart(parts)?.get("schema"));
+        fields.iter().any(is_needed) || of_parts.is_some_and(|schema| schema.has("required"))
+    } else {
         // A missing text or binary body is read as empty.
-        false => param.place == Place::Body || param.rules.refuse_empty_text(),
+        param.place == Place::Body || param.rules.refuse_empty_text()
     };
     body.with("content", content).with("required", needed)
 }
@@ -70,7 +71,9 @@ fn with_parts(value: &Node, parts: &Node) -> Node {
 
 /// Describes a form whose fields are the parameters in `place`.
 fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -> Option<Node> {
-    let (mut properties, mut required, mut encoding) = (Vec::new(), Vec::new(), Vec::new());
+    let mut properties = Vec::new();
+    let mut required = Vec::new();
+    let mut encoding = Vec::new();
     for param in method.params_in(place) {
         let is_json = place == Place::Part && schemas.service.is_json_part(&param.ty.ty);
         let docs = with_limit(param);
@@ -110,7 +113,8 @@ fn form(schemas: Schemas<'_>, method: &Method, place: Place, media_type: &str) -
     }
     // A multipart body needs at least one part (RFC 2046 §5.1.1). With `#[form(multipart)]`, the
     // body may be absent instead.
-    let needed = needed || place == Place::Part && !method.params.iter().any(|it| it.is_multipart);
+    let needed =
+        needed || place == Place::Part && !method.params.iter().any(|param| param.is_multipart);
     Some(object().with("content", object().with(media_type, content)).with("required", needed))
 }
 

@@ -17,10 +17,11 @@ pub(super) fn kind(item: &Enum) -> Option<&'static str> {
 
 /// Returns a schema that accepts only `null`.
 pub(super) fn null(schemas: Schemas<'_>) -> Node {
-    match schemas.is_3_1() {
-        true => object().with("type", "null"),
+    if schemas.is_3_1() {
+        object().with("type", "null")
+    } else {
         // OpenAPI 3.0 has no null type, but allows `null` in a schema without a type.
-        false => object().with("enum", Node::list([Node::Value(serde_json::Value::Null)])),
+        object().with("enum", Node::list([Node::Value(serde_json::Value::Null)]))
     }
 }
 
@@ -112,12 +113,13 @@ impl Schemas<'_> {
             .variants
             .iter()
             .map(|variant| {
-                let key = match variant.other {
+                let key = if variant.other {
                     // Matches any tag except those of the other variants.
-                    true => object()
+                    object()
                         .with("type", "string")
-                        .with("not", object().with("enum", Node::list(known.clone()))),
-                    false => self.constant(&variant.wire),
+                        .with("not", object().with("enum", Node::list(known.clone())))
+                } else {
+                    self.constant(&variant.wire)
                 };
                 let node = schema(variant, (tag.to_owned(), key));
                 (variant.schema.clone(), self.described(node, variant))
@@ -220,9 +222,10 @@ fn list(variants: &[&Variant]) -> String {
             let gap = if text.is_empty() { "" } else { " " };
             text.push_str(&format!("{gap}Used for any unknown value."));
         }
-        match text.is_empty() {
-            true => is_open.then(|| format!("- `{}`", variant.wire)),
-            false => Some(format!("- `{}`: {text}", variant.wire)),
+        if text.is_empty() {
+            is_open.then(|| format!("- `{}`", variant.wire))
+        } else {
+            Some(format!("- `{}`: {text}", variant.wire))
         }
     });
     lines.collect::<Vec<_>>().join("\n")

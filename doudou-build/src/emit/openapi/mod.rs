@@ -65,7 +65,8 @@ fn exact_document(service: &Service, version: OpenApiVersion, audience: Audience
     let mut paths: Vec<(String, Node)> = Vec::new();
     let mut places = std::collections::HashMap::new();
     for method in &methods {
-        let (path, verb) = (method.path.to_openapi(), method.verb.as_str().to_lowercase());
+        let path = method.path.to_openapi();
+        let verb = method.verb.as_str().to_lowercase();
         let at = *places.entry(path.clone()).or_insert_with(|| {
             paths.push((path, object()));
             paths.len() - 1
@@ -123,9 +124,10 @@ fn tags(service: &Service, methods: &[&Method]) -> Node {
     }
     let described = |name: &String| {
         let tag = object().with("name", name);
-        match *name == service.name && !service.docs.is_empty() {
-            true => tag.with("description", &service.docs),
-            false => tag,
+        if *name == service.name && !service.docs.is_empty() {
+            tag.with("description", &service.docs)
+        } else {
+            tag
         }
     };
     Node::list(names.into_iter().map(described))
@@ -251,9 +253,12 @@ fn query_fields(schemas: Schemas<'_>, ty: &Type) -> Vec<Node> {
     let Type::Named(id) = ty else { return Vec::new() };
     let TypeKind::Struct(fields) = &schemas.service.type_def(*id).kind else { return Vec::new() };
     let fields = fields.fields.iter().filter(|field| !field.read_only);
-    let nodes = fields.flat_map(|field| match field.flatten {
-        true => query_fields(schemas, &field.ty.ty),
-        false => vec![query_field(schemas, field)],
+    let nodes = fields.flat_map(|field| {
+        if field.flatten {
+            query_fields(schemas, &field.ty.ty)
+        } else {
+            vec![query_field(schemas, field)]
+        }
     });
     nodes.collect()
 }

@@ -15,7 +15,7 @@ impl Schemas<'_> {
             object()
                 .with("type", "integer")
                 .with("format", if is_small { "int32" } else { "int64" })
-                .with("enum", Node::list(variants().map(|it| Node::from(item.value(it)))))
+                .with("enum", Node::list(variants().map(|variant| Node::from(item.value(variant)))))
                 // Client generators name their constants after this extension.
                 .with("x-enum-varnames", Node::list(names))
         };

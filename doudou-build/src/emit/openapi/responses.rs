@@ -35,7 +35,7 @@ pub(super) fn shared_responses(schemas: Schemas<'_>, methods: &[&Method]) -> Nod
         methods.iter().filter(|method| !method.has_envelope).any(|method| {
             variants_for(schemas, statuses, method).is_empty()
                 && (statuses == Statuses::Default
-                    || expected(schemas, method).any(|it| it == statuses.first()))
+                    || expected(schemas, method).any(|status| status == statuses.first()))
         })
     };
     let described = |text: &str, of_problem: &str| {
@@ -80,7 +80,7 @@ fn problem(schemas: Schemas<'_>, schema: Node) -> Alternative<'_> {
 fn challenged(response: Node) -> Node {
     const NAME: &str = "WWW-Authenticate";
     let headers = response.get("headers").cloned().unwrap_or_else(object);
-    if matches!(&headers, Node::Object(all) if all.iter().any(|(it, _)| it.eq_ignore_ascii_case(NAME)))
+    if matches!(&headers, Node::Object(all) if all.iter().any(|(name, _)| name.eq_ignore_ascii_case(NAME)))
     {
         return response;
     }
@@ -110,18 +110,24 @@ pub(super) fn successes<'a>(
 ) -> Vec<(Statuses, String, Vec<Alternative<'a>>)> {
     let declared = method.responses(schemas.service);
     if declared.is_empty() {
-        let description = match method.may_send(schemas.service, BodyFormat::Events) {
-            true => "Server-sent events; an `error` event ends the stream",
-            false => reason(method.status),
+        let description = if method.may_send(schemas.service, BodyFormat::Events) {
+            "Server-sent events; an `error` event ends the stream"
+        } else {
+            reason(method.status)
         };
         let statuses = Statuses::Exact(method.status);
         return vec![(statuses, description.to_owned(), vec![plain(schemas, method)])];
     }
     let mut successes = Vec::new();
-    for statuses in declared.iter().map(|it| it.statuses).collect::<BTreeSet<_>>() {
-        let same = || declared.iter().filter(|it| it.statuses == statuses);
-        let alternatives = same().map(|it| Alternative::of(schemas, it.reply)).collect();
-        successes.push((statuses, description(statuses, same().map(|it| it.docs)), alternatives));
+    for statuses in declared.iter().map(|response| response.statuses).collect::<BTreeSet<_>>() {
+        let same = || declared.iter().filter(|response| response.statuses == statuses);
+        let alternatives =
+            same().map(|response| Alternative::of(schemas, response.reply)).collect();
+        successes.push((
+            statuses,
+            description(statuses, same().map(|response| response.docs)),
+            alternatives,
+        ));
     }
     successes
 }
@@ -135,8 +141,8 @@ fn plain<'a>(schemas: Schemas<'_>, method: &Method) -> Alternative<'a> {
 /// Adds the responses to range requests and conditional requests.
 fn add_download_statuses(schemas: Schemas<'_>, method: &Method, responses: &mut Node) {
     let declared = method.responses(schemas.service);
-    let files = declared.iter().filter(|it| it.reply.format == BodyFormat::Download);
-    let files = files.map(|it| Alternative::of(schemas, it.reply));
+    let files = declared.iter().filter(|response| response.reply.format == BodyFormat::Download);
+    let files = files.map(|response| Alternative::of(schemas, response.reply));
     let files: Vec<_> = files.chain(declared.is_empty().then(|| plain(schemas, method))).collect();
     for (status, response) in [
         ("206", merged(schemas, "The requested range", &files)),
@@ -163,8 +169,8 @@ fn variants_for<'a>(
 }
 
 fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
-    let (variants, invalid) =
-        (variants_for(schemas, statuses, method), schemas.service.invalid_status);
+    let variants = variants_for(schemas, statuses, method);
+    let invalid = schemas.service.invalid_status;
     match (&variants[..], statuses) {
         ([], Statuses::Exact(status)) if status == invalid => return shared("BadRequest"),
         ([], Statuses::Exact(401)) => return shared("Unauthorized"),
@@ -200,8 +206,11 @@ fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
     let is_converted = variants.iter().any(|variant| variant.from_problem);
     let of_runtime = (is_shared && !is_converted).then(|| problem(schemas, reference("Problem")));
     let all: Vec<_> = alternatives.chain(of_runtime).collect();
-    let response =
-        merged(schemas, &description(statuses, variants.iter().map(|it| &*it.docs)), &all);
+    let response = merged(
+        schemas,
+        &description(statuses, variants.iter().map(|variant| &*variant.docs)),
+        &all,
+    );
     if statuses == Statuses::Exact(401) { challenged(response) } else { response }
 }
 

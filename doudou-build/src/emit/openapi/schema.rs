@@ -185,9 +185,10 @@ impl Schemas<'_> {
         let text = |node: Node| object().with("type", "string").merged(node);
         match key {
             Type::Integer(integer) => {
-                let (pattern, words) = match integer.signed {
-                    true => (SIGNED, "Keys are integers"),
-                    false => ("^(0|[1-9][0-9]*)$", "Keys are unsigned integers"),
+                let (pattern, words) = if integer.signed {
+                    (SIGNED, "Keys are integers")
+                } else {
+                    ("^(0|[1-9][0-9]*)$", "Keys are unsigned integers")
                 };
                 let words = format!("{words}, of {} bits.", integer.bits);
                 Some((text(object().with("pattern", pattern)), words))
@@ -321,7 +322,7 @@ impl Schemas<'_> {
 
     /// Returns the schema of an array of these fields. Tools that ignore their order get `items`.
     fn tuple(self, fields: &[Field]) -> Node {
-        let items = Vec::from_iter(fields.iter().map(|field| self.property(field)));
+        let items: Vec<_> = fields.iter().map(|field| self.property(field)).collect();
         object()
             .with("type", "array")
             .with(

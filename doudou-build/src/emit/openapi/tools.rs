@@ -163,9 +163,10 @@ impl<'a> Definitions<'a> {
         let ty = method.result_body(self.service)?;
         self.service.check_inlining(ty).ok()?;
         let schema = self.outputs.inlined(schemas(self.service).schema(ty), &mut Vec::new());
-        Some(match is_object(self.service, ty) {
-            true => schema.with("type", "object"),
-            false => record(object().with("result", schema), vec!["result".into()]),
+        Some(if is_object(self.service, ty) {
+            schema.with("type", "object")
+        } else {
+            record(object().with("result", schema), vec!["result".into()])
         })
     }
 }

@@ -74,11 +74,14 @@ pub(in crate::emit) fn push_expected(service: &Service, method: &Method, code: &
         let is_any = response.variant.is_none() && method.status < 300;
         let statuses = if is_any { Statuses::Class(2) } else { response.statuses };
         rows.extend(
-            row_types(response.reply).into_iter().map(|it| (statuses, it, response.reply.format)),
+            row_types(response.reply)
+                .into_iter()
+                .map(|media_type| (statuses, media_type, response.reply.format)),
         );
     }
     if responses.is_empty() && method.status >= 300 {
-        let format = method.output.as_ref().map_or(BodyFormat::None, |it| BodyFormat::of(&it.ty));
+        let format =
+            method.output.as_ref().map_or(BodyFormat::None, |output| BodyFormat::of(&output.ty));
         rows.push((Statuses::Exact(method.status), format.media_type().to_owned(), format));
     }
     if rows.is_empty() {
@@ -140,7 +143,8 @@ pub(in crate::emit) fn error_condition(
     function: &str,
 ) -> String {
     let range = statuses.range();
-    let tests =
-        row_types(reply).into_iter().map(|it| format!("problem.{function}({range:?}, {it:?})"));
+    let tests = row_types(reply)
+        .into_iter()
+        .map(|media_type| format!("problem.{function}({range:?}, {media_type:?})"));
     tests.collect::<Vec<_>>().join("\n|| ")
 }

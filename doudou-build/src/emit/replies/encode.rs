@@ -21,7 +21,8 @@ pub(in crate::emit) enum Access {
 pub(in crate::emit) fn push_function(service: &Service, method: &Method, code: &mut Code) {
     let responses = method.responses(service);
     let (Some(first), Some(output)) = (responses.first(), &method.output) else { return };
-    let (name, mut params) = (&method.name, format!("reply: {}", output.rust));
+    let name = &method.name;
+    let mut params = format!("reply: {}", output.rust);
     if method.may_send(service, BodyFormat::Download) {
         params += ", method: &::doudou_rt::http::Method, request: &::doudou_rt::http::HeaderMap";
     }
@@ -55,9 +56,8 @@ pub(in crate::emit) fn push_function(service: &Service, method: &Method, code: &
 
 /// Returns the field patterns of a variant. Fixed variable names can't shadow generated ones.
 pub(in crate::emit) fn bindings(reply: &Reply) -> Vec<String> {
-    let bind = |field: &str, variable: &str| match field == variable {
-        true => field.to_owned(),
-        false => format!("{field}: {variable}"),
+    let bind = |field: &str, variable: &str| {
+        if field == variable { field.to_owned() } else { format!("{field}: {variable}") }
     };
     let headers = reply.headers.iter().enumerate();
     let status = reply.status_field.iter().map(|field| bind(field, "status"));
@@ -110,7 +110,8 @@ pub(in crate::emit) fn push_reply(
         BodyFormat::Text | BodyFormat::Bytes => format!("{CODEC}::raw({status}, {body}{clone})"),
         BodyFormat::Events => format!("subscriber.events({status}, {body})"),
         BodyFormat::Download => {
-            let default = content_type.take().map(|it| format!(".or_content_type({it:?})"));
+            let default =
+                content_type.take().map(|media_type| format!(".or_content_type({media_type:?})"));
             format!(
                 "{CODEC}::download(method, request, {status}, {body}{})",
                 default.unwrap_or_default()
@@ -125,8 +126,8 @@ pub(in crate::emit) fn push_reply(
         lines!(code, "{CODEC}::set_content_type(&mut response, {content_type:?});");
     }
     for (index, header) in reply.headers.iter().enumerate() {
-        let (wire, value) =
-            (header.wire.to_ascii_lowercase(), value(&header.ident, &format!("header_{index}")));
+        let wire = header.wire.to_ascii_lowercase();
+        let value = value(&header.ident, &format!("header_{index}"));
         lines!(code, "{CODEC}::header_out(&mut response, {wire:?}, {borrow}{value})?;");
     }
     code.push("Ok(response)");
@@ -135,7 +136,11 @@ pub(in crate::emit) fn push_reply(
 /// Returns the `content-type`, unless the runtime's function for the format sets it.
 fn content_type(reply: &Reply) -> Option<String> {
     let is_raw = matches!(reply.format, BodyFormat::Text | BodyFormat::Bytes);
-    let declared = reply.declared_types.iter().map(|it| it.trim()).find(|it| !it.contains("/*"));
+    let declared = reply
+        .declared_types
+        .iter()
+        .map(|media_type| media_type.trim())
+        .find(|media_type| !media_type.contains("/*"));
     let media_type = declared.or(is_raw.then(|| reply.format.media_type()))?;
     let lower = media_type.to_ascii_lowercase();
     let needs_charset = reply.format == BodyFormat::Text

@@ -15,7 +15,9 @@ impl Emitter<'_> {
     pub(super) fn schemes(&self) -> Vec<(&Scheme, String)> {
         let mut names = Properties::beside(OPTIONS);
         let setters = self.service.credential_setters().into_iter();
-        setters.map(|(scheme, it)| (scheme, names.add(it.trim_start_matches("with_")))).collect()
+        setters
+            .map(|(scheme, setter)| (scheme, names.add(setter.trim_start_matches("with_"))))
+            .collect()
     }
 
     pub(super) fn auth_options(&self) -> String {
@@ -36,7 +38,7 @@ impl Emitter<'_> {
             )
         });
         Docs::of("Credentials. A call sends the first one that its method accepts.")
-            .on(&syntax::interface("AuthOptions", &Vec::from_iter(members)))
+            .on(&syntax::interface("AuthOptions", &members.collect::<Vec<_>>()))
     }
 
     /// Returns the table from which the runtime reads the location of each credential.
@@ -49,7 +51,7 @@ impl Emitter<'_> {
         });
         format!(
             "const authSchemes: Record<string, {{ in: string; name: string; prefix?: string }}> = {{{}}};",
-            syntax::lines(&Vec::from_iter(rows), ",")
+            syntax::lines(&rows.collect::<Vec<_>>(), ",")
         )
     }
 }

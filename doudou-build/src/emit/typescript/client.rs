@@ -18,7 +18,7 @@ pub(super) fn whole(name: &str, groups: &[Group]) -> String {
     let mut statements = Vec::new();
     for group in groups {
         let start = group.name.chars().take(1).flat_map(char::to_lowercase);
-        let member = names.add(&String::from_iter(start.chain(group.name.chars().skip(1))));
+        let member = names.add(&start.chain(group.name.chars().skip(1)).collect::<String>());
         let class = class(group);
         members.push(Docs::of(&group.docs).on(&format!("readonly {}: {class};", key(&member))));
         statements.push(format!("{} = new {class}(options)", access("this", &member)));
@@ -36,11 +36,13 @@ impl Emitter<'_> {
             "protected readonly _options: ClientOptions;".to_owned(),
             "constructor(options: ClientOptions = {}) {\n  this._options = options;\n}".to_owned(),
         ];
-        let (mut names, schemes) = (Properties::default(), self.schemes().into_iter().collect());
+        let mut names = Properties::default();
+        let schemes = self.schemes().into_iter().collect();
         for method in &self.service.methods[group.methods.clone()] {
             members.push(self.method(&key(&names.add(&method.name)), method, &schemes));
         }
-        let (name, body) = (class(group), indent(&members.join("\n\n")));
+        let name = class(group);
+        let body = indent(&members.join("\n\n"));
         Docs::of(&group.docs).on(&format!("export class {name} {{\n{body}\n}}"))
     }
 
@@ -61,25 +63,29 @@ impl Emitter<'_> {
             operation.push(format!("idempotent: {}", method.idempotent().unwrap_or(is_idempotent)));
         }
 
-        let (mut function, mut result) = ("subscribe", self.result_type(method));
+        let mut function = "subscribe";
+        let mut result = self.result_type(method);
         if !method.output.as_ref().is_some_and(|output| matches!(output.ty, Type::Events(_))) {
             operation.extend(self.result_properties(method));
             let error = error.map(|error| format!(", {error}")).unwrap_or_default();
-            (function, result) = ("send", format!("ApiCall<{result}{error}>"));
+            function = "send";
+            result = format!("ApiCall<{result}{error}>");
         }
 
         let mut options = "CallOptions";
         if method.idempotency_key.is_some() {
-            (function, options) = ("sendKeyed", self.import("KeyedCallOptions"));
+            function = "sendKeyed";
+            options = self.import("KeyedCallOptions");
         }
 
-        let mut parameters = Vec::from_iter(arguments.parameter());
+        let mut parameters: Vec<_> = arguments.parameter().into_iter().collect();
         parameters.push(format!("options?: {options}"));
         let mut signature = format!("{name}({}): {result}", parameters.join(", "));
         if signature.len() > SIGNATURE || signature.contains('\n') {
             signature = format!("{name}({}): {result}", lines(&parameters, ","));
         }
-        let (function, operation) = (self.import(function), lines(&operation, ","));
+        let function = self.import(function);
+        let operation = lines(&operation, ",");
         let client = self.client_options(method);
         let body = format!("return {function}({client}, options, () => ({{{operation}}}));");
         Docs::of(method.summary.as_deref().unwrap_or_default())

@@ -26,8 +26,10 @@ impl Emitter<'_> {
         let mut blocks = Vec::new();
         for (index, name) in self.names.errors.iter().enumerate() {
             let variants = self.variants(index).into_iter();
-            let variants = variants.map(|it| (Docs::of(&it.docs), self.error_type(it)));
-            let union = syntax::union(name, &Vec::from_iter(variants.chain([plain(UNDECLARED)])));
+            let variants =
+                variants.map(|variant| (Docs::of(&variant.docs), self.error_type(variant)));
+            let union =
+                syntax::union(name, &variants.chain([plain(UNDECLARED)]).collect::<Vec<_>>());
             blocks.push(Docs::of(&self.service.errors[index].docs).on(&union));
         }
         let problem = if self.service.envelope.is_some() {
@@ -44,7 +46,7 @@ impl Emitter<'_> {
                 .on(&format!("export type {UNDECLARED} = ApiErrorOf<undefined, {body}>;")),
         );
         let all = self.names.errors.iter().map(String::as_str).chain([UNDECLARED]).map(plain);
-        let union = syntax::union("ApiError", &Vec::from_iter(all));
+        let union = syntax::union("ApiError", &all.collect::<Vec<_>>());
         blocks.push(Docs::of("An error response of any method.").on(&union));
         blocks
     }
@@ -52,7 +54,8 @@ impl Emitter<'_> {
     fn error_type(&self, variant: &ErrorVariant) -> String {
         // Problem details have every field, whatever its serde attributes are.
         let fields = variant.fields.iter().filter(|field| !field.write_only);
-        let fields = Vec::from_iter(fields.map(|it| self.field(it, true, Direction::Response)));
+        let fields: Vec<_> =
+            fields.map(|field| self.field(field, true, Direction::Response)).collect();
         let body = match &fields[..] {
             _ if !variant.is_problem => self.body_type(&variant.reply),
             [] => "Problem".to_owned(),
@@ -65,15 +68,20 @@ impl Emitter<'_> {
     }
 
     pub(super) fn error_tables(&self) -> Vec<String> {
-        let used = BTreeSet::from_iter(self.service.methods.iter().filter_map(|it| it.error));
+        let used: BTreeSet<_> =
+            self.service.methods.iter().filter_map(|method| method.error).collect();
         let tables = used.into_iter().map(|index| {
             let mut variants = self.variants(index);
-            variants.sort_by_key(|it| (!it.is_problem, it.statuses, it.reply.format));
+            variants.sort_by_key(|variant| {
+                (!variant.is_problem, variant.statuses, variant.reply.format)
+            });
             let alike =
                 variants.chunk_by(|a, b| (a.is_problem, a.statuses) == (b.is_problem, b.statuses));
-            let cases = alike.flat_map(|all| all.iter().map(|it| self.case(it, all.len() > 1)));
-            let cases = Vec::from_iter(cases);
-            let (name, cases) = (&self.names.errors[index], lines(&cases, ","));
+            let cases =
+                alike.flat_map(|all| all.iter().map(|variant| self.case(variant, all.len() > 1)));
+            let cases: Vec<_> = cases.collect();
+            let name = &self.names.errors[index];
+            let cases = lines(&cases, ",");
             format!("const casesOf{name}: ApiErrorCase[] = [{cases}];")
         });
         let format = self.service.error_format.as_ref().map_or("undefined".to_owned(), |format| {
@@ -121,17 +129,22 @@ impl Emitter<'_> {
     fn shape(&self, ty: &Type, is_ambiguous: bool, depth: u8) -> String {
         match self.kind_of(ty).filter(|_| depth > 0) {
             Some(TypeKind::Struct(fields)) => {
-                let fields = fields.fields.iter().filter(|it| it.required && it.always_written);
-                let shapes = fields.map(|it| (it, self.shape(&it.ty.ty, is_ambiguous, depth - 1)));
-                object(&Vec::from_iter(
-                    shapes.map(|(it, shape)| format!("{}: {shape}", key(&it.wire))),
-                ))
+                let fields =
+                    fields.fields.iter().filter(|field| field.required && field.always_written);
+                let shapes =
+                    fields.map(|field| (field, self.shape(&field.ty.ty, is_ambiguous, depth - 1)));
+                object(
+                    &shapes
+                        .map(|(field, shape)| format!("{}: {shape}", key(&field.wire)))
+                        .collect::<Vec<_>>(),
+                )
             }
             Some(TypeKind::Enum(item)) if item.is_text() || item.has_tag() => {
                 let values = item.variants.iter().map(|variant| literal(&item.value(variant)));
-                let values = match is_ambiguous {
-                    true => format!("[{}]", Vec::from_iter(values).join(", ")),
-                    false => string(self.json_type(ty)),
+                let values = if is_ambiguous {
+                    format!("[{}]", values.into_iter().collect::<Vec<_>>().join(", "))
+                } else {
+                    string(self.json_type(ty))
                 };
                 match &item.tagging {
                     Tagging::Internal { tag } | Tagging::Adjacent { tag, .. } => {

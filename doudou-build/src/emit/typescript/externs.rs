@@ -15,7 +15,7 @@ pub(super) fn type_of(ty: &ExternType) -> String {
 
 fn of_schema(schema: &Value) -> String {
     let list = |keyword: &str| schema[keyword].as_array().map_or(&[][..], Vec::as_slice);
-    let values = Vec::from_iter(list("enum").iter().chain(schema.get("const")));
+    let values: Vec<_> = list("enum").iter().chain(schema.get("const")).collect();
     let mut alternatives: Vec<String> = match &schema["type"] {
         _ if !values.is_empty() => values.into_iter().map(literal).collect(),
         Value::Array(kinds) => kinds.iter().map(|kind| of_kind(kind, schema)).collect(),
@@ -50,11 +50,12 @@ fn of_object(schema: &Value) -> String {
         )]);
     };
     // A feature of `serde_json` would otherwise decide the order.
-    let sorted = std::collections::BTreeMap::from_iter(properties);
+    let sorted: std::collections::BTreeMap<_, _> = properties.into_iter().collect();
     let members = sorted.into_iter().map(|(name, property)| {
-        let is_required = schema["required"].as_array().into_iter().flatten().any(|it| it == name);
+        let is_required =
+            schema["required"].as_array().into_iter().flatten().any(|required| required == name);
         let docs = Docs::of(property["description"].as_str().unwrap_or_default());
         member(&docs, name, is_required, &of_schema(property))
     });
-    object_type(&Vec::from_iter(members))
+    object_type(&members.collect::<Vec<_>>())
 }

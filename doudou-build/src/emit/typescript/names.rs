@@ -34,20 +34,26 @@ pub(super) struct Names {
 impl Names {
     pub(super) fn of(service: &Service, groups: &[Group], whole: Option<&str>) -> Self {
         let prefix = if whole.is_some() { "Public".to_owned() } else { capitalized(&service.name) };
-        let classes = Vec::from_iter(groups.iter().map(class));
+        let classes: Vec<_> = groups.iter().map(class).collect();
         let classes = classes.iter().map(String::as_str).chain(whole);
         let of_envelope = service.envelope.as_ref().map(|_| "ApiEnvelope");
-        let reserved = BTreeSet::from_iter(RESERVED.split(' ').chain(of_envelope).chain(classes));
-        let wanted = service.types.iter().map(|it| &*it.name);
-        let wanted = Vec::from_iter(wanted.chain(service.errors.iter().map(|it| &*it.name)));
+        let reserved: BTreeSet<_> = RESERVED.split(' ').chain(of_envelope).chain(classes).collect();
+        let wanted = service.types.iter().map(|definition| &*definition.name);
+        let wanted: Vec<_> =
+            wanted.chain(service.errors.iter().map(|error| &*error.name)).collect();
         // A changed name must not displace a name that can stay.
-        let mut taken = reserved.iter().chain(&wanted).map(|it| (*it).to_owned()).collect();
+        let mut taken = reserved.iter().chain(&wanted).map(|name| (*name).to_owned()).collect();
         let mut kept = BTreeSet::new();
-        let mut types = Vec::from_iter(wanted.iter().map(|name| match capitalized(name) {
-            upper if reserved.contains(&*upper) => unique(&format!("{prefix}{upper}"), &mut taken),
-            upper if upper == *name && kept.insert(name) => upper,
-            upper => unique(&upper, &mut taken),
-        }));
+        let mut types: Vec<_> = wanted
+            .iter()
+            .map(|name| match capitalized(name) {
+                upper if reserved.contains(&*upper) => {
+                    unique(&format!("{prefix}{upper}"), &mut taken)
+                }
+                upper if upper == *name && kept.insert(name) => upper,
+                upper => unique(&upper, &mut taken),
+            })
+            .collect();
         let errors = types.split_off(service.types.len());
 
         let params = service.methods.iter().flat_map(|method| &method.params);
@@ -102,7 +108,8 @@ fn asymmetric(defs: &[TypeDef]) -> BTreeSet<TypeId> {
         presence(field, Direction::Request) != presence(field, Direction::Response)
             || field.rules.is_required()
     };
-    let (mut users, mut pending) = (vec![Vec::new(); defs.len()], Vec::new());
+    let mut users = vec![Vec::new(); defs.len()];
+    let mut pending = Vec::new();
     for (index, def) in defs.iter().enumerate() {
         for part in def.kind.parts() {
             part.ty.each_named(&mut |used| users[used.0].push(TypeId(index)));

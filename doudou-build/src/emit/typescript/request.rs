@@ -26,16 +26,20 @@ impl<'a> Arguments<'a> {
 
     /// Returns the declaration of `args`, unless the method has no parameters.
     pub(super) fn parameter(&self) -> Option<String> {
-        let members = Vec::from_iter(self.named.iter().map(|(param, name)| {
-            let docs = Docs::of(&param.docs).default_value(param.default.as_ref());
-            let is_required = self.is_required(param);
-            let ty = if is_required { param.ty.ty.without_option() } else { &param.ty.ty };
-            let ty = match param.place {
-                Place::Bytes => "Blob | ArrayBuffer | ArrayBufferView".to_owned(),
-                _ => self.emitter.type_of(ty, Direction::Request),
-            };
-            member(&docs.deprecated(param.deprecated), name, is_required, &ty)
-        }));
+        let members: Vec<_> = self
+            .named
+            .iter()
+            .map(|(param, name)| {
+                let docs = Docs::of(&param.docs).default_value(param.default.as_ref());
+                let is_required = self.is_required(param);
+                let ty = if is_required { param.ty.ty.without_option() } else { &param.ty.ty };
+                let ty = match param.place {
+                    Place::Bytes => "Blob | ArrayBuffer | ArrayBufferView".to_owned(),
+                    _ => self.emitter.type_of(ty, Direction::Request),
+                };
+                member(&docs.deprecated(param.deprecated), name, is_required, &ty)
+            })
+            .collect();
         let is_required = self.method.params.iter().any(|param| self.is_required(param));
         let default = if is_required { "" } else { " = {}" };
         (!members.is_empty()).then(|| format!("args: {}{default}", object_type(&members)))
@@ -80,7 +84,8 @@ impl<'a> Arguments<'a> {
 
     /// Returns an expression that encodes a whole body, with the parts beside it.
     fn body(&self, param: &Param, name: &str) -> String {
-        let (value, parts) = (access("args", name), self.fields(&[Place::Part]));
+        let value = access("args", name);
+        let parts = self.fields(&[Place::Part]);
         match (param.is_form_only(), parts) {
             (true, _) if !param.takes_parts() => {
                 self.call("formBody", &self.with_items(param, value))
@@ -99,10 +104,14 @@ impl<'a> Arguments<'a> {
     /// Returns an object with the parameters in some locations, if there are any.
     fn fields(&self, places: &[Place]) -> Option<String> {
         let named = self.named.iter().filter(|(param, _)| places.contains(&param.place));
-        let fields = Vec::from_iter(named.map(|(param, name)| match param.place {
-            Place::QueryFields => format!("...{}", self.with_items(param, access("args", name))),
-            _ => format!("{}: {}", key(&param.wire), self.value(param, name)),
-        }));
+        let fields: Vec<_> = named
+            .map(|(param, name)| match param.place {
+                Place::QueryFields => {
+                    format!("...{}", self.with_items(param, access("args", name)))
+                }
+                _ => format!("{}: {}", key(&param.wire), self.value(param, name)),
+            })
+            .collect();
         (!fields.is_empty()).then(|| object(&fields))
     }
 
@@ -110,20 +119,21 @@ impl<'a> Arguments<'a> {
     fn with_items(&self, param: &Param, value: String) -> String {
         let fields = flat_fields(&param.ty.ty, &self.emitter.service.types).into_iter();
         let lists = fields.filter(|field| is_optional_list(&field.ty.ty));
-        let names = Vec::from_iter(lists.map(|field| string(&field.wire))).join(", ");
+        let names = lists.map(|field| string(&field.wire)).collect::<Vec<_>>().join(", ");
         if names.is_empty() { value } else { self.call("withItems", &format!("{value}, {names}")) }
     }
 
     /// Returns an expression that encodes an argument.
     fn value(&self, param: &Param, name: &str) -> String {
-        let value = match param.place == Place::Query && is_optional_list(&param.ty.ty) {
-            true => access(&self.call("withItems", &format!("args, {}", string(name))), name),
-            false => access("args", name),
+        let value = if param.place == Place::Query && is_optional_list(&param.ty.ty) {
+            access(&self.call("withItems", &format!("args, {}", string(name))), name)
+        } else {
+            access("args", name)
         };
         if let Some(separator) = param.separator {
             return self.call("joined", &format!("{value}, \"{separator}\""));
         }
-        let sent = Vec::from_iter(param.sent_media_type());
+        let sent: Vec<_> = param.sent_media_type().into_iter().collect();
         let (function, media_types) = match param.place {
             Place::Body => ("jsonBody", sent),
             Place::Text => ("textBody", sent),
@@ -132,7 +142,7 @@ impl<'a> Arguments<'a> {
             _ => return value,
         };
         let arguments = [value.clone()].into_iter().chain(media_types.into_iter().map(string));
-        let encoded = self.call(function, &Vec::from_iter(arguments).join(", "));
+        let encoded = self.call(function, &arguments.collect::<Vec<_>>().join(", "));
         match param.place {
             _ if self.is_required(param) => encoded,
             // The body's own type may give `null` a meaning.
@@ -143,12 +153,15 @@ impl<'a> Arguments<'a> {
 
     fn path(&self) -> String {
         let value = |wire: &str| {
-            let found =
-                self.named.iter().find(|(it, _)| it.place == Place::Path && it.wire == wire);
+            let found = self
+                .named
+                .iter()
+                .find(|(param, _)| param.place == Place::Path && param.wire == wire);
             access("args", found.map_or(wire, |(_, name)| name))
         };
         // The text is percent-encoded, so it has no character that is special in a template.
-        let (mut template, mut text) = (String::new(), String::new());
+        let mut template = String::new();
+        let mut text = String::new();
         for piece in self.method.path.pieces() {
             let encoded = match piece {
                 Piece::Text(next) => {

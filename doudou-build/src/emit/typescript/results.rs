@@ -32,7 +32,8 @@ fn is_hidden(statuses: Statuses) -> bool {
 /// Returns the headers and then the body, each with the name of its property.
 fn named_fields<'a>(reply: &'a Reply, beside: &str) -> Vec<(&'a Field, String)> {
     let mut names = Properties::beside(beside);
-    let headers = reply.headers.iter().map(|it| (it, it.wire.to_lowercase().replace('-', "_")));
+    let headers =
+        reply.headers.iter().map(|header| (header, header.wire.to_lowercase().replace('-', "_")));
     let all = headers.chain(reply.body.iter().map(|body| (body, "body".to_owned())));
     let named = all.map(|(field, fallback)| {
         let is_positional = field.ident.starts_with(|c: char| c.is_ascii_digit());
@@ -63,25 +64,29 @@ impl Emitter<'_> {
     /// Whether the decoder of a result can't notice that the response is an HTML page.
     fn accepts_any_body(&self, method: &Method) -> bool {
         let responses = method.responses(self.service);
-        let types = Vec::from_iter(responses.iter().flat_map(|it| it.reply.media_types()));
+        let types: Vec<_> =
+            responses.iter().flat_map(|response| response.reply.media_types()).collect();
         let is_raw = |name: &String| !name.ends_with("json") && name != "text/event-stream";
         method.verb.as_str() == "HEAD"
-            || method.output.as_ref().is_some_and(|it| it.ty == Type::Download)
-            || types.iter().any(is_raw) && !types.iter().any(|it| it == "text/html")
+            || method.output.as_ref().is_some_and(|output| output.ty == Type::Download)
+            || types.iter().any(is_raw) && !types.iter().any(|media_type| media_type == "text/html")
     }
 
     /// Returns the properties of an operation that describe its result.
     pub(super) fn result_properties(&self, method: &Method) -> Vec<String> {
-        let (responses, mut properties) = (method.responses(self.service), Vec::new());
-        if responses.iter().any(|it| !it.reply.declared_types.is_empty()) {
-            let mut types = Vec::from_iter(responses.iter().flat_map(|it| it.reply.media_types()));
+        let responses = method.responses(self.service);
+        let mut properties = Vec::new();
+        if responses.iter().any(|response| !response.reply.declared_types.is_empty()) {
+            let mut types: Vec<_> =
+                responses.iter().flat_map(|response| response.reply.media_types()).collect();
             types.dedup();
             properties.push(format!("accept: {}", string(&types.join(", "))));
         }
-        let mut statuses = BTreeSet::from_iter(responses.iter().map(|it| it.statuses));
+        let mut statuses: BTreeSet<_> =
+            responses.iter().map(|response| response.statuses).collect();
         statuses.extend(responses.is_empty().then_some(Statuses::Exact(method.status)));
-        let redirects = statuses.into_iter().filter(|it| it.first() >= 300).map(status);
-        let redirects = Vec::from_iter(redirects).join(", ");
+        let redirects = statuses.into_iter().filter(|statuses| statuses.first() >= 300).map(status);
+        let redirects = redirects.collect::<Vec<_>>().join(", ");
         properties.extend((!redirects.is_empty()).then(|| format!("redirects: [{redirects}]")));
         properties.extend(self.accepts_any_body(method).then(|| "anyBody: true".to_owned()));
 
@@ -95,9 +100,10 @@ impl Emitter<'_> {
                 name => format!("as{name}"),
             },
         };
-        properties.push(match self.may_be_hidden(method) {
-            true => format!("read: {}({read})", self.import("unlessHidden")),
-            false => format!("read: {read}"),
+        properties.push(if self.may_be_hidden(method) {
+            format!("read: {}({read})", self.import("unlessHidden"))
+        } else {
+            format!("read: {read}")
         });
         properties
     }
@@ -105,21 +111,26 @@ impl Emitter<'_> {
     /// Declares a result struct or enum. A struct without headers is just its body.
     pub(super) fn result_declaration(&self, name: &str, reply: &Reply) -> String {
         if reply.variants.is_empty() {
-            return match reply.headers.is_empty() {
-                true => format!("export type {name} = {};", self.body_type(reply)),
-                false => syntax::interface(name, &self.members(reply, "")),
+            return if reply.headers.is_empty() {
+                format!("export type {name} = {};", self.body_type(reply))
+            } else {
+                syntax::interface(name, &self.members(reply, ""))
             };
         }
-        let mut alternatives = Vec::from_iter(reply.variants.iter().map(|variant| {
-            let status = match variant.statuses {
-                _ if takes_ranges(variant) => "200 | 206".to_owned(),
-                Statuses::Exact(status) => status.to_string(),
-                _ => "number".to_owned(),
-            };
-            let mut members = vec![kind(variant), format!("status: {status}")];
-            members.extend(self.members(&variant.reply, VARIANT));
-            (Docs::of(&variant.docs), object_type(&members))
-        }));
+        let mut alternatives: Vec<_> = reply
+            .variants
+            .iter()
+            .map(|variant| {
+                let status = match variant.statuses {
+                    _ if takes_ranges(variant) => "200 | 206".to_owned(),
+                    Statuses::Exact(status) => status.to_string(),
+                    _ => "number".to_owned(),
+                };
+                let mut members = vec![kind(variant), format!("status: {status}")];
+                members.extend(self.members(&variant.reply, VARIANT));
+                (Docs::of(&variant.docs), object_type(&members))
+            })
+            .collect();
         if reply.variants.iter().any(|variant| is_hidden(variant.statuses)) {
             let docs = Docs::of("A redirect in a browser, which hides its status and headers.");
             alternatives.push((docs, format!("{{ {OPAQUE}; status: 0 }}")));
@@ -157,7 +168,7 @@ impl Emitter<'_> {
             let name = self.type_of(&method.output.as_ref()?.ty, Direction::Response);
             Some((name, (method, method.reply(self.service)?)))
         });
-        let decoders = BTreeMap::from_iter(results).into_iter().map(|(name, (method, reply))| {
+        let decoders = results.collect::<BTreeMap<_, _>>().into_iter().map(|(name, (method, reply))| {
             let statements = match (&reply.variants[..], &reply.headers[..]) {
                 ([], []) => vec![format!("return {};", self.read_body(reply))],
                 ([], _) => self.read_reply(reply, Vec::new(), ""),
@@ -175,10 +186,13 @@ impl Emitter<'_> {
 
     /// Returns statements that choose a variant by its status, then by its media type.
     fn read_variants(&self, variants: &[ReplyVariant]) -> Vec<String> {
-        let wildcards = |it: &ReplyVariant| it.reply.media_types().concat().matches('*').count();
-        let mut sorted = Vec::from_iter(variants);
-        sorted.sort_by_key(|it| (it.statuses, it.reply.body.is_none(), wildcards(it)));
-        let has_partial = variants.iter().any(|it| it.statuses.range().contains(&206));
+        let wildcards =
+            |variant: &ReplyVariant| variant.reply.media_types().concat().matches('*').count();
+        let mut sorted: Vec<_> = variants.iter().collect();
+        sorted.sort_by_key(|variant| {
+            (variant.statuses, variant.reply.body.is_none(), wildcards(variant))
+        });
+        let has_partial = variants.iter().any(|variant| variant.statuses.range().contains(&206));
         let mut statements = vec!["const { status } = response;".to_owned()];
         for (index, variant) in sorted.iter().enumerate() {
             let mut test = match variant.statuses {
@@ -269,7 +283,8 @@ impl Emitter<'_> {
                 "boolean" => "parseJson",
                 _ => "String",
             };
-            let (function, wire) = (self.import(function), string(&header.wire.to_lowercase()));
+            let function = self.import(function);
+            let wire = string(&header.wire.to_lowercase());
             format!("{}: {function}(response, {wire}, {parse})", key(&name))
         });
         properties.collect()

@@ -25,14 +25,17 @@ impl Rivals {
         writes.sort_by_cached_key(|(method, _)| precedence(method));
         let losers =
             writes.iter().filter(|(_, may_lose)| *may_lose).map(|(method, _)| route(method));
-        let entries = Vec::from_iter(writes.iter().map(|(method, _)| {
-            let mut pattern = method.path.unnamed();
-            for sign in "\\/.+*?()[]|^$".chars() {
-                pattern = pattern.replace(sign, &format!("\\{sign}"));
-            }
-            let pattern = pattern.replace("{\\*}", ".+").replace("{}", "[^/]+");
-            format!("[{}, /^{} {pattern}$/]", string(&route(method)), method.verb.as_str())
-        }));
+        let entries: Vec<_> = writes
+            .iter()
+            .map(|(method, _)| {
+                let mut pattern = method.path.unnamed();
+                for sign in "\\/.+*?()[]|^$".chars() {
+                    pattern = pattern.replace(sign, &format!("\\{sign}"));
+                }
+                let pattern = pattern.replace("{\\*}", ".+").replace("{}", "[^/]+");
+                format!("[{}, /^{} {pattern}$/]", string(&route(method)), method.verb.as_str())
+            })
+            .collect();
         let table = format!(
             "/** The routes among which a path parameter decides, in order of precedence. */\n\
              const rivalRoutes: [string, RegExp][] = [{}];",

@@ -12,7 +12,7 @@ pub(super) fn string(text: &str) -> String {
 
 /// Returns comma-separated string literals.
 pub(super) fn strings(texts: impl IntoIterator<Item = impl AsRef<str>>) -> String {
-    Vec::from_iter(texts.into_iter().map(|text| string(text.as_ref()))).join(", ")
+    texts.into_iter().map(|text| string(text.as_ref())).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns a JSON scalar as the client parses it. The text is valid as a value and as a type.
@@ -42,9 +42,10 @@ pub(super) fn key(name: &str) -> String {
 
 /// Returns an expression that reads a property.
 pub(super) fn access(object: &str, name: &str) -> String {
-    match is_identifier(name) {
-        true => format!("{object}.{name}"),
-        false => format!("{object}[{}]", string(name)),
+    if is_identifier(name) {
+        format!("{object}.{name}")
+    } else {
+        format!("{object}[{}]", string(name))
     }
 }
 
@@ -91,7 +92,8 @@ impl Docs {
 /// Keeps a text from ending its comment, or from being a tag or a directive such as `@ts-ignore`.
 fn escape(text: &str) -> String {
     let text = text.replace("\r\n", "\n").replace(['\r', '\u{2028}', '\u{2029}'], "\n");
-    let (mut escaped, mut previous) = (String::new(), ' ');
+    let mut escaped = String::new();
+    let mut previous = ' ';
     for c in text.chars() {
         let is_tag = c == '@' && (previous.is_whitespace() || "*/{".contains(previous));
         if is_tag || (previous, c) == ('*', '/') {
@@ -110,7 +112,7 @@ pub(super) fn member(docs: &Docs, name: &str, is_required: bool, ty: &str) -> St
 
 pub(super) fn indent(text: &str) -> String {
     let line = |line: &str| if line.is_empty() { String::new() } else { format!("  {line}") };
-    Vec::from_iter(text.lines().map(line)).join("\n")
+    text.lines().map(line).collect::<Vec<_>>().join("\n")
 }
 
 /// Returns one indented line per item, for use between brackets.
@@ -148,11 +150,11 @@ pub(super) fn interface(name: &str, members: &[String]) -> String {
 
 /// Declares a union of documented alternatives.
 pub(super) fn union(name: &str, alternatives: &[(Docs, String)]) -> String {
-    let plain = Vec::from_iter(alternatives.iter().map(|(docs, ty)| docs.on(ty)));
+    let plain: Vec<_> = alternatives.iter().map(|(docs, ty)| docs.on(ty)).collect();
     if let Some(line) = inline(&plain, " | ") {
         return format!("export type {name} = {};", if line.is_empty() { "never" } else { &line });
     }
     let line = |(docs, ty): &(Docs, String)| docs.on(&format!("| {}", indent(ty).trim_start()));
-    let all = Vec::from_iter(alternatives.iter().map(line));
+    let all: Vec<_> = alternatives.iter().map(line).collect();
     format!("export type {name} ={};", lines(&all, "").trim_end())
 }

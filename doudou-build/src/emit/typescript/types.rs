@@ -26,7 +26,7 @@ impl Object {
     fn to_type(&self) -> String {
         let own =
             (!self.members.is_empty() || self.bases.is_empty()).then(|| object_type(&self.members));
-        Vec::from_iter(own.iter().chain(&self.bases).cloned()).join(" & ")
+        own.iter().chain(&self.bases).cloned().collect::<Vec<_>>().join(" & ")
     }
 }
 
@@ -96,14 +96,15 @@ impl Emitter<'_> {
             },
             TypeKind::Tuple(items) => {
                 let items = items.fields.iter().map(|item| self.type_of(&item.ty.ty, direction));
-                alias(format!("[{}]", Vec::from_iter(items).join(", ")))
+                alias(format!("[{}]", items.collect::<Vec<_>>().join(", ")))
             }
             TypeKind::Enum(item) if item.is_text() => constants(name, item),
             TypeKind::Enum(item) => {
                 let variants = item.variants.iter();
-                let all =
-                    variants.map(|it| (Docs::of(&it.docs), self.variant(item, it, direction)));
-                syntax::union(name, &Vec::from_iter(all))
+                let all = variants.map(|variant| {
+                    (Docs::of(&variant.docs), self.variant(item, variant, direction))
+                });
+                syntax::union(name, &all.collect::<Vec<_>>())
             }
             TypeKind::Reply(reply) => self.result_declaration(name, reply),
         }
@@ -179,7 +180,8 @@ impl Emitter<'_> {
 /// Declares an enum without data as a union of literals and an object with their names. A
 /// TypeScript `enum` is not erasable syntax.
 fn constants(name: &str, item: &Enum) -> String {
-    let (mut values, mut properties) = (Vec::new(), Vec::new());
+    let mut values = Vec::new();
+    let mut properties = Vec::new();
     for variant in &item.variants {
         let value = literal(&item.value(variant));
         properties.push(member(
@@ -190,6 +192,7 @@ fn constants(name: &str, item: &Enum) -> String {
         ));
         values.push((Docs::default(), value));
     }
-    let (union, object) = (syntax::union(name, &values), syntax::object(&properties));
+    let union = syntax::union(name, &values);
+    let object = syntax::object(&properties);
     format!("{union}\nexport const {name} = {object} as const;")
 }

@@ -15,7 +15,8 @@ pub(crate) struct BodySyntax {
 
 /// Parses `#[body]` with an optional kind and optional media types.
 pub(crate) fn read(attribute: &Attribute) -> Result<BodySyntax, Finding> {
-    let (mut kind, mut values) = (None, Vec::new());
+    let mut kind = None;
+    let mut values = Vec::new();
     let parsed = attribute.parse_nested_meta(|meta| {
         match meta.path.get_ident().map(ToString::to_string).as_deref() {
             Some("json") if kind.is_none() => kind = Some("body"),

@@ -26,9 +26,8 @@ pub(crate) fn read(attributes: &[Attribute]) -> Result<Option<Value>, Finding> {
 
 /// Returns the comma-separated options of an attribute. None is empty.
 pub(crate) fn options(attribute: &Attribute) -> Vec<Vec<TokenTree>> {
-    let tokens = Vec::from_iter(
-        attribute.meta.require_list().into_iter().flat_map(|list| list.tokens.clone()),
-    );
+    let tokens: Vec<_> =
+        attribute.meta.require_list().into_iter().flat_map(|list| list.tokens.clone()).collect();
     let mut options: Vec<Vec<TokenTree>> = vec![Vec::new()];
     // The commas between type arguments, as in `value_type = BTreeMap<String, u8>`, end no option.
     let mut open_brackets = 0_usize;

@@ -33,13 +33,12 @@ pub(crate) fn parse_rules(input: ParseStream<'_>) -> syn::Result<Vec<RuleSyntax>
     let mut rules = Vec::new();
     while !input.is_empty() {
         let name = Ident::parse_any(input)?;
-        let arguments = match input.peek(syn::token::Paren) {
-            true => {
-                let content;
-                syn::parenthesized!(content in input);
-                content.parse()?
-            }
-            false => TokenStream::new(),
+        let arguments = if input.peek(syn::token::Paren) {
+            let content;
+            syn::parenthesized!(content in input);
+            content.parse()?
+        } else {
+            TokenStream::new()
         };
         // Skip `cond = …`, which appears among the rules inside `if`.
         if input.parse::<Option<Token![=]>>()?.is_some() {
@@ -61,8 +60,11 @@ fn written_options(attributes: &[Attribute]) -> Vec<RuleSyntax> {
 
 /// Returns the type in `#[garde(context(Type))]` or `#[garde(context(Type as name))]`.
 pub(crate) fn context(attributes: &[Attribute]) -> Option<syn::Path> {
-    let option = written_options(attributes).into_iter().find(|it| it.name == "context")?;
-    syn::parse2(option.arguments.into_iter().take_while(|it| it.to_string() != "as").collect()).ok()
+    let option = written_options(attributes).into_iter().find(|option| option.name == "context")?;
+    syn::parse2(
+        option.arguments.into_iter().take_while(|token| token.to_string() != "as").collect(),
+    )
+    .ok()
 }
 
 /// Returns the effect of the `#[garde(…)]` attributes of a struct or enum.

@@ -12,7 +12,8 @@ const LONGEST: Duration = Duration::from_hours(3650 * 24);
 
 /// Reads `#[idempotency_key]` or `#[idempotency_key(required, keep = "30d")]`.
 pub(super) fn read(attribute: &Attribute) -> Result<IdempotencyKey, Finding> {
-    let (mut required, mut keep) = (false, None::<LitStr>);
+    let mut required = false;
+    let mut keep = None::<LitStr>;
     if !matches!(attribute.meta, Meta::Path(_)) {
         let parsed = attribute.parse_nested_meta(|option| {
             if option.path.is_ident("required") && !required {

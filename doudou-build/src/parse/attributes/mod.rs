@@ -372,7 +372,8 @@ pub(crate) fn route(attribute: &Attribute, verb: Verb) -> Result<Route, Finding>
         Finding { help: problem.help, ..finding }
     };
     let path = PathTemplate::parse(&text.value()).map_err(finding)?;
-    let warning = PathTemplate::foreign_literal(&text.value()).map(|it| finding(it).tolerated());
+    let warning =
+        PathTemplate::foreign_literal(&text.value()).map(|problem| finding(problem).tolerated());
     Ok(Route { verb, path, span, warning })
 }
 
@@ -383,7 +384,8 @@ pub(crate) fn status(
 ) -> Result<u16, Finding> {
     let number = attribute.parse_args().and_then(|number: LitInt| number.base10_parse());
     number.ok().filter(|status| allowed.contains(status)).ok_or_else(|| {
-        let (least, most) = (allowed.start(), allowed.end());
+        let least = allowed.start();
+        let most = allowed.end();
         let message = format!("`#[status]` here takes a number from {least} to {most}");
         let is_constant = super::inspect::words(attribute).contains("StatusCode");
         let number = is_constant.then_some("write the constant's number, such as 201 or 404");
@@ -408,7 +410,8 @@ pub(crate) fn wire_name(attribute: &Attribute) -> Result<Option<(String, Span)>,
     }
     let name = attribute.path().get_ident().map(ToString::to_string).unwrap_or_default();
     let bad = |span| {
-        let mut tokens = attribute.meta.require_list().into_iter().flat_map(|it| it.tokens.clone());
+        let mut tokens =
+            attribute.meta.require_list().into_iter().flat_map(|list| list.tokens.clone());
         let help = tokens.find_map(|token| match (&*token.to_string(), &*name) {
             ("default", _) => Some("give the parameter a separate `#[default(…)]`".to_owned()),
             ("explode" | "style" | "delimiter", "query" | "form") => {

@@ -17,7 +17,8 @@ pub(crate) fn take(attribute: &mut Attribute) -> Result<Option<char>, Finding> {
         [_, equals, value] if is(equals, "=") => example::json(value.clone().into()),
         _ => None,
     };
-    let Some(separator @ ("," | " " | "|")) = value.as_ref().and_then(|it| it.as_str()) else {
+    let Some(separator @ ("," | " " | "|")) = value.as_ref().and_then(|value| value.as_str())
+    else {
         let message = "`separator` is the last argument and takes \",\", \" \" or \"|\"";
         let help = "write `#[query(\"ids\", separator = \",\")]`; OpenAPI has no other separators";
         return Err(Finding::over(attribute, message, "").with_help(help));
@@ -44,8 +45,9 @@ fn is(token: &TokenTree, text: &str) -> bool {
 
 fn with_arguments(list: &syn::MetaList, mut tokens: Vec<TokenTree>) -> Meta {
     tokens.pop_if(|last| is(last, ","));
-    match tokens.is_empty() {
-        true => Meta::Path(list.path.clone()),
-        false => Meta::List(syn::MetaList { tokens: tokens.into_iter().collect(), ..list.clone() }),
+    if tokens.is_empty() {
+        Meta::Path(list.path.clone())
+    } else {
+        Meta::List(syn::MetaList { tokens: tokens.into_iter().collect(), ..list.clone() })
     }
 }

@@ -213,7 +213,8 @@ fn read_extension(
     findings: &mut Vec<Finding>,
 ) {
     let Some(last) = attribute.path().segments.last() else { return };
-    let (name, span) = (last.ident.to_string(), last.ident.span());
+    let name = last.ident.to_string();
+    let span = last.ident.span();
     match (&*name, on) {
         ("serde_as", On::Container) => {}
         ("serde_as", On::Field) => {
@@ -278,16 +279,18 @@ fn read_one(
         }
         ("alias", On::Field | On::Variant) => read.aliases.extend(text(meta, findings)?),
         ("default", On::Container | On::Field) => {
-            read.default = Some(match meta.input.peek(Token![=]) {
-                true => Default::Function(meta.value()?.parse()?),
-                false => Default::Type,
+            read.default = Some(if meta.input.peek(Token![=]) {
+                Default::Function(meta.value()?.parse()?)
+            } else {
+                Default::Type
             });
         }
         ("deny_unknown_fields", On::Container) => read.deny_unknown_fields = Some(span),
         ("skip_serializing", On::Field | On::Variant) => read.skip_serializing = Some(span),
         ("skip_deserializing", On::Field | On::Variant) => read.skip_deserializing = Some(span),
         ("skip", On::Field | On::Variant) => {
-            (read.skip_serializing, read.skip_deserializing) = (Some(span), Some(span));
+            read.skip_serializing = Some(span);
+            read.skip_deserializing = Some(span);
         }
         ("skip_serializing_if", On::Field) => {
             read.skip_serializing_if = Some(span);
@@ -304,7 +307,8 @@ fn read_one(
         ("with", On::Field) => {
             read.with = text(meta, findings)?;
             read.format.clone_from(&read.with);
-            (read.serializer, read.deserializer) = (Some(span), Some(span));
+            read.serializer = Some(span);
+            read.deserializer = Some(span);
         }
         ("serialize_with", On::Field) => {
             read.serializer = Some(span);

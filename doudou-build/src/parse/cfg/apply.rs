@@ -150,10 +150,12 @@ impl<'a> Pass<'a> {
         let relevant = if self.cfg.for_tables { TABLE_WORDS } else { WIRE_WORDS };
         if is_cfg || self.is_trait || mentions(&inner, relevant) {
             unknown.iter().for_each(|option| self.warn(option, span));
-            list.tokens = match unknown.is_empty() && !words(&list.tokens).contains("test") {
-                _ if is_cfg => is_active.to_token_stream(),
-                true => quote!(certain),
-                false => quote!(uncertain),
+            list.tokens = if is_cfg {
+                is_active.to_token_stream()
+            } else if unknown.is_empty() && !words(&list.tokens).contains("test") {
+                quote!(certain)
+            } else {
+                quote!(uncertain)
             };
             out.extend((is_cfg || self.marks).then_some(attribute));
         }

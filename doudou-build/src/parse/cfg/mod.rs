@@ -84,7 +84,7 @@ impl Cfg {
             && list.delimiter() == Delimiter::Parenthesis
         {
             let mut values =
-                split(&list.stream()).into_iter().map(|it| self.evaluate(&it, unknown));
+                split(&list.stream()).into_iter().map(|operand| self.evaluate(&operand, unknown));
             return match &*operator.to_string() {
                 "not" => !values.all(|value| value),
                 "any" => values.any(|value| value),
@@ -118,10 +118,13 @@ impl Cfg {
                 Features::Unknown | Features::Dependency(_) => None,
             },
             _ => match variable("CFG", name) {
-                Some(set) => Some(value.is_none_or(|value| set.split(',').any(|it| it == value))),
+                Some(set) => {
+                    Some(value.is_none_or(|value| set.split(',').any(|member| member == value)))
+                }
                 None if matches!(self.features, Features::Variables) && needs_a_build(name) => None,
-                None => (name.starts_with("target_") || WELL_KNOWN.split(' ').any(|it| it == name))
-                    .then_some(false),
+                None => (name.starts_with("target_")
+                    || WELL_KNOWN.split(' ').any(|known| known == name))
+                .then_some(false),
             },
         }
     }
@@ -170,7 +173,8 @@ fn option(tokens: &[TokenTree]) -> Option<(String, Option<String>)> {
 /// Splits a list at its commas.
 fn split(list: &TokenStream) -> Vec<Vec<TokenTree>> {
     let tokens: Vec<TokenTree> = list.clone().into_iter().collect();
-    let parts = tokens.split(|token| matches!(token, TokenTree::Punct(it) if it.as_char() == ','));
+    let parts =
+        tokens.split(|token| matches!(token, TokenTree::Punct(punct) if punct.as_char() == ','));
     parts.filter(|part| !part.is_empty()).map(<[_]>::to_vec).collect()
 }
 

@@ -221,7 +221,8 @@ impl Types<'_> {
         let is_option =
             matches!(ty.ty, Type::Option(_)) && !(ty.is_declared && ty.wrappers.is_empty());
         let may_be_absent = is_option && (serde.deserializer.is_none() || serde.implied_default);
-        let always = field.attrs.iter().any(|it| it.path().is_ident("serialize_always"));
+        let always =
+            field.attrs.iter().any(|attribute| attribute.path().is_ident("serialize_always"));
         let skip_none = container
             .skip_none
             .filter(|_| is_option && !always && !ty.is_maybe())

@@ -30,7 +30,8 @@ impl Types<'_> {
         }
         // An adapter may also be a type that `any()` describes, which says nothing about the field.
         let described = self.options.externs.get(&path);
-        let described = described.filter(|it| !serde.has_adapter || **it != ExternType::any());
+        let described =
+            described.filter(|described| !serde.has_adapter || **described != ExternType::any());
         if let Some(described) = described {
             let Type::Extern(checked) = self.extern_type(module, span, described, &path)? else {
                 return None;
@@ -88,7 +89,8 @@ pub(super) fn move_format_to_field(variant: &mut syn::Variant) {
     let is_format = |option: &Vec<TokenTree>| {
         ["with", "serialize_with", "deserialize_with"].contains(&&*option[0].to_string())
     };
-    for attribute in variant.attrs.iter_mut().filter(|it| it.path().is_ident("serde")) {
+    for attribute in variant.attrs.iter_mut().filter(|attribute| attribute.path().is_ident("serde"))
+    {
         let (formats, others): (Vec<_>, Vec<_>) =
             example::options(attribute).into_iter().partition(is_format);
         if let syn::Meta::List(list) = &mut attribute.meta

@@ -93,8 +93,8 @@ impl Types<'_> {
                 let help = "remove it; a `custom(…)` rule can return a text of your own";
                 self.tolerate(module, span, "garde's rules take no `message`", help);
             }
-            let tokens =
-                Vec::from_iter(written.arguments.clone().into_iter().map(|it| it.to_string()));
+            let tokens: Vec<_> =
+                written.arguments.clone().into_iter().map(|token| token.to_string()).collect();
             for pair in tokens.windows(2).filter(|pair| pair[1] == "=") {
                 let help = match (&*name, &*pair[0]) {
                     ("range", "exclusive_min" | "exclusive_max") => {
@@ -216,7 +216,8 @@ impl Types<'_> {
             );
         }
         let whole = |value: Option<Value>| value.and_then(|value| value.as_u64());
-        let (min, max) = (whole(arguments.min), whole(arguments.max));
+        let min = whole(arguments.min);
+        let max = whole(arguments.max);
         RuleKind::Length { unit, min, max }
     }
 

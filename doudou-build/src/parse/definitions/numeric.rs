@@ -28,7 +28,8 @@ impl Types<'_> {
             let help = "write `#[repr(u8)]` or `#[repr(i32)]` on the enum";
             return self.refuse(module, item.ident.span(), message, Some(help.into()));
         };
-        let (mut variants, mut number) = (Vec::new(), 0);
+        let mut variants = Vec::new();
+        let mut number = 0;
         for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs)) {
             self.reject_attributes(
                 module,
@@ -42,7 +43,8 @@ impl Types<'_> {
             }
             if let Some((_, expression)) = &variant.discriminant {
                 let fits = |value: &i128| {
-                    serde_json::Number::from_i128(*value).is_some_and(|it| repr.contains(&it))
+                    serde_json::Number::from_i128(*value)
+                        .is_some_and(|number| repr.contains(&number))
                 };
                 number = self.discriminant(module, expression).filter(fits).or_else(|| {
                     let message = "the build script can't evaluate this discriminant";

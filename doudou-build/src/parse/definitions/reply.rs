@@ -30,7 +30,8 @@ impl Types<'_> {
                     self.refuse::<()>(module, item.ident.span(), message, Some(help.into()));
                 }
                 let variants = item.variants.iter().filter(|variant| cfg::hold(&variant.attrs));
-                let variants = variants.filter_map(|it| self.read_reply_variant(module, it));
+                let variants =
+                    variants.filter_map(|variant| self.read_reply_variant(module, variant));
                 Reply { variants: variants.collect(), ..Reply::default() }
             }
             _ => return None,

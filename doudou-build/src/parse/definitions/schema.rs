@@ -166,7 +166,8 @@ impl Types<'_> {
 fn read(attributes: &[Attribute]) -> Result<Schema, Finding> {
     let mut schema = Schema::default();
     for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("schema")) {
-        let (mut wrong, mut is_empty) = (None, true);
+        let mut wrong = None;
+        let mut is_empty = true;
         let parsed = attribute.parse_nested_meta(|meta| {
             is_empty = false;
             wrong = read_key(&meta, attribute.span(), &mut schema)?;

@@ -51,8 +51,8 @@ impl Types<'_> {
         for deferred in std::mem::take(&mut self.deferred) {
             self.check_deferred(&deferred);
         }
-        let (unbuffered, ruled) =
-            (std::mem::take(&mut self.unbuffered), std::mem::take(&mut self.ruled));
+        let unbuffered = std::mem::take(&mut self.unbuffered);
+        let ruled = std::mem::take(&mut self.ruled);
         self.unbuffered = self.spread(unbuffered, |types, def| {
             def.kind.parts().iter().any(|part| types.is_unbufferable(&part.ty))
         });
@@ -106,7 +106,8 @@ impl Types<'_> {
             return;
         }
         let TypeDef { name, span, .. } = &self.defs[start.0];
-        let (message, span) = (format!("`{name}` is a newtype that contains itself"), *span);
+        let message = format!("`{name}` is a newtype that contains itself");
+        let span = *span;
         self.report(span, message, "write a struct with a named field");
         self.defs[start.0].kind = TypeKind::Struct(Fields::default());
     }
@@ -161,7 +162,8 @@ impl Types<'_> {
             return;
         }
         let TypeDef { name, span, .. } = &self.defs[start.0];
-        let (message, span) = (format!("`{name}` is one of its own variants"), *span);
+        let message = format!("`{name}` is one of its own variants");
+        let span = *span;
         self.report(span, message, "name the value: `Variant { value: … }`, or add a tag");
         self.defs[start.0].kind = TypeKind::Struct(Fields::default());
     }
@@ -180,15 +182,18 @@ impl Types<'_> {
         let inner = fields.fields.iter().filter(|field| field.flatten);
         let inner: Vec<TypeId> =
             inner.filter_map(|field| flat_named(&field.ty.ty).copied()).collect();
-        let (mut size, mut depth) = (own, 0);
+        let mut size = own;
+        let mut depth = 0;
         for inner in inner {
             let (more, deeper) = self.limit_flattened(inner, sizes);
-            (size, depth) = (size + more, depth.max(deeper + 1));
+            size += more;
+            depth = depth.max(deeper + 1);
         }
         if size > MAX_FIELDS || depth > MAX_FLATTEN_DEPTH {
             let message = "too many fields or levels are flattened into this struct";
             self.drop_flattened(id, message, "remove `flatten` from some of them");
-            (size, depth) = (own, 0);
+            size = own;
+            depth = 0;
         }
         sizes.insert(id, (size, depth));
         (size, depth)
@@ -371,10 +376,13 @@ impl Types<'_> {
         match ty {
             Type::Map(key, _) if matches!(**key, Type::String) => None,
             Type::Named(id) => match &self.defs[id.0].kind {
-                TypeKind::Struct(fields) => match self.has_key(fields, tag) {
-                    true => twice(),
-                    false => None,
-                },
+                TypeKind::Struct(fields) => {
+                    if self.has_key(fields, tag) {
+                        twice()
+                    } else {
+                        None
+                    }
+                }
                 TypeKind::Enum(item) => match &item.tagging {
                     Tagging::Internal { tag: inner } if inner != tag && !item.closed => None,
                     Tagging::Adjacent { tag: inner, content }
@@ -523,6 +531,8 @@ fn inlined_parts(def: &TypeDef) -> Vec<&TypeRef> {
         TypeKind::Enum(item) if item.tagging == Tagging::Untagged => {
             def.kind.parts().into_iter().filter(|part| flat_named(&part.ty).is_some()).collect()
         }
-        kind => kind.fields().into_iter().filter(|it| it.flatten).map(|it| &it.ty).collect(),
+        kind => {
+            kind.fields().into_iter().filter(|field| field.flatten).map(|field| &field.ty).collect()
+        }
     }
 }

@@ -24,7 +24,9 @@ impl Types<'_> {
         attrs: &[Attribute],
         used: &str,
     ) {
-        if let Some(second) = attrs.iter().filter(|it| it.path().is_ident("status")).nth(1) {
+        if let Some(second) =
+            attrs.iter().filter(|attribute| attribute.path().is_ident("status")).nth(1)
+        {
             let message = format!("only the {used} `#[status]` applies");
             let warning =
                 Diagnostic::warning(message, self.modules.span(module, second.span()), "");
@@ -42,7 +44,8 @@ impl Types<'_> {
         let mut variant = variant.clone();
         let Ok(status) = attributes::status(attribute, ERRORS) else { return variant };
         for field in variant.fields.iter_mut().filter(|field| field.ident.is_some()) {
-            for idle in field.attrs.extract_if(.., |it| it.path().is_ident("status")) {
+            for idle in field.attrs.extract_if(.., |attribute| attribute.path().is_ident("status"))
+            {
                 let message = format!("the status of `{}` is always {status}", variant.ident);
                 let help = format!("remove this, or write `#[status(\"{}XX\")]`", status / 100);
                 self.tolerate(module, idle.span(), message, help);
@@ -115,5 +118,5 @@ fn is_status_field(field: &syn::Field) -> bool {
         && field
             .attrs
             .iter()
-            .any(|it| matches!(&it.meta, Meta::Path(path) if path.is_ident("status")))
+            .any(|attribute| matches!(&attribute.meta, Meta::Path(path) if path.is_ident("status")))
 }

@@ -61,7 +61,8 @@ impl Modules {
     /// Lists the files that wait to be parsed.
     pub fn deferred_files(&self) -> Vec<DeferredFile<'_>> {
         let files = self.deferred.iter().flatten().map(|&module| {
-            let (path, file) = (self.path(module), self.file(module));
+            let path = self.path(module);
+            let file = self.file(module);
             DeferredFile { module, path, file, text: self.sources.text(file) }
         });
         files.collect()

@@ -143,7 +143,8 @@ impl Modules {
 
     /// Binds the names that the next item of a module declares.
     pub(super) fn declare(&mut self, module: ModuleId, item: &Item) {
-        let (index, depth) = (self.items(module).len(), self.path(module).len());
+        let index = self.items(module).len();
+        let depth = self.path(module).len();
         if let Some((name, visibility)) = syntax::declaration(item) {
             let binding = match item {
                 Item::Mod(_) => Binding::Module(index),
@@ -166,9 +167,10 @@ impl Modules {
             }
             Item::ExternCrate(item) => {
                 let name = ident_text(item.rename.as_ref().map_or(&item.ident, |(_, name)| name));
-                let path = match item.ident == "self" {
-                    true => vec!["crate".to_owned()],
-                    false => vec![String::new(), ident_text(&item.ident)],
+                let path = if item.ident == "self" {
+                    vec!["crate".to_owned()]
+                } else {
+                    vec![String::new(), ident_text(&item.ident)]
                 };
                 let visibility = syntax::visibility(&item.vis, depth);
                 self.bind(module, name, Binding::Import(path), visibility);
@@ -225,7 +227,8 @@ impl Modules {
         let dir = self.modules[parent.0].dirs.children.join(&name);
         if let Some((_, items)) = &item.content {
             let base = explicit.unwrap_or(dir);
-            let (file, dirs) = (Some(self.file(parent)), Dirs { children: base.clone(), base });
+            let file = Some(self.file(parent));
+            let dirs = Dirs { children: base.clone(), base };
             return Some(self.add(Module { file, dirs, ..module }, items.clone()));
         }
         let candidates =

@@ -33,7 +33,8 @@ impl Modules {
         let entry = self.path(self.entry?).to_vec();
         let depths = usize::from(self.crate_name.is_none())..=entry.len();
         let mut viewers = depths.map(|depth| &entry[..depth]);
-        let viewer = viewers.find(|it| self.visible_path(&Target::Item(other), it, 0).is_some())?;
+        let viewer =
+            viewers.find(|viewer| self.visible_path(&Target::Item(other), viewer, 0).is_some())?;
         self.visible_path(&Target::Item(id), viewer, 0)
     }
 

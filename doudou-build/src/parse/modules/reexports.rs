@@ -45,7 +45,9 @@ impl Modules {
     /// Lists a name and all names that chains of `use … as …` give it.
     pub(super) fn with_aliases(&mut self, name: String) -> Rc<[String]> {
         Rc::clone(self.reexports.names.entry(name).or_insert_with_key(|name| {
-            let (mut names, mut seen, mut next) = (vec![name], BTreeSet::from([name]), 0);
+            let mut names = vec![name];
+            let mut seen = BTreeSet::from([name]);
+            let mut next = 0;
             while let Some(&name) = names.get(next) {
                 let aliases = self.aliases.get(name).into_iter().flatten();
                 names.extend(aliases.filter(|alias| seen.insert(alias)));

@@ -36,7 +36,10 @@ impl Modules {
     /// Lists all that a path can mean in `module`: a module or a type, a value, and a variant.
     pub fn targets(&mut self, module: ModuleId, path: &[String]) -> Vec<Target> {
         let namespaces = [Namespace::Types, Namespace::Values, Namespace::Variants];
-        namespaces.into_iter().filter_map(|it| self.resolve_path(module, path, it, 0)).collect()
+        namespaces
+            .into_iter()
+            .filter_map(|namespace| self.resolve_path(module, path, namespace, 0))
+            .collect()
     }
 
     /// Resolves the path of a constant or a function, also in a path dependency.
@@ -225,9 +228,10 @@ impl Modules {
         let in_both = |id: &ModuleId| {
             binders.contains(id) && globs.get(id).is_some_and(|visibility| *visibility <= access)
         };
-        match binders.len() < globs.len() {
-            true => binders.iter().copied().filter(in_both).collect(),
-            false => globs.keys().copied().filter(in_both).collect(),
+        if binders.len() < globs.len() {
+            binders.iter().copied().filter(in_both).collect()
+        } else {
+            globs.keys().copied().filter(in_both).collect()
         }
     }
 
@@ -237,7 +241,8 @@ impl Modules {
         let globs = &self.modules[module.0].globs;
         let binders = self.by_name.get(query.name).into_iter().flatten().copied();
         let starts = binders.chain(self.enclosing(query.viewer));
-        let (mut pending, mut found) = (Vec::from_iter(starts.take(globs.len())), BTreeSet::new());
+        let mut pending: Vec<_> = starts.take(globs.len()).collect();
+        let mut found = BTreeSet::new();
         let mut steps = pending.len();
         while let Some(next) = pending.pop() {
             let exporters = &self.modules[next.0].exported_by;
@@ -315,7 +320,8 @@ impl Modules {
         self.glob_queue = Some(vec![module]);
         // Imports that are resolved with an incomplete graph must not be cached.
         let imports = std::mem::take(&mut self.imports);
-        let (mut pending, mut externs) = (VecDeque::new(), Vec::new());
+        let mut pending = VecDeque::new();
+        let mut externs = Vec::new();
         let mut changed = true;
         while std::mem::take(&mut changed) {
             self.imports.clear();

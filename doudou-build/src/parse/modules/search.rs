@@ -140,7 +140,8 @@ impl Modules {
 
     /// Returns the module in which a function's path ends, if the function is certainly not there.
     pub(crate) fn lacks_function(&mut self, path: &[String]) -> Option<ModuleId> {
-        let ((name, outer), root) = (path.split_last()?, self.root());
+        let (name, outer) = path.split_last()?;
+        let root = self.root();
         let Target::Module(home) = self.resolve_path(root, outer, Namespace::Types, 0)? else {
             return None;
         };
@@ -153,11 +154,12 @@ impl Modules {
             // An attribute macro may derive another function from this one.
             Item::Fn(item) => {
                 name.contains(&ident_text(&item.sig.ident))
-                    && item.attrs.iter().any(|it| !it.path().is_ident("doc"))
+                    && item.attrs.iter().any(|attribute| !attribute.path().is_ident("doc"))
             }
             _ => matches!(item, Item::ForeignMod(_)),
         };
-        let (mut seen, mut pending) = (BTreeSet::from([home]), vec![home]);
+        let mut seen = BTreeSet::from([home]);
+        let mut pending = vec![home];
         while let Some(id) = pending.pop() {
             let module = &self.modules[id.0];
             if module.file.is_none()

@@ -61,7 +61,10 @@ pub(super) fn to_diagnostic(file: usize, finding: Finding, reporter: Reporter) -
 /// strings and comments count too, which is harmless at this depth.
 pub(super) fn too_deep(text: &str) -> Option<usize> {
     const DEEPEST: usize = 100;
-    let (mut depth, mut angles, mut signs, mut before) = (0_usize, 0_usize, 0_usize, 0);
+    let mut depth = 0_usize;
+    let mut angles = 0_usize;
+    let mut signs = 0_usize;
+    let mut before = 0;
     for (at, byte) in text.bytes().enumerate() {
         signs = if matches!(byte, b'&' | b'*' | b'!' | b'-') { signs + 1 } else { 0 };
         match byte {

@@ -63,14 +63,12 @@ impl Types<'_> {
         let (context, is_certain) = self.context_without_default(id)?;
         let def = &self.defs[id.0];
         let is_enforced = self.field_ruled[id.0] && def.validates && !def.garde.is_uncertain;
-        let message = match is_enforced {
-            false => {
-                format!("the rules of this type are checked only if `{context}` has `Default`")
-            }
-            true if is_certain => {
-                format!("the server can't create `{context}`, the garde context of this type")
-            }
-            true => return None,
+        let message = if !is_enforced {
+            format!("the rules of this type are checked only if `{context}` has `Default`")
+        } else if is_certain {
+            format!("the server can't create `{context}`, the garde context of this type")
+        } else {
+            return None;
         };
         let help = format!("implement `Default` for `{context}`, or validate in the method");
         Some(Diagnostic::error(message, param.span, "").with_help(help).tolerated_if(!is_enforced))
@@ -165,7 +163,8 @@ impl Types<'_> {
     ) -> Option<Mismatch> {
         let name = &*rule.name;
         let options = wrappers.iter().take_while(|wrapper| **wrapper == Wrapper::Option).count();
-        let (ty, wrappers) = (ty.without_option(), &wrappers[options..]);
+        let ty = ty.without_option();
+        let wrappers = &wrappers[options..];
         let (domain, fits) = match name {
             "custom" | "matches" | "if" => return None,
             "required" => ("`Option`s", options > 0),
@@ -181,10 +180,8 @@ impl Types<'_> {
             return None;
         }
         let arguments = &rule.arguments;
-        let written = match arguments.is_empty() {
-            true => name.to_owned(),
-            false => format!("{name}({arguments})"),
-        };
+        let written =
+            if arguments.is_empty() { name.to_owned() } else { format!("{name}({arguments})") };
         let is_pointer = wrappers.first().is_some_and(Wrapper::is_pointer);
         let help = match (name, ty) {
             _ if is_pointer => "take the value without the pointer".to_owned(),
@@ -305,7 +302,11 @@ fn wrong_arguments(rule: &Rule, crates: &[String]) -> Option<Mismatch> {
     let start = rule.arguments.trim_start_matches("::").split("::").next().unwrap_or_default();
     let help = match (&*rule.name, &rule.kind) {
         _ if rule.is_unique() => return None,
-        ("pattern", _) if start == "super" || crates.iter().any(|it| it == start) => return None,
+        ("pattern", _)
+            if start == "super" || crates.iter().any(|crate_name| crate_name == start) =>
+        {
+            return None;
+        }
         ("custom" | "pattern", _) if rule.arguments.starts_with("crate::") => return None,
         ("pattern", _) if syn::parse_str::<syn::LitStr>(&rule.arguments).is_ok() => return None,
         ("custom" | "pattern", _) => "write the full path, starting with `crate::`",

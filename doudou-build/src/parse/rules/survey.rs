@@ -39,7 +39,7 @@ impl Types<'_> {
         };
         let unbounded = (0..graph.len()).filter(has_items).chain(graph::cyclic(&graph));
         let reached = graph::first_reached(&graph, unbounded);
-        for (def, _) in self.defs.iter_mut().zip(reached).filter(|(_, it)| it.is_none()) {
+        for (def, _) in self.defs.iter_mut().zip(reached).filter(|(_, reached)| reached.is_none()) {
             def.openings = None;
         }
     }
@@ -52,9 +52,10 @@ impl Types<'_> {
             Item::Struct(item) => (!item.generics.params.is_empty(), vec![(None, &item.fields)]),
             // A pattern can't see through the pointer that may hold a generic enum.
             Item::Enum(item) if item.generics.params.is_empty() => {
-                let variants = item.variants.iter().filter(|it| !is_conditional(&it.attrs));
                 let variants =
-                    variants.map(|it| (Some(format!("{path}::{}", it.ident)), &it.fields));
+                    item.variants.iter().filter(|variant| !is_conditional(&variant.attrs));
+                let variants = variants
+                    .map(|variant| (Some(format!("{path}::{}", variant.ident)), &variant.fields));
                 (false, variants.collect())
             }
             _ => return None,
@@ -114,8 +115,8 @@ impl Types<'_> {
                 self.is_visible(service, key) && self.is_visible(service, value)
             }
             Type::Named(id) => {
-                let (item, arguments) =
-                    (self.origins[id.0].item, self.origins[id.0].arguments.clone());
+                let item = self.origins[id.0].item;
+                let arguments = self.origins[id.0].arguments.clone();
                 self.modules.reach_like(item, service).is_some()
                     && arguments.iter().all(|argument| self.is_visible(service, argument))
             }

@@ -13,7 +13,7 @@ use crate::parse::state::Types;
 
 /// Formats the arguments of an attribute.
 fn quoted<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
-    Vec::from_iter(names.into_iter().map(|name| format!("{name:?}"))).join(", ")
+    names.into_iter().map(|name| format!("{name:?}")).collect::<Vec<_>>().join(", ")
 }
 
 impl Types<'_> {
@@ -25,9 +25,11 @@ impl Types<'_> {
         if let Some(scopes) = &mut inherited.scopes {
             scopes.retain(|scope| !kept.iter().any(|comment| comment.has(scope)));
         }
-        let by_span = HashMap::<_, _>::from_iter(methods.iter().map(|it| (it.span, it)));
-        let guarded = methods.iter().find(|it| !it.security.is_empty() || !it.callers.is_empty());
-        let scoped = methods.iter().find(|it| it.accepts_keys() && !it.scopes.is_empty());
+        let by_span: HashMap<_, _> = methods.iter().map(|method| (method.span, method)).collect();
+        let guarded =
+            methods.iter().find(|method| !method.security.is_empty() || !method.callers.is_empty());
+        let scoped =
+            methods.iter().find(|method| method.accepts_keys() && !method.scopes.is_empty());
         self.warn_of_annotations(self.modules.span(module, item.ident.span()), &inherited);
         for member in &item.items {
             let TraitItem::Fn(function) = member else { continue };
@@ -46,9 +48,10 @@ impl Types<'_> {
                 let help = "put `#[security(…)]` on it or on the trait, or `#[security(none)]` \
                             for public access";
                 // The edition accepts no comment in place of the attribute.
-                let found = match self.options.has_edition {
-                    true => Diagnostic::error(message, span, ""),
-                    false => self.refusal(message, span).about("security").unless_named(),
+                let found = if self.options.has_edition {
+                    Diagnostic::error(message, span, "")
+                } else {
+                    self.refusal(message, span).about("security").unless_named()
                 };
                 self.modules.diagnostics.push(found.with_help(help));
             }
@@ -107,8 +110,8 @@ fn widenings(
 ) -> Vec<(Option<proc_macro2::Span>, String, String)> {
     let name = &method.name;
     let mut found = Vec::new();
-    let dropped = inherited.scopes.iter().flatten().filter(|it| !method.scopes.contains(it));
-    let scope = Vec::from_iter(dropped.clone().map(String::as_str)).join("`, `");
+    let dropped = inherited.scopes.iter().flatten().filter(|scope| !method.scopes.contains(scope));
+    let scope = dropped.clone().map(String::as_str).collect::<Vec<_>>().join("`, `");
     if own.scopes.is_some() && !scope.is_empty() {
         found.push((
             own.scopes_at,
@@ -126,7 +129,7 @@ fn widenings(
     ] {
         let Some((own, inherited)) = own.as_ref().zip(inherited.as_ref()) else { continue };
         let added = own.iter().filter(|name| !inherited.contains(name)).map(String::as_str);
-        let added = Vec::from_iter(added).join("` or `");
+        let added = added.collect::<Vec<_>>().join("` or `");
         if !added.is_empty() {
             found.push((
                 at,

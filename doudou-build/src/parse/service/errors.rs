@@ -149,8 +149,8 @@ impl Types<'_> {
                     self.errors[number].has_internal = true;
                     self.errors[number].causes.extend(cause(variant));
                     if has(&variant.attrs, "from_problem") {
-                        let (message, help) =
-                            ("`#[from_problem]` needs a status", "add `#[status(400)]`");
+                        let message = "`#[from_problem]` needs a status";
+                        let help = "add `#[status(400)]`";
                         self.refuse::<()>(module, variant.ident.span(), message, Some(help.into()));
                     }
                     if has(&variant.attrs, "body") || variant.fields.iter().any(is_marked) {
@@ -196,7 +196,8 @@ impl Types<'_> {
         let reply = self.read_reply_fields(module, &variant.fields, is_marked);
         let is_problem = !self.read_no_body(module, variant, &reply)
             && !variant.fields.iter().any(|field| has(&field.attrs, "body"));
-        let members = variant.fields.iter().filter(|it| cfg::hold(&it.attrs) && !is_marked(it));
+        let members =
+            variant.fields.iter().filter(|field| cfg::hold(&field.attrs) && !is_marked(field));
         let named: Vec<_> = members.collect();
         if let Some(field) = named.first().filter(|_| !is_problem) {
             let message = "this field would be lost: the variant declares its whole body";

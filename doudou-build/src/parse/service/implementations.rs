@@ -66,7 +66,8 @@ impl Types<'_> {
             let text = self.modules.sources.text(file);
             // Another crate may have a trait of this name.
             let is_ours = !text.lines().any(|line| {
-                let is_local = ["crate::", "super::", "svc::"].iter().any(|it| line.contains(it));
+                let is_local =
+                    ["crate::", "super::", "svc::"].iter().any(|prefix| line.contains(prefix));
                 line.starts_with("use ") && !is_local && word_at(line, name).is_some()
             });
             let mut start = 0;
@@ -99,7 +100,7 @@ impl Types<'_> {
         }
         // Watching a file runs the build script after each of its edits, so that needs a reason.
         let has_twins = |method: &Method| {
-            BTreeSet::from_iter(method.params.iter().map(|param| &param.ty.rust)).len()
+            method.params.iter().map(|param| &param.ty.rust).collect::<BTreeSet<_>>().len()
                 < method.params.len()
         };
         let is_watched = methods.iter().any(has_twins)
@@ -107,12 +108,13 @@ impl Types<'_> {
                 ["actix_web", "anyhow", "async_trait", "axum", "color_eyre", "eyre", "tonic"]
                     .contains(&&**name)
             });
-        let methods =
-            HashMap::<_, _>::from_iter(methods.iter().map(|method| (&*method.name, method)));
+        let methods: HashMap<_, _> = methods.iter().map(|method| (&*method.name, method)).collect();
         let responders = super::unused::responders(files);
         let declares_strays = |text: &str| {
             text.contains(&format!("trait {name}"))
-                && ["OpenApi", "\n#[get", "\n#[post", "actix"].iter().any(|it| text.contains(it))
+                && ["OpenApi", "\n#[get", "\n#[post", "actix"]
+                    .iter()
+                    .any(|marker| text.contains(marker))
         };
         for (path, text) in files
             .0
@@ -123,7 +125,8 @@ impl Types<'_> {
                 self.modules.sources.watch(path);
             }
             let Ok(parsed) = parse_file(text, 0) else { continue };
-            let (mut file, mut doubtful) = (None, BTreeMap::new());
+            let mut file = None;
+            let mut doubtful = BTreeMap::new();
             let mut warn =
                 |at: &Ident, message: String, help: &str| {
                     file = file.or_else(|| self.modules.sources.read(path).ok());
@@ -132,7 +135,8 @@ impl Types<'_> {
                         Diagnostic::error(message, span, "").with_help(help).tolerated()
                     }));
                 };
-            let mut pending = Vec::from_iter(parsed.items.iter().map(|item| (item, &parsed.items)));
+            let mut pending: Vec<_> =
+                parsed.items.iter().map(|item| (item, &parsed.items)).collect();
             while let Some((item, siblings)) = pending.pop() {
                 if let Item::Mod(module) = item
                     && let Some((_, items)) = &module.content
@@ -144,12 +148,16 @@ impl Types<'_> {
                     doubtful.insert((at.start, at.end), (name, Habit::named(habit)));
                 }
                 let Item::Impl(block) = item else { continue };
-                let functions = Vec::from_iter(block.items.iter().filter_map(|item| match item {
-                    ImplItem::Fn(function) => {
-                        Some((function, *methods.get(&*ident_text(&function.sig.ident))?))
-                    }
-                    _ => None,
-                }));
+                let functions: Vec<_> = block
+                    .items
+                    .iter()
+                    .filter_map(|item| match item {
+                        ImplItem::Fn(function) => {
+                            Some((function, *methods.get(&*ident_text(&function.sig.ident))?))
+                        }
+                        _ => None,
+                    })
+                    .collect();
                 // tonic generates a trait of the same name from the service's `.proto` file.
                 if block.trait_.as_ref().is_none_or(|(path, _)| last_name(path) != name)
                     || functions
@@ -181,7 +189,7 @@ impl Types<'_> {
                             && let Some(last) = pattern.path.segments.last()
                             && ["Extension", "Form", "Json", "Path", "Query", "State"]
                                 .iter()
-                                .any(|it| last.ident == it)
+                                .any(|extractor| last.ident == extractor)
                             && method
                                 .params
                                 .iter()
@@ -199,10 +207,9 @@ impl Types<'_> {
                         FnArg::Typed(param) => &param.attrs[..],
                         FnArg::Receiver(_) => &[],
                     });
-                    let ours = ours.chain(
-                        of_params
-                            .filter(|it| attributes::is_ours(it, attributes::Target::Parameter)),
-                    );
+                    let ours = ours.chain(of_params.filter(|attribute| {
+                        attributes::is_ours(attribute, attributes::Target::Parameter)
+                    }));
                     for ident in ours.filter_map(|attribute| attribute.path().get_ident()) {
                         warn(
                             ident,
@@ -219,7 +226,7 @@ impl Types<'_> {
                         };
                         let library = if text.contains("eyre::") { "eyre" } else { "anyhow" };
                         let [problem, cure] =
-                            [problem, habit.cure].map(|it| it.replace("anyhow", library));
+                            [problem, habit.cure].map(|text| text.replace("anyhow", library));
                         warn(&ident, format!("`{ident}` {problem}"), &cure);
                     }
                     for (ident, name, habit) in super::outcomes::foreign(function, siblings, lost) {
@@ -227,7 +234,8 @@ impl Types<'_> {
                         doubtful.insert((at.start, at.end), (name, habit));
                     }
                     if let Some((ident, declared)) = swapped(&function.sig, method) {
-                        let order = Vec::from_iter(method.params.iter().map(|param| &*param.name));
+                        let order: Vec<_> =
+                            method.params.iter().map(|param| &*param.name).collect();
                         let help = format!(
                             "parameters are passed by position; use the trait's order: `{}`",
                             order.join("`, `")
@@ -266,7 +274,7 @@ fn swapped<'a>(signature: &'a Signature, method: &'a Method) -> Option<(&'a Iden
         FnArg::Typed(param) if cfg::hold(&param.attrs) => Some(&*param.pat),
         _ => None,
     });
-    let patterns = Vec::from_iter(patterns.skip(method.context.iter().len()));
+    let patterns: Vec<_> = patterns.skip(method.context.iter().len()).collect();
     let pairs =
         patterns.iter().zip(&method.params).filter(|_| patterns.len() == method.params.len());
     pairs.into_iter().find_map(|(pattern, declared)| {
@@ -283,21 +291,25 @@ fn swapped<'a>(signature: &'a Signature, method: &'a Method) -> Option<(&'a Iden
 fn strays(item: &Item) -> Vec<(Ident, String, &'static str)> {
     let lists = match item {
         Item::Fn(function) => vec![&function.attrs],
-        Item::Impl(block) if block.trait_.is_none() => {
-            Vec::from_iter(block.items.iter().filter_map(|item| match item {
+        Item::Impl(block) if block.trait_.is_none() => block
+            .items
+            .iter()
+            .filter_map(|item| match item {
                 ImplItem::Fn(function) => Some(&function.attrs),
                 _ => None,
-            }))
-        }
+            })
+            .collect::<Vec<_>>(),
         Item::Struct(item)
-            if derive_paths(&item.attrs).iter().any(|it| last_name(it) == "OpenApi") =>
+            if derive_paths(&item.attrs).iter().any(|path| last_name(path) == "OpenApi") =>
         {
             return vec![(item.ident.clone(), item.ident.to_string(), "OpenApi")];
         }
         _ => Vec::new(),
     };
-    let names =
-        lists.into_iter().flatten().filter_map(|it| Some(&it.path().segments.last()?.ident));
+    let names = lists
+        .into_iter()
+        .flatten()
+        .filter_map(|attribute| Some(&attribute.path().segments.last()?.ident));
     let routes = names.filter(|name| Verb::from_attribute(&name.to_string()).is_some());
     routes.map(|name| (name.clone(), format!("#[{name}]"), "#get")).collect()
 }

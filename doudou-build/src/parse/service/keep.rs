@@ -9,7 +9,7 @@ impl Types<'_> {
     /// run time. On a parameter's own line, a comment without a name is for that parameter.
     pub(super) fn kept_names(&self, method: Span, params: &[Param]) -> Vec<String> {
         let own = self.modules.sources.keep_comments(method);
-        let mut names = Vec::from_iter(own.iter().flat_map(|comment| comment.names()));
+        let mut names: Vec<_> = own.iter().flat_map(|comment| comment.names()).collect();
         for param in params {
             let mut found = self.modules.sources.keep_comments(param.span);
             found.retain(|comment| own.iter().all(|other| other.line != comment.line));

@@ -290,9 +290,10 @@ fn check_placeholders(
         {
             let message = format!("`{name}` is in the path, but its attribute puts it elsewhere");
             let help = format!("remove the attribute, or remove `{{{name}}}` from the path");
-            match types.options.client {
-                true => result = types.refuse(module, param.ident.span(), message, Some(help)),
-                false => types.tolerate(module, param.ident.span(), message, help),
+            if types.options.client {
+                result = types.refuse(module, param.ident.span(), message, Some(help));
+            } else {
+                types.tolerate(module, param.ident.span(), message, help);
             }
         }
     }

@@ -72,7 +72,8 @@ impl Types<'_> {
                 Item::Type(alias) => follow(without_pointer(&alias.ty), is_nested),
                 Item::Struct(item) => follow(wrapped(&item.fields), true),
                 Item::Enum(item) => {
-                    for variant in item.variants.iter().filter(|it| cfg::hold(&it.attrs)) {
+                    for variant in item.variants.iter().filter(|variant| cfg::hold(&variant.attrs))
+                    {
                         if has(&variant.attrs, "status") {
                             return true;
                         }
@@ -88,7 +89,9 @@ impl Types<'_> {
 
 /// Returns the type of the `#[from]` field, if there is one.
 pub(super) fn wrapped(fields: &Fields) -> Option<&syn::Path> {
-    without_pointer(&fields.iter().find(|it| cfg::hold(&it.attrs) && has(&it.attrs, "from"))?.ty)
+    without_pointer(
+        &fields.iter().find(|field| cfg::hold(&field.attrs) && has(&field.attrs, "from"))?.ty,
+    )
 }
 
 fn without_pointer(ty: &syn::Type) -> Option<&syn::Path> {

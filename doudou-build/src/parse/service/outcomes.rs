@@ -41,7 +41,7 @@ pub(super) fn foreign(
             _ => {}
         }
     }
-    let mut values = Vec::from_iter(search.errors.iter().map(|path| (path, true)));
+    let mut values: Vec<_> = search.errors.iter().map(|path| (path, true)).collect();
     if let Some(syn::Stmt::Expr(Expr::Call(call), None)) = method.block.stmts.last()
         && head(&call.func).is_some_and(|path| path.is_ident("Ok"))
     {
@@ -50,7 +50,7 @@ pub(super) fn foreign(
     let declared = words(&method.sig.output);
     let habits = values.into_iter().filter_map(|(path, is_error)| {
         let names = segments_of(path);
-        let habit = match (&Vec::from_iter(names.iter().map(String::as_str))[..], is_error) {
+        let habit = match (&names.iter().map(String::as_str).collect::<Vec<_>>()[..], is_error) {
             (names, _) if names.iter().any(|name| declared.contains(*name)) => return None,
             (names @ [.., last], true)
                 if last.starts_with(char::is_uppercase)
@@ -99,7 +99,7 @@ fn head(value: &Expr) -> Option<&Path> {
         Expr::Closure(closure) => head(&closure.body),
         Expr::Tuple(tuple) => head(tuple.elems.first()?),
         Expr::MethodCall(call)
-            if ["into", "json", "body", "finish"].iter().any(|it| call.method == it) =>
+            if ["into", "json", "body", "finish"].iter().any(|name| call.method == name) =>
         {
             head(&call.receiver)
         }
@@ -137,7 +137,7 @@ impl VisitMut for Search {
             Expr::MethodCall(call)
                 if ["ok_or", "ok_or_else", "map_err", "context"]
                     .iter()
-                    .any(|it| call.method == it) =>
+                    .any(|name| call.method == name) =>
             {
                 call.args.first()
             }

@@ -26,7 +26,7 @@ impl Types<'_> {
     pub(super) fn parts_of(&self, id: TypeId, is_skipped: fn(&Field) -> bool) -> Vec<&Type> {
         let kind = &self.defs[id.0].kind;
         let skipped = kind.fields().into_iter().filter(|field| is_skipped(field));
-        let skipped = BTreeSet::from_iter(skipped.map(|field| &raw const field.ty));
+        let skipped: BTreeSet<_> = skipped.map(|field| &raw const field.ty).collect();
         let parts = kind.parts().into_iter();
         let parts = parts.filter(|part| !skipped.contains(&std::ptr::from_ref(*part)));
         parts.map(|part| &part.ty).collect()
@@ -37,7 +37,7 @@ impl Types<'_> {
         let params = methods.iter().flat_map(|method| &method.params);
         let bodies = params.filter(|param| matches!(param.place, Place::Body | Place::Part));
         let is_unread = |field: &Field| field.read_only || field.ty.is_declared;
-        let mut pending = Vec::from_iter(bodies.map(|param| &param.ty.ty));
+        let mut pending: Vec<_> = bodies.map(|param| &param.ty.ty).collect();
         let mut seen = BTreeSet::new();
         while let Some(ty) = pending.pop() {
             ty.each_named(&mut |id| {

@@ -41,7 +41,7 @@ pub(crate) fn place_params(
         let wrong = wrong.or_else(|| types.check_param_rules(&name, ty, &rules));
         let wrong = wrong.or_else(|| types.check_type_rules(ty));
         let is_checkable = wrong.is_none();
-        is_valid &= wrong.as_ref().is_none_or(|it| it.is_tolerated);
+        is_valid &= wrong.as_ref().is_none_or(|diagnostic| diagnostic.is_tolerated);
         types.modules.diagnostics.extend(wrong);
         types.modules.diagnostics.extend(unreadable_number(place, ty, &types.defs));
         if place == Place::QueryFields && options.client {
@@ -78,11 +78,11 @@ pub(crate) fn place_params(
 /// Warns of the fields of a query struct whose default replaces a client's `None` or empty list.
 fn warn_of_defaults(types: &mut Types<'_>, ty: &Type) {
     let fields = flat_fields(ty, &types.defs).into_iter();
-    for field in Vec::from_iter(
-        fields
-            .filter(|field| field.has_default && !field.read_only && !field.ty.is_declared)
-            .cloned(),
-    ) {
+    for field in fields
+        .filter(|field| field.has_default && !field.read_only && !field.ty.is_declared)
+        .cloned()
+        .collect::<Vec<_>>()
+    {
         let (unsent, absent) = match field.ty.ty {
             Type::Option(_) => ("`None`", Value::Null),
             Type::List(..) => ("an empty list", Value::Array(Vec::new())),
@@ -113,7 +113,7 @@ fn unreadable_number(place: Place, ty: &TypeRef, defs: &[TypeDef]) -> Option<Dia
         (Place::QueryFields, Type::Named(id)) => defs[id.0].kind.parts(),
         _ => vec![ty],
     };
-    let number = parts.into_iter().find(|it| is_json_number(it.ty.item(), defs))?;
+    let number = parts.into_iter().find(|part| is_json_number(part.ty.item(), defs))?;
     let message = "a `serde_json::Number` can't be read from text: a request with one gets a 400";
     let help = "take an `f64`, an integer or a `Decimal`";
     Some(Diagnostic::error(message, number.span, "").with_help(help).tolerated())
@@ -180,7 +180,7 @@ impl Body {
     ) -> Self {
         let has_parts = params.iter().any(|(param, ty)| {
             encoding(&ty.ty, defs) == Encoding::File
-                || param.place.as_ref().is_some_and(|it| it.is_multipart)
+                || param.place.as_ref().is_some_and(|place| place.is_multipart)
                 || takes_parts(param)
         });
         if !(verb.has_body() || verb == Verb::Delete && has_parts) {
@@ -217,7 +217,8 @@ impl Body {
 /// Whether a parameter is a `#[body]` that may be a multipart form.
 fn takes_parts(param: &ParamSyntax<'_>) -> bool {
     let mut media_types = param.place.iter().flat_map(|place| &place.media_types);
-    param.location() == Some("body") && media_types.any(|it| has_essence(it, MULTIPART))
+    param.location() == Some("body")
+        && media_types.any(|media_type| has_essence(media_type, MULTIPART))
 }
 
 fn has_decimals(ty: &Type, defs: &[TypeDef]) -> bool {
@@ -420,13 +421,10 @@ fn query_fields(ty: &TypeRef, name: &str, defs: &[TypeDef]) -> Option<Diagnostic
     })?;
     refuse(
         format!("`{}` of `{name}` can't be written as a query parameter", data.name),
-        match data.flatten {
-            true => {
-                "flatten a plain struct, whose fields may be optional, or take each value as a parameter of its own"
-            }
-            false => {
-                "a struct in the query has fields that are scalars, or an `Option` or a `Vec` of one; or choose POST"
-            }
+        if data.flatten {
+            "flatten a plain struct, whose fields may be optional, or take each value as a parameter of its own"
+        } else {
+            "a struct in the query has fields that are scalars, or an `Option` or a `Vec` of one; or choose POST"
         },
     )
 }

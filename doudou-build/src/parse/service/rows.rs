@@ -23,10 +23,14 @@ struct Column {
 
 /// Returns the names of the settings in `#[dd(…)]` attributes.
 fn settings(attrs: &[syn::Attribute]) -> BTreeSet<String> {
-    let lists = attrs.iter().filter(|it| it.path().is_ident("dd"));
-    let tokens =
-        lists.filter_map(|it| it.meta.require_list().ok()).flat_map(|it| it.tokens.clone());
-    tokens.filter(|token| matches!(token, TokenTree::Ident(_))).map(|it| it.to_string()).collect()
+    let lists = attrs.iter().filter(|attribute| attribute.path().is_ident("dd"));
+    let tokens = lists
+        .filter_map(|attribute| attribute.meta.require_list().ok())
+        .flat_map(|list| list.tokens.clone());
+    tokens
+        .filter(|token| matches!(token, TokenTree::Ident(_)))
+        .map(|token| token.to_string())
+        .collect()
 }
 
 /// Whether `Db::update` writes a field with these settings.
@@ -40,7 +44,8 @@ impl Types<'_> {
     pub(super) fn check_rows(&mut self, service: &Service) {
         let sent = service.methods.iter().flat_map(|method| {
             let variants = method.error.iter().flat_map(|error| &self.errors[*error].variants);
-            let members = variants.flat_map(ErrorVariant::all_fields).filter(|it| !it.write_only);
+            let members =
+                variants.flat_map(ErrorVariant::all_fields).filter(|field| !field.write_only);
             let roots =
                 members.map(|field| &field.ty).chain(&method.output).chain(&service.error_format);
             roots.map(move |root| (method, &root.ty))
@@ -48,7 +53,7 @@ impl Types<'_> {
         let leaks = self.uses(self.secrets(), sent, |field| field.write_only);
         let taken = service.methods.iter();
         let taken =
-            taken.flat_map(|method| method.params.iter().map(move |it| (method, &it.ty.ty)));
+            taken.flat_map(|method| method.params.iter().map(move |param| (method, &param.ty.ty)));
         let erasures = self.uses(self.hidden_columns(), taken, |field| field.read_only);
         self.refuse_uses(&leaks, "return another struct without this field", |method, column| {
             format!("`{method}` sends `{column}`, which looks like a stored secret")
@@ -61,7 +66,7 @@ impl Types<'_> {
     /// Returns the struct of a type if it has one of these derives.
     fn deriving(&self, id: TypeId, names: &[&str]) -> Option<ItemStruct> {
         match &*self.modules.item(self.origins[id.0].item) {
-            Item::Struct(item) if derives(&item.attrs).any(|it| names.contains(&&*it)) => {
+            Item::Struct(item) if derives(&item.attrs).any(|derive| names.contains(&&*derive)) => {
                 Some(item.clone())
             }
             _ => None,
@@ -72,7 +77,8 @@ impl Types<'_> {
     /// sent.
     fn secrets(&self) -> Vec<Column> {
         let is_row = |id: &TypeId| self.deriving(*id, &["Table", "FromRow"]).is_some();
-        let rows = Vec::from_iter((0..self.defs.len()).map(TypeId).filter(is_row).map(Type::Named));
+        let rows: Vec<_> =
+            (0..self.defs.len()).map(TypeId).filter(is_row).map(Type::Named).collect();
         let mut found = Vec::new();
         for owner in reachable(rows.iter(), &self.defs) {
             for Field { name, wire, span, ty, write_only, .. } in self.defs[owner.0].kind.fields() {
@@ -101,7 +107,7 @@ impl Types<'_> {
             let own = self.deriving(*id, &["Table"]).map(|item| settings(&item.attrs));
             own.is_some_and(|own| !own.contains("skip") && !own.contains("view"))
         };
-        let mut pending = Vec::from_iter((0..self.defs.len()).map(TypeId).filter(is_table));
+        let mut pending: Vec<_> = (0..self.defs.len()).map(TypeId).filter(is_table).collect();
         let mut seen = BTreeSet::new();
         let mut found = Vec::new();
         while let Some(owner) = pending.pop() {
@@ -109,10 +115,11 @@ impl Types<'_> {
             let item = self.modules.item(self.origins[owner.0].item);
             let (Item::Struct(item), true) = (&*item, seen.insert(owner)) else { continue };
             let fields = self.defs[owner.0].kind.fields().into_iter();
-            let fields = HashMap::<_, _>::from_iter(fields.map(|field| (&field.name, field)));
+            let fields: HashMap<_, _> = fields.map(|field| (&field.name, field)).collect();
             for written in &item.fields {
                 let name = written.ident.as_ref().map(ident_text).unwrap_or_default();
-                let (own, field) = (settings(&written.attrs), fields.get(&name));
+                let own = settings(&written.attrs);
+                let field = fields.get(&name);
                 let serde = serde::read(&written.attrs, serde::On::Field, &mut Vec::new());
                 if serde.skip_deserializing.is_some()
                     || field.is_some_and(|field| field.write_only && !field.required)
@@ -147,14 +154,15 @@ impl Types<'_> {
         }
         let with_methods = |column: Column| {
             let mut methods = Vec::<&Method>::new();
-            let (mut pending, mut seen) = (vec![column.owner], BTreeSet::from([column.owner]));
+            let mut pending = vec![column.owner];
+            let mut seen = BTreeSet::from([column.owner]);
             while let Some(id) = pending.pop() {
                 methods.extend(&users[id.0]);
                 pending.extend(containers[id.0].iter().filter(|outer| seen.insert(**outer)));
             }
             (column, methods)
         };
-        let mut found = Vec::from_iter(columns.into_iter().map(with_methods));
+        let mut found: Vec<_> = columns.into_iter().map(with_methods).collect();
         // A generic type is reached once for each instantiation.
         found.sort_by_key(|(column, _)| column.span);
         found.dedup_by(|(column, methods), (first, all)| {

@@ -48,7 +48,7 @@ impl Types<'_> {
             Type::Named(id) => Some(*id),
             _ => None,
         });
-        let mut uses = BTreeSet::from_iter(self.error_items.iter().map(|id| (*id, Use::Error)));
+        let mut uses: BTreeSet<_> = self.error_items.iter().map(|id| (*id, Use::Error)).collect();
         for (ids, how) in [
             (reachable(params, &self.defs), Use::Request),
             (whole.collect(), Use::Result),
@@ -57,7 +57,7 @@ impl Types<'_> {
             uses.extend(ids.iter().map(|id| (self.origins[id.0].item, how)));
         }
         let impls = foreign_impls(files);
-        for id in BTreeSet::from_iter(uses.iter().map(|(id, _)| *id)) {
+        for id in uses.iter().map(|(id, _)| *id).collect::<BTreeSet<_>>() {
             let is = |how: &Use| uses.contains(&(id, *how));
             let item = self.modules.item(id);
             let (Item::Struct(syn::ItemStruct { ident, .. }) | Item::Enum(ItemEnum { ident, .. })) =
@@ -96,7 +96,9 @@ impl Types<'_> {
         for list in cfg::all_attributes(&mut item).into_iter().filter(|list| cfg::hold(list)) {
             let derives = derive_paths(list);
             let derives = derives.iter().map(|path| (path, None));
-            for (path, attribute) in derives.chain(list.iter().map(|it| (it.path(), Some(it)))) {
+            for (path, attribute) in
+                derives.chain(list.iter().map(|attribute| (attribute.path(), Some(attribute))))
+            {
                 let name = last_name(path);
                 let habit = Habit::named(match &*name {
                     "validate" if is_request => "#validate",
@@ -119,12 +121,14 @@ impl Types<'_> {
                 });
                 let options = attribute.map(options).unwrap_or_default();
                 let keys = options.iter().map(|option| option[0].to_string());
-                let mut all = Vec::from_iter(keys.map(|key| match &*name {
-                    "validate" | "param" | "into_params" => {
-                        Habit::of_key(&key).unwrap_or(habit).cure
-                    }
-                    _ => habit.cure,
-                }));
+                let mut all: Vec<_> = keys
+                    .map(|key| match &*name {
+                        "validate" | "param" | "into_params" => {
+                            Habit::of_key(&key).unwrap_or(habit).cure
+                        }
+                        _ => habit.cure,
+                    })
+                    .collect();
                 if all.is_empty() || name == "validate" {
                     all.insert(0, habit.cure);
                 }
@@ -190,7 +194,9 @@ struct ForeignImpl<'a> {
 /// Returns the names of the types that have statuses, here or in another framework.
 pub(super) fn responders(files: &Files) -> BTreeSet<&str> {
     let mut found = foreign_impls(files);
-    found.retain(|_, impls| impls.iter().any(|it| it.uses.contains(&Use::Error)));
+    found.retain(|_, impls| {
+        impls.iter().any(|implementation| implementation.uses.contains(&Use::Error))
+    });
     let derives = files.0.iter().flat_map(|(_, text)| text.split("derive(").skip(1));
     let own = derives.filter_map(|rest| {
         let (_, item) = rest.split_once(')').filter(|(list, _)| list.contains("Problem"))?;
@@ -203,7 +209,10 @@ pub(super) fn responders(files: &Files) -> BTreeSet<&str> {
 fn foreign_impls(files: &Files) -> BTreeMap<&str, Vec<ForeignImpl<'_>>> {
     /// Returns the name of a type without its path and arguments.
     fn bare(ty: &str) -> &str {
-        ty.split(['<', '>', ' ']).next().and_then(|it| it.rsplit([':', '&']).next()).unwrap_or(ty)
+        ty.split(['<', '>', ' '])
+            .next()
+            .and_then(|path| path.rsplit([':', '&']).next())
+            .unwrap_or(ty)
     }
     let mut found = BTreeMap::<_, Vec<_>>::new();
     for (file, text) in &files.0 {
@@ -212,7 +221,7 @@ fn foreign_impls(files: &Files) -> BTreeMap<&str, Vec<ForeignImpl<'_>>> {
         for part in code.flat_map(|line| line.split(['{', '}', ';'])) {
             let header = part.trim();
             let Some((name, ty)) =
-                header.strip_prefix("impl").and_then(|it| it.split_once(" for "))
+                header.strip_prefix("impl").and_then(|rest| rest.split_once(" for "))
             else {
                 continue;
             };

@@ -101,7 +101,8 @@ impl Types<'_> {
                 all = parsed.iter().flatten().flat_map(cfg::wrapped).collect();
             }
             for attribute in &all {
-                let (path, name) = (segments_of(attribute.path()), last_name(attribute.path()));
+                let path = segments_of(attribute.path());
+                let name = last_name(attribute.path());
                 let is_known = name == "service"
                     || BUILT_IN.split(' ').any(|known| known == path[0])
                     || is_ours(attribute, target)
@@ -116,31 +117,35 @@ impl Types<'_> {
     }
 
     fn warn_of_macros(&mut self, module: ModuleId, service: &ItemTrait) {
-        let at = service.attrs.iter().position(|it| last_name(it.path()) == "service");
+        let at =
+            service.attrs.iter().position(|attribute| last_name(attribute.path()) == "service");
         let (above, below) = service.attrs.split_at(at.unwrap_or(0));
         self.warn_of_attributes(module, above, Target::Trait, |_| false);
-        self.warn_of_attributes(module, below, Target::Trait, |it| {
-            last_name(it.path()) == "automock"
+        self.warn_of_attributes(module, below, Target::Trait, |attribute| {
+            last_name(attribute.path()) == "automock"
         });
         // Only among methods without a body does one with a body look like a helper.
         let has_declarations = service
             .items
             .iter()
-            .any(|item| matches!(item, TraitItem::Fn(it) if it.default.is_none()));
+            .any(|item| matches!(item, TraitItem::Fn(method) if method.default.is_none()));
         for item in &service.items {
             let TraitItem::Fn(function) = item else { continue };
-            self.warn_of_attributes(module, &function.attrs, Target::Method, |it| {
-                function.default.is_some() && last_name(it.path()) == "instrument"
+            self.warn_of_attributes(module, &function.attrs, Target::Method, |attribute| {
+                function.default.is_some() && last_name(attribute.path()) == "instrument"
             });
-            let hides = |it: &&Attribute| {
-                it.path().is_ident("doc")
-                    && it.meta.require_list().is_ok_and(|list| words(list).contains("hidden"))
+            let hides = |attribute: &&Attribute| {
+                attribute.path().is_ident("doc")
+                    && attribute
+                        .meta
+                        .require_list()
+                        .is_ok_and(|list| words(list).contains("hidden"))
             };
             if let Some(attribute) = function.attrs.iter().find(hides)
                 && !has(&function.attrs, "hidden")
             {
-                let (span, habit) =
-                    (self.modules.span(module, attribute.span()), Habit::named("+hidden"));
+                let span = self.modules.span(module, attribute.span());
+                let habit = Habit::named("+hidden");
                 self.warn_unless_kept(
                     span,
                     format!("`#[doc(hidden)]` {}", habit.problem),
@@ -155,7 +160,7 @@ impl Types<'_> {
             if is_set_apart
                 && function.sig.asyncness.is_some()
                 && !has_verb
-                && !function.attrs.iter().any(|it| is_ours(it, Target::Method))
+                && !function.attrs.iter().any(|attribute| is_ours(attribute, Target::Method))
             {
                 let span = self.modules.span(module, name.span());
                 let message = format!("`{name}` looks like a helper, but is served to callers too");
@@ -170,9 +175,11 @@ impl Types<'_> {
 
     /// Warns if only a doc comment, such as `GET /books`, states a method's route.
     fn warn_of_documented_route(&mut self, method: &Method) {
-        let mut words = method.docs.split([' ', '\n', '`', '?', ',']).filter(|it| !it.is_empty());
+        let mut words =
+            method.docs.split([' ', '\n', '`', '?', ',']).filter(|word| !word.is_empty());
         let (Some(verb), Some(path)) = (words.next(), words.next()) else { return };
-        let (verb, path) = (verb.to_lowercase(), path.trim_end_matches(['.', ':']));
+        let verb = verb.to_lowercase();
+        let path = path.trim_end_matches(['.', ':']);
         let Some(meant) = Verb::from_attribute(&verb).filter(|_| path.starts_with('/')) else {
             return;
         };
@@ -282,7 +289,7 @@ impl Types<'_> {
                             &*self.modules.item(self.origins[id.0].item)
                         && derive_paths(&item.attrs)
                             .iter()
-                            .any(|it| last_name(it) == "IntoParams") =>
+                            .any(|path| last_name(path) == "IntoParams") =>
                 {
                     let habit = Habit::named("+IntoParams");
                     (format!("`{}` {}", item.ident, habit.problem), habit.cure.to_owned())

@@ -61,7 +61,8 @@ impl Types<'_> {
         if let Type::Named(id) = result
             && let TypeKind::Reply(reply) = &self.defs[id.0].kind
         {
-            return fits(reply.format) && reply.variants.iter().all(|it| fits(it.reply.format));
+            return fits(reply.format)
+                && reply.variants.iter().all(|variant| fits(variant.reply.format));
         }
         fits(BodyFormat::of(result))
     }
@@ -112,7 +113,7 @@ impl Types<'_> {
         attrs: &[Attribute],
     ) -> Option<u16> {
         let attribute = self.single_attribute(module, attrs, "invalid")?;
-        match attribute.parse_args::<syn::LitInt>().and_then(|it| it.base10_parse()) {
+        match attribute.parse_args::<syn::LitInt>().and_then(|literal| literal.base10_parse()) {
             // Clients react to the others: they log in, or repeat the request.
             Ok(status @ 400..=499) if ![401, 407, 408, 425, 429].contains(&status) => Some(status),
             _ => {

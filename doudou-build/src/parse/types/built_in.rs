@@ -74,7 +74,8 @@ pub(crate) fn known(name: &str) -> Option<ExternType> {
         "ulid::Ulid" => Some(ExternType::string().with_pattern("^[0-7][0-9A-HJKMNP-TV-Z]{25}$")),
         name => {
             let name = name.replacen("chrono::naive::", "chrono::", 1);
-            let (format, _) = formats::FORMAT_TYPES.iter().find(|it| it.1 == name)?;
+            let (format, _) =
+                formats::FORMAT_TYPES.iter().find(|format_type| format_type.1 == name)?;
             let pattern = formats::pattern(format);
             Some(ExternType { pattern, ..ExternType::string().with_format(*format) })
         }

@@ -28,8 +28,9 @@ fn check_schema(schema: &Value) -> Result<(), String> {
         match &**keyword {
             "type" => {
                 let names = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
-                let known =
-                    |name: &Value| name == "null" || ExternType::KINDS.iter().any(|it| name == it);
+                let known = |name: &Value| {
+                    name == "null" || ExternType::KINDS.iter().any(|kind| name == kind)
+                };
                 require(
                     names.iter().all(known),
                     &format!("one of {}", ExternType::KINDS.join(", ")),
@@ -64,7 +65,8 @@ fn check_schema(schema: &Value) -> Result<(), String> {
 /// backreferences, which are valid here.
 pub(crate) fn check_pattern(pattern: &str) -> Result<(), &'static str> {
     let mut rest = pattern.chars();
-    let (mut open_groups, mut repeatable) = (0_usize, false);
+    let mut open_groups = 0_usize;
+    let mut repeatable = false;
     while let Some(character) = rest.next() {
         let bounds = (character == '{').then(|| bounds(rest.as_str())).flatten();
         if "*+?".contains(character) || bounds.is_some() {
@@ -103,7 +105,8 @@ fn bounds(text: &str) -> Option<(u64, u64, &str)> {
 /// Consumes a character class after its `[`.
 fn check_class(rest: &mut std::str::Chars<'_>) -> Result<(), &'static str> {
     // Escapes such as `\x2f` are not decoded, so ranges after one are not checked.
-    let (mut previous, mut escaped) = (None, false);
+    let mut previous = None;
+    let mut escaped = false;
     *rest = rest.as_str().strip_prefix('^').unwrap_or(rest.as_str()).chars();
     loop {
         match (rest.next().ok_or("unclosed `[`")?, previous.take()) {

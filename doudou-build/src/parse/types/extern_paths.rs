@@ -14,7 +14,8 @@ impl Types<'_> {
             if self.seen_paths.contains(path) || is_builtin(path) {
                 continue;
             }
-            let segments: Vec<String> = path.split("::").map(|it| it.replace("r#", "")).collect();
+            let segments: Vec<String> =
+                path.split("::").map(|segment| segment.replace("r#", "")).collect();
             let seen = || self.seen_paths.iter().map(String::as_str);
             let namesake = seen().find(|seen| name(seen).eq_ignore_ascii_case(name(path)));
             let is_crate = ["std", "core", "alloc"].contains(&&*segments[0])
@@ -25,7 +26,9 @@ impl Types<'_> {
                 None if !self.modules.targets(module, &segments).is_empty() => true,
                 _ => {
                     is_crate
-                        && namesake.is_none_or(|it| it.split("::").next() != Some(&segments[0]))
+                        && namesake.is_none_or(|namesake| {
+                            namesake.split("::").next() != Some(&segments[0])
+                        })
                 }
             };
             if is_valid {

@@ -193,8 +193,10 @@ impl Types<'_> {
             );
         };
         // Parse both before returning so that both errors are reported.
-        let (key, value) = (self.read_part(module, key), self.read_part(module, value));
-        let (key, value) = (key?, value?);
+        let key = self.read_part(module, key);
+        let value = self.read_part(module, value);
+        let key = key?;
+        let value = value?;
         self.deferred.push(Deferred::Key(key.ty.clone(), self.modules.span(module, path.span())));
         self.check_element(rust, &key)?;
         let rust = format!("{rust}<{}, {}>", key.rust, value.rust);
@@ -314,7 +316,7 @@ fn canonical(full: &[String]) -> String {
     }
     match full[..] {
         ["doudou_rt", "db", "sqlx", ..] => {
-            canonical(&Vec::from_iter(full[2..].iter().map(|part| (*part).to_owned())))
+            canonical(&full[2..].iter().map(|part| (*part).to_owned()).collect::<Vec<_>>())
         }
         ["sqlx", "types", "chrono" | "time" | "uuid", _] => full[2..].join("::"),
         ["chrono", "Duration"] => "chrono::TimeDelta".to_owned(),

@@ -231,16 +231,14 @@ impl Types<'_> {
             }
         };
         let arguments = self.read_arguments(module, id, path, generics)?;
-        let rust = match self.in_signature {
-            true => self.reach(module, id, path.span(), name)?,
-            false => {
-                // The mock names the fields of results and the event types behind aliases.
-                let in_reply = self
-                    .current
-                    .is_some_and(|id| matches!(self.defs[id.0].kind, TypeKind::Reply(_)));
-                let public = (in_reply || !self.aliases.is_empty()).then(|| self.modules.reach(id));
-                public.flatten().unwrap_or_else(|| self.modules.path_to(id.0, &ident_text(name)))
-            }
+        let rust = if self.in_signature {
+            self.reach(module, id, path.span(), name)?
+        } else {
+            // The mock names the fields of results and the event types behind aliases.
+            let in_reply =
+                self.current.is_some_and(|id| matches!(self.defs[id.0].kind, TypeKind::Reply(_)));
+            let public = (in_reply || !self.aliases.is_empty()).then(|| self.modules.reach(id));
+            public.flatten().unwrap_or_else(|| self.modules.path_to(id.0, &ident_text(name)))
         };
         let is_generated = self.modules.is_generated(id);
         let rust = rust
@@ -308,9 +306,10 @@ impl Types<'_> {
         let types: Vec<Type> = arguments.types.iter().map(|argument| argument.ty.clone()).collect();
         let name = ident_text(ident);
         // Needed before the body is parsed, because it restricts where the type may be used.
-        let kind = match is_reply {
-            true => TypeKind::Reply(Box::default()),
-            false => TypeKind::Struct(Fields::default()),
+        let kind = if is_reply {
+            TypeKind::Reply(Box::default())
+        } else {
+            TypeKind::Struct(Fields::default())
         };
         let validates = self.derived_traits(id.0, attrs).iter().any(|name| name == "Validate");
         let mut garde = garde::options(attrs);

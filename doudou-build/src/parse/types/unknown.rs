@@ -69,7 +69,7 @@ impl Types<'_> {
     fn paths_to_types(&mut self, module: ModuleId, name: &str) -> Vec<String> {
         self.load_crate();
         let found = self.modules.declarations(name).filter(|id| id.0 != module);
-        let found = Vec::from_iter(found.take(3)).into_iter();
+        let found = found.take(3).collect::<Vec<_>>().into_iter();
         let path =
             |id: ItemId| self.modules.reach(id).unwrap_or_else(|| self.modules.path_to(id.0, name));
         found.map(path).collect()

@@ -120,9 +120,10 @@ impl Manifest {
             let field = |entry: &[&str], name| {
                 self.values(&[entry, &[name]].concat()).map(str::to_owned).collect::<Vec<_>>()
             };
-            let (source, file) = match field(&own, "workspace").is_empty() {
-                true => (own.clone(), self.files.first()),
-                false => (vec!["workspace", "dependencies", key], self.files.last()),
+            let (source, file) = if field(&own, "workspace").is_empty() {
+                (own.clone(), self.files.first())
+            } else {
+                (vec!["workspace", "dependencies", key], self.files.last())
             };
             let default = |entry| {
                 [field(entry, "default-features"), field(entry, "default_features")].concat()

@@ -21,7 +21,10 @@ pub(crate) struct Manifest {
 #[must_use]
 pub fn dependency_names(dir: &Path, packages: &[&str]) -> Vec<String> {
     let manifest = Manifest::read(dir);
-    packages.iter().filter_map(|it| Some(manifest.dependency(it)?.replace('-', "_"))).collect()
+    packages
+        .iter()
+        .filter_map(|package| Some(manifest.dependency(package)?.replace('-', "_")))
+        .collect()
 }
 
 /// Returns the features of a dependency that the package in `dir` enables, or can enable through
@@ -55,10 +58,12 @@ impl Manifest {
             return Self { dir: dir.to_owned(), ..Self::default() };
         };
         let mut manifest = Self { dir: dir.to_owned(), files: vec![file], entries };
-        let is_shared = |(key, _): &Entry| key.first().is_some_and(|it| it == "workspace");
-        let inherits = |(key, _): &Entry| key.last().is_some_and(|it| it == "workspace");
+        let is_shared =
+            |(key, _): &Entry| key.first().is_some_and(|segment| segment == "workspace");
+        let inherits = |(key, _): &Entry| key.last().is_some_and(|segment| segment == "workspace");
         if manifest.entries.iter().any(inherits) && !manifest.entries.iter().any(is_shared) {
-            let explicit = manifest.values(&["package", "workspace"]).next().map(|it| dir.join(it));
+            let explicit =
+                manifest.values(&["package", "workspace"]).next().map(|path| dir.join(path));
             let mut outer = explicit.as_deref().unwrap_or(dir).ancestors().filter_map(read);
             if let Some((file, entries)) = outer.find(|(_, all)| all.iter().any(is_shared)) {
                 manifest.files.push(file);
@@ -82,14 +87,17 @@ impl Manifest {
     }
 
     fn values<'a>(&'a self, key: &[&str]) -> impl Iterator<Item = &'a str> {
-        self.entries.iter().filter(move |(it, _)| it == key).map(|(_, value)| &**value)
+        self.entries
+            .iter()
+            .filter(move |(candidate, _)| candidate == key)
+            .map(|(_, value)| &**value)
     }
 
     /// Lists the keys of the dependencies, each with its package if it is renamed.
     pub(crate) fn dependencies(&self) -> Vec<(&str, Option<&str>)> {
         let mut keys: Vec<(&str, Option<&str>)> = Vec::new();
         for (key, value) in &self.entries {
-            let skip = if key.first().is_some_and(|it| it == "target") { 2 } else { 0 };
+            let skip = if key.first().is_some_and(|segment| segment == "target") { 2 } else { 0 };
             if let Some([table, name, field @ ..]) = key.get(skip..)
                 && (table == "dependencies" || table == "dev-dependencies")
             {
@@ -158,11 +166,12 @@ impl Manifest {
 
     /// Lists the features that a plain `cargo build` enables.
     pub(crate) fn default_features(&self) -> BTreeSet<&str> {
-        let (mut enabled, mut pending) = (BTreeSet::new(), vec!["default"]);
+        let mut enabled = BTreeSet::new();
+        let mut pending = vec!["default"];
         while let Some(name) = pending.pop() {
             if enabled.insert(name) {
                 let key = ["features", name];
-                pending.extend(self.values(&key).filter_map(|it| it.split('/').next()));
+                pending.extend(self.values(&key).filter_map(|feature| feature.split('/').next()));
             }
         }
         enabled
@@ -176,15 +185,18 @@ impl Manifest {
     /// Whether Rust code can use `name` for this package's library or for a dependency.
     pub(crate) fn has_crate(&self, name: &str) -> bool {
         let mut own = self.values(&["package", "name"]).chain(self.values(&["lib", "name"]));
-        own.any(|it| it.replace('-', "_") == name)
-            || [name, &name.replace('_', "-")].iter().any(|it| self.dependency(it).is_some())
+        own.any(|own_name| own_name.replace('-', "_") == name)
+            || [name, &name.replace('_', "-")]
+                .iter()
+                .any(|spelling| self.dependency(spelling).is_some())
     }
 
     /// Lists the lints that `[lints]` forbids.
     pub(crate) fn forbidden_lints(&self) -> impl Iterator<Item = String> {
         self.entries.iter().filter(|(_, level)| level == "forbid").filter_map(|(key, _)| {
-            let mut key = key.iter().skip_while(|it| *it != "lints").skip(1);
-            let (tool, lint) = (key.next()?, key.next()?.replace('-', "_"));
+            let mut key = key.iter().skip_while(|segment| *segment != "lints").skip(1);
+            let tool = key.next()?;
+            let lint = key.next()?.replace('-', "_");
             Some(if tool == "rust" { lint } else { format!("{tool}::{lint}") })
         })
     }
@@ -203,7 +215,7 @@ impl Manifest {
                 let mut found: Vec<PathBuf> = entries
                     .map(|entry| entry.path())
                     .map(|path| if path.is_dir() { path.join("main.rs") } else { path })
-                    .filter(|path| path.extension().is_some_and(|it| it == "rs"))
+                    .filter(|path| path.extension().is_some_and(|extension| extension == "rs"))
                     .collect();
                 // tests/svc.rs is more likely a module of its neighbour than a crate of its own.
                 found.sort_by_key(|path| (path == file, path.clone()));

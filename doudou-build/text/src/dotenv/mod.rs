@@ -133,7 +133,10 @@ impl Files {
         let exported = exported.map(|name| (name.trim().to_owned(), Selection::Environment));
         let base = read(".env");
         // Tests must not depend on a developer's local overrides.
-        let is_test = exported.clone().or_else(|| named_by(&base)).is_some_and(|it| it.0 == "test");
+        let is_test = exported
+            .clone()
+            .or_else(|| named_by(&base))
+            .is_some_and(|selected| selected.0 == "test");
         let local = if is_test { Self::default() } else { read(".env.local") };
         let selected = exported.or_else(|| named_by(&local)).or_else(|| named_by(&base));
 
@@ -145,7 +148,8 @@ impl Files {
             }
             Some((name, selection)) => {
                 files.profile = Profile::new(name, selection);
-                let own = [".local", ""].map(|it| files.profile.read(directory, it, environment));
+                let own =
+                    [".local", ""].map(|suffix| files.profile.read(directory, suffix, environment));
                 files.profile.list_others(directory);
                 files.profile.compare(&local);
                 files.profile.compare(&base);
@@ -153,7 +157,7 @@ impl Files {
             }
             None => {
                 let unread = [".env.dev.local", ".env.dev"].map(|name| directory.join(name));
-                files.profile_warnings.extend(unread.iter().filter(|it| it.is_file()).map(
+                files.profile_warnings.extend(unread.iter().filter(|path| path.is_file()).map(
                     |path| {
                         format!(
                             "{} is not read because {PROFILE} is not set, although go-doudou would \

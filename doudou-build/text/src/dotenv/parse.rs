@@ -19,7 +19,9 @@ impl Files {
             Err(reason) => return Self::unreadable(path, invalid(reason.to_owned())),
         };
         let mut files = Self { paths: vec![path.to_owned()], ..Self::default() };
-        let (mut rest, mut line, mut budget) = (text.as_str(), 1, EXPANSION_LIMIT);
+        let mut rest = text.as_str();
+        let mut line = 1;
+        let mut budget = EXPANSION_LIMIT;
         while !rest.is_empty() {
             let start = rest;
             let reader = ValueReader::new(&files.entries, environment, &mut budget);

@@ -67,7 +67,8 @@ impl Profile {
         let mut files =
             if is_present(&path) { self.add(&path, environment) } else { Files::default() };
         // A profile's file can't select another profile.
-        if let Some(entry) = files.entries.remove(PROFILE).filter(|it| it.value.trim() != self.name)
+        if let Some(entry) =
+            files.entries.remove(PROFILE).filter(|entry| entry.value.trim() != self.name)
         {
             files.profile_warnings.push(format!(
                 "{}: {PROFILE} has no effect here; set it in the environment, .env.local or .env",
@@ -88,8 +89,9 @@ impl Profile {
         // The environment can also override a variable that the file's own URL refers to.
         let others = |name: &str| environment(name).filter(|_| !files.entries.contains_key(name));
         let filled = Files::parse(path, &bytes, &|name| environment(name).or(Some("set".into())));
-        let is_empty =
-            |all: &Files, name: &str| all.entries.get(name).is_none_or(|it| it.value.is_empty());
+        let is_empty = |all: &Files, name: &str| {
+            all.entries.get(name).is_none_or(|entry| entry.value.is_empty())
+        };
         for (name, mut entry) in Files::parse(path, &bytes, &others).entries {
             entry.is_truncated = is_empty(&files, &name) && !is_empty(&filled, &name);
             self.entries.entry(name).or_insert(entry);
@@ -101,7 +103,7 @@ impl Profile {
     pub(super) fn compare(&mut self, shared: &Files) {
         let own = self.entries.iter();
         let same = own.filter(|(name, own)| {
-            shared.entries.get(*name).is_some_and(|it| it.value == own.value)
+            shared.entries.get(*name).is_some_and(|entry| entry.value == own.value)
         });
         self.repeated.extend(same.map(|(name, _)| name.clone()));
     }
@@ -111,9 +113,12 @@ impl Profile {
             let entries = fs::read_dir(directory.join(".")).into_iter().flatten().flatten();
             let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
             // Development needs no file, so only `dev` beside `.env.development` is suspicious.
-            let is_rival = |other: &str| match self.is_development() {
-                true => other.starts_with(&self.name) || self.name.starts_with(other),
-                false => !is_development(other),
+            let is_rival = |other: &str| {
+                if self.is_development() {
+                    other.starts_with(&self.name) || self.name.starts_with(other)
+                } else {
+                    !is_development(other)
+                }
             };
             self.others = names.filter(|file| profile_of(file).is_some_and(is_rival)).collect();
             self.others.sort();
@@ -125,7 +130,9 @@ impl Profile {
 fn profile_of(file: &str) -> Option<&str> {
     let name = file.strip_prefix(".env.")?;
     let name = name.strip_suffix(".local").unwrap_or(name);
-    Some(name).filter(|name| is_profile(name) && !NO_PROFILES.split(' ').any(|it| it == *name))
+    Some(name).filter(|name| {
+        is_profile(name) && !NO_PROFILES.split(' ').any(|excluded| excluded == *name)
+    })
 }
 
 impl Files {
@@ -142,24 +149,30 @@ impl Files {
     /// a developer's `.env.local`, unless the profile is for development.
     fn of_name(name: &str) -> Self {
         let mut profile = Profile::new(name.to_owned(), Selection::Name);
-        let directories = Vec::from_iter([PathBuf::new()].into_iter().chain(workspace_root()));
+        let directories: Vec<_> = [PathBuf::new()].into_iter().chain(workspace_root()).collect();
         let mut files = Self::default();
         let mut unused = Self::default();
         for (suffix, shared) in [(".local", ".env.local"), ("", ".env")] {
-            directories.iter().for_each(|it| files.append(profile.read(it, suffix, &process)));
-            let path = directories.iter().map(|it| it.join(shared)).find(|it| is_present(it));
+            directories
+                .iter()
+                .for_each(|directory| files.append(profile.read(directory, suffix, &process)));
+            let path = directories
+                .iter()
+                .map(|directory| directory.join(shared))
+                .find(|path| is_present(path));
             let shared = path.map(|path| Self::of_file(&path, &process)).unwrap_or_default();
             profile.compare(&shared);
-            match suffix.is_empty() || profile.is_development() && name != "test" {
-                true => files.append(shared),
-                false => unused = shared,
+            if suffix.is_empty() || profile.is_development() && name != "test" {
+                files.append(shared);
+            } else {
+                unused = shared;
             }
         }
         profile.compare(&unused);
         // The deployed service doesn't get that zone. The prefix applies only with `--pre`.
         if let Some(zone) = unused.entries.remove(ZONE)
             && files.entry(ZONE, &process).is_none()
-            && process(ZONE).is_none_or(|it| it.is_empty())
+            && process(ZONE).is_none_or(|value| value.is_empty())
         {
             files.profile_warnings.push(format!(
                 "{}: {ZONE} doesn't apply to the profile `{name}`; move it to .env, which all \
@@ -203,7 +216,7 @@ impl Files {
 /// package are its own.
 fn workspace_root() -> Option<PathBuf> {
     let depth = env::current_dir().ok()?.ancestors().count();
-    let mut above = (0..depth).map(|levels| PathBuf::from_iter(iter::repeat_n("..", levels)));
+    let mut above = (0..depth).map(|levels| iter::repeat_n("..", levels).collect::<PathBuf>());
     let has = |text: &str, table| text.lines().any(|line| line.trim_start().starts_with(table));
     let (root, manifest) = above.find_map(|directory| {
         let text = fs::read_to_string(directory.join("Cargo.toml")).ok()?;

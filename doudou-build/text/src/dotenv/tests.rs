@@ -89,7 +89,8 @@ fn encodings_and_line_ends() {
 #[test]
 fn an_empty_variable_overrides_only_a_port() {
     let files = parse("SET_1=pa$word\nEMPTY=1\nGDD_PORT=1");
-    let applies = ["SET_1", "EMPTY", "GDD_PORT"].map(|it| files.entry(it, &environment).is_some());
+    let applies =
+        ["SET_1", "EMPTY", "GDD_PORT"].map(|name| files.entry(name, &environment).is_some());
     assert_eq!(applies, [false, true, false]);
     let found = warnings(&files);
     assert!(found.starts_with(".env:2: EMPTY applies") && !found.contains('\n'), "{found}");

@@ -103,8 +103,11 @@ fn generate(bindings: &Bindings) -> String {
         calls += &format!(".with_external(&{:?})", bindings.external_tables);
     }
     code.push(&format!("]){calls};"));
-    let structs =
-        bindings.tables.iter().map(|it| (it.table.full_name(), &*it.layout.path)).collect();
+    let structs = bindings
+        .tables
+        .iter()
+        .map(|binding| (binding.table.full_name(), &*binding.layout.path))
+        .collect();
     // The rows of a partition without fields are read through its parent.
     for table in bindings.tables.iter().filter(|table| !table.fields.is_empty()) {
         table::write(&mut code, table, &structs);

@@ -10,12 +10,15 @@ use std::collections::BTreeSet;
 use crate::parse::bindings::Bindings;
 
 pub(super) fn write(bindings: &Bindings) -> String {
-    let modules: BTreeSet<_> = bindings.tables.iter().map(|it| identifier(&it.module)).collect();
-    let mut text =
-        format!("pub use self::missing::{{TABLES, {}}};\n", Vec::from_iter(modules).join(", "));
+    let modules: BTreeSet<_> =
+        bindings.tables.iter().map(|binding| identifier(&binding.module)).collect();
+    let mut text = format!(
+        "pub use self::missing::{{TABLES, {}}};\n",
+        modules.into_iter().collect::<Vec<_>>().join(", ")
+    );
     // A private type has no path.
     let is_reachable = |path: &&String| path.contains("::");
-    for row in bindings.tables.iter().map(|it| &it.layout.path).filter(is_reachable) {
+    for row in bindings.tables.iter().map(|binding| &binding.layout.path).filter(is_reachable) {
         text += &format!(
             "impl doudou_db::Table for {row} {{
     fn shape() -> &'static doudou_db::Shape {{ loop {{}} }}
@@ -32,7 +35,7 @@ impl doudou_db::Read for {row} {{
 "
         );
     }
-    for value in bindings.values.iter().map(|it| &it.path).filter(is_reachable) {
+    for value in bindings.values.iter().map(|binding| &binding.path).filter(is_reachable) {
         text += &format!(
             "impl doudou_db::Value for {value} {{
     fn to_bound(&self) -> doudou_db::Bound {{ loop {{}} }}

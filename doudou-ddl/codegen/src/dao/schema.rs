@@ -18,9 +18,10 @@ pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
         if fields.iter().any(|field| field.local_time) {
             mark += ".with_local_time(|| ::chrono::Local::now().naive_local())";
         }
-        let field_types = match fields.is_empty() {
-            true => "&[]".to_owned(),
-            false => format!("super::{}::__DOUDOU_FIELDS", identifier(module)),
+        let field_types = if fields.is_empty() {
+            "&[]".to_owned()
+        } else {
+            format!("super::{}::__DOUDOU_FIELDS", identifier(module))
         };
         code.push(&format!(
             "
@@ -46,7 +47,9 @@ pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
 fn soft_delete(table: &Table, fields: &[FieldBinding]) -> (Option<usize>, String) {
     let marked = || (0..).zip(fields).filter_map(|(at, field)| Some((at, field.marking?)));
     // Beside a flag, a time is only a record.
-    let deleted = marked().filter(|it| it.1.live.is_some()).min_by_key(|it| it.1.written.is_time());
+    let deleted = marked()
+        .filter(|marked| marked.1.live.is_some())
+        .min_by_key(|marked| marked.1.written.is_time());
     let Some((deleted, _)) = deleted else { return (None, String::new()) };
     let marker = |(at, Marking { written, live, .. }): (usize, Marking)| {
         let mark = match written {
@@ -67,7 +70,7 @@ fn soft_delete(table: &Table, fields: &[FieldBinding]) -> (Option<usize>, String
         format!("Marker::new({at}, Mark::{mark}, {live}),")
     };
     let stated = marked().filter(|(at, marking)| *at != deleted || !marking.is_plain);
-    let mut call = String::from_iter(stated.map(marker));
+    let mut call: String = stated.map(marker).collect();
     if !call.is_empty() {
         let live = if call.contains("Live::") { "Live, " } else { "" };
         call =
@@ -189,7 +192,8 @@ impl Source for Type {
     fn source(&self, _: bool) -> String {
         match self {
             Self::Enum { name, labels } => {
-                let (name, labels) = (name.source(false), labels.source(false));
+                let name = name.source(false);
+                let labels = labels.source(false);
                 format!("Type::Enum {{ name: {name}, labels: {labels} }}")
             }
             Self::List(element) => format!("Type::List(Box::new({}))", element.source(false)),

@@ -100,7 +100,7 @@ fn one_mistake_gives_one_error() {
         let output = generate("one", Some(domain));
         output
             .lines()
-            .filter(|it| it.contains("compile_error!"))
+            .filter(|line| line.contains("compile_error!"))
             .map(str::to_owned)
             .collect::<Vec<_>>()
     };
@@ -190,8 +190,8 @@ fn the_build_checks_by_the_databases_that_the_package_enables() {
         (r#"doudou-db = { features = ["postgres"] }"#, [true, true]),
     ] {
         let manifest = format!("[dependencies]\n{dependency}");
-        let output = [long, native].map(|it| generate_in(&manifest, "features", Some(it)));
-        assert_eq!(output.map(|it| !it.contains("compile_error!")), builds, "{dependency}");
+        let output = [long, native].map(|source| generate_in(&manifest, "features", Some(source)));
+        assert_eq!(output.map(|code| !code.contains("compile_error!")), builds, "{dependency}");
     }
 }
 

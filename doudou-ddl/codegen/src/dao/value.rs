@@ -5,7 +5,8 @@ use doudou_build::syntax::Code;
 use crate::parse::bindings::{Storage, ValueType};
 
 pub(super) fn write(code: &mut Code, value: &ValueType) {
-    let (mut bind, mut read) = (String::new(), String::new());
+    let mut bind = String::new();
+    let mut read = String::new();
     let unknown = "other => Err(format!(\"no variant is stored as {other:?}\").into()),";
     let mut kind = "doudou_db::FieldKind::Other".to_owned();
     match &value.storage {

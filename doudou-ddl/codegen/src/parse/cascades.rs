@@ -9,9 +9,10 @@ use super::table::Draft;
 
 /// Warns of each `on_delete` that changes rows, if the parent has `#[dd(deleted)]`.
 pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {
-    let is_soft = |draft: &&Draft| draft.spans.columns.iter().any(|it| it.get("deleted").is_some());
-    let soft =
-        HashSet::<_>::from_iter(drafts.iter().filter(is_soft).map(|it| it.table.full_name()));
+    let is_soft =
+        |draft: &&Draft| draft.spans.columns.iter().any(|spans| spans.get("deleted").is_some());
+    let soft: HashSet<_> =
+        drafts.iter().filter(is_soft).map(|draft| draft.table.full_name()).collect();
     for Draft { table, spans, .. } in drafts {
         for (key, spans) in table.foreign_keys.iter().zip(&spans.foreign_keys) {
             let acts = matches!(

@@ -76,7 +76,7 @@ pub(super) fn read(module: ModuleId, item: &Item) -> Option<Definition> {
         }
         Item::Enum(item) => {
             let values = types::read_enum(item);
-            let mut problems = Vec::from_iter(types::implicit_number(module, item));
+            let mut problems: Vec<_> = types::implicit_number(module, item).into_iter().collect();
             let renamed_labels = types::renamed_labels(module, item, &mut problems);
             let kind = Kind::Enum { values, reads_zero: types::reads_zero(item), renamed_labels };
             Definition { problems, ..plain(&item.ident, kind) }
@@ -94,7 +94,8 @@ fn body(module: ModuleId, item: &ItemStruct) -> Body {
     let settings = Settings::read(module, item, &mut problems);
     let rule = sqlx::container(&item.attrs).rename_all;
     let fields = item.fields.iter().filter(|field| hold(&field.attrs));
-    let members = fields.filter_map(|it| field::read(module, it, rule, &mut problems)).collect();
+    let members =
+        fields.filter_map(|field| field::read(module, field, rule, &mut problems)).collect();
     let place = SourceSpan::new(module, item.ident.span());
     // A partition has the columns of its parent.
     let is_partition = settings.partition_of.is_some() && item.fields.is_empty();

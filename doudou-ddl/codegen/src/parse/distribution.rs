@@ -74,7 +74,7 @@ fn of_column(table: &Table, column: &Column) -> Obstacle {
         .iter()
         .chain(column.down.iter().map(|(_, sql)| sql))
         .flat_map(|sql| lexer::code(sql, Syntax::COMMON));
-    let words = Vec::from_iter(code.filter_map(|token| token.name()));
+    let words: Vec<_> = code.filter_map(|token| token.name()).collect();
     let has = |list: &str| list.split(' ').any(|listed| words.iter().any(|word| word == listed));
     // The trigger of a shared table runs on each of its copies.
     if has(VOLATILE) || table.tenant().is_none() && has(CLOCKS) {

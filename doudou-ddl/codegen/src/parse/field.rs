@@ -71,7 +71,8 @@ pub(super) fn read(
         return None;
     }
     if let Some(place) = field.spans.get("embed").or(sqlx.flatten.then_some(place)) {
-        if let Some(item) = items.iter().find(|it| it.name != "embed" && it.name != "deleted") {
+        if let Some(item) = items.iter().find(|item| item.name != "embed" && item.name != "deleted")
+        {
             let message = format!("`{}` is embedded and can't have column attributes", field.ident);
             let at =
                 if matches!(item.value, Value::List(_)) { item.place } else { item.value_place() };
@@ -85,9 +86,10 @@ pub(super) fn read(
         let path = Declared { value, place: types::place_of(module, &syntax.ty) };
         return Some(MemberSyntax::Embed(path, place));
     }
-    let stated = items.iter().find(|item| item.name == "name").and_then(|it| it.text(problems));
+    let stated = items.iter().find(|item| item.name == "name").and_then(|item| item.text(problems));
     let name = name(&field.ident, place, stated, &sqlx, rule, problems);
-    (field.column.name, field.spans.whole) = (name.value, name.place);
+    field.column.name = name.value;
+    field.spans.whole = name.place;
     field.spans.set("type", types::place_of(module, &syntax.ty));
     if !field.column.is_comment_stated {
         field.column.comment = docs(&syntax.attrs);
@@ -116,7 +118,8 @@ impl Field {
             self.indexes.push(IndexSyntax::on_field(item, kind, problems));
             return;
         }
-        let (column, before) = (&mut self.column, problems.len());
+        let column = &mut self.column;
+        let before = problems.len();
         match &*item.name {
             "rename_from" => {
                 (column.renamed_from, column.earlier_names) = item.first_and_rest(problems);
@@ -178,7 +181,8 @@ impl Field {
         let mut refuse = |place, what: &str, help: &str| {
             problems.push(Problem::error(place, format!("`{}` {what}", column.name)).help(help));
         };
-        let (null, not_null) = (spans.get("null"), spans.get("not_null"));
+        let null = spans.get("null");
+        let not_null = spans.get("not_null");
         column.nullable = (rust.nullable || null.is_some()) && not_null.is_none();
         if let (Some(null), Some(_)) = (null, not_null) {
             refuse(null, "has both `null` and `not_null`", "keep one of the two");
@@ -255,12 +259,12 @@ fn default(item: &Item, problems: &mut Vec<Problem>) -> Option<DefaultValue> {
         Some(DefaultValue::Number(format!("{sign}{digits}")))
     };
     let value = match &tokens[..] {
-        [TokenTree::Punct(minus), TokenTree::Literal(it)] if minus.as_char() == '-' => {
-            number("-", it)
+        [TokenTree::Punct(minus), TokenTree::Literal(literal)] if minus.as_char() == '-' => {
+            number("-", literal)
         }
-        [TokenTree::Literal(it)] => number("", it),
-        [TokenTree::Ident(it)] if it == "true" || it == "false" => {
-            Some(DefaultValue::Bool(it == "true"))
+        [TokenTree::Literal(literal)] => number("", literal),
+        [TokenTree::Ident(ident)] if ident == "true" || ident == "false" => {
+            Some(DefaultValue::Bool(ident == "true"))
         }
         _ => None,
     };

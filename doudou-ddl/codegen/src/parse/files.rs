@@ -58,7 +58,8 @@ pub(super) fn read(
     if syntax == Syntax::Discard {
         modules.defer();
     }
-    let (mut read, mut count) = (HashSet::new(), 0);
+    let mut read = HashSet::new();
+    let mut count = 0;
     for file in if root.is_some() { root.as_slice() } else { &files } {
         if !read.contains(file) {
             load(&mut modules, &place, file)?;
@@ -157,7 +158,8 @@ fn rust_files(folder: &Path) -> Result<Vec<PathBuf>, ParseError> {
     let mut entries = Vec::new();
     for entry in std::fs::read_dir(folder).map_err(failed)? {
         let entry = entry.map_err(failed)?;
-        let (name, kind) = (entry.file_name(), entry.file_type().map_err(failed)?);
+        let name = entry.file_name();
+        let kind = entry.file_type().map_err(failed)?;
         let is_folder = kind.is_dir() || kind.is_symlink() && entry.path().is_dir();
         entries.push((is_folder, name != "mod.rs", name));
     }

@@ -37,7 +37,7 @@ pub(super) fn check(drafts: &[Draft], kind: Kind, problems: &mut Vec<Problem>) {
 
 /// Returns the first call of `length` whose argument isn't a field of bytes.
 fn find_length<'a>(sql: &'a str, own: &Table) -> Option<Token<'a>> {
-    let tokens = Vec::from_iter(lexer::code(sql, Syntax::COMMON));
+    let tokens: Vec<_> = lexer::code(sql, Syntax::COMMON).collect();
     let is_bytes = |name: String| {
         own.columns.iter().any(|field| field.ty == Type::Bytes && same_name(&field.name, &name))
     };
@@ -52,10 +52,10 @@ fn find_shadowed<'a>(
     own: &'a Table,
     drafts: &'a [Draft],
 ) -> Option<(Token<'a>, &'a str, &'a Table)> {
-    let tokens = Vec::from_iter(lexer::code(sql, Syntax::COMMON));
+    let tokens: Vec<_> = lexer::code(sql, Syntax::COMMON).collect();
     (0..tokens.len()).filter(|at| is_at(&tokens, *at, "select")).find_map(|start| {
         let (names, sources) = read_subquery(&tokens[start..]);
-        let tables = Vec::from_iter(sources.iter().filter_map(|name| find_table(name, drafts)));
+        let tables: Vec<_> = sources.iter().filter_map(|name| find_table(name, drafts)).collect();
         names.into_iter().find_map(|token| {
             let name = find_column(own, &token.name()?)?;
             let inner = tables.iter().find(|table| find_column(table, name).is_some())?;

@@ -40,7 +40,8 @@ pub(super) fn kind(item: &str) -> Option<IndexKind> {
 
 impl IndexSyntax {
     fn new(kind: IndexKind, place: SourceSpan) -> Self {
-        let (index, spans) = (Index { kind, ..Index::default() }, Spans::new(place));
+        let index = Index { kind, ..Index::default() };
+        let spans = Spans::new(place);
         Self { index, spans, order: 1, parts: Vec::new(), include: Vec::new() }
     }
 
@@ -74,7 +75,8 @@ impl IndexSyntax {
         let mut words = declared.value.split(',').map(str::trim);
         let name = words.next().unwrap_or_default().to_owned();
         self.spans.set("name", declared.place);
-        (self.index.is_named, self.index.name) = (!name.is_empty(), name);
+        self.index.is_named = !name.is_empty();
+        self.index.name = name;
         let order = words.next().map(str::parse);
         let sort = words.next();
         if let Some(Ok(order)) = order {
@@ -112,7 +114,7 @@ impl IndexSyntax {
             return None;
         };
         let pieces = split(group.stream());
-        let is_columns = |it: &Vec<_>| matches!(&it[..], [TokenTree::Ident(it), TokenTree::Group(_)] if it == "columns");
+        let is_columns = |piece: &Vec<_>| matches!(&piece[..], [TokenTree::Ident(piece), TokenTree::Group(_)] if piece == "columns");
         let has_list = pieces.iter().any(is_columns);
         for piece in pieces {
             let direct = kind == IndexKind::Primary && !has_list && !is_option(&piece);
@@ -145,7 +147,8 @@ impl IndexSyntax {
         match &*option.name {
             "name" => {
                 let name = option.string(problems);
-                (index.is_named, index.name) = (name.is_some(), name.unwrap_or_default());
+                index.is_named = name.is_some();
+                index.name = name.unwrap_or_default();
             }
             "method" => index.method = option.string(problems),
             "comment" => index.comment = option.string(problems).unwrap_or_default(),

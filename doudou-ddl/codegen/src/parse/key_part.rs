@@ -52,7 +52,9 @@ pub(super) fn read(
             })
         }
         [TokenTree::Ident(name), rest @ ..] => Some((IndexKey::Column(ident_text(name)), rest)),
-        [_, rest @ ..] => text(module, &piece[..1]).map(|it| (IndexKey::Column(it.value), rest)),
+        [_, rest @ ..] => {
+            text(module, &piece[..1]).map(|name| (IndexKey::Column(name.value), rest))
+        }
         [] => None,
     };
     let Some((key, mut rest)) = key else {
@@ -63,7 +65,8 @@ pub(super) fn read(
     if let [TokenTree::Group(group), others @ ..] = rest
         && group.delimiter() == Delimiter::Parenthesis
     {
-        (read.part.prefix, rest) = (group.stream().to_string().parse().ok(), others);
+        read.part.prefix = group.stream().to_string().parse().ok();
+        rest = others;
         if read.part.prefix.is_none() {
             problems.push(unexpected(SourceSpan::new(module, group.span())));
         }

@@ -27,14 +27,16 @@ impl Draft {
         let mut groups: Vec<(IndexKind, String, Group<'_>)> = Vec::new();
         for field in fields {
             for syntax in &field.indexes {
-                let (column, index) = (&*field.column.name, &syntax.index);
+                let column = &*field.column.name;
+                let index = &syntax.index;
                 let own = match index.kind {
                     IndexKind::Primary => String::new(),
                     _ if index.is_named => index.name.clone(),
                     _ => index_name([column]),
                 };
-                let same =
-                    groups.iter_mut().find(|it| it.0 == index.kind && same_name(&it.1, &own));
+                let same = groups
+                    .iter_mut()
+                    .find(|group| group.0 == index.kind && same_name(&group.1, &own));
                 match same {
                     Some((_, _, group)) => group.push((syntax, Some(column))),
                     None => groups.push((index.kind, own, vec![(syntax, Some(column))])),
@@ -42,7 +44,7 @@ impl Draft {
             }
         }
         if let Some(key) = &settings.primary_key {
-            for (_, _, on_fields) in groups.extract_if(.., |it| it.0 == IndexKind::Primary) {
+            for (_, _, on_fields) in groups.extract_if(.., |group| group.0 == IndexKind::Primary) {
                 problems.push(
                     Problem::error(
                         on_fields[0].0.spans.whole,
@@ -63,12 +65,14 @@ impl Draft {
     /// Merges the declarations of one index and adds it to the table.
     fn add_index(&mut self, group: &Group<'_>, problems: &mut Vec<Problem>) {
         let [(first, _), others @ ..] = &group[..] else { return };
-        let (mut index, mut spans) = (first.index.clone(), first.spans.clone());
+        let mut index = first.index.clone();
+        let mut spans = first.spans.clone();
         for (other, _) in others {
             merge((&mut index, &spans), other, problems);
             spans.merge(&other.spans);
         }
-        let (mut places, mut is_whole) = (Vec::new(), true);
+        let mut places = Vec::new();
+        let mut is_whole = true;
         for (syntax, field) in group {
             for declared in &syntax.parts {
                 let mut part = declared.part.clone();

@@ -56,7 +56,9 @@ pub(crate) fn rounds_decimals(domain: &Path) -> bool {
 fn enabled_features(domain: &Path) -> impl Fn(&str) -> bool {
     let package = package_of(domain);
     let mut features = dependency_features(&package, "doudou-rt");
-    features.extend(dependency_features(&package, "doudou-db").iter().map(|it| format!("db-{it}")));
+    features.extend(
+        dependency_features(&package, "doudou-db").iter().map(|feature| format!("db-{feature}")),
+    );
     move |name| features.iter().any(|feature| feature == name)
 }
 

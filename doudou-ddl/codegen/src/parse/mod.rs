@@ -231,7 +231,8 @@ pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseE
     let reader::Reader { mut modules, problems, .. } = { reader };
     let found = problem::locate_all(problems, &mut modules);
     let names: Vec<_> = declared.iter().map(|table| table.full_name().to_string()).collect();
-    let spans: Vec<_> = structs.iter().map(|(_, it)| it.place.locate(&modules)).collect();
+    let spans: Vec<_> =
+        structs.iter().map(|(_, structure)| structure.place.locate(&modules)).collect();
     let path = |module| modules.sources.path(modules.file(module)).map(Path::to_owned);
     let files: BTreeSet<PathBuf> = modules.ids().filter_map(path).collect();
     let mut sites = BTreeMap::new();
@@ -241,7 +242,8 @@ pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseE
         let Some(file) = path(structure.place.module) else { continue };
         let fields =
             structure.columns().map(|(field, column)| (field.to_owned(), column.to_owned()));
-        let (at, ident) = (span.range().start, structure.ident.clone());
+        let at = span.range().start;
+        let ident = structure.ident.clone();
         sites.insert(
             name.clone(),
             Site {
@@ -250,7 +252,11 @@ pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseE
                 ident,
                 fields: fields.collect(),
                 is_shared: structure.settings.is_shared,
-                has_soft_delete: draft.spans.columns.iter().any(|it| it.get("deleted").is_some()),
+                has_soft_delete: draft
+                    .spans
+                    .columns
+                    .iter()
+                    .any(|spans| spans.get("deleted").is_some()),
             },
         );
     }
@@ -264,7 +270,7 @@ pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseE
     }
     parallel::discard(drafts);
     let places =
-        names.into_iter().zip(spans.into_iter().map(|it| diagnostics.locate(it))).collect();
+        names.into_iter().zip(spans.into_iter().map(|span| diagnostics.locate(span))).collect();
     let files = files.into_iter().collect();
     let (declared, views) = declared::split_views(declared);
     Ok(Parsed {

@@ -24,9 +24,10 @@ fn is_boundary(before: char, c: char, after: Option<&char>) -> bool {
         return false;
     }
     let ends_capitals = before.is_uppercase() && after.is_some_and(|after| after.is_lowercase());
-    match c.is_uppercase() {
-        true => !before.is_uppercase() || ends_capitals,
-        false => before.is_numeric() != c.is_numeric(),
+    if c.is_uppercase() {
+        !before.is_uppercase() || ends_capitals
+    } else {
+        before.is_numeric() != c.is_numeric()
     }
 }
 
@@ -34,10 +35,7 @@ fn is_boundary(before: char, c: char, after: Option<&char>) -> bool {
 /// sqlx expects.
 #[must_use]
 pub fn column_name(field: &str) -> String {
-    match field.chars().any(char::is_uppercase) {
-        true => snake_case(field),
-        false => field.to_owned(),
-    }
+    if field.chars().any(char::is_uppercase) { snake_case(field) } else { field.to_owned() }
 }
 
 /// Adds the prefix to a table name, unless the name begins with `=`.
@@ -118,7 +116,8 @@ mod tests {
     fn index_and_foreign_key_names_derive_from_their_columns() {
         assert_eq!(index_name(["a"]), "a_idx");
         assert_eq!(index_name(["a", "b"]), "a_b_idx");
-        let (columns, references) = (["dept_id".to_owned()], ["id".to_owned()]);
+        let columns = ["dept_id".to_owned()];
+        let references = ["id".to_owned()];
         assert_eq!(foreign_key_name(&columns, "t_dept", &references), "fk_dept_id_t_dept_id");
     }
 }

@@ -37,10 +37,12 @@ impl SourceSpan {
         let Some(quote) = literal.find('"').filter(|_| !literal.contains('\\')) else {
             return span;
         };
-        let (start, end) = (quote + 1 + start as usize, quote + 1 + end.max(start + 1) as usize);
-        match literal.is_char_boundary(start) && literal.is_char_boundary(end) {
-            true => span.part(start..end),
-            false => span,
+        let end = quote + 1 + end.max(start + 1) as usize;
+        let start = quote + 1 + start as usize;
+        if literal.is_char_boundary(start) && literal.is_char_boundary(end) {
+            span.part(start..end)
+        } else {
+            span
         }
     }
 }

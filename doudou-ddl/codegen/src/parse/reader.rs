@@ -130,8 +130,8 @@ impl Reader {
     pub(super) fn structure(&mut self, id: ItemId) -> Option<Arc<Struct>> {
         let definition = self.definition(id)?;
         let Some(body) = definition.body.take() else { return self.structs.get(&id).cloned() };
-        let (ident, Body { place, settings, members, problems, .. }) =
-            (definition.ident.clone(), *body);
+        let ident = definition.ident.clone();
+        let Body { place, settings, members, problems, .. } = *body;
         let gaps = if problems.is_empty() { Gaps::None } else { Gaps::Keys };
         self.problems.extend(problems);
         let declared = members.len();

@@ -77,7 +77,9 @@ impl ReferenceSyntax {
             item.refuse("takes its options in brackets", HELP, problems);
             return None;
         };
-        let (mut table, mut column, mut rest) = (None, None, Vec::new());
+        let mut table = None;
+        let mut column = None;
+        let mut rest = Vec::new();
         for option in items(item.place.module, group.stream(), problems) {
             match &*option.name {
                 "table" => table = option.text(problems),
@@ -110,7 +112,9 @@ impl ReferenceSyntax {
             item.refuse("takes its options in brackets", HELP, problems);
             return None;
         };
-        let (mut columns, mut target, mut rest) = (Vec::new(), None, Vec::new());
+        let mut columns = Vec::new();
+        let mut target = None;
+        let mut rest = Vec::new();
         for option in items(module, group.stream(), problems) {
             match (&*option.name, &option.value) {
                 ("columns", Value::List(group)) => {
@@ -142,7 +146,8 @@ impl ReferenceSyntax {
 
     fn read_name(&mut self, option: &Item, problems: &mut Vec<Problem>) {
         let Some(name) = option.text(problems) else { return };
-        (self.key.is_named, self.key.name) = (true, name.value);
+        self.key.is_named = true;
+        self.key.name = name.value;
         self.spans.set("name", name.place);
     }
 

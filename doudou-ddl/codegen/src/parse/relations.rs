@@ -34,7 +34,8 @@ impl<'a> Relations<'a> {
         prefix: &'a str,
     ) -> Self {
         let structs = structs.iter().enumerate().map(|(at, (id, _))| (*id, at)).collect();
-        let tables = drafts.iter().enumerate().rev().map(|(at, it)| (it.table.full_name(), at));
+        let tables =
+            drafts.iter().enumerate().rev().map(|(at, draft)| (draft.table.full_name(), at));
         let tables = tables.collect();
         Self { reader, drafts, prefix, structs, tables }
     }
@@ -43,10 +44,12 @@ impl<'a> Relations<'a> {
     pub(super) fn add_parents(&mut self, at: usize, settings: &Settings) {
         let mut name = |target| self.find(target).map(|(name, _)| name);
         let partition_of = settings.partition_of.as_ref();
-        let partition_of = partition_of.and_then(|(it, values)| Some((name(it)?, values.clone())));
+        let partition_of =
+            partition_of.and_then(|(parent, values)| Some((name(parent)?, values.clone())));
         let inherits = settings.inherits.iter().filter_map(name).collect();
         let table = &mut self.drafts[at].table;
-        (table.partition_of, table.inherits) = (partition_of, inherits);
+        table.partition_of = partition_of;
+        table.inherits = inherits;
     }
 
     /// Adds a foreign key to the table at a position. `column` is that of the field which carries
@@ -77,7 +80,8 @@ impl<'a> Relations<'a> {
         syntax: &ReferenceSyntax,
         column: Option<&str>,
     ) -> Option<ForeignKey> {
-        let (own, problems) = (&self.drafts[at], &mut self.reader.problems);
+        let own = &self.drafts[at];
+        let problems = &mut self.reader.problems;
         let mut columns = own.find_columns(&syntax.columns, problems)?;
         columns.extend(column.map(str::to_owned));
         let on_delete_sets = own.find_columns(&syntax.on_delete_sets, problems)?;
@@ -140,7 +144,7 @@ impl<'a> Relations<'a> {
             .modules
             .suggestions
             .closest(last, drafts.iter().map(|draft| &*draft.ident))
-            .filter(|it| *it != last);
+            .filter(|suggestion| *suggestion != last);
         let message = match found {
             Some(_) => format!("`{name}` is not a table: it doesn't derive `Table`"),
             None => format!("unknown table struct `{name}`"),

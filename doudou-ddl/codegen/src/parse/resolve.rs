@@ -26,7 +26,8 @@ impl Reader {
 
     /// Returns the known name that is most similar to the end of a path.
     fn similar(&self, path: &[String]) -> Option<&str> {
-        let (name, own) = (path.last()?, self.named.keys().map(|name| &**name));
+        let name = path.last()?;
+        let own = self.named.keys().map(|name| &**name);
         let known = types::KNOWN.iter().copied().chain(own);
         self.modules.suggestions.closest(name, known).filter(|meant| meant != name)
     }

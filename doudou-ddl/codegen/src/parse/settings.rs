@@ -125,7 +125,9 @@ fn options(item: &Item, problems: &mut Vec<Problem>) -> Vec<Item> {
 
 /// Parses `check(name = "x", expr = "a < b", not_enforced)` or `check = "a < b"`.
 fn check(item: &Item, problems: &mut Vec<Problem>) -> Option<(Check, Spans)> {
-    let (mut check, mut spans, mut sql) = (Check::default(), Spans::new(item.place), None);
+    let mut check = Check::default();
+    let mut spans = Spans::new(item.place);
+    let mut sql = None;
     if let Value::Assigned(_) = &item.value {
         sql = Some(item.text(problems)?);
     }
@@ -149,7 +151,8 @@ fn check(item: &Item, problems: &mut Vec<Problem>) -> Option<(Check, Spans)> {
 
 /// Parses `exclude(name = "x", sql = "USING gist (…)")`.
 fn exclusion(item: &Item, problems: &mut Vec<Problem>) -> Option<Exclusion> {
-    let (mut name, mut definition) = (None, None);
+    let mut name = None;
+    let mut definition = None;
     for option in options(item, problems) {
         match &*option.name {
             "name" => name = Some(option.string(problems)?),

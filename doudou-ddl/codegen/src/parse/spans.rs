@@ -72,7 +72,8 @@ impl TableSpans {
 /// Places the findings in the source, and omits those that follow from an earlier error.
 pub(super) fn locate(findings: Vec<Finding>, drafts: &[Draft]) -> impl Iterator<Item = Problem> {
     let span = |place: Place| drafts[place.table].spans.of(place);
-    let is_own = |it: &Finding| it.misses_key_of.is_none_or(|at| drafts[at].gaps == Gaps::None);
+    let is_own =
+        |finding: &Finding| finding.misses_key_of.is_none_or(|at| drafts[at].gaps == Gaps::None);
     findings.into_iter().filter(is_own).map(move |finding| {
         let whole = span(finding.place);
         let place = finding.within.map_or(whole, |range| whole.part(range));

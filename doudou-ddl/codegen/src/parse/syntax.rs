@@ -183,7 +183,7 @@ impl Item {
         {
             let texts = split(list.stream())
                 .into_iter()
-                .map(|it| Some(text(self.place.module, &it)?.value));
+                .map(|piece| Some(text(self.place.module, &piece)?.value));
             if let Some([first, rest @ ..]) = texts.collect::<Option<Vec<_>>>().as_deref() {
                 return (Some(first.clone()), rest.to_vec());
             }

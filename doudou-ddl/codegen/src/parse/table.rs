@@ -49,9 +49,9 @@ pub(super) fn assemble(
     structs: &[(ItemId, Arc<Struct>)],
     prefix: &str,
 ) -> Vec<Draft> {
-    let flat = structs.iter().map(|(id, it)| {
+    let flat = structs.iter().map(|(id, structure)| {
         let mut gaps = Gaps::None;
-        (it, flatten(reader, it, &mut vec![*id], &mut gaps), gaps)
+        (structure, flatten(reader, structure, &mut vec![*id], &mut gaps), gaps)
     });
     let flat: Vec<_> = flat.collect();
     let has_wide_columns = reader.has_wide_columns;
@@ -223,7 +223,8 @@ impl Draft {
         names: &[Declared<String>],
         problems: &mut Vec<Problem>,
     ) -> Option<Vec<String>> {
-        let found = names.iter().filter_map(|it| self.find_column(&it.value, it.place, problems));
+        let found =
+            names.iter().filter_map(|name| self.find_column(&name.value, name.place, problems));
         Some(found.collect::<Vec<_>>()).filter(|found| found.len() == names.len())
     }
 }

@@ -44,7 +44,7 @@ pub(super) fn add_keys(drafts: &mut [Draft]) {
     for (child, own) in tenants.values() {
         let keys =
             inner_keys(&drafts[*child], &tenants).map(|(key, spans)| (key.clone(), spans.clone()));
-        for (key, spans) in Vec::from_iter(keys) {
+        for (key, spans) in keys.collect::<Vec<_>>() {
             let (parent, theirs) = &tenants[&key.parent];
             let has_view = [child, parent].iter().any(|at| drafts[**at].table.is_view);
             if has_view || key.columns.contains(own) || key.references.contains(theirs) {

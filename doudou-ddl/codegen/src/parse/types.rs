@@ -109,8 +109,8 @@ impl TypeSyntax {
             }
             _ => {
                 let element = argument.filter(|_| name == "Vec");
-                let has_known_zone =
-                    argument.is_some_and(|it| is_last(it, "Utc") || is_last(it, "Local"));
+                let has_known_zone = argument
+                    .is_some_and(|argument| is_last(argument, "Utc") || is_last(argument, "Local"));
                 let path =
                     TypePath { segments, place, has_argument: argument.is_some(), has_known_zone };
                 match element {
@@ -124,11 +124,10 @@ impl TypeSyntax {
 
 /// Maps an `Option` of `inner`.
 pub(super) fn optional(inner: RustType, place: SourceSpan) -> RustType {
-    match inner.nullable {
-        true => {
-            refused(place, "an `Option` in an `Option` can't be a column", "write one `Option`")
-        }
-        false => RustType { nullable: true, ..inner },
+    if inner.nullable {
+        refused(place, "an `Option` in an `Option` can't be a column", "write one `Option`")
+    } else {
+        RustType { nullable: true, ..inner }
     }
 }
 
@@ -220,7 +219,8 @@ pub(super) fn integer(name: &str) -> Option<declared::Type> {
 /// Maps a supported type of another crate by its unqualified name.
 pub(super) fn foreign(full: &[String], path: &TypePath) -> Option<RustType> {
     use declared::Type::*;
-    let (name, place) = (full.last()?, path.place);
+    let name = full.last()?;
+    let place = path.place;
     Some(plain(match &**name {
         "String" => Text,
         "Decimal" => Decimal,
@@ -287,16 +287,12 @@ pub(super) fn read_enum(item: &ItemEnum) -> EnumType {
         let renamed = sqlx::child(&variant.attrs).rename.map(|(name, _)| name);
         members.push(renamed.unwrap_or_else(|| rule.map_or(own.clone(), |rule| rule.apply(&own))));
     }
-    match members.is_empty() {
-        true => refuse(
-            format!("`{name}` has no variants, so it can't be an `ENUM`"),
-            "give it variants",
-        ),
-        false => {
-            let own = || TableName { namespace: None, name: snake_case(&ident_text(name)) };
-            let name = stated.as_deref().map_or_else(own, type_name);
-            Ok(declared::Type::Enum { name, labels: members })
-        }
+    if members.is_empty() {
+        refuse(format!("`{name}` has no variants, so it can't be an `ENUM`"), "give it variants")
+    } else {
+        let own = || TableName { namespace: None, name: snake_case(&ident_text(name)) };
+        let name = stated.as_deref().map_or_else(own, type_name);
+        Ok(declared::Type::Enum { name, labels: members })
     }
 }
 
@@ -316,7 +312,7 @@ pub(super) fn renamed_labels(
             .filter_map(|meta| meta.require_list().ok())
             .filter(|list| list.path.is_ident("dd"));
         for item in
-            Vec::from_iter(lists.flat_map(|list| items(module, list.tokens.clone(), problems)))
+            lists.flat_map(|list| items(module, list.tokens.clone(), problems)).collect::<Vec<_>>()
         {
             if item.name != "rename_from" {
                 problems.push(
@@ -334,7 +330,7 @@ pub(super) fn renamed_labels(
                 .into_iter()
                 .chain(rest)
                 .flat_map(|name| [rule.map(|rule| rule.apply(&name)), Some(name)]);
-            for old in BTreeSet::from_iter(names.flatten().filter(|old| old != new)) {
+            for old in names.flatten().filter(|old| old != new).collect::<BTreeSet<_>>() {
                 if labels.contains(&old) || renames.iter().any(|(other, _)| *other == old) {
                     item.refuse(
                         &format!("names `{old}`, which another variant takes"),
@@ -383,7 +379,9 @@ pub fn enum_type_name(item: &ItemEnum, prefix: &str) -> Option<TableName> {
 
 /// Reads `mood`, `auth.mood` or `"my.schema"."Mood"`. A stated name gets no prefix.
 fn type_name(written: &str) -> TableName {
-    let (mut namespace, mut name, mut is_quoted) = (None, String::new(), false);
+    let mut namespace = None;
+    let mut name = String::new();
+    let mut is_quoted = false;
     let mut chars = written.chars().peekable();
     while let Some(c) = chars.next() {
         match c {

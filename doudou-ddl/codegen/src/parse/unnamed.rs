@@ -10,11 +10,15 @@ use doudou_model::declared::names::{fits, foreign_key_name, hashed, qualified, s
 
 /// Gives each unnamed index the best of its default names that fits and is free.
 pub(super) fn name_indexes(table: &mut Table) {
-    let (named, unnamed): (Vec<_>, Vec<_>) = table.indexes.iter_mut().partition(|it| it.is_named);
+    let (named, unnamed): (Vec<_>, Vec<_>) =
+        table.indexes.iter_mut().partition(|index| index.is_named);
     let mut taken: HashSet<_> = named.iter().map(|index| index.name.to_lowercase()).collect();
-    let mut unnamed: Vec<_> = unnamed.into_iter().map(|it| (it.default_names(), it)).collect();
+    let mut unnamed: Vec<_> =
+        unnamed.into_iter().map(|index| (index.default_names(), index)).collect();
     // Unique indexes choose first, because their names are constants of the ORM.
-    unnamed.sort_by_cached_key(|([.., hashed], it)| (it.kind, it.parts.len(), hashed.clone()));
+    unnamed.sort_by_cached_key(|([.., hashed], index)| {
+        (index.kind, index.parts.len(), hashed.clone())
+    });
     let mut definitions = HashSet::new();
     for ([plain, with_kind, hashed], index) in unnamed {
         // A repeated declaration keeps the plain name, so that it is reported.
@@ -29,9 +33,11 @@ pub(super) fn name_indexes(table: &mut Table) {
 /// Renames the unnamed foreign keys whose default name a named key has, or another key of their
 /// table. All other collisions depend on the database, so the plan resolves them.
 pub(super) fn name_foreign_keys(drafts: &mut [Draft]) {
-    let keys = drafts.iter().flat_map(|it| &it.table.foreign_keys);
-    let named: HashSet<_> =
-        keys.filter(|it| it.is_named).map(|it| it.name.to_lowercase()).collect();
+    let keys = drafts.iter().flat_map(|draft| &draft.table.foreign_keys);
+    let named: HashSet<_> = keys
+        .filter(|foreign_key| foreign_key.is_named)
+        .map(|foreign_key| foreign_key.name.to_lowercase())
+        .collect();
     for Draft { table, ident, .. } in drafts {
         let keys = table.foreign_keys.clone();
         for key in table.foreign_keys.iter_mut().filter(|key| !key.is_named) {

@@ -155,13 +155,17 @@ impl Row {
 
 /// Splits SQL at the semicolons outside of the bodies of triggers.
 fn split(sql: &str) -> Vec<&str> {
-    let tokens = Vec::from_iter(lexer::code(sql, Syntax::BACKTICKS));
-    let (mut statements, mut start, mut first, mut depth) = (Vec::new(), 0, 0, 0);
+    let tokens: Vec<_> = lexer::code(sql, Syntax::BACKTICKS).collect();
+    let mut statements = Vec::new();
+    let mut start = 0;
+    let mut first = 0;
+    let mut depth = 0;
     for (at, token) in tokens.iter().enumerate() {
         let follows = |words| at > 0 && tokens[at - 1].is(words);
         if token.is(";") && depth == 0 {
             statements.push(&sql[start..token.start]);
-            (start, first) = (token.start + 1, at + 1);
+            start = token.start + 1;
+            first = at + 1;
         } else if token.is("BEGIN") && !follows(".") && tokens[first].is("CREATE") {
             depth += i32::from(is_at(&tokens, first + 1, "TRIGGER"));
         } else if token.is("END") && follows("; BEGIN") && !is_at(&tokens, at + 1, "IF CASE") {

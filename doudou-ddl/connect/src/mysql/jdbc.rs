@@ -24,8 +24,12 @@ pub(super) fn without_prefix(url: &str) -> Option<&str> {
 /// Parses the rest. Also returns the names of the parameters that have no effect.
 pub(super) fn parse(url: &str) -> Result<(ConnectOptions, Vec<String>), Error> {
     let (address, parameters) = url.split_once('?').unwrap_or((url, ""));
-    let (mut user, mut password, mut switches) = (None, None, Switches::default());
-    let (mut others, mut zone, mut converts_instants) = (Vec::new(), None, true);
+    let mut user = None;
+    let mut password = None;
+    let mut switches = Switches::default();
+    let mut others = Vec::new();
+    let mut zone = None;
+    let mut converts_instants = true;
     for parameter in parameters.split('&').filter(|parameter| !parameter.is_empty()) {
         // The text is not quoted in the error: it may be part of a password.
         let (name, value) = parameter.split_once('=').ok_or_else(|| {
@@ -50,7 +54,10 @@ pub(super) fn parse(url: &str) -> Result<(ConnectOptions, Vec<String>), Error> {
                     switch(name, value)?.then_some("forceConnectionTimeZoneToSession=true"),
                 );
             }
-            lower if let Some((_, own)) = KEY_STORES.iter().find(|it| it.0 == lower) => {
+            lower
+                if let Some((_, own)) =
+                    KEY_STORES.iter().find(|key_store| key_store.0 == lower) =>
+            {
                 return Err(invalid(&format!(
                     "`{name}` names a Java key store, which can't be read; export it as PEM, and \
                      write {own}"
@@ -67,7 +74,7 @@ pub(super) fn parse(url: &str) -> Result<(ConnectOptions, Vec<String>), Error> {
     }
     // Later parameters win, so an explicit TLS mode overrides the switches.
     let first = [Some(zone.unwrap_or("connectionTimeZone=LOCAL")), switches.parameter()];
-    let parameters = Vec::from_iter(first.into_iter().flatten().chain(others)).join("&");
+    let parameters = first.into_iter().flatten().chain(others).collect::<Vec<_>>().join("&");
     let (account, place) = address.split_at(address.rfind('@').unwrap_or(0));
     let (mut options, mut ignored) =
         ConnectOptions::parse_url(&format!("{}{place}?{parameters}", with_spaces(account)))?;

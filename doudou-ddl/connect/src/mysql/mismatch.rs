@@ -37,7 +37,8 @@ pub async fn zone_mismatch(
         );
     } else if has_wrong_clock && let Some(own) = &options.session_zone {
         // An offset needs no time zone tables.
-        let name = zone.lasting_offset().map_or(zone.setting(), |it| offset_text(it.seconds()));
+        let name =
+            zone.lasting_offset().map_or(zone.setting(), |offset| offset_text(offset.seconds()));
         let name = name.replace('+', "%2B").replace('/', "%2F");
         mismatch.add(
             format!("`time_zone` in the URL makes the server fill in the time of {own}"),
@@ -89,12 +90,13 @@ async fn compare_clock(
              server's){}.",
             mismatch.removal()
         );
-        let keep = match options.session_zone.is_none() && clock.is_some() {
-            true => format!("If they store {zone}, give the server that zone, {MOVES}."),
-            false => format!(
+        let keep = if options.session_zone.is_none() && clock.is_some() {
+            format!("If they store {zone}, give the server that zone, {MOVES}.")
+        } else {
+            format!(
                 "If they store {zone} but leave their sessions in the server's zone, as the drivers \
                  of Go and Java do, declare the zone as `loc={zone}` in the URL, without `time_zone`."
-            ),
+            )
         };
         vec![follow, keep]
     } else {
@@ -141,7 +143,7 @@ async fn newest_times(batcher: &mut Batcher) -> Option<Vec<(String, i64)>> {
         .pop()?
         .pop()?
         .number(0)?;
-    let query = Vec::from_iter(newest).join(" UNION ALL ");
+    let query = newest.collect::<Vec<_>>().join(" UNION ALL ");
     let answer = batcher.query(format!("SET lock_wait_timeout = 1; {query}")).await;
     batcher.query(format!("SET lock_wait_timeout = {usual_wait}")).await;
     let times = answer.sets.iter().flatten().filter_map(|row| {

@@ -70,7 +70,9 @@ impl Node {
     ) -> sqlx::Result<Self> {
         let value = |name: &str| find(variables, name);
         let is_on = |name: &str| value(name).is_some_and(|value| !matches!(value, "OFF" | "0"));
-        let is_read_only = variables.iter().any(|it| it.0.ends_with("read_only") && is_on(&it.0));
+        let is_read_only = variables
+            .iter()
+            .any(|variable| variable.0.ends_with("read_only") && is_on(&variable.0));
         let mut node = Self { is_read_only, ..Self::default() };
         if is_on("wsrep_on") && value("wsrep_provider") != Some("none") {
             let galera = node.galera.insert(Galera::default());
@@ -152,7 +154,8 @@ impl Node {
                        transaction that loses a conflict can commit in part";
         let way_out = "run `SELECT group_replication_switch_to_single_primary_mode()`, and list \
                        all members in the URL";
-        let unsafe_group = self.group.as_ref().filter(|it| it.is_online && it.is_multi_primary);
+        let unsafe_group =
+            self.group.as_ref().filter(|group| group.is_online && group.is_multi_primary);
         unsafe_group.map(|_| refuse_or_warn(allows_unsafe, problem, way_out)).transpose()
     }
 }

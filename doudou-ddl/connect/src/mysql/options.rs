@@ -160,7 +160,7 @@ impl ConnectOptions {
             .trim()
             .split_once("://")
             .filter(|(scheme, _)| {
-                ["mysql", "mariadb"].iter().any(|it| it.eq_ignore_ascii_case(scheme))
+                ["mysql", "mariadb"].iter().any(|known| known.eq_ignore_ascii_case(scheme))
             })
             .ok_or_else(|| invalid("it must start with mysql:// or mariadb://"))?;
         let (rest, parameters) = rest.split_once('?').unwrap_or((rest, ""));
@@ -195,7 +195,8 @@ impl ConnectOptions {
             return Err(invalid("write `host:port` without Go's `tcp(…)`, or use `?socket=PATH`"));
         }
         options.set_address(address)?;
-        let (mut follows_password, mut sets_session) = (false, false);
+        let mut follows_password = false;
+        let mut sets_session = false;
         let mut unknown = Vec::new();
         for parameter in parameters.split('&').filter(|parameter| !parameter.is_empty()) {
             let (name, value) = parameter.split_once('=').unwrap_or((parameter, ""));
@@ -231,9 +232,10 @@ impl ConnectOptions {
         let single = |address: &str| {
             let mut options = Self { host: String::new(), ..self.clone() };
             options.set_address(address.trim())?;
-            match options.host.is_empty() {
-                true => Err(invalid("its list of hosts has an entry without a name")),
-                false => Ok(options),
+            if options.host.is_empty() {
+                Err(invalid("its list of hosts has an entry without a name"))
+            } else {
+                Ok(options)
             }
         };
         self.host.split(',').map(single).collect()
@@ -357,7 +359,7 @@ mod tests {
     fn a_url_lists_several_hosts() {
         let options = read("mysql://jo:a,b@one,two:3307,[::1]:3308/shop").unwrap();
         assert_eq!(options.to_string(), "jo@one,two:3307,[::1]:3308/shop");
-        let hosts = Vec::from_iter(options.hosts().unwrap().iter().map(ConnectOptions::address));
+        let hosts: Vec<_> = options.hosts().unwrap().iter().map(ConnectOptions::address).collect();
         assert_eq!(hosts, ["one:3306", "two:3307", "[::1]:3308"]);
         assert!(read("mysql://one,/shop").unwrap_err().contains("without a name"));
         assert!(read("mysql://one,two:x/shop").unwrap_err().contains("not a number"));
@@ -409,7 +411,7 @@ mod tests {
         let (options, unknown) = ConnectOptions::parse_url(url).unwrap();
         assert_eq!(
             [options.tls_ca, options.tls_cert, options.tls_key],
-            ["a", "b", "c"].map(|it| Some(it.into()))
+            ["a", "b", "c"].map(|path| Some(path.into()))
         );
         assert_eq!(options.charset, None);
         assert_eq!(
@@ -439,7 +441,7 @@ mod tests {
         ] {
             let options = read(&format!("mysql://h/s?{parameters}")).unwrap();
             let zones = [options.client_zone, options.session_zone];
-            let shown = zones.map(|zone| zone.map(|it| it.to_string()).unwrap_or_default());
+            let shown = zones.map(|zone| zone.map(|zone| zone.to_string()).unwrap_or_default());
             assert_eq!(shown, [client, session], "{parameters}");
         }
         assert!(read("mysql://h/s?loc=Asia/Shanghi").unwrap_err().contains("not a time zone"));

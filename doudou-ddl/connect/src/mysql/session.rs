@@ -147,11 +147,14 @@ async fn configure(
         return Err(incomplete());
     };
     let facts = facts.first().ok_or_else(incomplete)?;
-    let pairs =
-        Vec::from_iter(variables.iter().map(|row| (row.text(0).to_lowercase(), row.last())));
-    let node =
-        Node::read(&mut batcher.inner, &pairs).await.map_err(|it| Error::server(READING, &it))?;
-    let value = |name: &str| pairs.iter().find(|it| it.0 == name).map(|it| it.1.clone());
+    let pairs: Vec<_> =
+        variables.iter().map(|row| (row.text(0).to_lowercase(), row.last())).collect();
+    let node = Node::read(&mut batcher.inner, &pairs)
+        .await
+        .map_err(|error| Error::server(READING, &error))?;
+    let value = |name: &str| {
+        pairs.iter().find(|variable| variable.0 == name).map(|variable| variable.1.clone())
+    };
     let is_on = |name: &str| value(name).is_some_and(|value| value == "ON");
 
     let product = Product::supported(&facts.text(0), &facts.text(1))?;
@@ -178,8 +181,9 @@ async fn configure(
 
     let seconds = lock_wait_seconds(lock_wait, &server);
     let mut settings = vec![format!("lock_wait_timeout = {seconds}")];
-    let differing =
-        SETTINGS.iter().filter(|(name, desired)| value(name).is_some_and(|it| it != *desired));
+    let differing = SETTINGS
+        .iter()
+        .filter(|(name, desired)| value(name).is_some_and(|actual| actual != *desired));
     settings.extend(differing.map(|(name, value)| format!("{name} = {value}")));
     settings.extend(node.current_reads(true));
     set(batcher, &settings, warnings).await?;

@@ -41,7 +41,7 @@ pub(super) async fn offsets(batcher: &mut Batcher, zone: &str) -> Result<Vec<i32
         let time = format!("TIMESTAMPADD(SECOND, {time}, '1970-01-01 00:00:00')");
         format!("TIMESTAMPDIFF(SECOND, {time}, CONVERT_TZ({time}, '+00:00', {zone}))")
     };
-    let query = format!("SELECT {}", Vec::from_iter(coming_year().map(offset)).join(", "));
+    let query = format!("SELECT {}", coming_year().map(offset).collect::<Vec<_>>().join(", "));
     let rows = batcher.query(query).await.complete(SETTING)?;
     let texts = rows.iter().flatten().flat_map(Row::texts);
     Ok(texts.map(|text| text.and_then(|text| text.parse().ok()).unwrap_or(0)).collect())
@@ -78,7 +78,7 @@ pub async fn apply(
     answer.complete(&format!("{SETTING} to {session}"))?;
     let found = offsets(batcher, "@@session.time_zone").await?;
     let is_wrong = !coming_year().map(|time| zone.offset_at(time)).eq(found.iter().copied());
-    let mut offsets = Vec::from_iter(found.into_iter().map(offset_text));
+    let mut offsets: Vec<_> = found.into_iter().map(offset_text).collect();
     offsets.sort();
     offsets.dedup();
     Ok(Some(Clock { zone, timestamps, session, offsets, is_wrong }))
@@ -113,9 +113,10 @@ impl Clock {
 
     /// Replaces `now()` and its relatives in a query or a write, if they would give a wrong time.
     pub fn correct<'a>(&self, sql: &'a str) -> Cow<'a, str> {
-        match self.is_wrong {
-            true => with_offset(sql, self.zone.offset_at(Timestamp::now().as_second())),
-            false => sql.into(),
+        if self.is_wrong {
+            with_offset(sql, self.zone.offset_at(Timestamp::now().as_second()))
+        } else {
+            sql.into()
         }
     }
 
@@ -174,7 +175,7 @@ fn clock_calls<'a>(tokens: &[Token<'a>]) -> Vec<Call<'a>> {
             continue;
         }
         let part = [("DATE", "CURDATE CURRENT_DATE"), ("TIME", "CURTIME CURRENT_TIME")];
-        let part = part.into_iter().find(|it| is(0, it.1)).map_or("", |it| it.0);
+        let part = part.into_iter().find(|part| is(0, part.1)).map_or("", |part| part.0);
         let digits = if has_digits { tokens[at + 2].text } else { "" };
         calls.push(Call { tokens: at..at + length + 1, part, digits });
     }
@@ -182,8 +183,9 @@ fn clock_calls<'a>(tokens: &[Token<'a>]) -> Vec<Call<'a>> {
 }
 
 fn with_offset(sql: &str, offset: i32) -> Cow<'_, str> {
-    let tokens = Vec::from_iter(lexer::code(sql, Syntax::BACKTICKS));
-    let (mut corrected, mut end) = (String::new(), 0);
+    let tokens: Vec<_> = lexer::code(sql, Syntax::BACKTICKS).collect();
+    let mut corrected = String::new();
+    let mut end = 0;
     for Call { tokens: call, part, digits } in clock_calls(&tokens) {
         corrected += &sql[end..tokens[call.start].start];
         corrected += &format!("{part}(UTC_TIMESTAMP({digits}) + INTERVAL {offset} SECOND)");
@@ -194,7 +196,7 @@ fn with_offset(sql: &str, offset: i32) -> Cow<'_, str> {
 
 /// Returns the first `CONVERT_TZ(…)` that has such a call.
 fn converted_clock(sql: &str) -> Option<&str> {
-    let tokens = Vec::from_iter(lexer::code(sql, Syntax::BACKTICKS));
+    let tokens: Vec<_> = lexer::code(sql, Syntax::BACKTICKS).collect();
     let calls = clock_calls(&tokens);
     let mut starts = (0..tokens.len()).filter(|at| tokens[*at].is("CONVERT_TZ"));
     starts.find_map(|start| {

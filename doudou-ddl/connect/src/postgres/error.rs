@@ -41,7 +41,7 @@ pub enum Retryability {
 impl Retryability {
     pub(super) fn of(error: &sqlx::Error) -> Self {
         let is_away =
-            ["57P01", "57P02", "57P03", relay::FAILURE_STATE].map(|it| has_state(error, it));
+            ["57P01", "57P02", "57P03", relay::FAILURE_STATE].map(|state| has_state(error, state));
         let pooler_says = |texts: &[&str]| {
             let message = error.to_string();
             has_state(error, PROTOCOL_VIOLATION)
@@ -69,7 +69,8 @@ pub(super) fn has_state(error: &sqlx::Error, state: &str) -> bool {
 /// Formats a network or server error for the user. Connection errors also get a suggested fix.
 pub fn describe(error: &sqlx::Error) -> String {
     let Some(server) = error.as_database_error() else { return describe_driver_error(error) };
-    let (state, message) = (server.code().unwrap_or_default(), server.message());
+    let state = server.code().unwrap_or_default();
+    let message = server.message();
     let advice = match &*state {
         relay::FAILURE_STATE => return message.to_owned(),
         "28P01" => "the password is wrong, or there is no such role",

@@ -122,9 +122,11 @@ impl Keywords {
                 Leftover::Satisfied => {}
                 Leftover::Ignored => warnings.push(format!("ignoring the parameter `{name}`")),
                 Leftover::Refused(cure) => {
+                    let variable = VARIABLES
+                        .iter()
+                        .find(|variable| variable.0 == name && variables(variable.1).is_some());
                     let variable =
-                        VARIABLES.iter().find(|it| it.0 == name && variables(it.1).is_some());
-                    let variable = variable.map(|it| format!(" ({})", it.1)).unwrap_or_default();
+                        variable.map(|variable| format!(" ({})", variable.1)).unwrap_or_default();
                     return Err(invalid(&format!("`{name}`{variable} is not supported: {cure}")));
                 }
                 Leftover::Unknown => {

@@ -80,7 +80,7 @@ fn account(options: &Options, host: &Host) -> sqlx::Result<PgConnectOptions> {
     // The options are built from a URL, because only then does sqlx read `.pgpass` and leave
     // `options` unchanged. sqlx prepends the process's PGOPTIONS, so that value isn't passed again.
     let exported = std::env::var("PGOPTIONS").ok();
-    let startup = options.startup.as_ref().filter(|it| Some(*it) != exported.as_ref());
+    let startup = options.startup.as_ref().filter(|startup| Some(*startup) != exported.as_ref());
     let stored = || host.is_socket().then(|| passfile::for_socket(options, host))?;
     let password = options.password.clone().or_else(stored);
     let mut url = format!("postgres://localhost:{}?", host.port);
@@ -92,7 +92,7 @@ fn account(options: &Options, host: &Host) -> sqlx::Result<PgConnectOptions> {
         ("options", startup),
     ] {
         url.extend(
-            value.map(|it| format!("{name}={}&", utf8_percent_encode(it, NON_ALPHANUMERIC))),
+            value.map(|value| format!("{name}={}&", utf8_percent_encode(value, NON_ALPHANUMERIC))),
         );
     }
     let driver = url

@@ -53,7 +53,9 @@ pub async fn zone_mismatch(connection: &mut PgConnection, options: &Options) -> 
         None => (text(connection, LOG_ZONE.to_owned()).await, GUESSED),
         set => (set, ""),
     };
-    if let Some(usual) = usual.filter(|it| rules(it).is_none_or(|it| !it.agrees_with(zone))) {
+    if let Some(usual) =
+        usual.filter(|name| rules(name).is_none_or(|usual_zone| !usual_zone.agrees_with(zone)))
+    {
         let follow = format!(
             "If other programs store that time, write `TimeZone={usual}` in the URL{}.",
             mismatch.unsetting()
@@ -67,7 +69,7 @@ pub async fn zone_mismatch(connection: &mut PgConnection, options: &Options) -> 
         return None;
     }
     let rows = connection.fetch_all(TIME_COLUMNS).await.unwrap_or_default();
-    let columns = Vec::from_iter(rows.iter().filter_map(|row| row.try_get(0).ok()));
+    let columns: Vec<_> = rows.iter().filter_map(|row| row.try_get(0).ok()).collect();
     // Most databases have only `timestamptz`, which is the same in every zone.
     (options.time_zone.is_none() || !columns.is_empty()).then(|| mismatch.text(&columns))
 }

@@ -84,9 +84,10 @@ impl Host {
 
 impl fmt::Display for Host {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.name.contains(':') && !self.is_socket() {
-            true => write!(f, "[{}]:{}", self.name, self.port),
-            false => write!(f, "{}:{}", self.name, self.port),
+        if self.name.contains(':') && !self.is_socket() {
+            write!(f, "[{}]:{}", self.name, self.port)
+        } else {
+            write!(f, "{}:{}", self.name, self.port)
         }
     }
 }
@@ -122,9 +123,9 @@ impl Options {
             .filter(|zone| !zone.is_empty() && !text.to_lowercase().contains("timezone"));
         let variable = personal_zone.as_ref().map(|_| ("PGTZ".to_owned(), false));
         let personal_zone = personal_zone.filter(|zone| zone != "UTC");
-        let mut warnings = Vec::from_iter(personal_zone.map(|zone| {
+        let mut warnings: Vec<_> = personal_zone.map(|zone| {
             format!("PGTZ declares {zone} as the zone of the stored times; set DB_TIME_ZONE to confirm or replace that")
-        }));
+        }).into_iter().collect();
         let defaults = sqlx::postgres::PgConnectOptions::new_without_pgpass();
         let user = keywords.take("user").unwrap_or_else(|| defaults.get_username().to_owned());
         let wanted = [
@@ -161,9 +162,10 @@ impl Options {
             schema: keywords.take("schema").or_else(|| schemas.next()),
             later_schemas: schemas.collect(),
             declaration: Declaration {
-                parameters: Vec::from_iter(
-                    (time_zone.is_some() && variable.is_none()).then(|| "TimeZone".to_owned()),
-                ),
+                parameters: (time_zone.is_some() && variable.is_none())
+                    .then(|| "TimeZone".to_owned())
+                    .into_iter()
+                    .collect(),
                 variable,
                 ..Declaration::default()
             },
@@ -226,7 +228,7 @@ fn hosts(keywords: &mut Keywords) -> Result<Vec<Host>, Error> {
     }
     let host = |index: usize| {
         let item = |list: &[String]| {
-            list.get(index.min(list.len().max(1) - 1)).filter(|it| !it.is_empty()).cloned()
+            list.get(index.min(list.len().max(1) - 1)).filter(|item| !item.is_empty()).cloned()
         };
         // The error doesn't quote the invalid port, which may be part of an unescaped password.
         let port = item(&ports).map_or(Ok(PORT), |port| port.parse());

@@ -88,7 +88,7 @@ impl Session {
         for _ in 0..2 {
             let replayed =
                 self.shared_socket.replay(&mut self.driver, &error_response(), b'E').await;
-            replayed.err().filter(|it| error::has_state(it, SQL_STATE))?;
+            replayed.err().filter(|failure| error::has_state(failure, SQL_STATE))?;
         }
         self.shared_socket.replay(&mut self.driver, &[], b'T').await.ok()
     }

@@ -85,11 +85,12 @@ pub async fn open(options: &Options) -> Result<Opened, Error> {
 /// Fails with the cause for each host, and the most hopeful [`Retryability`] among the hosts.
 pub async fn attempt(options: &Options) -> Result<Opened, (String, Retryability)> {
     let candidate = |host: &Host| Candidate { options: options.clone(), host: host.clone() };
-    let hosts = Vec::from_iter(options.hosts.iter().map(candidate));
+    let hosts: Vec<_> = options.hosts.iter().map(candidate).collect();
     let (opened, rank) = Box::pin(topology::choose(&hosts)).await.map_err(|failures| {
         let best = failures.iter().map(|(_, (_, retryability))| *retryability).max();
-        let causes = failures.into_iter().map(|(it, (cause, _))| (it.host.to_string(), cause));
-        (topology::list_causes(&Vec::from_iter(causes)), best.unwrap_or(Retryability::Lasting))
+        let causes =
+            failures.into_iter().map(|(candidate, (cause, _))| (candidate.host.to_string(), cause));
+        (topology::list_causes(&causes.collect::<Vec<_>>()), best.unwrap_or(Retryability::Lasting))
     })?;
     Ok(Opened { rank, ..opened })
 }
@@ -182,13 +183,15 @@ async fn open_host(options: &Options, host: &Host) -> Result<Opened, (String, Re
     let is_pooled = is_pooled || options.is_pooled;
     if let Some(wanted) = options.schema.as_ref().filter(|wanted| Some(*wanted) != schema.as_ref())
     {
-        let (wanted, user) = (identifier(wanted), identifier(&options.user));
-        return Err(lasting(match is_pooled {
-            true => error::set_on_role(options, "search_path", &wanted),
-            false => format!(
+        let wanted = identifier(wanted);
+        let user = identifier(&options.user);
+        return Err(lasting(if is_pooled {
+            error::set_on_role(options, "search_path", &wanted)
+        } else {
+            format!(
                 "there is no schema {wanted}, or the role lacks USAGE on it; create it: \
                  CREATE SCHEMA {wanted} AUTHORIZATION {user}"
-            ),
+            )
         }));
     }
     if is_pooled {
@@ -246,7 +249,10 @@ async fn check_settings(connection: &mut PgConnection, options: &Options) -> Res
             string(&value)
         );
         let row = connection.fetch_one(AssertSqlSafe(sql)).await;
-        if !row.and_then(|row| row.try_get::<bool, _>(0)).map_err(|it| error::describe(&it))? {
+        if !row
+            .and_then(|row| row.try_get::<bool, _>(0))
+            .map_err(|failure| error::describe(&failure))?
+        {
             let value = if name == "search_path" { value } else { string(&value) };
             return Err(error::set_on_role(options, &name, &value));
         }

@@ -8,7 +8,8 @@ use crate::network::{ESCAPING, decode, invalid};
 type Pairs = Vec<(String, String)>;
 
 pub(super) fn split(text: &str) -> Result<Pairs, Error> {
-    let is_keyword = |word: &str| word.bytes().all(|it| it.is_ascii_lowercase() || it == b'_');
+    let is_keyword =
+        |word: &str| word.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
     match after_scheme(text) {
         Some(rest) => split_url(rest),
         None if text.split_once('=').is_some_and(|(word, _)| is_keyword(word.trim())) => {
@@ -20,14 +21,18 @@ pub(super) fn split(text: &str) -> Result<Pairs, Error> {
 
 fn after_scheme(text: &str) -> Option<&str> {
     let (scheme, rest) = text.trim().split_once("://")?;
-    ["postgres", "postgresql"].iter().any(|it| it.eq_ignore_ascii_case(scheme)).then_some(rest)
+    ["postgres", "postgresql"]
+        .iter()
+        .any(|known| known.eq_ignore_ascii_case(scheme))
+        .then_some(rest)
 }
 
 fn split_url(rest: &str) -> Result<Pairs, Error> {
     let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
     let (rest, database) = rest.split_once('/').unwrap_or((rest, ""));
     let parameters = query.split('&').filter(|parameter| !parameter.is_empty());
-    let parameters: Vec<_> = parameters.map(|it| it.split_once('=').unwrap_or((it, ""))).collect();
+    let parameters: Vec<_> =
+        parameters.map(|parameter| parameter.split_once('=').unwrap_or((parameter, ""))).collect();
     // An `@` after the host suggests a password with an unescaped `/` or `?`. Reject the URL, so
     // that no part of the password is taken for the host and shown in an error.
     let is_ambiguous = |(name, value): &(&str, &str)| {
@@ -49,7 +54,8 @@ fn split_url(rest: &str) -> Result<Pairs, Error> {
         return Err(invalid("write the `:` between user and password as it is, not as `%3A`"));
     }
     let (hosts, ports): (Vec<_>, Vec<_>) = addresses.split(',').map(split_address).unzip();
-    let (hosts, ports) = (hosts.join(","), ports.join(","));
+    let hosts = hosts.join(",");
+    let ports = ports.join(",");
     let parts = [
         ("user", user),
         ("password", password),
@@ -72,10 +78,12 @@ fn split_address(address: &str) -> (&str, &str) {
 
 fn split_keywords(text: &str) -> Result<Pairs, Error> {
     let malformed = || invalid("write `keyword=value`, and a value with spaces in single quotes");
-    let (mut pairs, mut rest) = (Vec::new(), text.trim());
+    let mut pairs = Vec::new();
+    let mut rest = text.trim();
     while !rest.is_empty() {
         let (name, after) = rest.split_once('=').ok_or_else(malformed)?;
-        let (name, after) = (name.trim_end(), after.trim_start());
+        let name = name.trim_end();
+        let after = after.trim_start();
         let quoted = after.strip_prefix('\'');
         let mut characters = quoted.unwrap_or(after).chars();
         let mut value = String::new();

@@ -3,7 +3,9 @@ use super::tls::Mode;
 use super::*;
 
 fn read_with(text: &str, variables: &[(&str, &str)]) -> Result<(Options, Vec<String>), String> {
-    let lookup = |name: &str| variables.iter().find(|it| it.0 == name).map(|it| it.1.to_owned());
+    let lookup = |name: &str| {
+        variables.iter().find(|variable| variable.0 == name).map(|variable| variable.1.to_owned())
+    };
     Options::parse(text, &lookup).map_err(|error| error.to_string())
 }
 

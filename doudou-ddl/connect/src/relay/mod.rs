@@ -93,7 +93,9 @@ impl Relay {
         static RELAYS: Mutex<Vec<(TypeId, Arc<Relay>)>> = Mutex::new(Vec::new());
         let protocol = TypeId::of::<H>();
         let mut relays = RELAYS.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, relay)) = relays.iter().find(|it| it.0 == protocol && it.1.route == route) {
+        if let Some((_, relay)) =
+            relays.iter().find(|entry| entry.0 == protocol && entry.1.route == route)
+        {
             return Ok(Arc::clone(relay));
         }
         let relay = start::<H>(route).map_err(|error| {
@@ -131,7 +133,8 @@ fn start<H: Handshake>(route: Route) -> io::Result<Arc<Relay>> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     listener.set_nonblocking(true)?;
     let relay = Arc::new(Relay { route, port: listener.local_addr()?.port(), token });
-    let (shared, (started, result)) = (Arc::clone(&relay), std::sync::mpsc::channel());
+    let shared = Arc::clone(&relay);
+    let (started, result) = std::sync::mpsc::channel();
     let run = move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let listener = runtime.block_on(async { tokio::net::TcpListener::from_std(listener) })?;

@@ -113,7 +113,8 @@ impl ServerCertVerifier for Verifier {
         if self.trust == Trust::Any {
             return Ok(ServerCertVerified::assertion());
         }
-        let (parsed, algorithms) = (ParsedCertificate::try_from(certificate)?, self.algorithms.all);
+        let parsed = ParsedCertificate::try_from(certificate)?;
+        let algorithms = self.algorithms.all;
         let chain = verify_server_cert_signed_by_trust_anchor(
             &parsed,
             &self.roots,
@@ -171,7 +172,8 @@ mod tests {
             let verifier = Verifier::new(Trust::File, &folder.join(file), checks_name).unwrap();
             verifier.verify_server_cert(own, &[], &"db".try_into().unwrap(), &[], now).is_ok()
         };
-        let (now, never) = (UnixTime::now(), UnixTime::since_unix_epoch(Duration::MAX));
+        let now = UnixTime::now();
+        let never = UnixTime::since_unix_epoch(Duration::MAX);
         assert!(accepts("authority.pem", false, now));
         assert!(!accepts("authority.pem", false, never));
         assert!(!accepts("authority.pem", true, now));

@@ -49,7 +49,7 @@ pub async fn choose<H: Host>(hosts: &[H]) -> Result<(H::Connection, Rank), Vec<(
     if let [host] = hosts {
         return open_only(host).await.map_err(|failure| vec![(host, failure)]);
     }
-    let mut hosts = Vec::from_iter(hosts.iter().map(|host| (silence::since(&host.key()), host)));
+    let mut hosts: Vec<_> = hosts.iter().map(|host| (silence::since(&host.key()), host)).collect();
     hosts.sort_by_key(|(silent_since, _)| *silent_since);
     for (_, host) in hosts.iter().skip(1).filter(|(_, host)| silence::claim_probe(&host.key())) {
         tokio::spawn(probe(H::clone(host)));
@@ -79,9 +79,11 @@ pub async fn choose<H: Host>(hosts: &[H]) -> Result<(H::Connection, Rank), Vec<(
 pub fn list_causes(causes: &[(String, String)]) -> String {
     match causes {
         [(_, cause)] => cause.clone(),
-        _ => {
-            Vec::from_iter(causes.iter().map(|(host, cause)| format!("{host}: {cause}"))).join("; ")
-        }
+        _ => causes
+            .iter()
+            .map(|(host, cause)| format!("{host}: {cause}"))
+            .collect::<Vec<_>>()
+            .join("; "),
     }
 }
 

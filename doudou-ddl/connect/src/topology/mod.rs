@@ -12,10 +12,11 @@ use crate::Error;
 /// # Errors
 /// Otherwise fails with the problem, the way out and the name of that variable.
 pub fn refuse_or_warn(is_allowed: bool, problem: &str, way_out: &str) -> Result<String, Error> {
-    match is_allowed {
-        true => Ok(format!("DB_ALLOW_UNSAFE_TOPOLOGY is set, but {problem}; {way_out}")),
-        false => Err(Error::Topology(format!(
+    if is_allowed {
+        Ok(format!("DB_ALLOW_UNSAFE_TOPOLOGY is set, but {problem}; {way_out}"))
+    } else {
+        Err(Error::Topology(format!(
             "{problem}; {way_out}. DB_ALLOW_UNSAFE_TOPOLOGY=true accepts the risk"
-        ))),
+        )))
     }
 }

@@ -9,7 +9,8 @@ use crate::parallel;
 pub(crate) fn check(tables: &[Table], fold: fn(&str) -> String) -> Vec<Finding> {
     let mut found = Vec::new();
     table_names(tables, &mut found);
-    let placed: Vec<_> = tables.iter().enumerate().map(|(at, it)| (it, Place::table(at))).collect();
+    let placed: Vec<_> =
+        tables.iter().enumerate().map(|(at, table)| (table, Place::table(at))).collect();
     let within = parallel::map(&placed, |&(table, place)| {
         let mut found = Vec::new();
         column_names(table, place, fold, &mut found);
@@ -25,9 +26,11 @@ pub(crate) fn check(tables: &[Table], fold: fn(&str) -> String) -> Vec<Finding> 
 }
 
 fn table_names(tables: &[Table], found: &mut Vec<Finding>) {
-    let (mut names, mut renamed) = (HashMap::new(), HashMap::new());
+    let mut names = HashMap::new();
+    let mut renamed = HashMap::new();
     for (at, table) in tables.iter().enumerate() {
-        let (place, name) = (Place::table(at).at("name"), &table.name);
+        let place = Place::table(at).at("name");
+        let name = &table.name;
         let first = *names.entry((&table.namespace, name)).or_insert(place);
         if first != place {
             found.push(
@@ -45,13 +48,15 @@ fn table_names(tables: &[Table], found: &mut Vec<Finding>) {
 }
 
 fn column_names(table: &Table, place: Place, fold: fn(&str) -> String, found: &mut Vec<Finding>) {
-    let (mut names, mut renamed) = (HashMap::with_capacity(table.columns.len()), HashMap::new());
+    let mut names = HashMap::with_capacity(table.columns.len());
+    let mut renamed = HashMap::new();
     for (at, Column { name, renamed_from, .. }) in table.columns.iter().enumerate() {
         let place = place.of(Part::Column(at));
         if let Some((first, spelling)) = names.insert(fold(name), (place, name)) {
-            let help = match spelling == name {
-                true => "rename one of them",
-                false => "column names are case-insensitive: rename one of them",
+            let help = if spelling == name {
+                "rename one of them"
+            } else {
+                "column names are case-insensitive: rename one of them"
             };
             found.push(
                 twice(place, first, format!("two fields declare the column `{name}`")).help(help),
@@ -67,12 +72,13 @@ fn column_names(table: &Table, place: Place, fold: fn(&str) -> String, found: &m
 }
 
 fn key_names(table: &Table, place: Place, fold: fn(&str) -> String, found: &mut Vec<Finding>) {
-    let indexes = table.keys().enumerate().filter(|(_, it)| it.kind != IndexKind::Primary);
+    let indexes = table.keys().enumerate().filter(|(_, index)| index.kind != IndexKind::Primary);
     let indexes = indexes.map(|(at, index)| ("indexes", Part::Index(at), &index.name));
     let keys = table.foreign_keys.iter().enumerate();
     let keys = keys.map(|(at, key)| ("foreign keys", Part::ForeignKey(at), &key.name));
     let checks = table.checks.iter().enumerate();
-    let checks = checks.filter_map(|(at, it)| Some(("checks", Part::Check(at), it.name.as_ref()?)));
+    let checks =
+        checks.filter_map(|(at, check)| Some(("checks", Part::Check(at), check.name.as_ref()?)));
     let mut names = HashMap::new();
     for (what, part, name) in indexes.chain(keys).chain(checks) {
         let place = place.of(part).at("name");
@@ -95,8 +101,10 @@ fn same_as_before(place: Place, name: &str) -> Finding {
 
 /// Checks the attributes that give a column its values.
 fn values(table: &Table, column: &Column, place: Place, found: &mut Vec<Finding>) {
-    let (name, is_auto) = (&column.name, column.auto.is_some());
-    let (has_default, is_generated) = (column.has_default(), column.generated.is_some());
+    let name = &column.name;
+    let is_auto = column.auto.is_some();
+    let has_default = column.has_default();
+    let is_generated = column.generated.is_some();
     let mut refuse = |attribute, what: &str, help: &str| {
         found.push(Finding::error(place.at(attribute), format!("`{name}` {what}")).help(help));
     };

@@ -92,7 +92,9 @@ impl Column {
     #[must_use]
     pub fn defaults_to_now(&self) -> bool {
         let Some(DefaultValue::Sql(sql)) = &self.default else { return false };
-        let name = sql.trim_end_matches(|it: char| it.is_ascii_digit() || "() ".contains(it));
+        let name = sql.trim_end_matches(|character: char| {
+            character.is_ascii_digit() || "() ".contains(character)
+        });
         ["current_timestamp", "now"].iter().any(|now| name.trim().eq_ignore_ascii_case(now))
     }
 

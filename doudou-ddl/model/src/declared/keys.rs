@@ -50,7 +50,8 @@ impl Index {
 
     /// Returns the method unless it is `btree`, `hash` or `rtree`, which every database accepts.
     pub(crate) fn special_method(&self) -> Option<&str> {
-        let is_common = |it: &str| ["btree", "hash", "rtree"].contains(&&*it.to_lowercase());
+        let is_common =
+            |method: &str| ["btree", "hash", "rtree"].contains(&&*method.to_lowercase());
         self.method.as_deref().filter(|method| !is_common(method))
     }
 }

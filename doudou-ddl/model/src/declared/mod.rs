@@ -150,7 +150,7 @@ impl Table {
     /// tenants get the same such key by chance.
     #[must_use]
     pub fn has_uuid_key(&self) -> bool {
-        let [name] = Vec::from_iter(self.key_columns())[..] else { return false };
+        let [name] = self.key_columns().collect::<Vec<_>>()[..] else { return false };
         let keys = &self.foreign_keys;
         self.column(name).is_some_and(|column| column.ty == Type::Uuid)
             && keys

@@ -61,9 +61,8 @@ pub fn is_ngram(parser: Option<&str>) -> bool {
 
 /// Returns the inside of a regular expression's `[…]`. `escape` writes a code point.
 pub fn class(ranges: &[RangeInclusive<char>], escape: fn(u32) -> String) -> String {
-    let write = |letter: char| match letter.is_ascii_alphanumeric() {
-        true => letter.to_string(),
-        false => escape(letter.into()),
+    let write = |letter: char| {
+        if letter.is_ascii_alphanumeric() { letter.to_string() } else { escape(letter.into()) }
     };
     ranges
         .iter()

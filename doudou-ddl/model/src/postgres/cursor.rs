@@ -26,13 +26,13 @@ impl<'a> Cursor<'a> {
 
     /// Whether this token comes next.
     pub fn is_at(self, token: &Token<'_>) -> bool {
-        self.rest.first().is_some_and(|it| it.token == *token)
+        self.rest.first().is_some_and(|spanned| spanned.token == *token)
     }
 
     /// Skips the keywords if they all come next.
     pub fn eat(&mut self, keywords: &[&str]) -> bool {
         let found = self.rest.len() >= keywords.len()
-            && keywords.iter().zip(self.rest).all(|(word, it)| it.token.is_word(word));
+            && keywords.iter().zip(self.rest).all(|(word, spanned)| spanned.token.is_word(word));
         self.take(if found { keywords.len() } else { 0 });
         found
     }
@@ -40,9 +40,9 @@ impl<'a> Cursor<'a> {
     /// Takes the tokens before the first one outside brackets that `ends` accepts.
     pub fn until(&mut self, ends: impl Fn(&Token<'_>) -> bool) -> Self {
         let mut depth = 0;
-        let end = self.rest.iter().position(|it| {
-            let is_end = depth == 0 && ends(&it.token);
-            match it.token {
+        let end = self.rest.iter().position(|spanned| {
+            let is_end = depth == 0 && ends(&spanned.token);
+            match spanned.token {
                 Token::Symbol('(' | '[') => depth += 1,
                 Token::Symbol(')' | ']') => depth -= 1,
                 _ => {}
@@ -64,13 +64,14 @@ impl<'a> Cursor<'a> {
 
     /// Takes a name with or without its namespace.
     pub fn path(&mut self) -> Self {
-        let is_qualified = self.rest.get(1).is_some_and(|it| it.token == Token::Symbol('.'));
+        let is_qualified =
+            self.rest.get(1).is_some_and(|spanned| spanned.token == Token::Symbol('.'));
         self.take(if is_qualified { 3 } else { 1 })
     }
 
     /// Returns the names among the tokens.
     pub fn names(self) -> Vec<String> {
-        self.rest.iter().filter_map(|it| it.token.name()).collect()
+        self.rest.iter().filter_map(|spanned| spanned.token.name()).collect()
     }
 
     /// Splits at the commas outside brackets.

@@ -8,7 +8,9 @@ use crate::declared::{Table, Type};
 /// Rewrites `sql` without its comments. `replace` may return another text for the token at a
 /// position.
 fn rewrite(sql: &str, replace: impl Fn(&[Spanned<'_>], usize) -> Option<String>) -> String {
-    let (all, mut text, mut end) = (tokens(sql), String::new(), 0);
+    let all = tokens(sql);
+    let mut text = String::new();
+    let mut end = 0;
     for (at, spanned) in all.iter().enumerate() {
         let gap = &sql[end..spanned.start];
         text += if gap.trim().is_empty() { gap } else { " " };
@@ -21,8 +23,9 @@ fn rewrite(sql: &str, replace: impl Fn(&[Spanned<'_>], usize) -> Option<String>)
 /// Returns the name at a position, unless it is that of a function, a type or a namespace.
 fn column_at(all: &[Spanned<'_>], at: usize) -> Option<String> {
     let before = at.checked_sub(1).map(|at| &all[at].token);
-    let after = all.get(at + 1).map(|it| &it.token);
-    let is_other = before.is_some_and(|it| *it == Token::Symbol(':') || it.is_word("collate"))
+    let after = all.get(at + 1).map(|spanned| &spanned.token);
+    let is_other = before
+        .is_some_and(|token| *token == Token::Symbol(':') || token.is_word("collate"))
         || matches!(after, Some(Token::Symbol('(' | '.')));
     all[at].token.name().filter(|_| !is_other).map(|name| clip(&name).to_owned())
 }
@@ -53,16 +56,18 @@ pub fn rename(sql: &str, new_name: impl Fn(&str) -> Option<String>) -> String {
 /// Fails unless `sql` stays inside the statement and the brackets that it is put into.
 pub fn enclosed(sql: &str) -> Result<(), String> {
     // An open quote or comment would swallow the closing bracket.
-    let (bracketed, mut depth) = (format!("({sql})"), 0);
+    let bracketed = format!("({sql})");
+    let mut depth = 0;
     let all = tokens(&bracketed);
-    let end = all.iter().position(|it| {
-        depth += i32::from(it.token == Token::Symbol('('));
-        depth -= i32::from(it.token == Token::Symbol(')'));
-        depth == 0 || it.token == Token::Symbol(';')
+    let end = all.iter().position(|spanned| {
+        depth += i32::from(spanned.token == Token::Symbol('('));
+        depth -= i32::from(spanned.token == Token::Symbol(')'));
+        depth == 0 || spanned.token == Token::Symbol(';')
     });
-    match end.is_some_and(|end| all[end].end == bracketed.len()) {
-        true => Ok(()),
-        false => Err(format!("`{sql}` has a semicolon, or an unmatched bracket or quote")),
+    if end.is_some_and(|end| all[end].end == bracketed.len()) {
+        Ok(())
+    } else {
+        Err(format!("`{sql}` has a semicolon, or an unmatched bracket or quote"))
     }
 }
 
@@ -72,14 +77,20 @@ pub fn enclosed(sql: &str) -> Result<(), String> {
 /// The SQL is not one expression.
 pub fn translate(table: &Table, sql: &str) -> Result<String, String> {
     let is_bool = |token: &Token<'_>| {
-        token.name().and_then(|name| table.column(&name)).is_some_and(|it| it.ty == Type::Bool)
+        token
+            .name()
+            .and_then(|name| table.column(&name))
+            .is_some_and(|column| column.ty == Type::Bool)
     };
     let text = rewrite(sql, |all, at| {
         let token = |offset| at.checked_add_signed(offset).and_then(|at| all.get(at));
-        let is = |offset, symbol| token(offset).is_some_and(|it| it.token == Token::Symbol(symbol));
+        let is = |offset, symbol| {
+            token(offset).is_some_and(|spanned| spanned.token == Token::Symbol(symbol))
+        };
         let is_clock = |offset| {
             let clocks = ["current_timestamp", "current_date", "current_time", "localtimestamp"];
-            token(offset).is_some_and(|it| clocks.iter().any(|name| it.token.is_word(name)))
+            token(offset)
+                .is_some_and(|spanned| clocks.iter().any(|name| spanned.token.is_word(name)))
         };
         Some(match &all[at].token {
             Token::Name(name) if sql[all[at].start..].starts_with('`') => identifier(name),
@@ -97,7 +108,7 @@ pub fn translate(table: &Table, sql: &str) -> Result<String, String> {
             Token::Word("_utf8mb4" | "_utf8mb3" | "_utf8" | "_latin1") => String::new(),
             // PostgreSQL reads a quoted digit as a boolean.
             Token::Word(digit @ ("0" | "1"))
-                if is(-1, '=') && token(-2).is_some_and(|it| is_bool(&it.token)) =>
+                if is(-1, '=') && token(-2).is_some_and(|spanned| is_bool(&spanned.token)) =>
             {
                 string(digit)
             }

@@ -85,7 +85,7 @@ mod tests {
         let texts = [" ''$ ", r"g\'", ""].map(|text| Text(text.into()));
         let expected = [&[Word("a"), Symbol('>'), Symbol('='), Name("e\"".into())], &texts[..]];
         assert_eq!(
-            Vec::from_iter(tokens.into_iter().map(|spanned| spanned.token)),
+            tokens.into_iter().map(|spanned| spanned.token).collect::<Vec<_>>(),
             expected.concat()
         );
     }

@@ -46,7 +46,8 @@ pub fn clip(name: &str) -> &str {
 #[must_use]
 pub fn conventional(table: &str, columns: &str, label: &str) -> String {
     let room = LONGEST - label.len() - if columns.is_empty() { 1 } else { 2 };
-    let (mut first, mut second) = (table.len(), columns.len());
+    let mut first = table.len();
+    let mut second = columns.len();
     while first + second > room {
         *(if first > second { &mut first } else { &mut second }) -= 1;
     }
@@ -100,7 +101,8 @@ impl<'a> Key<'a> {
                     IndexKey::Column(name) => &**name,
                     IndexKey::Expression(_) => "expr",
                 });
-                let parts: Vec<_> = parts.chain(index.include.iter().map(|it| &**it)).collect();
+                let parts: Vec<_> =
+                    parts.chain(index.include.iter().map(|column| &**column)).collect();
                 let is_constraint = index.is_constraint || index.deferral != Deferral::Never;
                 (parts.join("_"), if is_constraint { "key" } else { "idx" })
             }
@@ -122,9 +124,10 @@ impl<'a> Key<'a> {
 
 /// Returns a shared name with its table's name in front, if `taken` other names came first.
 fn with_table(name: &str, table: &str, taken: usize) -> String {
-    match taken == 0 && table.len() + name.len() < LONGEST {
-        true => format!("{table}_{name}"),
-        false => conventional(table, name, &taken.to_string()),
+    if taken == 0 && table.len() + name.len() < LONGEST {
+        format!("{table}_{name}")
+    } else {
+        conventional(table, name, &taken.to_string())
     }
 }
 
@@ -147,7 +150,7 @@ pub fn of_keys_beside<'a>(
         others.into_iter().map(|(namespace, name)| ((Some(namespace), name.into()), 1)).collect();
     for table in tables {
         let indexes = table.primary_key.iter().chain(&table.indexes);
-        let others = table.exclusions.iter().map(|it| &it.name).chain([&table.name]);
+        let others = table.exclusions.iter().map(|exclusion| &exclusion.name).chain([&table.name]);
         let stated = indexes.filter_map(|index| Key::Index(index).stated());
         for name in stated.chain(others.map(|name| clip(name))) {
             *relations
@@ -167,9 +170,10 @@ pub fn of_keys_beside<'a>(
             {
                 return name.to_owned();
             }
-            let is_taken =
-                |it: &str| own.contains(it) || is_index && relations.contains_key(&relation(it));
-            let name = key.candidates(&table.name).find(|it| !is_taken(it));
+            let is_taken = |name: &str| {
+                own.contains(name) || is_index && relations.contains_key(&relation(name))
+            };
+            let name = key.candidates(&table.name).find(|candidate| !is_taken(candidate));
             let name = name.unwrap_or_default();
             if is_index {
                 relations.insert(relation(&name), 1);
@@ -193,7 +197,8 @@ pub fn key_named<'a>(table: &'a Table, name: &str) -> Option<Key<'a>> {
     let alone = of_keys(std::slice::from_ref(table)).concat();
     let found = Key::all(table).zip(alone).find(|(_, own)| own == name).map(|(key, _)| key);
     // Another table may have taken the first names.
-    let could_have = |key: &Key<'_>| key.candidates(&table.name).take(10).any(|it| it == name);
+    let could_have =
+        |key: &Key<'_>| key.candidates(&table.name).take(10).any(|candidate| candidate == name);
     found.or_else(|| Key::all(table).find(could_have))
 }
 

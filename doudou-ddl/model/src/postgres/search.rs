@@ -64,7 +64,7 @@ pub fn keys(table: &Table, index: &Index, write: impl Fn(&str) -> String) -> Opt
     }
     let text = texts.join(" || ' ' || ");
     // Unlike the number of characters, this is known without reading a stored text.
-    let bytes = Vec::from_iter(texts.iter().map(|text| format!("octet_length({text})")));
+    let bytes: Vec<_> = texts.iter().map(|text| format!("octet_length({text})")).collect();
     let bytes = bytes.join(" + 1 + ");
     let is_long = |limit: u32| Some(format!("{bytes} > {limit}"));
     if splits_words(index) {

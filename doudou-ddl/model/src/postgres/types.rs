@@ -46,7 +46,7 @@ pub fn column_type(table: &Table, column: &Column) -> ColumnType {
 pub fn rust_type(sql: &str) -> Type {
     let Spelling { name, arguments, is_array, .. } = Spelling::of(sql);
     let int = |bits| Type::Int { bits, unsigned: false };
-    let size = arguments.first().and_then(|it| it.parse::<u32>().ok());
+    let size = arguments.first().and_then(|argument| argument.parse::<u32>().ok());
     let ty = match &*name {
         "boolean" | "bool" => Type::Bool,
         "smallint" | "int2" => int(16),
@@ -55,7 +55,9 @@ pub fn rust_type(sql: &str) -> Type {
         "real" | "float4" => Type::Float,
         "float" if size.is_some_and(|bits| bits <= 24) => Type::Float,
         "double precision" | "float8" | "float" => Type::Double,
-        "numeric" | "decimal" | "dec" if size.is_some_and(|it| it > 28) => Type::BigDecimal,
+        "numeric" | "decimal" | "dec" if size.is_some_and(|precision| precision > 28) => {
+            Type::BigDecimal
+        }
         "numeric" | "decimal" | "dec" => Type::Decimal,
         "text" | "varchar" | "character varying" | "char" | "character" | "bpchar" => Type::Text,
         "bytea" => Type::Bytes,
@@ -183,8 +185,11 @@ impl Spelling {
     /// Splits a type into its parts.
     #[must_use]
     pub fn of(sql: &str) -> Self {
-        let (mut words, mut arguments) = (Vec::new(), Vec::new());
-        let (mut is_inside, mut is_array, mut is_unsigned) = (false, false, false);
+        let mut words = Vec::new();
+        let mut arguments = Vec::new();
+        let mut is_inside = false;
+        let mut is_array = false;
+        let mut is_unsigned = false;
         for spanned in tokens(sql) {
             match spanned.token {
                 Token::Symbol(bracket @ ('(' | ')')) => is_inside = bracket == '(',

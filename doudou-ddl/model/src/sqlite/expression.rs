@@ -28,7 +28,8 @@ pub fn translate(table: &Table, sql: &str) -> Result<String, String> {
         let is_decimal = matches!(column.ty, ColumnType::Decimal { .. });
         Some(if is_decimal { format!("CAST({name} AS NUMERIC)") } else { name })
     };
-    let (mut text, mut end) = (String::new(), 0);
+    let mut text = String::new();
+    let mut end = 0;
     for (at, spanned) in tokens.iter().enumerate() {
         if spanned.start > end {
             text.push(' ');

@@ -94,7 +94,9 @@ pub fn clauses(create: &str) -> Vec<Vec<&str>> {
 
 /// Returns the tokens of each item in the first pair of parentheses.
 pub fn list<'a>(tokens: &[&'a str]) -> Vec<Vec<&'a str>> {
-    let (mut items, mut item, mut depth) = (Vec::new(), Vec::new(), 0);
+    let mut items = Vec::new();
+    let mut item = Vec::new();
+    let mut depth = 0;
     for &token in tokens {
         match (token, depth) {
             (",", 1) => items.push(std::mem::take(&mut item)),

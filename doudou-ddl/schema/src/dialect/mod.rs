@@ -178,9 +178,10 @@ pub(crate) trait Dialect: Sync {
 
     /// Like [`differs`](Self::differs), for values that may be texts of different collations.
     fn disagrees(&self, one: &str, other: &str, is_text: bool) -> String {
-        match is_text {
-            true => self.differs(&self.exact_text(one), &self.exact_text(other)),
-            false => self.differs(one, other),
+        if is_text {
+            self.differs(&self.exact_text(one), &self.exact_text(other))
+        } else {
+            self.differs(one, other)
         }
     }
 
@@ -360,7 +361,8 @@ pub(crate) trait Dialect: Sync {
     /// Returns the statements that give a table the name of its view in one step. The view is
     /// dropped, or left under the name `spare`.
     fn replace_alias(&self, table: &TableName, view: &TableName, _spare: &TableName) -> String {
-        let (table, name) = (self.table(table), self.identifier(&view.name));
+        let table = self.table(table);
+        let name = self.identifier(&view.name);
         format!("DROP VIEW IF EXISTS {}; ALTER TABLE {table} RENAME TO {name}", self.table(view))
     }
 }

@@ -89,7 +89,7 @@ impl Formula {
 
 /// Joins conditions with `OR`. Without any, the result never holds.
 pub(crate) fn any(conditions: impl IntoIterator<Item = String>) -> String {
-    let conditions = Vec::from_iter(conditions);
+    let conditions: Vec<_> = conditions.into_iter().collect();
     if conditions.is_empty() {
         "FALSE".to_owned()
     } else {
@@ -204,7 +204,7 @@ impl Body<'_> {
         format!(
             "(SELECT {} FROM (SELECT {}0 AS doudou_row) AS {})",
             formula.enclosed(),
-            String::from_iter(formula.inputs.iter().map(named)),
+            formula.inputs.iter().map(named).collect::<String>(),
             self.dialect.identifier(&self.trigger.table.name)
         )
     }
@@ -231,6 +231,6 @@ impl Body<'_> {
     }
 
     fn compute_all(&self, formulas: &[Formula]) -> String {
-        Vec::from_iter(formulas.iter().map(|formula| self.compute(formula))).join(" ")
+        formulas.iter().map(|formula| self.compute(formula)).collect::<Vec<_>>().join(" ")
     }
 }

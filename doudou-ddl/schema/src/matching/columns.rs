@@ -62,14 +62,16 @@ impl Columns {
         let renames = |pairing: &Pairing, all: &[usize]| -> Vec<Rename> {
             all.iter().filter_map(|at| pairing.rename(*at, declared, existing)).collect()
         };
-        let (mut swaps, mut kept) = (Vec::new(), Vec::new());
+        let mut swaps = Vec::new();
+        let mut kept = Vec::new();
         for cycle in cycles(declared, case) {
             if cycle.iter().any(|at| pairing.requested[*at].is_none()) {
                 continue;
             }
             let names: Vec<_> =
                 cycle.iter().map(|at| format!("`{}`", declared[*at].name)).collect();
-            let (table, names) = (table.to_owned(), names.join(" and "));
+            let table = table.to_owned();
+            let names = names.join(" and ");
             let [as_is, swapped] = [&pairing.namesakes, &pairing.requested]
                 .map(|choice| distance(&pairing, &cycle, choice, &differs));
             if swapped < as_is {
@@ -88,8 +90,8 @@ impl Columns {
             }
         }
         let respelled = declared.iter().enumerate().filter_map(|(at, Name { name, .. })| {
-            let old =
-                existing[pairing.sources[at].filter(|it| pairing.namesakes[at] == Some(*it))?];
+            let old = existing
+                [pairing.sources[at].filter(|source| pairing.namesakes[at] == Some(*source))?];
             (old != *name).then(|| Rename::new(old, name))
         });
         let columns = Self {

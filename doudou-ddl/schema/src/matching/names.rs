@@ -79,14 +79,17 @@ impl Pairing {
         let positions: HashMap<_, _> =
             existing.iter().enumerate().map(|(at, name)| (case.key(name), at)).collect();
         let find = |name: &str| positions.get(&*case.key(name)).copied();
-        let namesakes: Vec<_> = declared.iter().map(|it| find(it.name)).collect();
+        let namesakes: Vec<_> = declared.iter().map(|wanted| find(wanted.name)).collect();
         let mut claimed = BTreeSet::new();
         let requested: Vec<_> = (declared.iter().zip(&namesakes))
-            .map(|(it, namesake)| find(it.renamed_from?).filter(|old| Some(*old) != *namesake))
+            .map(|(wanted, namesake)| {
+                find(wanted.renamed_from?).filter(|old| Some(*old) != *namesake)
+            })
             .map(|old| old.filter(|old| claimed.insert(*old)))
             .collect();
 
-        let (mut ready, mut waiting) = (BTreeSet::new(), BTreeMap::new());
+        let mut ready = BTreeSet::new();
+        let mut waiting = BTreeMap::new();
         for (at, old) in requested.iter().enumerate().filter_map(|(at, old)| Some((at, (*old)?))) {
             if let Some(occupant) = namesakes[at] {
                 waiting.insert(occupant, (at, old));
@@ -94,14 +97,15 @@ impl Pairing {
                 ready.insert((at, old));
             }
         }
-        let (mut pending, mut freed) = (Vec::new(), BTreeSet::new());
+        let mut pending = Vec::new();
+        let mut freed = BTreeSet::new();
         while let Some((at, old)) = ready.pop_first() {
             ready.extend(waiting.remove(&old));
             pending.push(at);
             freed.insert(old);
         }
         let mut sources: Vec<_> =
-            namesakes.iter().map(|it| it.filter(|at| !freed.contains(at))).collect();
+            namesakes.iter().map(|namesake| namesake.filter(|at| !freed.contains(at))).collect();
         for &at in &pending {
             sources[at] = requested[at];
         }
@@ -130,7 +134,7 @@ impl Pairing {
 /// next one, and the last from the first.
 pub(super) fn cycles(declared: &[Name<'_>], case: Case) -> Vec<Vec<usize>> {
     let renames =
-        || declared.iter().enumerate().filter_map(|(at, it)| Some((at, it.renamed_from?)));
+        || declared.iter().enumerate().filter_map(|(at, name)| Some((at, name.renamed_from?)));
     let positions: HashMap<_, _> =
         renames().map(|(at, _)| (case.key(declared[at].name), at)).collect();
     let mut previous: BTreeMap<usize, usize> = renames()

@@ -38,8 +38,8 @@ impl<'a> Scope<'a> {
     ) -> Self {
         let prefix = options.prefix.to_lowercase();
         let bare = |name: &str| Some(local(name).to_lowercase().strip_prefix(&prefix)?.to_owned());
-        let tables =
-            Vec::from_iter(declared.into_iter().filter(|table| bare(table.name).is_some()));
+        let tables: Vec<_> =
+            declared.into_iter().filter(|table| bare(table.name).is_some()).collect();
         let names =
             tables.iter().flat_map(|table| table.renamed_from.into_iter().chain([table.name]));
         let declared: BTreeSet<String> = names.filter_map(bare).collect();

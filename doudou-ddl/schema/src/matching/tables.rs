@@ -75,8 +75,10 @@ impl Tables {
             self.declared.iter().map(|(name, old)| Name::new(name, old.as_ref())),
             names,
         );
-        for undeclared in
-            self.undeclared.iter().filter(|it| is_managed(it.position) && !is_ours(&it.name))
+        for undeclared in self
+            .undeclared
+            .iter()
+            .filter(|table| is_managed(table.position) && !is_ours(&table.name))
         {
             let table = undeclared.name.clone();
             let blocked = undeclared.new_name.as_ref().map(|new| {
@@ -92,9 +94,10 @@ impl Tables {
                 (_, Some(reason)) => kept.push(Kept { table, reason }),
                 (Fate::Foreign(prefix), None) => kept.push(Kept::foreign(table, prefix)),
                 (Fate::Kept, None) => {
-                    let next = match options.shares_database {
-                        true => "`sync --reverse` would write one",
-                        false => "`--prune` would drop it",
+                    let next = if options.shares_database {
+                        "`sync --reverse` would write one"
+                    } else {
+                        "`--prune` would drop it"
                     };
                     kept.push(Kept { table, reason: format!("no struct declares it; {next}") });
                 }
@@ -110,8 +113,8 @@ impl Tables {
         const ADVICE: &str = "tables aren't swapped in one run: rename through a third name, or \
                               remove the `rename_from` if that is done";
         let lossy: BTreeSet<&String> = (plan.statements.iter())
-            .filter(|it| it.changes.iter().any(|change| change.allow.is_some()))
-            .map(|it| &it.table)
+            .filter(|statement| statement.changes.iter().any(|change| change.allow.is_some()))
+            .map(|statement| &statement.table)
             .collect();
         for table in self.swapped.iter().cloned() {
             if lossy.contains(&table) {

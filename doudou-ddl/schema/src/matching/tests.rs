@@ -15,7 +15,11 @@ fn words(text: &str) -> Vec<&str> {
 }
 
 fn shown(renames: &[Rename]) -> String {
-    renames.iter().map(|it| format!("{}>{}", it.from, it.to)).collect::<Vec<_>>().join(" ")
+    renames
+        .iter()
+        .map(|rename| format!("{}>{}", rename.from, rename.to))
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 fn columns(fields: &str, existing: &str) -> Option<Columns> {
@@ -44,7 +48,8 @@ fn tables_and_columns_are_renamed_by_the_same_rules() {
 
 #[test]
 fn a_rename_waits_until_its_new_name_is_free_by_the_rule_for_case() {
-    let (structs, existing) = (declared("b<a c<b x<c Ä<d E<f"), words("a b c ä d e f"));
+    let structs = declared("b<a c<b x<c Ä<d E<f");
+    let existing = words("a b c ä d e f");
     let renames = |case| shown(&Tables::pair(&structs, &existing, case).renames);
     assert_eq!(renames(Case::Sensitive), "c>x b>c a>b d>Ä f>E");
     assert_eq!(renames(Case::AsciiInsensitive), "c>x b>c a>b d>Ä");
@@ -53,7 +58,8 @@ fn a_rename_waits_until_its_new_name_is_free_by_the_rule_for_case() {
 
 #[test]
 fn a_swap_is_detected_by_order_or_by_definition() {
-    let steps = |fields, existing| columns(fields, existing).map(|it| shown(&it.steps("_")));
+    let steps =
+        |fields, existing| columns(fields, existing).map(|paired| shown(&paired.steps("_")));
     assert_eq!(steps("b<a a<b", "a b").unwrap(), "a>_ b>a _>b");
     assert_eq!(steps("b<a a<b", "b a").unwrap(), "");
     assert_eq!(steps("a<b c b<a", "c a b"), None);
@@ -110,7 +116,8 @@ fn only_the_members_of_a_cycle_count_as_swapped() {
 fn pruning_spares_unmanaged_tables_and_refuses_a_blocked_rename() {
     let tables = Tables::pair(&declared("b<a"), &words("a b old other"), Case::Sensitive);
     let run = |prune| {
-        let (mut kept, mut conflicts) = (Vec::new(), Vec::new());
+        let mut kept = Vec::new();
+        let mut conflicts = Vec::new();
         let options = Options { prune, ..Options::default() };
         (
             tables.prune(|at| at < 3, &options, &mut kept, &mut conflicts),

@@ -90,7 +90,8 @@ impl Connection {
         apply: &ApplyOptions,
         progress: &mut dyn Progress,
     ) -> Result<Report, Error> {
-        let (desired, options) = (model(tables)?, &self.0.zoned(options));
+        let desired = model(tables)?;
+        let options = &self.0.zoned(options);
         match lock {
             AdvisoryLock::Take => {
                 database::apply(&mut self.0, &desired, options, apply, progress).await

@@ -108,9 +108,10 @@ impl Dialect for MySql {
     /// An invalid `sql_mode` fails with its own text.
     fn expect_database(&self, name: &str, is_strict: bool) -> String {
         let is_other = format!("NOT DATABASE() <=> {}", sql::string(name));
-        let check = match is_strict {
-            true => format!("SET sql_mode = IF({is_other}, '{OTHER_DATABASE}', @@sql_mode)"),
-            false => format!("SELECT '{OTHER_DATABASE}' AS warning FROM DUAL WHERE {is_other}"),
+        let check = if is_strict {
+            format!("SET sql_mode = IF({is_other}, '{OTHER_DATABASE}', @@sql_mode)")
+        } else {
+            format!("SELECT '{OTHER_DATABASE}' AS warning FROM DUAL WHERE {is_other}")
         };
         format!("SET NAMES utf8mb4;\n{check};\n")
     }
@@ -376,7 +377,11 @@ impl Dialect for MySql {
         format!(
             "CREATE OR REPLACE SQL SECURITY INVOKER VIEW {} AS SELECT {} FROM {}",
             self.table(view),
-            Vec::from_iter(table.columns.iter().map(|column| sql::identifier(&column.name)))
+            table
+                .columns
+                .iter()
+                .map(|column| sql::identifier(&column.name))
+                .collect::<Vec<_>>()
                 .join(", "),
             self.table(&table.full_name())
         )

@@ -6,11 +6,12 @@ use crate::lexer::{self, Syntax};
 /// other SQL than a single `ALTER TABLE`.
 #[must_use]
 pub fn split_alter(sql: &str) -> Option<(&str, Vec<&str>)> {
-    let syntax = match sql.strip_prefix("ALTER TABLE ")?.starts_with('`') {
-        true => Syntax::BACKTICKS,
-        false => Syntax { has_dollar_quotes: true, ..Syntax::COMMON },
+    let syntax = if sql.strip_prefix("ALTER TABLE ")?.starts_with('`') {
+        Syntax::BACKTICKS
+    } else {
+        Syntax { has_dollar_quotes: true, ..Syntax::COMMON }
     };
-    let tokens = Vec::from_iter(lexer::code(sql, syntax));
+    let tokens: Vec<_> = lexer::code(sql, syntax).collect();
     let name = tokens.get(if lexer::is_at(&tokens, 3, ".") { 4 } else { 2 })?;
     let (head, rest) = sql.split_at(name.range().end);
     tokens.iter().all(|token| !token.is(";")).then(|| (head, lexer::items(rest, syntax)))

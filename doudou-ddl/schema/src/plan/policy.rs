@@ -152,7 +152,7 @@ impl Change {
     pub(crate) fn paths(&self, table: &str) -> [String; 2] {
         let (kind, name) = self.object().kind_and_name();
         let words = kind.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-        let kind = Vec::from_iter(words.filter(|word| !word.is_empty())).join("-");
+        let kind = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("-");
         match name {
             _ if self.object == Object::Table => [table.to_owned(), table.to_owned()],
             Some(name) => [format!("{table}.{name}"), format!("{table}.{kind}:{name}")],

@@ -51,7 +51,11 @@ impl Change {
     pub fn title(&self) -> String {
         // This edit names the value itself.
         let value = self.invention().filter(|_| !matches!(self.edit, Edit::NotNull { .. }));
-        format!("{self}{}{}", value.map(|it| format!("; {it}")).unwrap_or_default(), self.hint)
+        format!(
+            "{self}{}{}",
+            value.map(|invention| format!("; {invention}")).unwrap_or_default(),
+            self.hint
+        )
     }
 
     /// Names the value that the change invents for existing rows, if it does.
@@ -90,7 +94,7 @@ impl fmt::Display for Edit {
             | Self::Step(text) => f.write_str(text),
             Self::Index { from, to } => {
                 let states = from.iter().chain(to).map(|state| &*state.summary);
-                f.write_str(&Vec::from_iter(states).join(" → "))
+                f.write_str(&states.collect::<Vec<_>>().join(" → "))
             }
             Self::Rename { from } => write!(f, "renamed from `{from}`"),
             Self::Move { after: Some(column) } => write!(f, "moved after `{column}`"),
@@ -203,12 +207,12 @@ pub(super) const SUCH_AS: &str = ", such as ";
 pub(crate) fn example(values: &str) -> String {
     const PART: usize = 20;
     let show = |value: &str| {
-        let letters = Vec::from_iter(value.chars());
+        let letters: Vec<_> = value.chars().collect();
         if letters.len() <= 3 * PART {
             return format!("{value:?}");
         }
         let ends = [&letters[..PART], &letters[letters.len() - PART..]].map(String::from_iter);
         format!("{:?} ({} characters)", ends.join("…"), letters.len())
     };
-    format!("{SUCH_AS}{}", Vec::from_iter(values.splitn(2, ARROW).map(show)).join(" → "))
+    format!("{SUCH_AS}{}", values.splitn(2, ARROW).map(show).collect::<Vec<_>>().join(" → "))
 }

@@ -7,13 +7,14 @@ use crate::declared::{Column, Table, Type};
 pub(crate) fn capacity(table: &Table, column: &Column) -> Capacity {
     let ty = column_type(table, column);
     let Spelling { arguments, is_array, .. } = Spelling::of(&ty.sql);
-    let argument = |at: usize| arguments.get(at).and_then(|it| it.parse::<u32>().ok());
+    let argument = |at: usize| arguments.get(at).and_then(|argument| argument.parse::<u32>().ok());
     let sized = |family: &str, size: u64| Capacity::Sized(family.to_owned(), size);
     let digits = u64::from(argument(0).unwrap_or(6));
     if let Some((_, labels)) = ty.enumeration {
-        return match is_array {
-            true => Capacity::Sized("enum[]".to_owned(), labels.len() as u64),
-            false => Capacity::Labels(labels),
+        return if is_array {
+            Capacity::Sized("enum[]".to_owned(), labels.len() as u64)
+        } else {
+            Capacity::Labels(labels)
         };
     }
     match rust_type(&ty.sql) {

@@ -234,7 +234,7 @@ impl Connection {
         let transaction = |statement: &Statement| self.cost(statement)?.transaction;
         for group in plan.statements.chunk_by(|a, b| transaction(a) == transaction(b)) {
             let changes = group.iter().flat_map(|statement| &statement.changes);
-            let mut statements = String::from_iter(changes.filter_map(apply::recount));
+            let mut statements: String = changes.filter_map(apply::recount).collect();
             statements.extend(group.iter().map(|statement| write(statement, &statement.sql)));
             script += &match transaction(&group[0]) {
                 Some(_) => format!("\n{begin}{statements}\nCOMMIT;\n"),
@@ -284,7 +284,9 @@ impl Connection {
     /// # Errors
     /// The server doesn't answer.
     pub async fn lock_status(&mut self) -> Result<Option<Holder>, Error> {
-        lock::holder(&mut self.session).await.map_err(|it| it.during("reading the advisory lock"))
+        lock::holder(&mut self.session)
+            .await
+            .map_err(|fault| fault.during("reading the advisory lock"))
     }
 
     /// Returns the existing tables whose names start with `prefix`, and what no struct can declare.
@@ -328,7 +330,8 @@ impl Connection {
         tables.retain(|table| !crate::declared::names::is_of_migrations(&table.name));
         self.begin_reading().await?;
         let planned = async {
-            let (home, options) = (self.home().await?, Options::default());
+            let home = self.home().await?;
+            let options = Options::default();
             let empty = Catalog { namespaces: [home.clone()].into(), ..Catalog::default() };
             let compared =
                 compare::compare(&mut self.session, empty, &tables, &options, home).await;
@@ -336,7 +339,8 @@ impl Connection {
         };
         let planned = planned.await;
         self.end().await;
-        let statements = planned?.plan.statements.into_iter().map(|it| it.sql + ";\n");
+        let statements =
+            planned?.plan.statements.into_iter().map(|statement| statement.sql + ";\n");
         Ok((statements.collect::<Vec<_>>().join("\n"), omitted))
     }
 
@@ -400,7 +404,8 @@ impl Connection {
         let declared_zone = self.options.time_zone.clone().filter(|_| !is_utc);
         let options = &Options { declared_zone, ..options.clone() };
         let mut planned = diff::plan(&mut self.session, &compared, options).await?;
-        self.costs = planned.steps.iter().map(|it| (it.statement.sql.clone(), it.cost)).collect();
+        self.costs =
+            planned.steps.iter().map(|step| (step.statement.sql.clone(), step.cost)).collect();
         self.blocking = blocking::tables(&planned.steps);
         self.warnings.append(&mut planned.warnings);
         Ok(planned)
@@ -436,7 +441,7 @@ impl Connection {
         }
         progress.admitted(&plan);
         let is_single = apply::groups(&steps).count() <= 1
-            && steps.iter().all(|it| it.cost.transaction.is_some());
+            && steps.iter().all(|step| step.cost.transaction.is_some());
         // This session's transaction must stay open to hold the advisory lock.
         let mut second = if is_single { None } else { Some(self.second_session().await?) };
         let mut run = Run {

@@ -417,7 +417,8 @@ impl Dialect for Postgres {
     }
 
     fn remove(&self, name: &str, table: &TableName) -> String {
-        let (function, table) = (function(name, table), self.table(table));
+        let function = function(name, table);
+        let table = self.table(table);
         format!("DROP TRIGGER IF EXISTS {name} ON {table}; DROP FUNCTION IF EXISTS {function}()")
     }
 }

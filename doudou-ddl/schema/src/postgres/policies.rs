@@ -17,7 +17,7 @@ fn stored(table: &Table) -> String {
         let name = string(&qualified(&TableName { name: name.clone(), ..table.full_name() }));
         format!("(SELECT oid FROM pg_class WHERE oid = to_regclass({name}) AND relkind <> 'v')")
     });
-    format!("coalesce({})", Vec::from_iter(names).join(", "))
+    format!("coalesce({})", names.collect::<Vec<_>>().join(", "))
 }
 
 /// Returns a query for the statements that a table still needs for the role, one in each row.

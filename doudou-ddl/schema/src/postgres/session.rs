@@ -104,7 +104,7 @@ impl Fault {
 impl From<sqlx::Error> for Fault {
     fn from(error: sqlx::Error) -> Self {
         let found =
-            error.as_database_error().and_then(|it| it.try_downcast_ref::<PgDatabaseError>());
+            error.as_database_error().and_then(|error| error.try_downcast_ref::<PgDatabaseError>());
         let Some(error) = found else {
             return Self { code: String::new(), message: postgres::describe(&error) };
         };
@@ -132,7 +132,7 @@ impl Session {
     /// statements there, and also DDL, which may have to stand alone.
     fn for_primary(&self, sql: &str) -> String {
         let is_ddl =
-            ["ALTER ", "CREATE ", "DROP ", "REINDEX "].iter().any(|it| sql.starts_with(it));
+            ["ALTER ", "CREATE ", "DROP ", "REINDEX "].iter().any(|verb| sql.starts_with(verb));
         if self.is_balanced && !is_ddl {
             format!("{sql}\n; UNLISTEN doudou")
         } else {
@@ -195,7 +195,8 @@ impl Session {
         // A syntax error fails a batch before its first query, so it must be searched for.
         let mut size = BATCH;
         while results.len() < queries.len() {
-            let (done, mut rows) = (results.len(), Vec::new());
+            let done = results.len();
+            let mut rows = Vec::new();
             let batch = &queries[done..queries.len().min(done + size)];
             let sql = self.for_primary(&batch.join(";\n"));
             let mut stream = self.connection.fetch_many(AssertSqlSafe(sql));

@@ -119,12 +119,12 @@ impl Connection {
             Ok(rows) => Ok(Some(rows.iter().map(texts).collect())),
             Err(error) => {
                 let refusal = error.as_database_error();
-                let code = refusal.and_then(|it| it.code()?.parse::<u32>().ok());
+                let code = refusal.and_then(|refusal| refusal.code()?.parse::<u32>().ok());
                 if code.is_some_and(|code| code & 0xff == BUSY) {
                     return Ok(None);
                 }
-                let message =
-                    refusal.map_or_else(|| error.to_string(), |it| it.message().to_owned());
+                let message = refusal
+                    .map_or_else(|| error.to_string(), |refusal| refusal.message().to_owned());
                 Err(Error::Server { doing: doing.to_owned(), code: None, message })
             }
         }
@@ -154,7 +154,7 @@ impl Connection {
         let (plan, basis) = apply::typed_plan(self.driver()?, &desired, options).await?;
         *self.basis = basis;
         let former = |table: model::Table| Some((table.name, table.renamed_from?));
-        let mut former = BTreeMap::from_iter(desired.tables.into_iter().filter_map(former));
+        let mut former: BTreeMap<_, _> = desired.tables.into_iter().filter_map(former).collect();
         let renames =
             plan.statements.iter().filter(|statement| statement.effect() == Effect::Rename);
         self.renamed = renames.filter_map(|rename| former.remove_entry(&rename.table)).collect();

@@ -75,7 +75,8 @@ impl Dialect for Sqlite {
 
     fn create(&self, trigger: &Trigger<'_>) -> String {
         let key = trigger.key.iter().map(|column| format!("{0} = NEW.{0}", identifier(column)));
-        let key = Some(Vec::from_iter(key).join(" AND ")).filter(|key| !key.is_empty());
+        let key =
+            Some(key.into_iter().collect::<Vec<_>>().join(" AND ")).filter(|key| !key.is_empty());
         let row = Row {
             table: self.table(trigger.table),
             key: key.unwrap_or_else(|| "rowid = NEW.rowid".to_owned()),
@@ -91,7 +92,7 @@ impl Dialect for Sqlite {
                 trigger.name, row.table
             )
         });
-        self.remove(&trigger.name, trigger.table) + &String::from_iter(create)
+        self.remove(&trigger.name, trigger.table) + &create.collect::<String>()
     }
 
     /// Only a twin has three parts, and only its part `update` names a column.
@@ -176,18 +177,18 @@ impl Row {
     fn compute(&self, formulas: &[Formula], condition: &str) -> String {
         let Self { table, key } = self;
         let guards = |value: fn(&Formula) -> String| {
-            String::from_iter(formulas.iter().filter(|formula| formula.is_required).map(|formula| {
+            formulas.iter().filter(|formula| formula.is_required).map(|formula| {
                 format!(
                     " SELECT RAISE(ABORT, {}) FROM {table} WHERE {key} AND {condition} AND {} IS NULL; ",
                     string(&formula.null_error()),
                     value(formula)
                 )
-            }))
+            }).collect::<String>()
         };
         let set = formulas
             .iter()
             .map(|formula| format!("{} = {}", identifier(&formula.column), formula.enclosed()));
-        let update = self.update(&Vec::from_iter(set).join(", "), condition);
+        let update = self.update(&set.collect::<Vec<_>>().join(", "), condition);
         // The `OR IGNORE` of a statement applies to its triggers, so the update may be skipped.
         [guards(Formula::enclosed), update, guards(|formula| identifier(&formula.column))].concat()
     }

@@ -111,7 +111,8 @@ fn index(random: &mut Random, columns: &[String], kind: IndexKind, number: usize
     if kind == IndexKind::Primary || kind == IndexKind::Unique && random.one_in(2) {
         index.parts = keys.map(IndexPart::new).collect();
         index.is_named |= number > 1;
-        (index.is_constraint, index.deferral) = (true, random.deferral());
+        index.is_constraint = true;
+        index.deferral = random.deferral();
         return index;
     }
     index.parts = keys.map(|key| part(random, key)).collect();
@@ -127,7 +128,8 @@ fn index(random: &mut Random, columns: &[String], kind: IndexKind, number: usize
 }
 
 fn add_keys(random: &mut Random, table: &mut Table, columns: &[String], others: &[Table]) {
-    let required = table.columns.iter().filter(|it| !it.nullable).map(|it| it.name.clone());
+    let required =
+        table.columns.iter().filter(|column| !column.nullable).map(|column| column.name.clone());
     let required: Vec<_> = required.collect();
     if !required.is_empty() && !random.one_in(4) {
         table.primary_key = Some(index(random, &required, IndexKind::Primary, 0));
@@ -138,7 +140,7 @@ fn add_keys(random: &mut Random, table: &mut Table, columns: &[String], others: 
     }
     for number in 0..random.below(3) {
         let own = random.some(columns, 2);
-        let parent = others.iter().find(|it| it.columns.len() > 1 && random.one_in(3));
+        let parent = others.iter().find(|other| other.columns.len() > 1 && random.one_in(3));
         let action = |random: &mut Random| random.pick(&[None, Some(Action::SetNull)]);
         table.foreign_keys.push(ForeignKey {
             name: format!("key {number}"),
@@ -149,7 +151,9 @@ fn add_keys(random: &mut Random, table: &mut Table, columns: &[String], others: 
                 Table::full_name,
             ),
             references: (0..own.len())
-                .map(|at| parent.map_or(NAMES[at].to_owned(), |it| it.columns[at].name.clone()))
+                .map(|at| {
+                    parent.map_or(NAMES[at].to_owned(), |parent| parent.columns[at].name.clone())
+                })
                 .collect(),
             on_delete: action(random),
             on_delete_sets: own[..random.below(2)].to_vec(),
@@ -179,7 +183,10 @@ fn add_keys(random: &mut Random, table: &mut Table, columns: &[String], others: 
 
 fn tables(random: &mut Random) -> Vec<Table> {
     let labels = ["a", "b c", "A", "", "self", "2"];
-    let enumeration = |it: &_| Type::Enum { name: name(*it), labels: random.some(&labels, 5) };
+    let enumeration = |qualified_name: &_| Type::Enum {
+        name: name(*qualified_name),
+        labels: random.some(&labels, 5),
+    };
     let enums: Vec<_> = ENUMS.iter().map(enumeration).collect();
     let more = ["createdAt", "created_at", "User", "user", "expr", "columns", "desc", "r#x", " a"];
     let mut tables: Vec<Table> = Vec::new();
@@ -194,7 +201,8 @@ fn tables(random: &mut Random) -> Vec<Table> {
             options: random.maybe(&["fillfactor=70", "autovacuum_enabled=false"]),
             ..Table::default()
         };
-        let parent = tables.iter().find(|it| !it.columns.is_empty() && random.one_in(6));
+        let parent =
+            tables.iter().find(|candidate| !candidate.columns.is_empty() && random.one_in(6));
         // Only the last table can be a partition, which has no fields.
         if let Some(parent) = tables.first().filter(|_| table.name == "outside") {
             let values = random.pick(&["DEFAULT", "FROM ('a') TO (MAXVALUE)"]).to_owned();
@@ -202,7 +210,7 @@ fn tables(random: &mut Random) -> Vec<Table> {
             names = parent.columns.iter().map(|column| column.name.clone()).collect();
         } else {
             table.inherits.extend(parent.map(Table::full_name));
-            table.columns = names.iter().map(|it| column(random, it.clone(), &enums)).collect();
+            table.columns = names.iter().map(|name| column(random, name.clone(), &enums)).collect();
         }
         add_keys(random, &mut table, &names, &tables);
         tables.push(table);
@@ -210,7 +218,10 @@ fn tables(random: &mut Random) -> Vec<Table> {
     // An enum defines its type only if a column doesn't state another.
     for ty in &enums {
         let mut columns = tables.iter_mut().flat_map(|table| &mut table.columns);
-        columns.rfind(|it| element(&it.ty) == ty).into_iter().for_each(|it| it.sql_type = None);
+        columns
+            .rfind(|column| element(&column.ty) == ty)
+            .into_iter()
+            .for_each(|column| column.sql_type = None);
     }
     tables
 }
@@ -241,9 +252,9 @@ fn plain(mut tables: Vec<Table>) -> Vec<Table> {
                 index.kind == IndexKind::Primary || index.deferral != Deferral::Never;
         }
         let indexes = table.primary_key.iter_mut().chain(&mut table.indexes);
-        indexes.filter(|it| !it.is_named).for_each(|index| index.name.clear());
-        table.foreign_keys.iter_mut().filter(|it| !it.is_named).for_each(|key| key.name.clear());
-        table.indexes.sort_by_cached_key(|it| format!("{it:?}"));
+        indexes.filter(|index| !index.is_named).for_each(|index| index.name.clear());
+        table.foreign_keys.iter_mut().filter(|key| !key.is_named).for_each(|key| key.name.clear());
+        table.indexes.sort_by_cached_key(|index| format!("{index:?}"));
         table.foreign_keys.sort_by(|one, other| one.name.cmp(&other.name));
         table.checks.sort_by(|one, other| one.name.cmp(&other.name));
     }
@@ -251,10 +262,12 @@ fn plain(mut tables: Vec<Table>) -> Vec<Table> {
 }
 
 fn assert_declares(domain: &Path, tables: &[Table], seed: u64) {
-    let (found, wanted) = (plain(read(domain).declared), plain(tables.to_vec()));
+    let found = plain(read(domain).declared);
+    let wanted = plain(tables.to_vec());
     assert_eq!(found.len(), wanted.len(), "seed {seed}");
     for (found, wanted) in found.iter().zip(&wanted) {
-        let (found, wanted) = (format!("{found:#?}"), format!("{wanted:#?}"));
+        let found = format!("{found:#?}");
+        let wanted = format!("{wanted:#?}");
         let same = found.lines().zip(wanted.lines()).take_while(|(a, b)| a == b).count();
         let around = |text: &str| {
             text.lines().skip(same.saturating_sub(8)).take(16).collect::<Vec<_>>().join("\n")
@@ -293,8 +306,8 @@ fn contested_names_go_to_the_plainest_table_and_column() {
     let mood = Type::Enum { name: name((Some("auth"), "mood")), labels: vec!["ok".into()] };
     let columns = [("createdAt", Type::List(Box::new(mood))), ("created_at", Type::Address)];
     let columns = columns.map(|(name, ty)| Column { name: name.into(), ty, ..Column::default() });
-    let table = |&it| {
-        let TableName { namespace, name } = name(it);
+    let table = |&qualified_name| {
+        let TableName { namespace, name } = name(qualified_name);
         Table { name, namespace, columns: columns.to_vec(), ..Table::default() }
     };
     let scratch = Scratch::new("names");
@@ -328,7 +341,7 @@ pub struct User {
 #[test]
 fn generated_code_fits_the_dependencies_of_a_service() {
     let tables = |labels: &[&str]| {
-        let labels = labels.iter().map(|it| (*it).to_owned()).collect();
+        let labels = labels.iter().map(|label| (*label).to_owned()).collect();
         let columns =
             [("mood", Type::Enum { name: name((None, "t_mood")), labels }), ("id", Type::Uuid)];
         let columns =

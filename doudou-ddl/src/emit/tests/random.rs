@@ -94,13 +94,12 @@ fn ty(random: &mut Random) -> ColumnType {
             members.retain(|member| member.trim_end() == member && !member.contains('\n'));
             members.drain(..random.below(4));
             members.truncate(1 + random.below(5));
-            match unsigned {
-                true => ColumnType::Enum(members),
-                false => {
-                    members.retain(|member| !member.contains(','));
-                    members.push("last".to_owned());
-                    ColumnType::Set(members)
-                }
+            if unsigned {
+                ColumnType::Enum(members)
+            } else {
+                members.retain(|member| !member.contains(','));
+                members.push("last".to_owned());
+                ColumnType::Set(members)
             }
         }
         _ => ColumnType::Json,
@@ -168,14 +167,10 @@ fn table(random: &mut Random, name: &str) -> Table {
     for number in 0..random.below(4) {
         let first = random.pick(&indexable);
         let second = random.pick(&indexable);
-        let name = match random.one_in(2) {
-            true => format!("{first}_idx"),
-            false => format!("index {number}"),
-        };
-        let columns: Vec<&str> = match random.one_in(2) && first != second {
-            true => vec![&first, &second],
-            false => vec![&first],
-        };
+        let name =
+            if random.one_in(2) { format!("{first}_idx") } else { format!("index {number}") };
+        let columns: Vec<&str> =
+            if random.one_in(2) && first != second { vec![&first, &second] } else { vec![&first] };
         let kind = random.pick(&[IndexKind::Plain, IndexKind::Unique]);
         let mut index = Index::new(name, kind, columns);
         index.parts[0].descending = random.one_in(4);
@@ -258,7 +253,8 @@ fn updated_structs_match_the_tables_and_keep_handwritten_code() {
     for seed in 0..super::rounds(30) {
         let random = &mut Random(seed);
         let server = random.pick(&[servers::mysql9(), servers::mariadb118()]);
-        let (first, mut second) = (schema(random, &server), schema(random, &server));
+        let first = schema(random, &server);
+        let mut second = schema(random, &server);
         let scratch = Scratch::new("edited");
         run(&scratch.domain(), "t_", &first, &server);
         let method = "\nimpl std::fmt::Display for X {\n    // kept\n}\n";
@@ -275,7 +271,8 @@ fn updated_structs_match_the_tables_and_keep_handwritten_code() {
         }
         let context = format!("seed {seed}\n{}", told.join("\n"));
         assert_eq!(left(&scratch.domain(), "t_", &second, &server), [""; 0], "{context}");
-        let kept = files(&scratch.domain()).iter().filter(|(_, it)| it.contains(method)).count();
+        let kept =
+            files(&scratch.domain()).iter().filter(|(_, text)| text.contains(method)).count();
         assert_eq!(kept, first.tables.len(), "{context}");
         assert_eq!(unformatted(&scratch.domain()), "", "{context}");
         let again = update(&scratch.domain(), "t_", &second, &server, false).unwrap();

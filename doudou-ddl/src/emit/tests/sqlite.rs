@@ -15,8 +15,10 @@ use crate::{Options, sqlite};
 #[tokio::test]
 async fn generated_and_edited_structs_have_an_empty_plan() {
     for seed in 0..rounds(8) {
-        let (random, scratch) = (&mut Random(seed), Scratch::new("sqlite"));
-        let (mut parsed, options) = (Parsed::default(), Options::default());
+        let random = &mut Random(seed);
+        let scratch = Scratch::new("sqlite");
+        let mut parsed = Parsed::default();
+        let options = Options::default();
         // The second schema has the same names, so the structs of the first are edited.
         for _ in 0..2 {
             let tables = schema(random, &servers::mysql9());

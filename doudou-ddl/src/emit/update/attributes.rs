@@ -19,7 +19,8 @@ fn items(source: &Source, tokens: TokenStream) -> Vec<Item> {
 }
 
 fn item(source: &Source, piece: &[TokenTree]) -> Option<Item> {
-    let (first, last) = (piece.first()?, piece.last()?);
+    let first = piece.first()?;
+    let last = piece.last()?;
     let text = |tokens: &[TokenTree]| match tokens {
         [] => String::new(),
         [first, .., last] => source.snippet(between(first.span(), last.span())).to_owned(),
@@ -128,10 +129,11 @@ pub(super) fn rewrite(
     for (_, items) in &written {
         let mut left = Vec::with_capacity(items.len());
         for item in items {
-            match changes.remove.contains(item) {
+            if changes.remove.contains(item) {
                 // The new item takes the place of the old one.
-                true => left.extend(take(&mut changes.add, item.name())),
-                false => left.push(item.clone()),
+                left.extend(take(&mut changes.add, item.name()));
+            } else {
+                left.push(item.clone());
             }
         }
         kept.push(left);

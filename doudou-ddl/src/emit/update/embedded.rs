@@ -31,8 +31,8 @@ impl Embedded {
         {
             let address =
                 sources.get(&site.file).and_then(|source| source.index.structure(site.at));
-            let mut open =
-                Vec::from_iter(address.map(|at| ((site.file.clone(), at.clone()), None)));
+            let mut open: Vec<_> =
+                address.map(|at| ((site.file.clone(), at.clone()), None)).into_iter().collect();
             let mut taken: BTreeSet<_> = site.fields.iter().map(|(_, column)| column).collect();
             while let Some((place, outer)) = open.pop() {
                 let Some(Item::Struct(item)) = types::item(sources, &place) else { continue };

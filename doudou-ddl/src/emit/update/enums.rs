@@ -73,13 +73,13 @@ pub(super) fn defined(
 /// Indexes enums by the name of their type, leaving out the names that several enums have.
 pub(super) fn unambiguous(enums: Vec<(TableName, Defined)>) -> BTreeMap<TableName, Defined> {
     let mut found = BTreeMap::new();
-    for (name, it) in enums {
+    for (name, definition) in enums {
         match found.entry(name) {
-            Entry::Vacant(gap) => drop(gap.insert(Some(it))),
+            Entry::Vacant(gap) => drop(gap.insert(Some(definition))),
             Entry::Occupied(mut taken) => drop(taken.insert(None)),
         }
     }
-    found.into_iter().filter_map(|(name, it)| Some((name, it?))).collect()
+    found.into_iter().filter_map(|(name, definition)| Some((name, definition?))).collect()
 }
 
 /// Updates an enum of this file.
@@ -107,7 +107,7 @@ fn edit(source: &mut Source, mut item: ItemEnum, labels: &[String], wanted: &Wan
     if !source.edited_enums.insert(bytes(&item.ident).start) {
         return;
     }
-    let mut allows_renames = ["Type", "Value"].iter().any(|it| has_derive(&item.attrs, it))
+    let mut allows_renames = ["Type", "Value"].iter().any(|derive| has_derive(&item.attrs, derive))
         || source.snippet(bytes(&item)).contains("sqlx");
     let pairs = std::mem::take(&mut item.variants).into_pairs();
     item.variants = pairs.filter(|pair| hold(&pair.value().attrs)).collect();
@@ -120,7 +120,8 @@ fn edit(source: &mut Source, mut item: ItemEnum, labels: &[String], wanted: &Wan
     if wanted.is_exact {
         places.sort_unstable();
     }
-    let (mut moves, mut anchor) = (order.iter().zip(&places), None);
+    let mut moves = order.iter().zip(&places);
+    let mut anchor = None;
     for (name, label) in describe::variants(wanted.labels) {
         if position(&label).is_none() {
             let name = names.unique(name, "");
@@ -140,7 +141,8 @@ fn edit(source: &mut Source, mut item: ItemEnum, labels: &[String], wanted: &Wan
             (false, false) => mark(source, &item, pair.value(), label),
             (false, true) => {
                 source.remove_item(bytes(&pair));
-                let (name, variant) = (&item.ident, &pair.value().ident);
+                let name = &item.ident;
+                let variant = &pair.value().ident;
                 let line =
                     format!("- variant `{name}::{variant}`: the type has no label {label:?}");
                 source.changes.push(line);
@@ -155,7 +157,8 @@ fn allow_renames(source: &mut Source, item: &ItemEnum) {
         Visibility::Inherited => bytes(&item.enum_token).start,
         _ => bytes(&item.vis).start,
     };
-    let (derive, indent) = (Derives::of(&source.path).of_enum(), source.indent(start));
+    let derive = Derives::of(&source.path).of_enum();
+    let indent = source.indent(start);
     source.insert(start, format!("#[derive({derive})]\n{indent}"));
 }
 
@@ -184,11 +187,19 @@ fn find(source: &Source, ty: &Type) -> Option<ItemEnum> {
 
 /// Adds a variant after the one at the position `anchor`, or as the first.
 fn add(source: &mut Source, item: &ItemEnum, anchor: Option<usize>, name: &str, label: &str) {
-    let indent = item.variants.first().map_or_else(|| "    ".into(), |it| source.indent(start(it)));
+    let indent = item
+        .variants
+        .first()
+        .map_or_else(|| "    ".into(), |variant| source.indent(start(variant)));
     // With `rename_all`, every new variant needs an explicit name.
-    let text = match item.attrs.iter().any(|it| source.snippet(bytes(it)).contains("rename_all")) {
-        true => render::renamed_variant(name, label, &indent),
-        false => render::variant(name, label, &indent),
+    let text = if item
+        .attrs
+        .iter()
+        .any(|attribute| source.snippet(bytes(attribute)).contains("rename_all"))
+    {
+        render::renamed_variant(name, label, &indent)
+    } else {
+        render::variant(name, label, &indent)
     };
     let text = format!("\n{}", text.trim_end());
     match anchor.and_then(|at| item.variants.pairs().nth(at)) {

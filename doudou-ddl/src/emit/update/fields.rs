@@ -32,7 +32,8 @@ pub(super) fn edit_type(
         name = spell(source, &fresh, task);
         source.lost.extend(written.split(|c: char| !c.is_alphanumeric()).map(str::to_owned));
     } else if let declared::Type::Enum { labels, .. } = &declared.ty
-        && let Some((ty, own)) = enums::of_column(actual).filter(|it| it.1.labels != labels)
+        && let Some((ty, own)) =
+            enums::of_column(actual).filter(|enumeration| enumeration.1.labels != labels)
     {
         let shared = task.enums.get(ty).filter(|shared| shared.labels == own.labels);
         enums::edit_named_by(source, inner, labels, shared.unwrap_or(&own));
@@ -189,7 +190,7 @@ pub(super) fn add(source: &mut Source, item: &ItemStruct, task: &Task<'_>, new: 
 
 /// Inserts the field of a column after the field of the preceding column.
 fn insert(source: &mut Source, named: &FieldsNamed, task: &Task<'_>, column: &str, text: &str) {
-    let columns = task.actual.columns.iter().rev().map(|it| &*it.name);
+    let columns = task.actual.columns.iter().rev().map(|column| &*column.name);
     let mut before = columns.skip_while(|name| *name != column).skip(1);
     let anchor = before.find_map(|column| {
         named.named.pairs().find(|pair| task.column_of(pair.value()) == Some(column))

@@ -48,7 +48,7 @@ fn meaning(source: &Source, from: &str, name: &str) -> Meaning {
     let is_right = |(path, leaf): &(Vec<String>, String)| {
         leaf == name
             && path.last() == Some(leaf)
-            && path.iter().any(|it| from.split("::").next() == Some(it))
+            && path.iter().any(|segment| from.split("::").next() == Some(segment))
     };
     let address = source.index.named(&source.module, name);
     match address.and_then(|address| index::item(&source.syntax, &address)) {
@@ -101,10 +101,9 @@ pub(super) fn write(source: &mut Source) {
             })
             .collect();
         let plain = |item: &syn::ItemUse| matches!(item.vis, syn::Visibility::Inherited);
-        let same = uses
-            .iter()
-            .filter(|item| plain(item))
-            .find_map(|item| Some((bytes(item), simple(&item.tree).filter(|it| it.0 == from)?.1)));
+        let same = uses.iter().filter(|item| plain(item)).find_map(|item| {
+            Some((bytes(item), simple(&item.tree).filter(|import| import.0 == from)?.1))
+        });
         if let Some((range, written)) = same {
             names.extend(written.iter().map(String::as_str));
             source.replace(range, render::import("", from, &names));

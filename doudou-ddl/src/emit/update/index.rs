@@ -83,7 +83,8 @@ impl Index {
     ) -> Option<&'a ItemEnum> {
         /// Imports may be cyclic.
         const MAX_IMPORTS: usize = 8;
-        let (mut module, mut path) = (module.to_vec(), path.to_vec());
+        let mut module = module.to_vec();
+        let mut path = path.to_vec();
         for _ in 0..MAX_IMPORTS {
             let (name, outer) = path.split_last()?;
             for segment in outer {

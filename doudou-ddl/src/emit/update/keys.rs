@@ -17,7 +17,8 @@ pub(super) struct Differences {
 
 impl Differences {
     pub(super) fn new(declared: &Table, actual: &Table, site: &Site) -> Self {
-        let (mut wrong, mut missing) = (Table::default(), Table::default());
+        let mut wrong = Table::default();
+        let mut missing = Table::default();
         if declared.primary_key != actual.primary_key {
             wrong.primary_key.clone_from(&declared.primary_key);
             missing.primary_key.clone_from(&actual.primary_key);
@@ -36,7 +37,8 @@ impl Differences {
         let has_field = |name: &str| {
             declared.column(name).is_none() || site.fields.iter().any(|(_, own)| own == name)
         };
-        missing.columns = actual.columns.iter().filter(|it| has_field(&it.name)).cloned().collect();
+        missing.columns =
+            actual.columns.iter().filter(|column| has_field(&column.name)).cloned().collect();
         Self { wrong, missing }
     }
 
@@ -44,10 +46,13 @@ impl Differences {
     pub(super) fn is_wrong(&self, item: &Item, column: Option<&str>, site: &Site) -> bool {
         let Self { wrong, .. } = self;
         let name = text(item, if item.name() == "fk" { "constraint" } else { "name" });
-        let columns = || column.map_or_else(|| columns(item, site), |it| vec![it.to_owned()]);
+        let columns =
+            || column.map_or_else(|| columns(item, site), |column| vec![column.to_owned()]);
         match item.name() {
             "pk" => wrong.primary_key.is_some(),
-            "exclude" => wrong.exclusions.iter().any(|it| Some(&it.name) == name.as_ref()),
+            "exclude" => {
+                wrong.exclusions.iter().any(|exclusion| Some(&exclusion.name) == name.as_ref())
+            }
             "references" | "fk" | "foreign_key" => {
                 wrong.foreign_keys.iter().any(|key: &ForeignKey| match &name {
                     Some(name) => key.is_named && key.name == *name,
@@ -69,7 +74,7 @@ impl Differences {
                 indexes.any(|index: &Index| match &name {
                     Some(name) => index.name.to_lowercase() == name.to_lowercase(),
                     None if index.is_named => {
-                        column.is_some_and(|it| index.name == format!("{it}_idx"))
+                        column.is_some_and(|column| index.name == format!("{column}_idx"))
                     }
                     None => index.columns().eq(&columns()),
                 })
@@ -87,10 +92,11 @@ fn split<T: Clone + PartialEq>(
     alike: impl Fn(&T, &T) -> bool,
 ) -> (Vec<T>, Vec<T>) {
     let all = declared.iter().chain(actual);
-    let differing: Vec<_> = all.filter(|it| declared.contains(it) != actual.contains(it)).collect();
-    let is_wrong = |it: &T| differing.iter().any(|other| *other == it || alike(other, it));
+    let differing: Vec<_> =
+        all.filter(|key| declared.contains(key) != actual.contains(key)).collect();
+    let is_wrong = |key: &T| differing.iter().any(|other| *other == key || alike(other, key));
     let (wrong, kept): (Vec<_>, Vec<_>) = declared.iter().cloned().partition(is_wrong);
-    (wrong, actual.iter().filter(|it| !kept.contains(it)).cloned().collect())
+    (wrong, actual.iter().filter(|key| !kept.contains(key)).cloned().collect())
 }
 
 /// Returns an expression without the parentheses and spaces at its ends, which the parser may drop.

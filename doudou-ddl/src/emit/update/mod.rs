@@ -209,9 +209,13 @@ impl<'a> Run<'a> {
         embedded.edit(&mut self.sources, self.domain, &tasks, &mut self.naming);
         // These enums may be in other files than the structs that use them.
         for (name, wanted) in enums {
-            let Some(it) = defined.get(name) else { continue };
-            if it.labels != wanted.labels && !whole.contains_key(&*it.file) {
-                enums::edit_at(Self::source(&mut self.sources, &it.file)?, it, wanted);
+            let Some(definition) = defined.get(name) else { continue };
+            if definition.labels != wanted.labels && !whole.contains_key(&*definition.file) {
+                enums::edit_at(
+                    Self::source(&mut self.sources, &definition.file)?,
+                    definition,
+                    wanted,
+                );
             }
         }
         let modules = fresh::modules(&new, modules, &mut self.naming);
@@ -293,8 +297,8 @@ impl<'a> Run<'a> {
             let mut own = enums::defined(&source, &module, &declared, self.naming.prefix);
             if whole.contains_key(&**path) {
                 own.retain(|(name, _)| regenerated.contains_key(name));
-                for (name, it) in &mut own {
-                    it.labels = regenerated[name].labels.to_vec();
+                for (name, definition) in &mut own {
+                    definition.labels = regenerated[name].labels.to_vec();
                 }
             } else {
                 source.type_names().for_each(|name| self.naming.types.take(&name));
@@ -303,9 +307,9 @@ impl<'a> Run<'a> {
             self.sources.insert(path.clone(), source);
         }
         let defined = enums::unambiguous(defined);
-        for (name, it) in &defined {
-            self.naming.types.take(&it.home.name);
-            self.naming.enums.insert(name.clone(), it.home.clone());
+        for (name, definition) in &defined {
+            self.naming.types.take(&definition.home.name);
+            self.naming.enums.insert(name.clone(), definition.home.clone());
         }
         Ok(defined)
     }
@@ -323,10 +327,12 @@ impl<'a> Run<'a> {
             .map_err(|source| EmitError::Read { path: path.to_owned(), source })?;
         let derives = &self.naming.derives;
         let mut after = render::file(&structs, &root::module_path(self.domain, path), derives);
-        for (ty, it) in defined.iter().filter(|(_, it)| it.file == path) {
+        for (ty, definition) in defined.iter().filter(|(_, definition)| definition.file == path) {
             after.push('\n');
-            after +=
-                &render::of_enum(&self.naming.named_enum(&it.home.name, ty, &it.labels), derives);
+            after += &render::of_enum(
+                &self.naming.named_enum(&definition.home.name, ty, &definition.labels),
+                derives,
+            );
         }
         if before == after {
             return Ok(None);

@@ -22,10 +22,12 @@ pub(super) fn file(domain: &Path) -> Option<PathBuf> {
 
 /// Returns the folder that contains the module files of a domain.
 pub(super) fn folder(domain: &Path) -> PathBuf {
-    match domain.is_file() {
-        false => domain.to_owned(),
-        true if domain.ends_with("mod.rs") => domain.parent().unwrap_or(domain).to_owned(),
-        true => domain.with_extension(""),
+    if !domain.is_file() {
+        domain.to_owned()
+    } else if domain.ends_with("mod.rs") {
+        domain.parent().unwrap_or(domain).to_owned()
+    } else {
+        domain.with_extension("")
     }
 }
 
@@ -86,7 +88,8 @@ pub(super) fn add(source: &mut Source, new: &[(String, BTreeSet<String>)]) {
         _ => String::new(),
     };
     new.sort_by(|(one, _), (other, _)| module::order(one, other));
-    let (mut lines, mut later) = (Vec::new(), shown.iter().peekable());
+    let mut lines = Vec::new();
+    let mut later = shown.iter().peekable();
     for (name, types) in new {
         let line = render::import("pub ", name, &types.iter().map(String::as_str).collect());
         while later.next_if(|item| module::order(&module_of(item), name).is_le()).is_some() {}

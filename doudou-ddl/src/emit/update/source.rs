@@ -169,9 +169,10 @@ impl Source {
 
     /// Like [`Self::remove`], for an item of a list. The next line may have another indentation.
     pub(super) fn remove_item(&mut self, range: Range<usize>) {
-        match self.snippet(range.end..self.text.len()).starts_with(['\r', '\n']) {
-            true => self.replace(self.snippet(0..range.start).trim_end().len()..range.end, ""),
-            false => self.remove(range),
+        if self.snippet(range.end..self.text.len()).starts_with(['\r', '\n']) {
+            self.replace(self.snippet(0..range.start).trim_end().len()..range.end, "");
+        } else {
+            self.remove(range);
         }
     }
 
@@ -182,10 +183,7 @@ impl Source {
     /// Returns the indentation of the line at `at`, or a field's indentation if code precedes `at`.
     pub(super) fn indent(&self, at: usize) -> String {
         let before = self.snippet(self.line_start(at)..at);
-        match before.trim().is_empty() {
-            true => before.to_owned(),
-            false => "    ".to_owned(),
-        }
+        if before.trim().is_empty() { before.to_owned() } else { "    ".to_owned() }
     }
 
     /// Returns the offset of the end of the line, or `at` if code follows on that line.
@@ -193,16 +191,14 @@ impl Source {
         let rest = self.snippet(at..self.text.len());
         let line = rest.lines().next().unwrap_or_default();
         let left = line.trim_start();
-        match left.is_empty() || left.starts_with("//") {
-            true => at + line.len(),
-            false => at,
-        }
+        if left.is_empty() || left.starts_with("//") { at + line.len() } else { at }
     }
 
     /// Applies the edits and removes the imports that they leave unused.
     pub(super) fn finish(mut self) -> Result<FileEdit, EmitError> {
         imports::write(&mut self);
-        let (path, lost) = (self.path.clone(), std::mem::take(&mut self.lost));
+        let path = self.path.clone();
+        let lost = std::mem::take(&mut self.lost);
         let mut edit = self.apply();
         if !lost.is_empty() {
             const GAP: &str = "\n\n\n";
@@ -226,9 +222,10 @@ impl Source {
         let mut done = 0;
         for (range, text) in &self.edits {
             after.push_str(self.snippet(done..range.start.max(done)));
-            match windows {
-                true => after.push_str(&text.replace("\r\n", "\n").replace('\n', "\r\n")),
-                false => after.push_str(text),
+            if windows {
+                after.push_str(&text.replace("\r\n", "\n").replace('\n', "\r\n"));
+            } else {
+                after.push_str(text);
             }
             done = range.end.max(done);
         }

@@ -109,8 +109,8 @@ pub(super) fn edit(
         vis => bytes(vis).start,
     };
     let changes = Changes { apart: placed.of_table, lists_apart: true, ..Changes::default() };
-    let (object, is_wrong) =
-        (format!("struct `{}`", item.ident), |it: &_| keys.is_wrong(it, None, site));
+    let object = format!("struct `{}`", item.ident);
+    let is_wrong = |item: &_| keys.is_wrong(item, None, site);
     Attributes::new(
         (&table_items(declared, naming), &declared.comment),
         (table_items(actual, naming), &actual.comment),
@@ -212,7 +212,8 @@ fn new_fields(item: &ItemStruct, task: &Task<'_>, naming: &mut Naming<'_>) -> Ve
     for ident in item.fields.iter().filter_map(|field| field.ident.as_ref()) {
         taken.take(ident.to_string().trim_start_matches("r#"));
     }
-    let columns = task.actual.columns.iter().filter(|it| task.declared.column(&it.name).is_none());
+    let columns =
+        task.actual.columns.iter().filter(|column| task.declared.column(&column.name).is_none());
     describe::fields(task.actual, &columns.collect::<Vec<_>>(), &mut taken, naming)
 }
 

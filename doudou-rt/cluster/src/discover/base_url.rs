@@ -89,7 +89,8 @@ pub(super) fn check_split(items: &[impl AsRef<str>]) -> Result<(), &'static str>
     // The attributes of a valid item, such as its zone, may contain any character.
     let is_url = |item: &str| parse(item.split(';').next().unwrap_or_default().trim()).is_ok();
     for pair in items.windows(2) {
-        let (before, item) = (pair[0].as_ref(), pair[1].as_ref());
+        let before = pair[0].as_ref();
+        let item = pair[1].as_ref();
         if !is_url(item) && item.contains('@') {
             return Err("an address with credentials is invalid; write `,` in a password as `%2C`");
         }
@@ -111,12 +112,14 @@ fn split_port(address: &str) -> (&str, &str) {
 /// Whether a text is the name of a host, an IPv4 address, or an IPv6 address in brackets.
 pub(super) fn is_host(text: &str) -> bool {
     if let Some(address) = text.strip_prefix('[') {
-        return address.strip_suffix(']').is_some_and(|it| it.parse::<Ipv6Addr>().is_ok());
+        return address
+            .strip_suffix(']')
+            .is_some_and(|address| address.parse::<Ipv6Addr>().is_ok());
     }
     let name = text.strip_suffix('.').unwrap_or(text);
     // URL parsers treat a host with a numeric last label as an IPv4 address.
     let last = name.rsplit('.').next().unwrap_or_default();
-    let is_number = last.bytes().all(|it| it.is_ascii_digit());
+    let is_number = last.bytes().all(|byte| byte.is_ascii_digit());
     is_host_name(name) && (!is_number || name.parse::<Ipv4Addr>().is_ok())
 }
 

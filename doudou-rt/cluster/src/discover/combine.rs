@@ -82,9 +82,12 @@ pub(super) async fn combine(
     mut second: watch::Receiver<Endpoints>,
     publisher: Publisher,
 ) {
-    let (mut first_open, mut second_open, mut is_known) = (true, true, false);
+    let mut first_open = true;
+    let mut second_open = true;
+    let mut is_known = false;
     loop {
-        let (one, other) = (first.borrow_and_update().clone(), second.borrow_and_update().clone());
+        let one = first.borrow_and_update().clone();
+        let other = second.borrow_and_update().clone();
         let found = rule(known(&one), known(&other));
         let both_know = one != Endpoints::Unknown && other != Endpoints::Unknown;
         if is_known || both_know || !found.is_empty() {
@@ -112,7 +115,8 @@ fn take_first(first: &[Endpoint], second: &[Endpoint]) -> Vec<Endpoint> {
 }
 
 pub(super) fn take_both(first: &[Endpoint], second: &[Endpoint]) -> Vec<Endpoint> {
-    let is_new = |it: &&Endpoint| !first.iter().any(|known| known.base_url == it.base_url);
+    let is_new =
+        |endpoint: &&Endpoint| !first.iter().any(|known| known.base_url == endpoint.base_url);
     first.iter().chain(second.iter().filter(is_new)).cloned().collect()
 }
 
@@ -169,7 +173,9 @@ mod tests {
     async fn seen(receiver: &watch::Receiver<Endpoints>) -> Option<Vec<String>> {
         tokio::time::sleep(Duration::from_millis(10)).await;
         match &*receiver.borrow() {
-            Endpoints::Known(all) => Some(all.iter().map(|it| it.base_url.to_string()).collect()),
+            Endpoints::Known(all) => {
+                Some(all.iter().map(|endpoint| endpoint.base_url.to_string()).collect())
+            }
             Endpoints::Unknown => None,
         }
     }
@@ -180,7 +186,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn first_of_falls_back_while_the_first_provider_is_empty() {
-        let (first, second) = (Manual::default(), Manual::default());
+        let first = Manual::default();
+        let second = Manual::default();
         let receiver = first_of(first.clone(), second.clone()).watch("users");
         assert_eq!(seen(&receiver).await, None);
         first.set(&[]);
@@ -197,7 +204,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn union_merges_and_deduplicates_endpoints() {
-        let (first, second) = (Manual::default(), Manual::default());
+        let first = Manual::default();
+        let second = Manual::default();
         let receiver = union(first.clone(), second.clone()).watch("users");
         second.set(&["http://b", "http://a"]);
         assert_eq!(seen(&receiver).await, urls(&["http://a", "http://b"]));
@@ -210,7 +218,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn union_keeps_the_last_endpoints_and_stops_when_unwatched() {
-        let (first, second) = (Manual::default(), Manual::default());
+        let first = Manual::default();
+        let second = Manual::default();
         let combined = union(first.clone(), second.clone());
         assert!(format!("{combined:?}").starts_with("union(Manual"));
         let receiver = combined.watch("users");

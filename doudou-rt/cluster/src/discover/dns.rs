@@ -93,7 +93,7 @@ impl Template {
         let refuse = |reason: &str| NameError(format!("base URL `{}`: {reason}", redact_url(text)));
         // Substitute a valid label that occurs nowhere else in the URL.
         let lower = text.to_ascii_lowercase();
-        let stand_in = (0..).map(|n| format!("s{n}")).find(|it| !lower.contains(it));
+        let stand_in = (0..).map(|n| format!("s{n}")).find(|candidate| !lower.contains(candidate));
         let stand_in = stand_in.unwrap_or_default();
         let filled = text.replacen(SERVICE, &stand_in, 1);
         if filled.contains(SERVICE) {
@@ -146,7 +146,8 @@ impl Resolve for Addresses {
             Err(error) => return Err(format!("the lookup of `{name}` failed: {error}").into()),
         };
         // The resolver may repeat an address for each socket type.
-        let addresses: BTreeSet<IpAddr> = found.map(|it| it.ip().to_canonical()).collect();
+        let addresses: BTreeSet<IpAddr> =
+            found.map(|address| address.ip().to_canonical()).collect();
         let endpoint = |address| {
             let address = SocketAddr::new(address, port);
             Endpoint::new(&format!("{}://{address}{}", base_url.scheme(), base_url.root_path))
@@ -162,9 +163,9 @@ mod tests {
     async fn found(base_url: &str) -> Vec<String> {
         let dns = Dns::new(base_url).unwrap();
         let mut receiver = dns.watch("Localhost");
-        let known = receiver.wait_for(|it| *it != Endpoints::Unknown).await.unwrap();
+        let known = receiver.wait_for(|endpoints| *endpoints != Endpoints::Unknown).await.unwrap();
         let Endpoints::Known(endpoints) = &*known else { unreachable!() };
-        endpoints.iter().map(|it| it.base_url.to_string()).collect()
+        endpoints.iter().map(|endpoint| endpoint.base_url.to_string()).collect()
     }
 
     #[tokio::test]

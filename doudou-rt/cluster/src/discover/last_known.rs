@@ -89,9 +89,9 @@ mod tests {
     }
 
     fn seen(view: &LastKnown) -> Vec<String> {
-        let mark = |it: Endpoint| match it.state {
-            EndpointState::Suspect => format!("{}?", it.base_url),
-            _ => it.base_url.to_string(),
+        let mark = |endpoint: Endpoint| match endpoint.state {
+            EndpointState::Suspect => format!("{}?", endpoint.base_url),
+            _ => endpoint.base_url.to_string(),
         };
         view.endpoints().into_iter().map(mark).collect()
     }

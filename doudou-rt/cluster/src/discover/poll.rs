@@ -327,7 +327,9 @@ mod tests {
 
         async fn resolve(&self, service: &str, (): &mut ()) -> Result<Resolved, BoxError> {
             let mut resolved = self.0.resolve(service, &mut ()).await?;
-            for endpoint in resolved.endpoints.iter_mut().filter(|it| &*it.id == "leaving") {
+            for endpoint in
+                resolved.endpoints.iter_mut().filter(|endpoint| &*endpoint.id == "leaving")
+            {
                 endpoint.state = EndpointState::Draining;
             }
             Ok(resolved)
@@ -440,13 +442,13 @@ mod tests {
         sleep(seconds(300)).await;
         let waits = source.waits();
         assert!(waits.len() >= 8, "{waits:?}");
-        assert!(waits.iter().all(|it| *it >= seconds(30) && *it <= seconds(34)), "{waits:?}");
+        assert!(waits.iter().all(|wait| *wait >= seconds(30) && *wait <= seconds(34)), "{waits:?}");
 
         source.change(|script| script.answer = Err("away"));
         sleep(seconds(100)).await;
         let waits = source.waits();
         assert!(waits[0] <= seconds(1), "{waits:?}");
-        assert!(waits.iter().all(|it| *it <= seconds(31)), "{waits:?}");
+        assert!(waits.iter().all(|wait| *wait <= seconds(31)), "{waits:?}");
         assert!(waits.len() < 12, "{waits:?}");
     }
 
@@ -459,7 +461,7 @@ mod tests {
             let _receiver = polled.watch("users");
             sleep(seconds(200)).await;
             let waits = source.waits();
-            let is_good = |it: &Duration| *it >= seconds(shortest) && *it <= seconds(longest);
+            let is_good = |wait: &Duration| *wait >= seconds(shortest) && *wait <= seconds(longest);
             assert!(waits.len() >= 4 && waits.iter().all(is_good), "{said}: {waits:?}");
         }
     }
@@ -484,7 +486,7 @@ mod tests {
         let polled = Polled::new(source.clone()).every(Duration::ZERO);
         let receiver = polled.watch("users");
         sleep(seconds(10)).await;
-        assert!(source.waits().iter().all(|it| *it >= seconds(1)));
+        assert!(source.waits().iter().all(|wait| *wait >= seconds(1)));
         // Watchers keep receiving updates after the provider is dropped.
         drop(polled);
         sleep(seconds(10)).await;

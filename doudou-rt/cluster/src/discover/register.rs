@@ -182,7 +182,8 @@ mod tests {
     impl Recorder {
         fn receive(&self, verb: &str, own: &OwnEndpoint) -> Result<(), BoxError> {
             let request = format!("{verb} {} {} {:?}", own.service, own.host, own.state);
-            let is_refused = self.refused.lock().unwrap().is_some_and(|it| request.contains(it));
+            let is_refused =
+                self.refused.lock().unwrap().is_some_and(|refused| request.contains(refused));
             self.requests.lock().unwrap().push(request);
             if is_refused { Err("refused by the recorder".into()) } else { Ok(()) }
         }

@@ -160,7 +160,8 @@ impl Records {
         for names in missing.chunks(PARALLEL) {
             let mut queries = JoinSet::new();
             for name in names {
-                let (resolver, name) = (self.resolver()?, name.clone());
+                let resolver = self.resolver()?;
+                let name = name.clone();
                 queries.spawn(async move { (resolver.lookup_ip(name.clone()).await, name) });
             }
             for (response, name) in queries.join_all().await {
@@ -230,8 +231,10 @@ impl Resolve for Records {
         let addresses = addresses.map_err(|error| {
             format!("the address query for a target of `{host}` failed: {error}")
         })?;
-        let resolved: Resolved =
-            records.iter().map(|it| self.endpoint(it, addresses.get(&it.target))).collect();
+        let resolved: Resolved = records
+            .iter()
+            .map(|record| self.endpoint(record, addresses.get(&record.target)))
+            .collect();
         Ok(resolved.with_ttl(Duration::from_secs(valid.into())))
     }
 }
@@ -269,7 +272,8 @@ mod tests {
                 loop {
                     let (length, from) = socket.recv_from(&mut buffer).await.unwrap();
                     let answer = known.lock().unwrap().clone();
-                    let Some(mut reply) = answer.map(|it| reply(&buffer[..length], it)) else {
+                    let Some(mut reply) = answer.map(|answer| reply(&buffer[..length], answer))
+                    else {
                         continue;
                     };
                     if reply.answers.len() > 20 {
@@ -372,7 +376,7 @@ mod tests {
     }
 
     fn urls(found: &[Endpoint]) -> Vec<(&str, u32)> {
-        found.iter().map(|it| (&*it.base_url, it.weight)).collect()
+        found.iter().map(|endpoint| (&*endpoint.base_url, endpoint.weight)).collect()
     }
 
     #[tokio::test]
@@ -436,7 +440,7 @@ mod tests {
             let Endpoints::Known(known) = receiver.borrow_and_update().clone() else {
                 panic!("nothing is known")
             };
-            assert_eq!(known.iter().map(|it| &*it.id).collect::<Vec<_>>(), expected);
+            assert_eq!(known.iter().map(|endpoint| &*endpoint.id).collect::<Vec<_>>(), expected);
         };
         next(&["http://a:6060/api"]).await;
         server.answers(1, &[(0, 1, 6060, "b."), (0, 1, 6060, "a.")]);

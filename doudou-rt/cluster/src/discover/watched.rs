@@ -131,7 +131,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn watchers_of_a_service_share_one_task_until_all_are_dropped() {
-        let (watched, count) = (Watched::default(), Arc::default());
+        let watched = Watched::default();
+        let count = Arc::default();
         let mut first = watch(&watched, &count, "users");
         let second = watch(&watched, &count, "users");
         let other = watch(&watched, &count, "orders");
@@ -153,7 +154,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn watching_again_right_after_a_drop_receives_endpoints() {
-        let (watched, count) = (Watched::default(), Arc::default());
+        let watched = Watched::default();
+        let count = Arc::default();
         for _ in 0..100 {
             drop(watch(&watched, &count, "users"));
             let mut again = watch(&watched, &count, "users");

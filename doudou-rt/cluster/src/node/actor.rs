@@ -110,7 +110,8 @@ pub(super) async fn run<S: Sockets>(
     actor.core.start();
     loop {
         let (requests, incoming) = mpsc::channel(BATCH);
-        let (acceptor, port) = (node.acceptor.clone(), node.port.borrow().clone());
+        let acceptor = node.acceptor.clone();
+        let port = node.port.borrow().clone();
         tokio::select! {
             biased;
             () = actor.work(incoming, commands) => {}

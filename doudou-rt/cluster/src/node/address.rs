@@ -128,7 +128,11 @@ impl<S: Sockets> Advertiser<S> {
 
     /// Records a connection with a peer. `is_authentic` is called only if it affects the choice.
     pub(super) fn add_peer(&mut self, peer: IpAddr, is_authentic: impl FnOnce() -> bool) {
-        if self.chooser.as_mut().is_some_and(|it| it.add_peer(&self.sockets, peer, is_authentic)) {
+        if self
+            .chooser
+            .as_mut()
+            .is_some_and(|chooser| chooser.add_peer(&self.sockets, peer, is_authentic))
+        {
             self.review();
         }
     }
@@ -136,7 +140,9 @@ impl<S: Sockets> Advertiser<S> {
     /// Waits for the lookup interval, then resolves the advertised name. Never completes if the
     /// node advertises no name.
     pub(super) fn next_look_up(&self) -> impl Future<Output = Resolved> + Send + use<S> {
-        let (name, sockets, ip) = (self.name.clone(), self.sockets.clone(), self.ip());
+        let name = self.name.clone();
+        let sockets = self.sockets.clone();
+        let ip = self.ip();
         let is_settled = self.name_exists && sockets.source(ip) == Some(ip);
         async move {
             let Some(name) = name else { return std::future::pending().await };
@@ -163,7 +169,8 @@ impl<S: Sockets> Advertiser<S> {
             Err(error) => {
                 tracing::debug!(target: TARGET, %error, "GDD_MEM_HOST does not resolve");
                 if is_unknown_name(&error) {
-                    (self.name_exists, self.resolved) = (false, None);
+                    self.name_exists = false;
+                    self.resolved = None;
                 }
             }
         }
@@ -203,7 +210,7 @@ mod tests {
             ("localhost", true, "::1 127.0.0.1", "127.0.0.1"),
         ] {
             let local = [10, 0, 0, 9].into();
-            let mut it = Advertiser {
+            let mut advertiser = Advertiser {
                 sockets: System::default(),
                 is_ipv6,
                 chooser: None,
@@ -213,11 +220,15 @@ mod tests {
                 resolved: None,
             };
             let addresses = found.split(' ').map(|ip| SocketAddr::new(ip.parse().unwrap(), 0));
-            it.follow_name(Ok(addresses.collect()));
-            it.follow_name(Err(io::Error::other("Temporary failure in name resolution")));
-            assert_eq!((&*it.ip().to_string(), it.host()), (expected, Some(name)), "{found}");
-            it.follow_name(Err(io::Error::other("Name or service not known")));
-            assert_eq!((it.ip(), it.host()), (local, None));
+            advertiser.follow_name(Ok(addresses.collect()));
+            advertiser.follow_name(Err(io::Error::other("Temporary failure in name resolution")));
+            assert_eq!(
+                (&*advertiser.ip().to_string(), advertiser.host()),
+                (expected, Some(name)),
+                "{found}"
+            );
+            advertiser.follow_name(Err(io::Error::other("Name or service not known")));
+            assert_eq!((advertiser.ip(), advertiser.host()), (local, None));
         }
     }
 }

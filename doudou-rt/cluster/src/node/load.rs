@@ -39,7 +39,8 @@ impl Load {
             return 1.0;
         };
         let last = self.last.replace(now).unwrap_or(Ticks { idle: 0, all: 0 });
-        let (idle, all) = (now.idle.saturating_sub(last.idle), now.all.saturating_sub(last.all));
+        let idle = now.idle.saturating_sub(last.idle);
+        let all = now.all.saturating_sub(last.all);
         if all == 0 { 1.0 } else { (idle as f64 / all as f64).clamp(0.0, 1.0) }
     }
 }

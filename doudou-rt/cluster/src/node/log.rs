@@ -36,9 +36,11 @@ pub(super) fn address<S: Sockets>(node: &Node<S>, host: Option<&str>, address: S
         return;
     }
     let settings = &node.config.settings;
-    let (name, cluster) = (&*settings.name, &*settings.cluster);
+    let name = &*settings.name;
+    let cluster = &*settings.cluster;
     let seeds = settings.seeds.len();
-    let address = host.map_or_else(|| address.to_string(), |it| format!("{it}:{}", address.port()));
+    let address =
+        host.map_or_else(|| address.to_string(), |host| format!("{host}:{}", address.port()));
     tracing::info!(target: TARGET, name, cluster, seeds, "gossip address is {address}");
 }
 

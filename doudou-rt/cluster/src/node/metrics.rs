@@ -36,48 +36,52 @@ impl ClusterMetrics {
         let (counters, unsent) = self.stats.counts();
         let rejections = self.stats.rejections();
         let mut all = self.gauges(&counters)?;
-        let it = &counters;
+        let counts = &counters;
         for (name, help, label, values) in [
             (
                 "gdd_mem_probe_total",
                 "Failure detector probes, by result.",
                 "result",
                 &[
-                    ("ack", it.probes_acked),
-                    ("indirect", it.probes_indirect),
-                    ("tcp", it.probes_tcp),
-                    ("fail", it.probes_failed),
+                    ("ack", counts.probes_acked),
+                    ("indirect", counts.probes_indirect),
+                    ("tcp", counts.probes_tcp),
+                    ("fail", counts.probes_failed),
                 ] as &[(&str, u64)],
             ),
             (
                 "gdd_mem_push_pull_total",
                 "Push/pull state syncs, by result.",
                 "result",
-                &[("ok", it.syncs), ("fail", it.syncs_failed)],
+                &[("ok", counts.syncs), ("fail", counts.syncs_failed)],
             ),
             (
                 "gdd_mem_udp_packets_total",
                 "Datagrams.",
                 "dir",
-                &[("in", it.datagrams_received), ("out", it.datagrams_sent), ("unsent", unsent)],
+                &[
+                    ("in", counts.datagrams_received),
+                    ("out", counts.datagrams_sent),
+                    ("unsent", unsent),
+                ],
             ),
             (
                 "gdd_mem_udp_bytes_total",
                 "Bytes of datagrams.",
                 "dir",
-                &[("in", it.datagram_bytes_received), ("out", it.datagram_bytes_sent)],
+                &[("in", counts.datagram_bytes_received), ("out", counts.datagram_bytes_sent)],
             ),
             (
                 "gdd_mem_tcp_frames_total",
                 "Frames over TCP.",
                 "dir",
-                &[("in", it.frames_received), ("out", it.frames_sent)],
+                &[("in", counts.frames_received), ("out", counts.frames_sent)],
             ),
             (
                 "gdd_mem_tcp_bytes_total",
                 "Bytes of frames over TCP.",
                 "dir",
-                &[("in", it.frame_bytes_received), ("out", it.frame_bytes_sent)],
+                &[("in", counts.frame_bytes_received), ("out", counts.frame_bytes_sent)],
             ),
             (
                 "gdd_mem_streams_refused_total",
@@ -94,7 +98,7 @@ impl ClusterMetrics {
                 "gdd_mem_rejected_total",
                 "Rejected messages, by reason.",
                 "reason",
-                &Rejected::ALL.map(|why| (why.as_str(), it.rejected(why))),
+                &Rejected::ALL.map(|why| (why.as_str(), counts.rejected(why))),
             ),
         ] {
             let counter = IntCounterVec::new(Opts::new(name, help), &[label])?;
@@ -104,21 +108,25 @@ impl ClusterMetrics {
             all.push(Box::new(counter));
         }
         for (name, help, count) in [
-            ("gdd_mem_suspicions_total", "Members that came under suspicion.", it.suspicions),
+            ("gdd_mem_suspicions_total", "Members that came under suspicion.", counts.suspicions),
             (
                 "gdd_mem_false_suspicions_total",
                 "Members under suspicion that answered in time.",
-                it.suspicions_refuted,
+                counts.suspicions_refuted,
             ),
-            ("gdd_mem_deaths_total", "Members declared dead.", it.deaths),
-            ("gdd_mem_rejoins_total", "Rejoins of this node with a new generation.", it.rejoins),
+            ("gdd_mem_deaths_total", "Members declared dead.", counts.deaths),
+            (
+                "gdd_mem_rejoins_total",
+                "Rejoins of this node with a new generation.",
+                counts.rejoins,
+            ),
             (
                 "gdd_mem_name_conflicts_total",
                 "Name conflicts between live nodes.",
-                it.name_conflicts,
+                counts.name_conflicts,
             ),
-            ("gdd_mem_meta_pulled_total", "Records fetched over TCP.", it.records_pulled),
-            ("gdd_mem_meta_refused_total", "Invalid records received.", it.records_refused),
+            ("gdd_mem_meta_pulled_total", "Records fetched over TCP.", counts.records_pulled),
+            ("gdd_mem_meta_refused_total", "Invalid records received.", counts.records_refused),
         ] {
             let counter = IntCounter::new(name, help)?;
             counter.inc_by(count);

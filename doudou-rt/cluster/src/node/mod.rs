@@ -168,7 +168,8 @@ impl<S: Sockets> Node<S> {
         log::start(&self);
         registry.set_cluster(&self.config);
         let (commands, queue) = mpsc::channel(COMMANDS);
-        let (local, drain) = (self.local.subscribe(), self.config.settings.timing.drain);
+        let local = self.local.subscribe();
+        let drain = self.config.settings.timing.drain;
         let mut task = JoinSet::new();
         task.spawn(supervise(Arc::new(self), registry.clone(), queue));
         RunningNode { registry, local, drain, commands, task }
@@ -184,8 +185,9 @@ async fn supervise<S: Sockets>(
     let commands = Arc::new(Mutex::new(commands));
     loop {
         let mut work = JoinSet::new();
-        let (its_node, its_registry, its_commands) =
-            (node.clone(), registry.clone(), commands.clone());
+        let its_node = node.clone();
+        let its_registry = registry.clone();
+        let its_commands = commands.clone();
         work.spawn(async move {
             actor::run(&its_node, &its_registry, &mut *its_commands.lock().await).await
         });

@@ -114,8 +114,11 @@ impl<S: Sockets> Spawner<S> {
                     self.spawn(async move { Outcome::LookedUp(id, error) });
                 }
                 Operation::Exchange(id, to, frame) => {
-                    let (sockets, ip, limit) = (self.sockets.clone(), self.ip, self.limit);
-                    let (permits, stats) = (self.exchanges.clone(), self.stats.clone());
+                    let sockets = self.sockets.clone();
+                    let ip = self.ip;
+                    let limit = self.limit;
+                    let permits = self.exchanges.clone();
+                    let stats = self.stats.clone();
                     self.spawn(async move {
                         let exchange = async {
                             let _permit = permits.acquire().await;

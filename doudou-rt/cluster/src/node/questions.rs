@@ -80,8 +80,8 @@ impl Questions {
         // Only an encrypted frame has a nonce.
         let has_key = !nonce_of(frame).is_empty();
         let answer = self.answerer.get()?(Asker { ip, has_key }, question);
-        let (content, mut random) =
-            ([response(), answer].concat(), System::default().random().ok()?);
+        let content = [response(), answer].concat();
+        let mut random = System::default().random().ok()?;
         Some(self.envelope.seal(Kind::Answer, nonce_of(frame), &content, &mut random))
     }
 }

@@ -283,8 +283,11 @@ mod tests {
     fn endpoints_combine_the_record_and_the_gossip_address() {
         let registry = Registry::new();
         let mut named = record(&["Usersvc"]);
-        (named.https, named.host) = (true, Some("users.example".to_owned()));
-        (named.root_path, named.weight, named.zone) = ("/api".to_owned(), 3, "eu-1".to_owned());
+        named.https = true;
+        named.host = Some("users.example".to_owned());
+        named.root_path = "/api".to_owned();
+        named.weight = 3;
+        named.zone = "eu-1".to_owned();
         let mut v6 = users("b");
         v6.address = "[2001:db8::1]:7946".parse().unwrap();
         let a = member("a", MemberState::Alive, Some(named));
@@ -332,7 +335,7 @@ mod tests {
             [],
         );
         let found = known(&registry.watch_service("Usersvc"));
-        let states: Vec<_> = found.iter().map(|it| (&*it.id, it.state)).collect();
+        let states: Vec<_> = found.iter().map(|endpoint| (&*endpoint.id, endpoint.state)).collect();
         let expected = [
             ("alive#7", EndpointState::Alive),
             ("both#7", EndpointState::Draining),

@@ -102,7 +102,7 @@ impl Chooser {
         let peers = self.peers.iter().map(|(old, peer)| (routes.source(*peer), *old, *peer));
         let peers: Vec<_> = peers.collect();
         self.peers = peers.iter().map(|(new, old, peer)| (new.unwrap_or(*old), *peer)).collect();
-        let to_peers: Vec<_> = peers.iter().filter_map(|it| it.0).collect();
+        let to_peers: Vec<_> = peers.iter().filter_map(|peer| peer.0).collect();
         let to_seeds: Vec<_> = self.seeds.iter().filter_map(|ip| routes.source(*ip)).collect();
         let default: Vec<_> = ELSEWHERE.iter().filter_map(|ip| routes.source(*ip)).collect();
         let rank = |ip: &IpAddr| {
@@ -180,7 +180,8 @@ mod tests {
             ("dual stack", "10.0.0.2 fd00::2*", "fd00::1 10.0.0.1", "", "10.0.0.2"),
             ("no network", "", "10.0.0.1", "", ""),
         ] {
-            let (machine, mut chooser) = (Machine(machine), chooser(seeds));
+            let machine = Machine(machine);
+            let mut chooser = chooser(seeds);
             for peer in ips(peers) {
                 chooser.add_peer(&machine, peer, || true);
             }
@@ -190,7 +191,8 @@ mod tests {
 
     #[test]
     fn only_an_authentic_peer_counts_and_its_route_is_followed() {
-        let (mut chooser, peer) = (chooser(""), ips("10.0.0.1")[0]);
+        let mut chooser = chooser("");
+        let peer = ips("10.0.0.1")[0];
         assert!(!chooser.add_peer(&Machine(VAGRANT), peer, || false));
         assert!(chooser.add_peer(&Machine(VAGRANT), peer, || true));
         let old = ips("10.0.0.2").pop();
@@ -200,7 +202,8 @@ mod tests {
 
     #[test]
     fn allowed_networks_and_the_current_address_are_preferred() {
-        let (mut chooser, second) = (chooser(""), ips("10.0.0.2").pop());
+        let mut chooser = chooser("");
+        let second = ips("10.0.0.2").pop();
         assert_eq!(chooser.choose(&Machine("10.0.2.15 10.0.0.2"), second), second);
         chooser.allowed = AddressFilter::new(move |ip| Some(ip) == second);
         assert_eq!(chooser.choose(&Machine(VAGRANT), None), second);

@@ -136,7 +136,8 @@ impl Sockets for System {
             return Ok(vec![SocketAddr::new(ip, port)]);
         }
         let permit = self.look_ups.clone().acquire_owned().await.map_err(io::Error::other)?;
-        let (host, (sender, receiver)) = (host.to_owned(), oneshot::channel());
+        let host = host.to_owned();
+        let (sender, receiver) = oneshot::channel();
         // The system resolver cannot be cancelled, so a runtime thread could block shutdown.
         thread::Builder::new().name("doudou-resolver".to_owned()).spawn(move || {
             let found = (host, port).to_socket_addrs().map(Iterator::collect);
@@ -189,7 +190,7 @@ pub(crate) fn is_unknown_name(error: &io::Error) -> bool {
     let text = error.to_string();
     // `WSAHOST_NOT_FOUND` and `WSANO_DATA`.
     matches!(error.raw_os_error(), Some(11_001 | 11_004))
-        || TEXTS.iter().any(|it| text.contains(it))
+        || TEXTS.iter().any(|phrase| text.contains(phrase))
 }
 
 fn is_taken(error: &io::Error) -> bool {
@@ -215,7 +216,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_free_port_is_free_for_datagrams_and_for_streams() {
-        let (system, ip) = (System::default(), Ipv4Addr::LOCALHOST.into());
+        let system = System::default();
+        let ip = Ipv4Addr::LOCALHOST.into();
         let (udp, listener) = system.bind(ip, 0).await.unwrap();
         let address = udp.local_addr().unwrap();
         assert_eq!(address, listener.local_addr().unwrap());
@@ -227,7 +229,10 @@ mod tests {
     async fn hosts_are_looked_up_and_addresses_are_themselves() {
         let system = System::default();
         let found = system.look_up("localhost", 7).await.unwrap();
-        assert!(!found.is_empty() && found.iter().all(|it| it.ip().is_loopback()), "{found:?}");
+        assert!(
+            !found.is_empty() && found.iter().all(|address| address.ip().is_loopback()),
+            "{found:?}"
+        );
         let address = system.look_up("2001:db8::1", 7).await.unwrap();
         assert_eq!(address, ["[2001:db8::1]:7".parse().unwrap()]);
         assert!(system.look_up("no\0name", 7).await.is_err());
@@ -236,8 +241,8 @@ mod tests {
 
     #[test]
     fn ipv4_within_ipv6_is_ipv4() {
-        let (narrow, wide) =
-            ("10.0.0.1:5".parse().unwrap(), "[::ffff:10.0.0.1]:5".parse().unwrap());
+        let narrow = "10.0.0.1:5".parse().unwrap();
+        let wide = "[::ffff:10.0.0.1]:5".parse().unwrap();
         assert_eq!((to_mapped(narrow), to_canonical(wide)), (wide, narrow));
         let other = "[2001:db8::1]:5".parse().unwrap();
         assert_eq!((to_mapped(other), to_canonical(other)), (other, other));

@@ -28,7 +28,8 @@ impl Registry {
             let is_ipv6 = config.ip.is_ipv6();
             let mut advertiser = Advertiser::start(System::default(), &config, is_ipv6).await;
             let mut look_up = pin!(advertiser.next_look_up());
-            let (mut published, mut resolved_at) = (None, Instant::now());
+            let mut published = None;
+            let mut resolved_at = Instant::now();
             while let Some(registry) = upgrade() {
                 record.host = advertiser.host().map(str::to_owned);
                 let current = Some((advertiser.ip(), record.host.clone()));
@@ -52,7 +53,8 @@ impl Registry {
     }
 
     fn publish_alone(&self, config: &NodeConfig, ip: IpAddr, record: Record) {
-        let (this, address) = (config.settings.name.clone(), SocketAddr::new(ip, record.port));
+        let this = config.settings.name.clone();
+        let address = SocketAddr::new(ip, record.port);
         let all = vec![Member::new(&this, address, SystemTime::now(), record)];
         self.publish(Arc::new(Members { all, this }), []);
     }

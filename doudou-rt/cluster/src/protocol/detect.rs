@@ -34,7 +34,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// Copies the updates that foca applied into the roster.
     fn mirror_updates(&mut self) {
         let applied = mem::take(&mut self.tapped.lock().applied);
-        let (now, at) = (self.clock.now(), self.wall());
+        let now = self.clock.now();
+        let at = self.wall();
         let own = self.id.key;
         for member in applied.iter().filter(|member| member.id().key != own) {
             let before = self.roster.get(member.id().key).map(|known| known.id.clone());

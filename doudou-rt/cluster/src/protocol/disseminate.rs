@@ -164,7 +164,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 if let (Some(known), Some(before)) = (known, before)
                     && self.record_of(known).is_some_and(|after| after != before)
                 {
-                    let (at, member) = (self.wall(), known.id.name.clone());
+                    let at = self.wall();
+                    let member = known.id.name.clone();
                     let event = Event { at, member, kind: EventKind::Updated };
                     self.roster.push_event(event);
                 }

@@ -308,7 +308,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     /// Builds a push/pull request.
     pub(super) fn sync_request(&self, purpose: Purpose) -> Request {
-        let (mut members, mut digests, mut records) = (Vec::new(), Vec::new(), Vec::new());
+        let mut members = Vec::new();
+        let mut digests = Vec::new();
+        let mut records = Vec::new();
         if purpose == Purpose::Join {
             members = self.updates();
             digests = self.digests();

@@ -340,7 +340,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.expire_exchanges();
         self.names.forget(now);
         let timing = &self.settings.timing;
-        let (listed, remembered) = (timing.dead_timeout, swim::remembered(timing));
+        let listed = timing.dead_timeout;
+        let remembered = swim::remembered(timing);
         // Keep a departed member while peers may still mention it.
         let left = listed.max(timing.sync_interval * 3);
         let is_crowded = self.roster.down_len() > 1024.max(2 * self.roster.active_len());

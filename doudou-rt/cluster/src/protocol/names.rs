@@ -358,9 +358,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.roster.changed = true;
         self.roster.events = events;
         let records = mem::take(&mut self.records);
-        if let Some((held, record)) = records.get(own).and_then(|it| Some((it, it.record.clone()?)))
+        if let Some((held, record)) =
+            records.get(own).and_then(|held| Some((held, held.record.clone()?)))
         {
-            let (key, generation) = (self.id.key, self.id.generation);
+            let key = self.id.key;
+            let generation = self.id.generation;
             let digest = Digest { key, generation, ..held.digest };
             self.records.put(digest, held.bytes.clone(), record);
         }

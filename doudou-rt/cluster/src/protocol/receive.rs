@@ -179,7 +179,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
 
         let head = packet.len() - rest.len();
-        let (mut kept, mut count, mut is_complete) = (Vec::new(), 0_u16, true);
+        let mut kept = Vec::new();
+        let mut count = 0_u16;
+        let mut is_complete = true;
         if header.message != Message::Broadcast && rest.len() >= 2 {
             for _ in 0..rest.get_u16() {
                 let before = rest;

@@ -98,7 +98,8 @@ impl Roster {
 
     /// Records an update that foca has applied.
     pub(super) fn apply(&mut self, member: &Member<Id>, at: SystemTime, now: Duration) -> Change {
-        let (id, incarnation) = (member.id(), member.incarnation());
+        let id = member.id();
+        let incarnation = member.incarnation();
         let state = match member.state() {
             State::Alive => MemberState::Alive,
             State::Suspect => MemberState::Suspect,
@@ -136,7 +137,8 @@ impl Roster {
             self.view = self.view.wrapping_add(fingerprint(id));
             self.active += 1;
         }
-        let (id, key) = (id.clone(), id.key);
+        let key = id.key;
+        let id = id.clone();
         let name = id.name.clone();
         let known = Peer { id, incarnation, state, since, since_now, record_from };
         self.members.insert(key, known);

@@ -176,8 +176,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             let verdict = if self.is_full() { Verdict::Full } else { Verdict::Welcome };
             return (verdict, 0, None);
         };
-        let (holder, seen, is_active) =
-            (known.id.clone(), known.id.generation, known.state.is_active());
+        let holder = known.id.clone();
+        let seen = known.id.generation;
+        let is_active = known.state.is_active();
         if holder == *id {
             let verdict = if is_active { Verdict::Welcome } else { Verdict::Outdated };
             return (verdict, seen, None);

@@ -61,7 +61,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if pending.is_some_and(|report| !id.win_addr_conflict(report.death.id())) {
             return true;
         }
-        let (now, timing) = (self.clock.now(), &self.settings.timing);
+        let now = self.clock.now();
+        let timing = &self.settings.timing;
         // The member gets a whole suspicion timeout, which has usually passed by now.
         let suspect = self.roster.get(id.key).filter(|known| known.state == MemberState::Suspect);
         let since = suspect.map_or(now, |known| known.since_now);
@@ -110,7 +111,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// Starts checking over TCP whether a member is alive. Returns `false` if too many checks are
     /// pending.
     fn check_over_tcp(&mut self, id: &Id) -> bool {
-        let (now, span) = (self.clock.now(), self.settings.timing.tcp_timeout);
+        let now = self.clock.now();
+        let span = self.settings.timing.tcp_timeout;
         let is_check = |asked: &RequestKind| matches!(asked, RequestKind::VerifyDeath(_));
         self.exchanges.count(now, span, is_check) < MAX_TCP_CHECKS
             && self.start_exchange(id.addr, &Request::Who, RequestKind::VerifyDeath(id.clone()))

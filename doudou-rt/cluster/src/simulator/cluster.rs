@@ -144,7 +144,7 @@ impl Cluster {
         }
         // Start each node as soon as it has timers, or they would all fire in step.
         while let Some((machine, mut process)) = waiting.pop_front() {
-            let started = self.world.machines.iter().filter_map(|it| it.process.as_ref());
+            let started = self.world.machines.iter().filter_map(|machine| machine.process.as_ref());
             for peer in started.chain(waiting.iter().map(|(_, peer)| peer)) {
                 process.preload(peer);
             }
@@ -186,7 +186,8 @@ impl Cluster {
         let rng = StdRng::seed_from_u64(self.world.rng().random());
         let there = &mut self.world.machines[machine];
         there.tcp_timeout = settings.timing.tcp_timeout;
-        let (address, clock) = (there.address, there.clock.clone());
+        let address = there.address;
+        let clock = there.clock.clone();
         let record = record(&settings.name);
         Core::new(settings, record, address, Wire::default(), clock, rng).unwrap()
     }

@@ -135,7 +135,8 @@ fn datagram_loss_and_duplication_match_the_configured_rates() {
     world.network.duplicates = 0.1;
     world.network.late = 0.1;
     world.run(20_000 * SECOND);
-    let (one, other) = (process(&world, 0), process(&world, 1));
+    let one = process(&world, 0);
+    let other = process(&world, 1);
     let share = (one.received + other.received) as f64 / (one.sent + other.sent) as f64;
     assert!((share - 0.88).abs() < 0.01, "{share}");
 }
@@ -226,7 +227,8 @@ fn lookups_return_the_current_addresses() {
 fn setting_the_wall_clock_back_does_not_affect_monotonic_time() {
     let mut world = pair(1);
     let clock = world.machines[0].clock.clone();
-    let (steady, date) = (clock.now(), clock.unix_millis());
+    let steady = clock.now();
+    let date = clock.unix_millis();
     clock.set(-3_600_000);
     world.run(SECOND);
     assert_eq!(clock.now() - steady, SECOND);

@@ -157,9 +157,10 @@ impl<T> Lane<T> {
     fn cut(&mut self, is_growing: bool, now: Instant) -> Option<Waiter<T>> {
         let Waiter { claim, since, .. } = self.lists[FRESH].front()?;
         let budget = claim.deadline.map_or(Duration::MAX, |deadline| deadline - *since);
-        let limit = match is_within(self.cut_at, LONG, now) {
-            true => TARGET.min(budget / 4),
-            false => LONG.max(self.hold * 2).min(budget / 2),
+        let limit = if is_within(self.cut_at, LONG, now) {
+            TARGET.min(budget / 4)
+        } else {
+            LONG.max(self.hold * 2).min(budget / 2)
         };
         let waited = now - *since;
         if is_growing && waited > limit {

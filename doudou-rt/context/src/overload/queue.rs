@@ -367,7 +367,7 @@ mod tests {
             assert!(wait.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
             wait
         };
-        let _first = ticket.during(|| Vec::from_iter((0..10).map(submit)));
+        let _first = ticket.during(|| (0..10).map(submit).collect::<Vec<_>>());
         let other = queue.order().pass_on(held.id, |_| true, Instant::now());
         // The lane learns that a write is slow.
         let slow = queue.order().pass_on(held.id, |_| true, Instant::now() + LONGEST);
@@ -375,7 +375,7 @@ mod tests {
             (reply.unwrap().parcel.unwrap() as Box<dyn Any>).downcast::<Numbered>().unwrap().0
         };
         assert_eq!([other, slow].map(number), [0, 1]);
-        let _rest = ticket.during(|| Vec::from_iter((10..20_000).map(submit)));
+        let _rest = ticket.during(|| (10..20_000).map(submit).collect::<Vec<_>>());
         drop(held);
         assert!(started.lock().unwrap().iter().copied().eq(2..20_000));
         assert_eq!(ticket.overload, None);

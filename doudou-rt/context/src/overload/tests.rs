@@ -32,20 +32,22 @@ struct Request {
 /// Returns `count` requests that arrive at random times.
 fn arrivals(method: u16, count: u64, time: Range<u64>, statements: &'static [u64]) -> Vec<Request> {
     let mut seed = u64::from(method) + count;
-    Vec::from_iter((0..count).map(|_| {
-        seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        Request {
-            flow: Flow { method, ..Flow::OTHER },
-            arrival: time.start + (seed >> 33) % (time.end - time.start),
-            statements,
-            timeout: None,
-            effect: None,
-            repeats: 0,
-            is_bulk: false,
-            done: 0,
-            end: None,
-        }
-    }))
+    (0..count)
+        .map(|_| {
+            seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            Request {
+                flow: Flow { method, ..Flow::OTHER },
+                arrival: time.start + (seed >> 33) % (time.end - time.start),
+                statements,
+                timeout: None,
+                effect: None,
+                repeats: 0,
+                is_bulk: false,
+                done: 0,
+                end: None,
+            }
+        })
+        .collect()
 }
 
 fn with(mut requests: Vec<Request>, change: impl Fn(&mut Request)) -> Vec<Request> {
@@ -333,7 +335,7 @@ fn no_write_overtakes_an_abandoned_one_and_none_is_stranded() {
                 (6, Some(at)) if random(2) == 0 => _ = order.expire(waiting[&at].0, now),
                 (6, Some(at)) => _ = order.leave(waiting.remove(&at).unwrap().0, now),
                 _ if let Some(done) =
-                    barriers.iter().position(|it| !waiting.contains_key(&it.0)) =>
+                    barriers.iter().position(|barrier| !waiting.contains_key(&barrier.0)) =>
                 {
                     order.lift(barriers.remove(done).2, now);
                 }
@@ -343,13 +345,14 @@ fn no_write_overtakes_an_abandoned_one_and_none_is_stranded() {
             for (at, decision) in order.decided.drain(..) {
                 let (id, flow, is_abandoned) = waiting.remove(&at).unwrap();
                 if matches!(decision, Decision::Granted(_)) {
-                    let is_newer =
-                        barriers.iter().any(|it| it.1 < at && it.2.tenant == flow.tenant);
+                    let is_newer = barriers
+                        .iter()
+                        .any(|barrier| barrier.1 < at && barrier.2.tenant == flow.tenant);
                     assert!(!flow.writes() || is_abandoned || !is_newer);
                     held.push(id);
                 }
             }
-            let is_running = barriers.iter().any(|it| !waiting.contains_key(&it.0));
+            let is_running = barriers.iter().any(|barrier| !waiting.contains_key(&barrier.0));
             assert!(waiting.is_empty() || !held.is_empty() || is_running);
         }
         assert!(waiting.is_empty());

@@ -112,7 +112,8 @@ pub struct Span {
 impl Span {
     /// Creates a span that has not ended.
     pub(super) fn new(kind: Kind, start: Instant) -> Self {
-        let (text, outcome) = (Text::default(), Outcome::Unfinished);
+        let text = Text::default();
+        let outcome = Outcome::Unfinished;
         Self { kind, parent: None, text, system: "", start, duration: None, count: 1, outcome }
     }
 }
@@ -190,9 +191,14 @@ impl Entry {
         self.text.clear();
         self.tenant = None;
         self.is_head_cut = false;
-        (self.key, self.origin, self.start, self.omitted) = (key, origin, start, 0);
-        (self.duration, self.outcome) = (None, Outcome::Unfinished);
-        (self.id, self.name) = (self.push(id), self.push(&shortened(name)));
+        self.key = key;
+        self.origin = origin;
+        self.start = start;
+        self.omitted = 0;
+        self.duration = None;
+        self.outcome = Outcome::Unfinished;
+        self.id = self.push(id);
+        self.name = self.push(&shortened(name));
         (self.target, self.headers, self.traced) = Default::default();
     }
 
@@ -245,9 +251,12 @@ impl Entry {
             return None;
         }
         let text = &*shortened(text);
-        let same =
-            self.spans.iter().rposition(|it| it.kind == span.kind && self.bytes(it.text) == text);
-        let is_notable = span.duration.is_some_and(|it| it >= SLOW || span.outcome.is_failure());
+        let same = self
+            .spans
+            .iter()
+            .rposition(|existing| existing.kind == span.kind && self.bytes(existing.text) == text);
+        let is_notable =
+            span.duration.is_some_and(|duration| duration >= SLOW || span.outcome.is_failure());
         let (spans, bytes) = if is_notable { ALL } else { ORDINARY };
         let fits = same.is_some() || self.text.len() + text.len() <= bytes;
         if self.spans.len() < spans && fits {

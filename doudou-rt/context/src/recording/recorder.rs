@@ -100,9 +100,10 @@ impl Recorder {
         name: &str,
         complete: impl FnOnce(&mut Entry),
     ) -> Root {
-        let (key, start) = (self.next_key.fetch_add(1, Ordering::Relaxed), Instant::now());
+        let key = self.next_key.fetch_add(1, Ordering::Relaxed);
+        let start = Instant::now();
         let spare = SPARE.try_with(Cell::take).ok().flatten();
-        let spare = spare.filter(|it| Arc::ptr_eq(&it.service, &self.service));
+        let spare = spare.filter(|recording| Arc::ptr_eq(&recording.service, &self.service));
         let recording = spare.unwrap_or_else(|| {
             let entry = Mutex::new(Entry::new(origin, start));
             Arc::new(Recording { service: self.service.clone(), entry })
@@ -113,8 +114,11 @@ impl Recorder {
             // The server has its request ids switched off.
             None => entry.restart(key, origin, start, format!("{key:x}").as_bytes(), name),
         }
-        if let Some(own) = self.exporter.get().and_then(|it| it.begin(current.trace.as_deref())) {
-            let parent = current.trace.replace(Box::new(own.clone())).map(|it| it.parent_id());
+        if let Some(own) =
+            self.exporter.get().and_then(|exporter| exporter.begin(current.trace.as_deref()))
+        {
+            let parent =
+                current.trace.replace(Box::new(own.clone())).map(|previous| previous.parent_id());
             entry.traced = Some(Box::new(Traced { own, parent }));
         }
         complete(&mut entry);
@@ -138,13 +142,15 @@ impl Recorder {
         let mut entry = recording.entry();
         let now = Instant::now();
         let took = now - entry.start;
-        (entry.duration, entry.outcome) = (Some(took), outcome);
+        entry.duration = Some(took);
+        entry.outcome = outcome;
         if let (Some(traced), Some(exporter)) = (entry.traced.take(), self.exporter.get())
             && traced.own.is_sampled()
         {
             exporter.end(&entry, &traced);
         }
-        let (origin, size) = (entry.origin, entry.heap_size() + size_of::<Recording>() + OVERHEAD);
+        let origin = entry.origin;
+        let size = entry.heap_size() + size_of::<Recording>() + OVERHEAD;
         let slot = entry.slot;
         drop(entry);
 
@@ -213,7 +219,8 @@ impl Recorder {
 /// Begins to record an attempt of a job. The result records nothing if no server does.
 pub fn job(kind: &str, current: &mut Current, attempt: u32) -> Root {
     let recorder = OF_JOBS.lock().unwrap_or_else(PoisonError::into_inner).upgrade();
-    let begin = |it: Arc<Recorder>| it.begin(Origin::Job { attempt }, current, kind, |_| {});
+    let begin =
+        |recorder: Arc<Recorder>| recorder.begin(Origin::Job { attempt }, current, kind, |_| {});
     recorder.map(begin).unwrap_or_default()
 }
 
@@ -288,7 +295,8 @@ mod tests {
     }
 
     fn size(recorder: &Recorder) -> usize {
-        let size = |it: &Arc<Recording>| it.entry().heap_size() + size_of::<Recording>();
+        let size =
+            |recording: &Arc<Recording>| recording.entry().heap_size() + size_of::<Recording>();
         recorder.recordings().iter().map(size).sum()
     }
 
@@ -350,7 +358,8 @@ mod tests {
     #[test]
     fn many_statements_are_counted_in_bounded_memory() {
         let recorder = Recorder::new("shop", LIMIT);
-        let (mut root, now) = (request(&recorder, "many"), Instant::now());
+        let mut root = request(&recorder, "many");
+        let now = Instant::now();
         root.during(|| {
             for _ in 0..100_000 {
                 crate::recording::begin_statement("", "SELECT ?", now);

@@ -206,7 +206,8 @@ impl OpenSpan {
 impl Drop for OpenSpan {
     fn drop(&mut self) {
         if let Some(span) = self.recording.entry().spans.get_mut(usize::from(self.index)) {
-            (span.duration, span.outcome) = (Some(span.start.elapsed()), self.outcome);
+            span.duration = Some(span.start.elapsed());
+            span.outcome = self.outcome;
         }
     }
 }

@@ -22,7 +22,7 @@ impl Tables {
 pub(super) fn columns(table: &declared::Table, has_wrong_clock: bool) -> Vec<Definition> {
     let is_today = |sql: &str| {
         let name = sql.trim_matches(['(', ')', ' ']);
-        ["curdate", "current_date"].iter().any(|it| it.eq_ignore_ascii_case(name))
+        ["curdate", "current_date"].iter().any(|function| function.eq_ignore_ascii_case(name))
     };
     let define = |column: model::Column| Definition {
         ty: Type::from(&column.ty),

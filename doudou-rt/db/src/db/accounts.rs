@@ -26,7 +26,11 @@ type Holder = Arc<dyn Fn(&Fetched, usize) -> Option<String> + Send + Sync>;
 pub(super) const BATCH: usize = 256;
 
 fn qualified(shape: &Shape, name: &str) -> String {
-    shape.table().namespace.as_ref().map_or_else(|| name.to_owned(), |it| format!("{it}.{name}"))
+    shape
+        .table()
+        .namespace
+        .as_ref()
+        .map_or_else(|| name.to_owned(), |namespace| format!("{namespace}.{name}"))
 }
 
 struct Registration {
@@ -49,8 +53,9 @@ impl Accounts {
     /// Returns the holders of some rows, one for each row and `Sessions`.
     pub(super) fn holders(&self, shape: &Shape, found: &Fetched) -> Vec<String> {
         let is_own = |known: &&Registration| std::ptr::eq(known.shape, shape);
-        let holders: Vec<Holder> =
-            self.read(|all| all.iter().filter(is_own).map(|it| Arc::clone(&it.holder)).collect());
+        let holders: Vec<Holder> = self.read(|all| {
+            all.iter().filter(is_own).map(|registration| Arc::clone(&registration.holder)).collect()
+        });
         let of_row = |row| holders.iter().filter_map(move |holder| holder(found, row));
         (0..found.len()).flat_map(of_row).collect()
     }
@@ -79,7 +84,9 @@ impl Accounts {
         let restores = match changes.get(column)? {
             Change::To(value) => shape.is_live(value),
             Change::Now => false,
-            Change::From(term) => !shape.markers().any(|it| it.mark == Mark::Key(term.column)),
+            Change::From(term) => {
+                !shape.markers().any(|marker| marker.mark == Mark::Key(term.column))
+            }
             _ => true,
         };
         if !restores {
@@ -119,7 +126,8 @@ impl Db {
         name: &str,
         holder: impl Fn(&T) -> Option<String> + Send + Sync + 'static,
     ) -> Option<String> {
-        let (shape, accounts) = (T::shape(), &self.0.shared.accounts);
+        let shape = T::shape();
+        let accounts = &self.0.shared.accounts;
         let all = accounts.0.get_or_init(RwLock::default);
         let mut all = all.write().unwrap_or_else(PoisonError::into_inner);
         if !all.iter().any(|known| std::ptr::eq(known.shape, shape) && known.name == name) {
@@ -142,8 +150,11 @@ impl Db {
     /// Returns the names of the tables in the domain of `T`, and of all tables of accounts.
     #[doc(hidden)]
     pub fn known_tables<T: Table>(&self) -> Vec<String> {
-        let accounts =
-            self.0.shared.accounts.read(|all| Vec::from_iter(all.iter().map(|it| it.shape)));
+        let accounts = self
+            .0
+            .shared
+            .accounts
+            .read(|all| all.iter().map(|registration| registration.shape).collect::<Vec<_>>());
         let shapes = T::shape().domain.0.iter().chain(&accounts);
         shapes.map(|shape| qualified(shape, shape.name())).collect()
     }
@@ -158,7 +169,7 @@ impl Db {
     #[doc(hidden)]
     pub async fn holders_of<T: Keyed>(&self, keys: Vec<T::Key>) -> Result<Vec<String>> {
         let shape = T::shape();
-        let keys = Vec::from_iter(keys.into_iter().flat_map(T::bind_key));
+        let keys: Vec<_> = keys.into_iter().flat_map(T::bind_key).collect();
         let select = Select::new(Rows::among(shape, shape.key(), &keys).with_deleted());
         Ok(self.0.shared.accounts.holders(shape, &self.select(Operation::List, &select).await?))
     }

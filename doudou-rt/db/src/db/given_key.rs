@@ -55,7 +55,7 @@ impl Session<'_> {
             return known;
         }
         let table = &self.builder.full_name(shape);
-        let columns = &Vec::from_iter(columns.iter().map(|at| &*shape.columns()[*at].name));
+        let columns = &columns.iter().map(|at| &*shape.columns()[*at].name).collect::<Vec<_>>();
         let pool = &self.shared.pool;
         let is_inside = self.checkout.connection().is_ok_and(|connection| connection.depth > 0);
         let rows = match pool.source.search(StoredCode::Assignments { table, columns, event }) {
@@ -200,7 +200,9 @@ impl Session<'_> {
 /// Whether a stored row has the given values, apart from what column types and triggers commonly
 /// change: the spelling of a text, a document or a time, and a placeholder such as `NULL` or 0.
 fn has_values(shape: &Shape, found: &Fetched, row: &Changes) -> bool {
-    let letters = |text: &str| text.to_lowercase().replace(|it: char| !it.is_alphanumeric(), "");
+    let letters = |text: &str| {
+        text.to_lowercase().replace(|character: char| !character.is_alphanumeric(), "")
+    };
     row.0.iter().all(|(at, change)| {
         let Change::To(given) = change else { return true };
         let stored = || found.rebind(0, *at, shape.field(*at));

@@ -64,7 +64,9 @@ pub(super) fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Col
                 Change::To(Bound::Integer((text != "0").into()))
             }
             Some(text) => Change::To(Bound::Text(text)),
-            None if let Some((_, live)) = shape.live_values().find(|it| it.0 == at) => {
+            None if let Some((_, live)) =
+                shape.live_values().find(|live_value| live_value.0 == at) =>
+            {
                 Change::To(live)
             }
             None if declared.defaults_to_now() => Change::Now,
@@ -177,7 +179,8 @@ pub(super) fn batches<'r>(rows: &'r mut [Changes], can: &Capabilities) -> Vec<&'
         }
         _ => 48,
     };
-    let (mut batches, mut rest) = (Vec::new(), rows);
+    let mut batches = Vec::new();
+    let mut rest = rows;
     while let Some(first) = rest.first() {
         let mut bytes = 0;
         let most = can.max_arguments.checked_div(first.0.len()).unwrap_or(1).min(MAX_ROWS);
@@ -201,7 +204,7 @@ fn unique_columns(shape: &Shape, row: &Changes) -> Option<Vec<usize>> {
     let is_given = |at: &usize| row.value(*at).is_some_and(|value| *value != Bound::Null);
     shape.indexes().find_map(|index| {
         let given = index.columns().filter_map(|name| shape.position(name)).filter(is_given);
-        let given = Vec::from_iter(given);
+        let given: Vec<_> = given.collect();
         let is_unique = index.kind == IndexKind::Unique && index.condition.is_none();
         (is_unique && given.len() == index.parts.len()).then_some(given)
     })

@@ -78,12 +78,12 @@ impl Session<'_> {
         let mode = InsertMode { returning, only_key: true, lock: None };
         let statement = self.builder.insert(shape, &mut rows, mode)?;
         let done = self.write(statement, returning, &rows, None).await?;
-        match returning {
-            false => Ok(Fetched(Box::new(Key::Id(generated_id(key[0].as_ref(), done.id))))),
-            true if done.rows.is_empty() => {
-                Box::pin(self.diverted_row(shape, key)).await.map(within)
-            }
-            true => Ok(done.rows),
+        if !returning {
+            Ok(Fetched(Box::new(Key::Id(generated_id(key[0].as_ref(), done.id)))))
+        } else if done.rows.is_empty() {
+            Box::pin(self.diverted_row(shape, key)).await.map(within)
+        } else {
+            Ok(done.rows)
         }
     }
 }

@@ -72,7 +72,8 @@ impl Db {
         arguments: Vec<Bound>,
         committed: impl FnOnce() + Clone + Send + 'static,
     ) -> Result<u64> {
-        let (access, sql) = (self.access(sql), sql.to_owned());
+        let access = self.access(sql);
+        let sql = sql.to_owned();
         self.write(Operation::Execute, access, move |session| {
             Box::pin(async move {
                 let affected = session.run_script(&sql, arguments, false).await?.affected;

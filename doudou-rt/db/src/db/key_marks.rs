@@ -25,8 +25,8 @@ fn marked_columns(shape: &Shape) -> Vec<usize> {
         |at: &usize| !shape.columns()[*at].nullable && shape.columns()[*at].generated.is_none();
     let mut marked = Vec::new();
     for index in shape.indexes().filter(|index| index.kind == IndexKind::Unique) {
-        let columns =
-            Vec::from_iter(index.columns().filter_map(|it| shape.position(it)).filter(is_given));
+        let columns: Vec<_> =
+            index.columns().filter_map(|column| shape.position(column)).filter(is_given).collect();
         let has_key = shape.key().iter().all(|at| columns.contains(at));
         if columns.len() == index.parts.len() && !has_key {
             marked.extend(columns);
@@ -52,12 +52,15 @@ impl Session<'_> {
         }
         let found = self.select(&select).await?;
         let holders = self.shared.accounts.holders(accounts.shape, &found);
-        let queries = Vec::from_iter(holders.chunks(BATCH).map(|some| {
-            let mut query = self.of_holders("SELECT id", some, true);
-            query.text += " AND kind = 'api-key' AND detail LIKE ?";
-            query.arguments.push(format!("%{MARKS}%").into());
-            query
-        }));
+        let queries: Vec<_> = holders
+            .chunks(BATCH)
+            .map(|some| {
+                let mut query = self.of_holders("SELECT id", some, true);
+                query.text += " AND kind = 'api-key' AND detail LIKE ?";
+                query.arguments.push(format!("%{MARKS}%").into());
+                query
+            })
+            .collect();
         let table = self.builder.own_table(LOGINS);
         let update = format!("UPDATE {table} SET detail = replace(detail, ?, ?) WHERE id = ?");
         Ok(Box::new(move |connection| {

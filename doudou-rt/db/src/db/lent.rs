@@ -98,10 +98,9 @@ impl Db {
             // Any statement gives the transaction the settings of its handle.
             session.run_script("SELECT 1", Vec::new(), false).await?;
         }
-        let (name, mut lent) = (
-            session.builder.can.name,
-            Sqlx { loan: Loan(session.checkout), db: PhantomData, connection: PhantomData },
-        );
+        let name = session.builder.can.name;
+        let mut lent =
+            Sqlx { loan: Loan(session.checkout), db: PhantomData, connection: PhantomData };
         if lent.downcast().is_none() {
             let asked = type_name::<C>().rsplit("::").next().unwrap_or_default();
             return Err(Error::Unsupported(format!(

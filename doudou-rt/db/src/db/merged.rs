@@ -88,9 +88,10 @@ impl Session<'_> {
         add_lost_defaults(&mut row, shape, &layout.columns);
         self.check_defaults(shape, &layout.columns, &row).ok()?;
         let rows = among.having(columns, values.clone());
-        let update = match changes.0.is_empty() {
-            true => builder.select(&self.latest(Select::new(rows.clone()))),
-            false => builder.update(&rows, changes, true),
+        let update = if changes.0.is_empty() {
+            builder.select(&self.latest(Select::new(rows.clone())))
+        } else {
+            builder.update(&rows, changes, true)
         };
         let projection = Projection::Terms(vec![Term::column(shape.deleted.unwrap_or(0))]);
         let find = builder.select(&Select { projection, ..Select::new(rows) });

@@ -157,7 +157,8 @@ impl Db {
         self.break_ties_by_tenant(&mut select);
         let before =
             number.checked_sub(1).ok_or_else(|| Error::invalid("page numbers start at 1"))?;
-        (select.limit, select.offset) = (Some(size.into()), u64::from(before) * u64::from(size));
+        select.limit = Some(size.into());
+        select.offset = u64::from(before) * u64::from(size);
         let rows = self.read(Operation::Page, &|builder| builder.page(&select)).await?;
         let total = match rows.len() {
             1.. => rows.read(0, width)?,
@@ -255,14 +256,15 @@ fn write_cursor(select: &Select, values: &[Bound]) -> String {
         .iter()
         .zip(values)
         .map(|(sort, value)| label(select, *sort) + &value.to_tagged());
-    URL_SAFE_NO_PAD.encode(serde_json::Value::from_iter(parts).to_string())
+    URL_SAFE_NO_PAD.encode(parts.collect::<serde_json::Value>().to_string())
 }
 
 /// Returns the conditions for the rows after a cursor, in the order of those rows. Each is one
 /// range of an index. The cursor must have the first `required` sort keys.
 fn read_cursor(select: &Select, required: usize, cursor: &str) -> Option<Vec<Node>> {
     let parts: Vec<String> = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(cursor).ok()?).ok()?;
-    let (mut tied, mut ranges) = (Node::Absent, Vec::new());
+    let mut tied = Node::Absent;
+    let mut ranges = Vec::new();
     for (&sort, part) in select.sorts.iter().zip(&parts) {
         let value = Bound::from_tagged(part.strip_prefix(&label(select, sort))?)?;
         let compare = |operator| Node::Compare(sort.term, operator, Right::Value(value.clone()));

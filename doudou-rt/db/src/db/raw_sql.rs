@@ -20,7 +20,7 @@ fn is_one_write(sql: &str) -> bool {
     let first = sql.split_whitespace().next().unwrap_or_default();
     ["INSERT", "UPDATE", "DELETE", "REPLACE", "WITH"]
         .iter()
-        .any(|it| it.eq_ignore_ascii_case(first))
+        .any(|keyword| keyword.eq_ignore_ascii_case(first))
         && !sql.trim_end().trim_end_matches(';').contains(';')
 }
 

@@ -123,7 +123,7 @@ impl Session<'_> {
     ) -> Result<Vec<AnyRow>> {
         let shape = rows.shape;
         let old = row_type.read_all(&self.select(&Select::new(rows).locked()).await?)?;
-        let keys = Vec::from_iter(old.iter().flat_map(|row| row_type.key_of(row)));
+        let keys: Vec<_> = old.iter().flat_map(|row| row_type.key_of(row)).collect();
         let mut new = Vec::new();
         for keys in keys.chunks(MAX_KEYS * shape.key().len()) {
             let batch = Rows::among(shape, shape.key(), keys).with_deleted();

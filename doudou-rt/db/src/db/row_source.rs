@@ -74,7 +74,8 @@ impl Session<'_> {
     /// Runs a query so that no proxy sends it to a replica: with `FOR UPDATE`, or in a transaction if
     /// the account lacks the privilege for that. Proxies don't all recognize a shared lock.
     async fn read_from_primary(&mut self, select: Select) -> Result<Fetched> {
-        let (shape, select) = (select.rows.shape, self.latest(select));
+        let shape = select.rows.shape;
+        let select = self.latest(select);
         let depth = self.checkout.connection()?.depth;
         if !self.shared.append_only.contains(shape) {
             match self.select(&select).await {

@@ -57,7 +57,10 @@ impl Db {
             let declared = |name: &str| {
                 Ok(zone.clone().filter(|_| name == TIME_ZONE.about.name).map(Variable::exported))
             };
-            options.target.read_zone(&declared).map_err(|it| Error::Config(it.to_string()))?;
+            options
+                .target
+                .read_zone(&declared)
+                .map_err(|error| Error::Config(error.to_string()))?;
             let name = format!("doudou_test_{:016x}", RandomState::new().hash_one(0));
             let created = backend::admin(&options.target)?.create(&name).await?;
             let beside = std::mem::replace(&mut options.target, created);
@@ -83,7 +86,8 @@ struct Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        let (beside, name) = (self.beside.clone(), std::mem::take(&mut self.name));
+        let beside = self.beside.clone();
+        let name = std::mem::take(&mut self.name);
         let (running, ended) = mpsc::channel::<()>();
         let removal = Removal(Some(thread::spawn(move || {
             if remove(&beside, &name).is_none() {

@@ -39,7 +39,9 @@ impl Session<'_> {
             self.shared.tenant_tables.note_use(statement.shape);
         }
         statement.has_raw_arguments = self.builder.has_raw_arguments.load(Ordering::Relaxed);
-        let (table, text, start) = (statement.shape.name(), statement.text.clone(), Instant::now());
+        let table = statement.shape.name();
+        let text = statement.text.clone();
+        let start = Instant::now();
         self.builder.can.check_size(text.as_str(), &statement.values)?;
         self.has_written = statement.effect == Effect::Lasting;
         recording::begin_statement(self.builder.can.name, text.as_str(), start);

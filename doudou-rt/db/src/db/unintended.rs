@@ -94,9 +94,12 @@ impl Session<'_> {
             return;
         };
         let column = &upsert.shape.columns()[column];
-        let is_not = |number: u32| match column.is_text() {
-            true => found.read::<String>(row, at).is_ok_and(|own| own != number.to_string()),
-            false => found.read::<bool>(row, at).is_ok_and(|own| own != (number == 1)),
+        let is_not = |number: u32| {
+            if column.is_text() {
+                found.read::<String>(row, at).is_ok_and(|own| own != number.to_string())
+            } else {
+                found.read::<bool>(row, at).is_ok_and(|own| own != (number == 1))
+            }
         };
         let is_null = found.0.is_null(row, at);
         let was_deleted = match live {

@@ -294,8 +294,8 @@ impl Session<'_> {
             Box::pin(self.end_logins(accounts)).await?;
         }
         let statement = self.builder.update(rows, changes, returning)?;
-        let is_computed = |it: &&(usize, Change)| {
-            matches!(it.1, Change::By(_) | Change::From(_) | Change::Computed(_))
+        let is_computed = |change: &&(usize, Change)| {
+            matches!(change.1, Change::By(_) | Change::From(_) | Change::Computed(_))
         };
         for (at, change) in changes.0.iter().filter(is_computed) {
             let layout = self.builder.layout(rows.shape);
@@ -344,7 +344,8 @@ impl Session<'_> {
         mut values: Vec<Bound>,
         changes: &Changes,
     ) -> Result<Fetched> {
-        let (shape, rows) = (among.shape, among.having(columns, values.clone()));
+        let shape = among.shape;
+        let rows = among.having(columns, values.clone());
         let may_repeat = self.builder.may_repeat_keys(shape);
         let only_one = |stored: Fetched| {
             if may_repeat && stored.len() > 1 { Err(ambiguous(shape)) } else { Ok(stored) }

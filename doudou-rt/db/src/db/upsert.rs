@@ -239,8 +239,8 @@ impl Session<'_> {
         let tenant = self.builder.tenant(shape)?.map(|(column, _)| column);
         let declared =
             shape.indexes().find(|own| own.name == index.name && shape.name() == index.table);
-        let found =
-            declared.and_then(|it| Some((it, unique_values(&self.builder, shape, &row, it)?)));
+        let found = declared
+            .and_then(|index| Some((index, unique_values(&self.builder, shape, &row, index)?)));
         let (declared, (mut pairs, computed)) = found.ok_or_else(|| {
             Error::Unsupported(format!(
                 "`upsert` needs a unique index of `{}` and a value for each of its columns, but got `{}` of `{}`",
@@ -259,7 +259,8 @@ impl Session<'_> {
             Update::With(changes) => changes,
             _ => Changes(row.0.iter().filter(is_updated).cloned().collect()),
         };
-        let nulls = pairs.extract_if(.., |it| declared.nulls_not_distinct && it.1 == Bound::Null);
+        let nulls =
+            pairs.extract_if(.., |pair| declared.nulls_not_distinct && pair.1 == Bound::Null);
         let tests = nulls.map(|(at, _)| Node::IsNull(Term::column(at), true));
         // A new row that is not deleted meets the condition of an index that ignores deleted rows.
         let is_live = shape.live().is_some_and(|(at, live)| {
@@ -271,8 +272,8 @@ impl Session<'_> {
         let tests = tests.chain(condition.map(Node::Declared));
         let is_computed = !matches!(computed, Node::Absent);
         let node = tests.fold(computed, |all, test| all.combine(BinOper::And, test));
-        let (among, is_partial) =
-            (Rows { with_deleted: !is_live, ..Rows::new(shape, node) }, condition.is_some());
+        let among = Rows { with_deleted: !is_live, ..Rows::new(shape, node) };
+        let is_partial = condition.is_some();
         let stored = |(at, value): (usize, Bound)| (at, self.builder.stored(shape, at, &value));
         let (columns, values) = pairs.into_iter().map(stored).unzip();
         let restores_unasked =
@@ -432,7 +433,8 @@ fn restore(shape: &Shape, row: &Changes, changes: &mut Changes) {
     let Some(flag) = shape.deleted else { return };
     let given = changes.get(flag).or(row.get(flag));
     // A row that stays deleted keeps the time of its deletion.
-    let is_live = given.is_none_or(|it| matches!(it, Change::To(value) if shape.is_live(value)));
+    let is_live =
+        given.is_none_or(|change| matches!(change, Change::To(value) if shape.is_live(value)));
     for (column, live) in shape.live_values() {
         if changes.get(column).is_none() && (is_live || column == flag) {
             changes.set(column, row.get(column).cloned().unwrap_or(Change::To(live)));
@@ -443,7 +445,8 @@ fn restore(shape: &Shape, row: &Changes, changes: &mut Changes) {
 /// Returns whether the condition of an index is just that `marker` does not mark a row as deleted.
 fn ignores_deleted(index: &declared::Index, marker: &declared::Column, live: Live) -> bool {
     let plain = |sql: &str| {
-        sql.to_lowercase().replace(|it: char| it.is_whitespace() || "`\"()".contains(it), "")
+        sql.to_lowercase()
+            .replace(|character: char| character.is_whitespace() || "`\"()".contains(character), "")
     };
     let spellings: &[&str] = match live {
         Live::Null => &["?isnull"],
@@ -451,7 +454,8 @@ fn ignores_deleted(index: &declared::Index, marker: &declared::Column, live: Liv
         Live::Number(0) => &["not?", "!?", "?=false", "?=0", "?='0'", "?isfalse"],
         Live::Number(_) => &["?", "?=true", "?=1", "?='1'", "?istrue"],
     };
-    let (condition, name) = (index.condition.as_deref().map(plain), plain(&marker.name));
+    let condition = index.condition.as_deref().map(plain);
+    let name = plain(&marker.name);
     spellings.iter().any(|spelling| condition == Some(spelling.replace('?', &name)))
 }
 

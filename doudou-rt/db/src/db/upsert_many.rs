@@ -140,18 +140,19 @@ impl Upsert {
 /// Returns the rows with the keys of some upserts. There is at least one.
 fn rows_of(upserts: &[&Upsert]) -> Rows {
     let Upsert { shape, columns, among, .. } = upserts[0];
-    let keys = Vec::from_iter(upserts.iter().flat_map(|upsert| upsert.values.iter().cloned()));
+    let keys: Vec<_> = upserts.iter().flat_map(|upsert| upsert.values.iter().cloned()).collect();
     Rows { with_deleted: among.with_deleted, ..Rows::among(shape, columns, &keys) }
 }
 
 /// Returns the changes that give each row the values of its upsert.
 fn changes_of(upserts: &[&Upsert]) -> Changes {
     let merge = |(column, change): &(usize, Change)| {
-        let case = |it: &&Upsert| Some((it.key(), it.changes.value(*column)?.clone()));
+        let case = |upsert: &&Upsert| Some((upsert.key(), upsert.changes.value(*column)?.clone()));
         let cases: Vec<_> = upserts.iter().filter_map(case).collect();
-        match cases.iter().all(|it| it.1 == cases[0].1) {
-            true => (*column, change.clone()),
-            false => (*column, Change::Cases(Cases(cases))),
+        if cases.iter().all(|case| case.1 == cases[0].1) {
+            (*column, change.clone())
+        } else {
+            (*column, Change::Cases(Cases(cases)))
         }
     };
     Changes(upserts[0].changes.0.iter().map(merge).collect())
@@ -186,10 +187,10 @@ impl Session<'_> {
     /// Returns the stored rows, each followed by its position. It fails with [`Error::Duplicate`] if
     /// two rows are equal for the database, or another writer came between the statements.
     pub(super) async fn upsert_batch(&mut self, batch: &[Upsert]) -> Result<Fetched> {
-        let (Upsert { shape, index, .. }, all) = (&batch[0], Vec::from_iter(batch));
-        let expect = |count: u64, upserts: &[&Upsert]| match count == upserts.len() as u64 {
-            true => Ok(()),
-            false => Err(Error::Duplicate(*index)),
+        let Upsert { shape, index, .. } = &batch[0];
+        let all: Vec<_> = batch.iter().collect();
+        let expect = |count: u64, upserts: &[&Upsert]| {
+            if count == upserts.len() as u64 { Ok(()) } else { Err(Error::Duplicate(*index)) }
         };
         let projection = Projection::Numbered(batch.iter().map(Upsert::key).collect());
         let select = Select { projection, ..Select::new(rows_of(&all)) };
@@ -207,7 +208,8 @@ impl Session<'_> {
             let numbered = (0..).zip(batch).filter(|(at, _)| numbers.contains(at) == exists);
             numbered.map(|(_, upsert)| upsert).collect::<Vec<_>>()
         };
-        let (old, new) = (part(true), part(false));
+        let old = part(true);
+        let new = part(false);
         if !old.is_empty() && !old[0].changes.0.is_empty() {
             expect(self.update(&rows_of(&old), &changes_of(&old), false).await?.affected, &old)?;
         }

@@ -301,9 +301,10 @@ impl Connection {
     }
 
     pub(crate) async fn check(&mut self) -> Result<()> {
-        match self.keeps(true) {
-            true => self.attempt_keeping(false, true, |physical| physical.check()).await,
-            false => self.attempt(false, |physical| physical.check()).await,
+        if self.keeps(true) {
+            self.attempt_keeping(false, true, |physical| physical.check()).await
+        } else {
+            self.attempt(false, |physical| physical.check()).await
         }
     }
 

@@ -59,8 +59,8 @@ impl Hints {
 pub(super) fn calls_nothing(sql: &str, syntax: Syntax) -> bool {
     const HARMLESS: &str = "SELECT FROM JOIN ON USING WHERE HAVING AND OR NOT IN EXISTS ALL AS UNION \
                             OVER COUNT SUM MIN MAX AVG COALESCE CAST LOWER UPPER";
-    let tokens =
-        Vec::from_iter(with_comments(sql, syntax).filter(|token| token.kind != Kind::Comment));
+    let tokens: Vec<_> =
+        with_comments(sql, syntax).filter(|token| token.kind != Kind::Comment).collect();
     let is_harmless = |at: usize| match &tokens[..at] {
         [.., dot, _] if dot.is(".") => false,
         [.., before] => before.kind == Kind::Symbol || before.is(HARMLESS),

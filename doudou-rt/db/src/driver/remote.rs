@@ -258,7 +258,8 @@ impl<S: Server> Source for Arc<S> {
         stalled: &'a Notify,
     ) -> BoxFuture<'a, Result<Box<dyn PhysicalConnection>>> {
         Box::pin(async move {
-            let (remote, mut cause) = (self.remote(), format!("no answer within {limit:.0?}"));
+            let remote = self.remote();
+            let mut cause = format!("no answer within {limit:.0?}");
             let attempts = async {
                 let mut pause = Duration::from_millis(10);
                 loop {
@@ -325,7 +326,7 @@ impl<S: Server> Source for Arc<S> {
 /// Completes a query that ends in `IN` with the names that a statement may call, in lower case.
 pub(crate) fn search_calls(query: &str, tokens: &[Token<'_>]) -> Option<Search> {
     let calls = tokens.windows(2).filter(|pair| pair[1].is("("));
-    let names = BTreeSet::from_iter(calls.filter_map(|pair| pair[0].name()));
+    let names: BTreeSet<_> = calls.filter_map(|pair| pair[0].name()).collect();
     let sql = format!("{query} ({})", vec!["?"; names.len()].join(", "));
     (!names.is_empty()).then(|| (sql, names.into_iter().map(Bound::from).collect()))
 }

@@ -49,7 +49,8 @@ impl Role {
             return false;
         };
         let Some(rank) = now.filter(|now| *now <= self.rank) else { return false };
-        (self.rank, self.checked) = (rank, Instant::now());
+        self.rank = rank;
+        self.checked = Instant::now();
         true
     }
 }

@@ -241,7 +241,7 @@ impl Options {
     /// `local` or `test`, or that it is unset in a debug build.
     pub fn from_variables(lookup: impl Fn(&str) -> Option<String>) -> Result<Self> {
         let variable =
-            |name: &str| lookup(name).filter(|it| !it.is_empty()).map(Variable::exported);
+            |name: &str| lookup(name).filter(|value| !value.is_empty()).map(Variable::exported);
         Self::read(variable, &Profile::default())
     }
 
@@ -271,7 +271,10 @@ impl Options {
 fn source(lookup: impl Fn(&str) -> Option<Variable>, name: &str) -> Source {
     let names: &[&str] = if name == "DATABASE_URL" { &[name, "DB_HOST"] } else { &[name] };
     let in_file = names.iter().filter_map(|name| Some(lookup(name)?.file.is_some())).min();
-    in_file.map_or(Source::Default, |it| if it { Source::File } else { Source::Environment })
+    in_file.map_or(
+        Source::Default,
+        |is_in_file| if is_in_file { Source::File } else { Source::Environment },
+    )
 }
 
 fn invalid(error: impl fmt::Display) -> Error {

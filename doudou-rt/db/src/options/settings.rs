@@ -68,9 +68,8 @@ pub(crate) fn publish(options: &Options) {
         ZONE.get_or_init(|| zone.clone());
     }
     OPENED.get_or_init(|| {
-        let changed = |(now, read): (Setting, &Setting)| match now.value == read.value {
-            true => read.clone(),
-            false => now,
+        let changed = |(now, read): (Setting, &Setting)| {
+            if now.value == read.value { read.clone() } else { now }
         };
         let now = describe(options, |_| Source::Program);
         now.into_iter().zip(&options.as_read).map(changed).collect()
@@ -79,7 +78,8 @@ pub(crate) fn publish(options: &Options) {
 
 /// Describes the options. `source` takes the name of a variable.
 pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Vec<Setting> {
-    let confirmed = options.target.declaration().and_then(|it| it.confirmed.as_ref());
+    let confirmed =
+        options.target.declaration().and_then(|declaration| declaration.confirmed.as_ref());
     let values = [
         (DATABASE_URL, options.target.to_string()),
         (PREFIX.about, options.prefix.clone()),
@@ -91,9 +91,10 @@ pub(crate) fn describe(options: &Options, source: impl Fn(&str) -> Source) -> Ve
         (SLOW_MS.about, options.slow.as_millis().to_string()),
         (
             SYNC.about,
-            match options.is_sync_unset {
-                true => String::new(),
-                false => format!("{:?}", options.sync).to_lowercase(),
+            if options.is_sync_unset {
+                String::new()
+            } else {
+                format!("{:?}", options.sync).to_lowercase()
             },
         ),
         (ROLLBACK_WINDOW.about, format!("{}s", options.window().as_secs())),

@@ -165,12 +165,12 @@ impl Builder {
         if let Some(known) = self.layouts.read().unwrap_or_else(PoisonError::into_inner).get(&key) {
             return Arc::clone(known);
         }
-        let (table, columns) =
-            (self.table(shape), shape.typed(self.dialect.columns(shape.table())));
+        let table = self.table(shape);
+        let columns = shape.typed(self.dialect.columns(shape.table()));
         let forms: Vec<_> =
             columns.iter().map(|column| self.dialect.form(&table, column)).collect();
         let shortcuts =
-            columns.iter().zip(&forms).map(|(it, form)| Shortcut::of(it, form)).collect();
+            columns.iter().zip(&forms).map(|(column, form)| Shortcut::of(column, form)).collect();
         let layout = Layout { shape, columns, forms, shortcuts };
         let mut all = self.layouts.write().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(all.entry(key).or_insert_with(|| Arc::new(layout)))
@@ -242,7 +242,7 @@ impl Writer<'_> {
         {
             // Citus rejects most casts in this clause.
             let names = layout.columns.iter().map(|column| self.dialect.quote(&column.name));
-            let clause = format!(" RETURNING {}", Vec::from_iter(names).join(", "));
+            let clause = format!(" RETURNING {}", names.collect::<Vec<_>>().join(", "));
             return Self { outer: Some(values.join(", ")), ..self }.text(&clause);
         }
         self.text(" RETURNING ").text(&values.join(", "))

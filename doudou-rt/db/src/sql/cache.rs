@@ -39,7 +39,8 @@ impl Builder {
         let Some(Outline { shape, key, values }) = outline else { return build() };
         let text = self.cached_text(key, || Ok(build()?.text))?;
         debug_assert!(
-            build().is_ok_and(|it| it.text.as_str() == text.as_str() && it.values == values)
+            build()
+                .is_ok_and(|built| built.text.as_str() == text.as_str() && built.values == values)
         );
         Ok(Statement::new(shape, text, values))
     }
@@ -234,7 +235,8 @@ impl Outline {
             Projection::Terms(terms) => {
                 self.key.extend([1, terms.len()]);
                 for Term { column, function } in terms {
-                    self.key.extend([*column, function.map_or(0, |it| it as usize + 1)]);
+                    self.key
+                        .extend([*column, function.map_or(0, |function| function as usize + 1)]);
                 }
             }
             Projection::Joined(joins) => {

@@ -69,7 +69,8 @@ pub(crate) fn coerce(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
         // Adding zero turns -0 into 0, which an index can tell apart.
         (Float(number), Some(Type::Float { .. })) => Float(number + 0.0),
         (value, Some(Type::Float { .. })) => {
-            let number = number_text(value)?.parse::<f64>().ok().filter(|it| it.is_finite());
+            let number =
+                number_text(value)?.parse::<f64>().ok().filter(|number| number.is_finite());
             Float(number.ok_or("it is not a number")? + 0.0)
         }
         (Date(date), Some(Type::Date | Type::DateTime { .. })) => DateTime(date.into()),
@@ -139,7 +140,10 @@ fn micros(time: NaiveDateTime) -> i64 {
 
 /// Writes a time with as many digits as `ty` has, and returns whether that omits any but zeros.
 pub(crate) fn date_text(time: NaiveDateTime, separator: char, ty: &Type) -> (String, bool) {
-    let (date, hour, minute, second) = (time.date(), time.hour(), time.minute(), time.second());
+    let date = time.date();
+    let hour = time.hour();
+    let minute = time.minute();
+    let second = time.second();
     let mut text =
         format!("{date:?}{separator}{hour:02}:{minute:02}:{second:02}.{:06}", micros(time));
     let length = match ty {
@@ -156,7 +160,10 @@ pub(crate) fn date_text(time: NaiveDateTime, separator: char, ty: &Type) -> (Str
 /// Writes a duration as `[-]hh:mm:ss.ffffff`.
 pub(crate) fn clock_text(micros: i64) -> String {
     let sign = if micros < 0 { "-" } else { "" };
-    let (seconds, micros) = (micros.unsigned_abs() / 1_000_000, micros.unsigned_abs() % 1_000_000);
-    let (hours, minutes, seconds) = (seconds / 3600, seconds / 60 % 60, seconds % 60);
+    let seconds = micros.unsigned_abs() / 1_000_000;
+    let micros = micros.unsigned_abs() % 1_000_000;
+    let hours = seconds / 3600;
+    let minutes = seconds / 60 % 60;
+    let seconds = seconds % 60;
     format!("{sign}{hours:02}:{minutes:02}:{seconds:02}.{micros:06}")
 }

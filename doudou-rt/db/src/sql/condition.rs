@@ -94,7 +94,8 @@ impl Scope<'_> {
                 let position = members.iter().position(|member| member == text);
                 let earlier = &members[..position.map_or(0, |at| at + usize::from(is_included))];
                 let earlier = earlier.iter().map(|member| self.argument(left, (*member).into()));
-                let (earlier, view) = (earlier.collect::<Result<Vec<_>>>()?, self.term(left)?);
+                let earlier = earlier.collect::<Result<Vec<_>>>()?;
+                let view = self.term(left)?;
                 match (matches!(operator, GreaterThan | GreaterThanOrEqual), earlier.is_empty()) {
                     (true, false) => view.is_not_in(earlier),
                     (false, false) => view.is_in(earlier),
@@ -111,7 +112,10 @@ impl Scope<'_> {
     /// Returns a term in a form that can be compared with one of another column.
     pub(super) fn comparable(&self, term: Term) -> Result<Expr> {
         let value = self.ordered(term)?;
-        Ok(self.compared(term).into_iter().fold(value, |it, ty| self.dialect.comparable(it, ty)))
+        Ok(self
+            .compared(term)
+            .into_iter()
+            .fold(value, |value, ty| self.dialect.comparable(value, ty)))
     }
 
     fn is_in(&self, term: Term, values: &[Right]) -> Result<Expr> {

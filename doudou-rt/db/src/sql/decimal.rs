@@ -6,7 +6,8 @@ use std::cmp::Ordering;
 fn split(text: &str) -> (bool, &str, &str) {
     let digits = text.strip_prefix('-').unwrap_or(text);
     let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
-    let (whole, fraction) = (whole.trim_start_matches('0'), fraction.trim_end_matches('0'));
+    let whole = whole.trim_start_matches('0');
+    let fraction = fraction.trim_end_matches('0');
     (text.starts_with('-') && !(whole.is_empty() && fraction.is_empty()), whole, fraction)
 }
 
@@ -40,7 +41,8 @@ pub(crate) fn rescale(text: &str, scale: usize) -> Option<String> {
 
 /// Compares two numbers by value.
 pub(crate) fn compare(left: &str, right: &str) -> Ordering {
-    let (left, right) = (split(left), split(right));
+    let left = split(left);
+    let right = split(right);
     let magnitude = (left.1.len(), left.1, left.2).cmp(&(right.1.len(), right.1, right.2));
     right.0.cmp(&left.0).then(if left.0 { magnitude.reverse() } else { magnitude })
 }

@@ -134,7 +134,8 @@ pub(crate) struct Form {
 impl Form {
     /// Returns the form of a column that compares as its field does.
     pub(crate) fn plain(ty: Type) -> Self {
-        let (compared, equality) = (ty.clone(), Equality::Operator);
+        let compared = ty.clone();
+        let equality = Equality::Operator;
         Self {
             stored: ty,
             compared,

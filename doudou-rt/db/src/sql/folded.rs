@@ -52,7 +52,8 @@ impl Builder {
 
     fn build_folded(&self, select: &Select, folds: &[Fold]) -> Result<Statement> {
         let shape = select.rows.shape;
-        let (mut columns, mut clauses) = (Query::select(), Query::select());
+        let mut columns = Query::select();
+        let mut clauses = Query::select();
         let mut own = self.scope(shape, Some(LIST.into()));
         if !self.can.nests_wide_rows {
             let whole = self.scope(shape, Some(ROW.into()));

@@ -77,7 +77,7 @@ impl Formula {
                 format!("({} {operator:?} {})", left.outline(), right.outline())
             }
             Source::Sql(sql, inputs) => {
-                format!("{sql} {:?}", Vec::from_iter(inputs.iter().map(Input::column)))
+                format!("{sql} {:?}", inputs.iter().map(Input::column).collect::<Vec<_>>())
             }
             Source::Relevance(_) => "relevance".to_owned(),
         }
@@ -160,8 +160,8 @@ impl Scope<'_> {
             return Err(tokens::wrong_count(sql, marks.len(), inputs.len()));
         }
         let columns =
-            marks.iter().zip(inputs).filter_map(|(mark, it)| it.column().map(|_| mark.start));
-        let sql = &self.unshadowed(sql, &Vec::from_iter(columns))?;
+            marks.iter().zip(inputs).filter_map(|(mark, input)| input.column().map(|_| mark.start));
+        let sql = &self.unshadowed(sql, &columns.collect::<Vec<_>>())?;
         let marks = self.marks(sql);
         let table = self.dialect.quote(&self.builder.table(self.shape));
         let mut text = String::new();
@@ -214,7 +214,7 @@ impl Scope<'_> {
                 && !tokens::is_at(&tokens, at.wrapping_sub(1), ": AS COLLATE")
         };
         let names = (0..tokens.len()).filter(may_be_column).filter_map(|at| tokens[at].name());
-        let names = Vec::from_iter(names.map(|name| name.to_lowercase()));
+        let names: Vec<_> = names.map(|name| name.to_lowercase()).collect();
         let columns = self.shape.columns();
         (0..columns.len()).filter(|at| names.contains(&columns[*at].name.to_lowercase())).collect()
     }

@@ -55,9 +55,10 @@ impl Scope<'_> {
         }
         let is_max = term.function == Some(Function::Max);
         let test = |operator| {
-            let template = match is_max == matches!(operator, GreaterThan | GreaterThanOrEqual) {
-                true => "max(CASE (?) WHEN TRUE THEN 1 WHEN FALSE THEN 0 END) = 1",
-                false => "min(CASE (?) WHEN TRUE THEN 1 WHEN FALSE THEN 0 END) = 1",
+            let template = if is_max == matches!(operator, GreaterThan | GreaterThanOrEqual) {
+                "max(CASE (?) WHEN TRUE THEN 1 WHEN FALSE THEN 0 END) = 1"
+            } else {
+                "min(CASE (?) WHEN TRUE THEN 1 WHEN FALSE THEN 0 END) = 1"
             };
             Ok::<_, Error>(fill(template, self.compare(column, operator, right)?))
         };

@@ -17,7 +17,8 @@ pub(crate) fn is_separator(letter: char) -> bool {
 fn cases(letter: char) -> [char; 2] {
     let one = |text: String| text.parse::<char>().ok();
     let lower = one(letter.to_lowercase().collect()).unwrap_or(letter);
-    let upper = one(lower.to_uppercase().collect()).filter(|it| it.to_lowercase().eq([lower]));
+    let upper =
+        one(lower.to_uppercase().collect()).filter(|upper| upper.to_lowercase().eq([lower]));
     if upper == Some(letter) || letter == lower {
         [lower, upper.unwrap_or(lower)]
     } else {
@@ -83,8 +84,8 @@ impl Phrase {
         let mut keys = Vec::new();
         for run in self.runs() {
             let size = if run.starts_with(is_letter) { PIECE } else { 1 };
-            let letters = Vec::from_iter(run.chars());
-            keys.extend(letters.chunks(size).map(|key| (String::from_iter(key), false)));
+            let letters: Vec<_> = run.chars().collect();
+            keys.extend(letters.chunks(size).map(|key| (key.iter().collect::<String>(), false)));
         }
         keys.last_mut().into_iter().for_each(|last| last.1 = self.is_prefix);
         keys

@@ -70,7 +70,8 @@ impl Scope<'_> {
         joins: &[Join],
         with_deleted: bool,
     ) -> Result<Vec<Expr>> {
-        let (mut columns, mut previous) = (Vec::new(), None);
+        let mut columns = Vec::new();
+        let mut previous = None;
         for (at, &Join { continues, relation, outer }) in joins.iter().enumerate() {
             let alias = if at == 0 { "joined".to_owned() } else { format!("joined{}", at + 1) };
             let target = self.builder.scope(relation.target, Some(alias.clone().into()));
@@ -114,7 +115,8 @@ impl Scope<'_> {
         let mut before = None;
         for (at, relation) in owners.path.iter().enumerate() {
             if at > 0 || owners.is_joined {
-                let (scope, mut part) = (self.builder.scope(shape, None), Query::select());
+                let scope = self.builder.scope(shape, None);
+                let mut part = Query::select();
                 part.from(self.builder.table_ref(shape));
                 let (owner, _) = belong(&scope, &mut part, entry, before.take())?;
                 expose(&mut part, owner, VALUE);
@@ -122,7 +124,8 @@ impl Scope<'_> {
                 part.and_where_option(scope.visible(at == 0)?);
                 before = Some(part);
             }
-            (shape, entry) = (relation.target, relation.target_columns);
+            shape = relation.target;
+            entry = relation.target_columns;
         }
         let (owner, columns) = belong(self, query, entry, before)?;
         query.add_group_by(columns.into_iter().filter(|_| is_grouped));
@@ -143,7 +146,7 @@ impl Scope<'_> {
         relations[0] = self.builder.exact(self.shape, relations[0]);
         let alias = |step: usize| format!("step{step}");
         let scopes: Vec<_> = (relations.iter().enumerate())
-            .map(|(step, it)| self.builder.scope(it.target, Some(alias(step).into())))
+            .map(|(step, relation)| self.builder.scope(relation.target, Some(alias(step).into())))
             .collect();
         let mut inner = Query::select();
         for (step, (relation, scope)) in relations.iter().zip(&scopes).enumerate() {

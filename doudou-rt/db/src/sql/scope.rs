@@ -100,7 +100,10 @@ impl Scope<'_> {
 
     /// Returns a value of a column in the form that a result needs.
     fn readable(&self, column: usize, value: Expr) -> Expr {
-        self.layout.forms[column].read.into_iter().fold(value, |value, it| fill(it, value))
+        self.layout.forms[column]
+            .read
+            .into_iter()
+            .fold(value, |value, template| fill(template, value))
     }
 
     pub(super) fn read(&self, column: usize) -> Expr {
@@ -150,7 +153,7 @@ impl Scope<'_> {
         self.layout.forms[column]
             .order
             .into_iter()
-            .fold(self.view(column), |view, it| fill(it, view))
+            .fold(self.view(column), |view, template| fill(template, view))
     }
 
     pub(super) fn check_fit(&self, column: usize) -> Result<()> {
@@ -177,7 +180,8 @@ impl Scope<'_> {
             return Ok(self.view(term.column));
         };
         let call = |function: &'static str, argument| Func::cust(function).arg(argument).into();
-        let (definition, form) = (&self.layout.columns[column], &self.layout.forms[column]);
+        let definition = &self.layout.columns[column];
+        let form = &self.layout.forms[column];
         let extreme = |name| self.dialect.extreme(name, self.by_value(column), definition, form);
         let date = || self.stable(call("date", self.view(column)));
         let [week, month, year] = self.builder.can.period_starts;
@@ -256,7 +260,8 @@ impl Scope<'_> {
     /// Returns a value to compare a term with.
     pub(super) fn argument(&self, term: Term, value: Bound) -> Result<Expr> {
         self.check_fit(term.column)?;
-        let (ty, column) = (self.compared(term), &self.layout.columns[term.column]);
+        let ty = self.compared(term);
+        let column = &self.layout.columns[term.column];
         // Most keys need no conversion.
         if let (&Bound::Integer(number), Some(Type::Integer { min, max })) = (&value, ty)
             && (*min..=*max).contains(&number)
@@ -337,7 +342,8 @@ impl Scope<'_> {
     /// Returns a term as the new value of a column. No database may have to convert it, because each
     /// would round and spell by its own rules.
     fn copy(&self, source: Term, column: usize) -> Result<Expr> {
-        let (from, to) = (&self.layout.forms[source.column], &self.layout.forms[column]);
+        let from = &self.layout.forms[source.column];
+        let to = &self.layout.forms[column];
         let ty = match source.function {
             None => &from.stored,
             Some(Function::Length) => &Type::INTEGER,
@@ -364,7 +370,8 @@ impl Scope<'_> {
 
     /// Returns the new value of a column.
     pub(super) fn change(&self, column: usize, change: Change) -> Result<Expr> {
-        let (definition, form) = (&self.layout.columns[column], &self.layout.forms[column]);
+        let definition = &self.layout.columns[column];
+        let form = &self.layout.forms[column];
         let failed = |reason: String| invalid(Some(definition), &reason);
         match change {
             Change::To(value) => self.store(column, value).map(Expr::Value),
@@ -376,13 +383,13 @@ impl Scope<'_> {
                 // Without `ELSE`, `NULL` needs no case. MySQL would make the other values binary
                 // for it, and store their bytes without converting them to the column's charset.
                 let is_needed = |case: &&(_, Bound)| own.is_some() || case.1 != Bound::Null;
-                let cases = Vec::from_iter(cases.0.iter().filter(is_needed));
+                let cases: Vec<_> = cases.0.iter().filter(is_needed).collect();
                 // A server may give an argument that is `NULL` a type, and convert the others to it.
                 let value = |value: &Bound| match value {
                     Bound::Null => Ok(Expr::cust("NULL")),
                     value => self.store(column, value.clone()).map(Expr::Value),
                 };
-                self.cases(cases.into_iter().map(|(node, it)| (node, value(it))), own)
+                self.cases(cases.into_iter().map(|(node, bound)| (node, value(bound))), own)
             }
             Change::By(step) => {
                 self.check_fit(column)?;
@@ -402,9 +409,10 @@ impl Scope<'_> {
                         "a column of this type cannot be increased; use `set`".into(),
                     ));
                 }
-                let (ty, purpose) = match form.stored.is_string() {
-                    true => (&form.compared, Purpose::Compare),
-                    false => (&form.stored, Purpose::Store),
+                let (ty, purpose) = if form.stored.is_string() {
+                    (&form.compared, Purpose::Compare)
+                } else {
+                    (&form.stored, Purpose::Store)
                 };
                 let amount = coerce(step.1, Some(ty), purpose)
                     .and_then(|amount| self.dialect.encode(amount, Some(ty), purpose));

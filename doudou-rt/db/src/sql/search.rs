@@ -41,11 +41,13 @@ pub(crate) struct Found {
 impl Search {
     pub(crate) fn new(index: usize, text: &str) -> Self {
         let letters = text.trim_start().chars().take(MAX_LENGTH + 1);
-        let mut text = String::from_iter(letters.map(|letter| match letter {
-            '“' | '”' | '„' => '"',
-            _ if letter.is_control() || letter.is_whitespace() => ' ',
-            _ => letter,
-        }));
+        let mut text: String = letters
+            .map(|letter| match letter {
+                '“' | '”' | '„' => '"',
+                _ if letter.is_control() || letter.is_whitespace() => ' ',
+                _ => letter,
+            })
+            .collect();
         if text.chars().count() > MAX_LENGTH {
             // Half a word would match nothing.
             text.truncate(text.rfind(' ').unwrap_or(text.len()));
@@ -62,7 +64,10 @@ impl Search {
             };
             let phrase =
                 Phrase::new(&[phrase, if after.starts_with('*') { "*" } else { "" }].concat());
-            let has_word = phrase.text.chars().any(|it| it.is_alphanumeric() && !is_separator(it));
+            let has_word = phrase
+                .text
+                .chars()
+                .any(|character| character.is_alphanumeric() && !is_separator(character));
             if has_word && !list.contains(&phrase) {
                 list.push(phrase);
             }
@@ -73,7 +78,7 @@ impl Search {
 
     /// Returns the condition, given a test for one phrase.
     pub(crate) fn test(&self, mut has: impl FnMut(&Phrase) -> Expr) -> Expr {
-        let mut tests = Vec::from_iter(self.wanted.iter().map(&mut has));
+        let mut tests: Vec<_> = self.wanted.iter().map(&mut has).collect();
         tests.extend(self.excluded.iter().map(|phrase| has(phrase).not()));
         balanced(BinOper::And, tests)
     }
@@ -85,10 +90,12 @@ impl Search {
         let text = sql.slot(text);
         // Each word costs a pass over the text.
         let runs = self.wanted.iter().flat_map(Phrase::runs).take(8);
-        let covered = Vec::from_iter(runs.map(|run| {
-            let run = sql.slot(run.to_lowercase());
-            format!("{length}({text}) - {length}(replace(lower({text}), {run}, ''))")
-        }));
+        let covered: Vec<_> = runs
+            .map(|run| {
+                let run = sql.slot(run.to_lowercase());
+                format!("{length}({text}) - {length}(replace(lower({text}), {run}, ''))")
+            })
+            .collect();
         sql.fill(&format!("(({}) / ({length}({text}) + 1e2))", covered.join(" + ")))
     }
 
@@ -133,7 +140,7 @@ impl Template {
 
     /// Returns the text for a list of expressions.
     pub(crate) fn list(&mut self, values: &[Expr]) -> String {
-        Vec::from_iter(values.iter().map(|value| self.slot(value.clone()))).join(", ")
+        values.iter().map(|value| self.slot(value.clone())).collect::<Vec<_>>().join(", ")
     }
 
     pub(crate) fn fill(&self, sql: &str) -> Expr {
@@ -141,7 +148,7 @@ impl Template {
             Ok(slot) if at % 2 == 1 => self.0[slot].clone(),
             _ => Expr::cust(text.trim_matches(' ').to_owned()),
         };
-        let parts = Vec::from_iter(sql.split('\0').enumerate().map(part));
+        let parts: Vec<_> = sql.split('\0').enumerate().map(part).collect();
         Expr::cust_with_exprs(vec!["?"; parts.len()].join(" "), parts)
     }
 }

@@ -176,7 +176,7 @@ impl Builder {
             return writer;
         }
         let has_outer_join = select.sorts.iter().any(|sort| !sort.path.is_empty())
-            || matches!(&select.projection, Projection::Joined(all) if all.iter().any(|it| it.outer));
+            || matches!(&select.projection, Projection::Joined(all) if all.iter().any(|join| join.outer));
         let is_weak = select.keeps_keys && self.can.has_weak_locks;
         let mut writer = writer.text(if is_weak { " FOR NO KEY UPDATE" } else { " FOR UPDATE" });
         if has_outer_join && !self.can.locks_any_query {
@@ -217,7 +217,7 @@ impl Builder {
         let width = scope.shape.columns().len();
         let groups = select.groups().unwrap_or_default();
         let is_group = |at: &usize| groups.contains(&Term::column(width + at));
-        let named = Vec::from_iter((0..select.formulas.len()).filter(is_group));
+        let named: Vec<_> = (0..select.formulas.len()).filter(is_group).collect();
         if named.is_empty() {
             return query;
         }
@@ -250,7 +250,8 @@ impl Builder {
     /// Builds a query without its limit.
     pub(super) fn source(&self, select: &Select, content: Content) -> Result<SelectStatement> {
         self.check_query(select)?;
-        let (shape, table) = (select.rows.shape, self.table(select.rows.shape));
+        let shape = select.rows.shape;
+        let table = self.table(select.rows.shape);
         let joins = match &select.projection {
             Projection::Joined(joins) => &joins[..],
             _ => &[],
@@ -271,7 +272,9 @@ impl Builder {
         if let Some(owners) = &select.owners {
             extra.extend(scope.restrict_to(&mut query, owners, groups.is_some())?);
         }
-        if let Some(having) = select.having.as_deref().filter(|it| !matches!(it, Node::Absent)) {
+        if let Some(having) =
+            select.having.as_deref().filter(|condition| !matches!(condition, Node::Absent))
+        {
             query.and_having(scope.having(having)?);
         }
         match (content, &select.projection) {
@@ -311,7 +314,8 @@ impl Builder {
             return Ok(query);
         }
         // A bare name would mean the converted value in the result.
-        if content == Content::Operand || scope.layout.forms.iter().any(|it| it.read.is_some()) {
+        if content == Content::Operand || scope.layout.forms.iter().any(|form| form.read.is_some())
+        {
             scope.qualifier = Some(table.into());
         }
         for (at, sort) in select.sorts.iter().enumerate() {

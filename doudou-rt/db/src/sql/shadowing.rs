@@ -22,12 +22,12 @@ impl Scope<'_> {
         let tokens = tokens::split(sql, self.dialect.syntax());
         let marks = Landmarks(&tokens);
         let is_name = |at: &usize| marks.is_name(*at, &name) && !tokens[*at].text.ends_with('\'');
-        let names = Vec::from_iter((0..tokens.len()).filter(is_name));
+        let names: Vec<_> = (0..tokens.len()).filter(is_name).collect();
         if columns.is_empty() || names.is_empty() {
             return Ok(sql.to_owned());
         }
         let tables = marks.tables().into_iter().map(|(first, _)| first..=marks.end_of_name(first));
-        let tables = Vec::from_iter(tables);
+        let tables: Vec<_> = tables.collect();
         let is_table = |at| tables.iter().any(|name| *name.end() == at);
         let is_bare_table = |at| is_table(at) && marks.alias(at).is_none();
         let is_alias = |at: usize| {
@@ -43,13 +43,15 @@ impl Scope<'_> {
                 hidden.extend(names.iter().copied().filter(|at| query.contains(at)));
             }
         }
-        let (mut text, mut copied) = (String::new(), 0);
+        let mut text = String::new();
+        let mut copied = 0;
         for at in hidden {
             let Range { mut start, end } = tokens[at].range();
             let is_member = marks.is(at - 1, ".");
             let mut keyword = "";
             if is_bare_table(at) {
-                (start, keyword) = (end, " AS ");
+                start = end;
+                keyword = " AS ";
             } else if tables.iter().any(|name| name.contains(&at)) {
                 continue;
             } else if marks.is(at + 1, ".") || is_alias(at) {

@@ -17,7 +17,7 @@ pub(crate) fn warn(sql: &str, view: Option<&View>) {
     let warning = format!(
         "this test runs raw SQL on SQLite, which proves nothing about MySQL or PostgreSQL: `{}`; set \
          DB_TEST_URL to such a server, or to `sqlite::memory:` if production uses SQLite",
-        Vec::from_iter(sql.split_whitespace()).join(" ")
+        sql.split_whitespace().collect::<Vec<_>>().join(" ")
     );
     tracing::warn!("{warning}");
     if tracing::dispatcher::get_default(tracing::Dispatch::is::<NoSubscriber>) {

@@ -86,13 +86,14 @@ impl Scope<'_> {
     fn left_of(&self, term: Term, select: &Select) -> Result<Expr> {
         let is_computed =
             matches!(&select.projection, Projection::Terms(terms) if terms[0].function.is_some());
-        match is_computed && self.members(term).is_some() {
-            true => Err(Error::Unsupported(
+        if is_computed && self.members(term).is_some() {
+            Err(Error::Unsupported(
                 "an enum cannot be compared with `min` or `max`, which go by its text; sort the \
                  subquery instead"
                     .into(),
-            )),
-            false => self.comparable(term),
+            ))
+        } else {
+            self.comparable(term)
         }
     }
 
@@ -126,7 +127,8 @@ fn extreme_as_sort(select: &Select) -> Option<Select> {
     if select.having.is_some() || select.offset > 0 || select.limit == Some(0) {
         return None;
     }
-    let (term, descending) = (Term::column(column), function == Function::Max);
+    let term = Term::column(column);
+    let descending = function == Function::Max;
     let filled = Rows::new(select.rows.shape, Node::IsNull(term, false));
     Some(Select {
         projection: Projection::Terms(vec![term]),

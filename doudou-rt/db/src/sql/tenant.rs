@@ -235,7 +235,7 @@ impl Builder {
         let has_placeholder =
             tokens.iter().any(|token| sql[token.start..].starts_with(PLACEHOLDER));
         let names = possible_tables(&tokens);
-        let tables = Vec::from_iter(tables.copied());
+        let tables: Vec<_> = tables.copied().collect();
         if let Some(known) = self.tenant_tables.as_ref().filter(|_| !tables.is_empty()) {
             known.reports.note_names(self, &tokens, &tables);
         }

@@ -7,11 +7,10 @@ use crate::error::{Error, Result};
 
 /// Fails for a text that drivers would cut short or never finish reading.
 pub(crate) fn refuse_nul(sql: &str) -> Result<()> {
-    match sql.contains('\0') {
-        true => {
-            Err(Error::Unsupported("the SQL has a NUL character; bind it as an argument".into()))
-        }
-        false => Ok(()),
+    if sql.contains('\0') {
+        Err(Error::Unsupported("the SQL has a NUL character; bind it as an argument".into()))
+    } else {
+        Ok(())
     }
 }
 
@@ -89,7 +88,7 @@ pub(crate) fn left_transaction_open(sql: &str) -> Error {
 pub(crate) fn is_own_savepoint(statement: &[Token<'_>]) -> bool {
     let is_rollback =
         is_at(statement, 0, "ROLLBACK") && (1..3).any(|at| is_at(statement, at, "TO"));
-    let mut names = statement.iter().take_while(|it| it.text != ";").filter_map(Token::name);
+    let mut names = statement.iter().take_while(|token| token.text != ";").filter_map(Token::name);
     (is_rollback || is_at(statement, 0, "SAVEPOINT RELEASE"))
         && !names.any(|name| name.starts_with("doudou_"))
 }
@@ -102,7 +101,10 @@ pub(crate) fn condition(
 ) -> Result<Expr> {
     // The line break ends a comment, and the parenthesis shows whether any other token is open.
     let closed = format!("{sql}{})", if sql.contains(['-', '#']) { "\n" } else { "" });
-    let (mut parts, mut text, mut depth, mut start) = (Vec::new(), String::new(), 1, 0);
+    let mut parts = Vec::new();
+    let mut text = String::new();
+    let mut depth = 1;
+    let mut start = 0;
     for token in split(&closed, syntax) {
         depth += i32::from(token.is("(")) - i32::from(token.is(")"));
         let is_end = depth == 0 && token.range().end == closed.len();
@@ -114,7 +116,8 @@ pub(crate) fn condition(
             let own = Some(text.trim_matches(' ')).filter(|text| !text.is_empty());
             parts.extend(own.map(|text| Expr::cust(text.to_owned())));
             parts.extend(values.next());
-            (text, start) = (String::new(), token.range().end);
+            text = String::new();
+            start = token.range().end;
         }
         if is_end {
             let template = format!("({})", vec!["?"; parts.len()].join(" "));

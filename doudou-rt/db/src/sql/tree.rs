@@ -183,7 +183,8 @@ impl Node {
 
     /// Returns whether a subquery reads a table with the name of this one.
     fn reads(&self, shape: &Shape) -> bool {
-        let of_right = |right: &Right| matches!(right, Right::Query(it) if it.rows.reads(shape));
+        let of_right =
+            |right: &Right| matches!(right, Right::Query(query) if query.rows.reads(shape));
         match self {
             Self::Compare(_, _, right) => of_right(right),
             Self::In(_, values) => values.iter().any(of_right),

@@ -58,13 +58,19 @@ impl Builder {
         }
         let references = || shape.table().foreign_keys.iter().flat_map(|key| &key.columns);
         let is_reference =
-            |(at, _): &(usize, _)| references().any(|it| shape.position(it) == Some(*at));
+            |(at, _): &(usize, _)| references().any(|column| shape.position(column) == Some(*at));
         let imported = self.imported_id(shape, rows);
-        let is_kept = |it: &(usize, _)| {
-            scope.layout.columns[it.0].is_auto || is_reference(it) || imported == Some(it.0)
+        let is_kept = |assignment: &(usize, _)| {
+            scope.layout.columns[assignment.0].is_auto
+                || is_reference(assignment)
+                || imported == Some(assignment.0)
         };
-        let columns: Vec<_> =
-            template.iter().map(|it| (is_kept(it), scope.layout.shortcuts[it.0], &it.1)).collect();
+        let columns: Vec<_> = template
+            .iter()
+            .map(|assignment| {
+                (is_kept(assignment), scope.layout.shortcuts[assignment.0], &assignment.1)
+            })
+            .collect();
         let mut values = Vec::with_capacity(template.len() * rows.len());
         for row in rows.iter_mut() {
             for ((column, change), (is_kept, shortcut, expr)) in row.0.iter_mut().zip(&columns) {
@@ -83,7 +89,7 @@ impl Builder {
         }
         let key = Outline::insert_key(shape, &template, rows.len(), mode);
         let text = self.cached_text(key, || {
-            let row = Vec::from_iter(template.iter().map(|(_, value)| value.clone()));
+            let row: Vec<_> = template.iter().map(|(_, value)| value.clone()).collect();
             Ok(self.write_insert(&scope, &rows[0], vec![row; rows.len()], mode)?.text)
         })?;
         Ok(Statement { conflict: mode.lock, ..Statement::new(shape, text, values) })
@@ -119,8 +125,8 @@ impl Builder {
         mode: InsertMode,
     ) -> Result<Statement> {
         let shape = scope.shape;
-        let names =
-            Vec::from_iter(first.0.iter().map(|(at, _)| shape.columns()[*at].name.as_str()));
+        let names: Vec<_> =
+            first.0.iter().map(|(at, _)| shape.columns()[*at].name.as_str()).collect();
         let writer = if names.is_empty() {
             let TableName { namespace, name } = self.full_name(shape);
             let parts = namespace.iter().chain([&name]).map(|part| self.dialect.quote(part));
@@ -196,11 +202,11 @@ impl Builder {
         // A shard's column can't be set to an argument, even if that is its present value.
         let fixed = self.shard_column(rows.shape).filter(|_| !self.spans_shards(rows.shape));
         let scope = self.scope(rows.shape, None).written();
-        let (mut values, mut given) =
-            (Vec::with_capacity(changes.0.len()), changes.0.iter().peekable());
+        let mut values = Vec::with_capacity(changes.0.len());
+        let mut given = changes.0.iter().peekable();
         let mut keeps_times = false;
         for (at, column) in scope.layout.columns.iter().enumerate() {
-            if let Some((_, change)) = given.next_if(|it| it.0 == at) {
+            if let Some((_, change)) = given.next_if(|change| change.0 == at) {
                 let value = if fixed == Some(at) {
                     scope.column(at)
                 } else {
@@ -239,7 +245,8 @@ impl Builder {
     pub(crate) fn skip_ids(&self, shape: &'static Shape, rows: &[Changes]) -> Vec<Statement> {
         let layout = self.layout(shape);
         let skip = |(at, _): &(usize, Change)| {
-            let column = Some(&layout.columns[*at]).filter(|it| it.is_auto && !it.is_assigned)?;
+            let column = Some(&layout.columns[*at])
+                .filter(|column| column.is_auto && !column.is_assigned)?;
             let ids = rows.iter().filter_map(|row| match row.value(*at)? {
                 Bound::Integer(id) => i64::try_from(*id).ok(),
                 _ => None,
@@ -297,7 +304,8 @@ fn read_before_writing(
         |reader: usize, column: usize| reader != column && reads.contains(&(reader, column));
     for done in 0..values.len() {
         let rest = &mut values[done..];
-        let is_unread = |it: &(usize, Expr)| !rest.iter().any(|other| copies(other.0, it.0));
+        let is_unread =
+            |assignment: &(usize, Expr)| !rest.iter().any(|other| copies(other.0, assignment.0));
         let next = rest.iter().position(is_unread).ok_or_else(|| {
             Error::Unsupported(
                 "columns cannot be set from each other in one update; read the row `for_update` \

@@ -217,7 +217,7 @@ fn reads_all(kind: FieldKind, ty: &Type) -> bool {
         }
         (FieldKind::Decimal(digits), Type::Decimal { precision, .. }) => *precision <= digits,
         (FieldKind::Enum(texts), Type::Enum(members)) => {
-            members.iter().all(|it| texts.contains(&&**it))
+            members.iter().all(|member| texts.contains(&&**member))
         }
         (FieldKind::Uuid, Type::Binary { length: Some(16), is_fixed: true } | Type::Uuid)
         | (FieldKind::Bool, Type::Integer { .. } | Type::Bool)

@@ -52,10 +52,13 @@ impl Marker {
 impl Shape {
     /// Returns the columns that a soft delete writes.
     pub(crate) fn markers(&self) -> impl Iterator<Item = Marker> {
-        let is_plain = |at: &usize| self.stated_markers.iter().all(|it| it.column != *at);
-        let plain = self.deleted.filter(is_plain).map(|at| match self.columns()[at].nullable {
-            true => Marker::new(at, Mark::Now, Some(Live::Null)),
-            false => Marker::new(at, Mark::Number(1), Some(Live::Number(0))),
+        let is_plain = |at: &usize| self.stated_markers.iter().all(|marker| marker.column != *at);
+        let plain = self.deleted.filter(is_plain).map(|at| {
+            if self.columns()[at].nullable {
+                Marker::new(at, Mark::Now, Some(Live::Null))
+            } else {
+                Marker::new(at, Mark::Number(1), Some(Live::Number(0)))
+            }
         });
         plain.into_iter().chain(self.stated_markers.iter().copied())
     }
@@ -63,14 +66,15 @@ impl Shape {
     /// Returns the column that decides whether a row is deleted, and its value in live rows.
     pub(crate) fn live(&self) -> Option<(usize, Live)> {
         let column = self.deleted?;
-        Some((column, self.markers().find(|it| it.column == column)?.live?))
+        Some((column, self.markers().find(|marker| marker.column == column)?.live?))
     }
 
     /// Returns a number as a value of a marker, which may be a column of text.
     pub(crate) fn marker_number(&self, column: usize, number: u32) -> Bound {
-        match self.columns()[column].is_text() {
-            true => Bound::Text(number.to_string()),
-            false => Bound::Integer(number.into()),
+        if self.columns()[column].is_text() {
+            Bound::Text(number.to_string())
+        } else {
+            Bound::Integer(number.into())
         }
     }
 

@@ -180,16 +180,19 @@ impl Shape {
             table.primary_key.iter_mut().for_each(|key| PRIMARY.clone_into(&mut key.name));
             let key = table.primary_key.iter().flat_map(Index::columns);
             let key = key.filter_map(|name| position(&table, name)).collect();
-            let may_lose = |it: &declared::Column| {
-                it.has_default() && (it.fill.is_some() || it.renamed_from.is_some())
+            let may_lose = |column: &declared::Column| {
+                column.has_default() && (column.fill.is_some() || column.renamed_from.is_some())
             };
             let is_lost = |&at: &usize| {
                 let column = &table.columns[at];
                 may_lose(column)
-                    || self.stated_markers.iter().any(|it| it.column == at && it.live.is_some())
+                    || self
+                        .stated_markers
+                        .iter()
+                        .any(|marker| marker.column == at && marker.live.is_some())
                     || self.deleted == Some(at) && !column.nullable && !column.has_default()
             };
-            let lost_defaults = Vec::from_iter((0..table.columns.len()).filter(is_lost));
+            let lost_defaults: Vec<_> = (0..table.columns.len()).filter(is_lost).collect();
             Details {
                 references: vec![OnceLock::new(); table.foreign_keys.len()],
                 tenant: table.columns.iter().position(|column| column.is_tenant),
@@ -222,8 +225,10 @@ impl Shape {
     pub(crate) fn typed(&self, definitions: Vec<Definition>) -> Vec<Column> {
         let indexed: Vec<&str> = self.indexes().flat_map(Index::columns).collect();
         let all = self.columns().iter().zip(definitions).zip(self.fields);
-        all.map(|((it, own), field)| Column::new(it, own, *field, indexed.contains(&&*it.name)))
-            .collect()
+        all.map(|((column, own), field)| {
+            Column::new(column, own, *field, indexed.contains(&&*column.name))
+        })
+        .collect()
     }
 
     /// Returns the position of the `#[dd(tenant)]` column.
@@ -267,7 +272,10 @@ impl Shape {
     /// Returns the columns of an index under the names that they had before their renames.
     pub(crate) fn former_columns<'a>(&'a self, index: &'a Index) -> impl Iterator<Item = &'a str> {
         index.columns().map(|name| {
-            self.table().column(name).and_then(|it| it.renamed_from.as_deref()).unwrap_or(name)
+            self.table()
+                .column(name)
+                .and_then(|column| column.renamed_from.as_deref())
+                .unwrap_or(name)
         })
     }
 

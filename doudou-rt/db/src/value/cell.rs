@@ -75,7 +75,8 @@ impl<'a> Cell<'a> {
     #[cold]
     fn whole(self) -> Result<i128, BoxError> {
         let text = self.string()?;
-        let whole = text.split_once('.').filter(|(_, rest)| rest.bytes().all(|it| it == b'0'));
+        let whole =
+            text.split_once('.').filter(|(_, rest)| rest.bytes().all(|digit| digit == b'0'));
         Ok(whole.map_or(&*text, |(whole, _)| whole).parse()?)
     }
 

@@ -45,9 +45,10 @@ impl ser::Serializer for Visitor {
     }
 
     fn serialize_f64(self, number: f64) -> Result<()> {
-        match number.is_finite() {
-            true => Ok(()),
-            false => Err(Error::custom(format!("JSON cannot hold the number {number}"))),
+        if number.is_finite() {
+            Ok(())
+        } else {
+            Err(Error::custom(format!("JSON cannot hold the number {number}")))
         }
     }
 

@@ -90,7 +90,9 @@ impl Fetched {
 
     /// Reads the rows of raw SQL, where the columns of a table are found by their names.
     pub(crate) fn all_by_name<R: Read>(&self, has_star: bool) -> Result<Vec<R>> {
-        let (rows, mut items, mut placement) = (&*self.0, Vec::with_capacity(self.len()), None);
+        let rows = &*self.0;
+        let mut items = Vec::with_capacity(self.len());
+        let mut placement = None;
         for row in 0..self.len() {
             if row == 0 || rows.starts_result(row) {
                 placement = Some(Placement::new(rows.names(row), R::WIDTH, has_star));

@@ -37,7 +37,7 @@ fn chunked(sql: &str, first: &[Bound], ids: &[impl AsRef<str>]) -> Vec<(String, 
 
 /// Returns a statement argument that binds `texts` as an SQL array.
 pub(super) fn array(texts: impl IntoIterator<Item = impl AsRef<str>>) -> Bound {
-    Vec::from_iter(texts.into_iter().map(|text| text.as_ref().to_owned())).into()
+    texts.into_iter().map(|text| text.as_ref().to_owned()).collect::<Vec<_>>().into()
 }
 
 impl Store {

@@ -188,7 +188,8 @@ impl Store {
             // In a database cluster, a worker on another node has claimed one of these jobs first.
             // Scan again from the beginning.
             Err(doudou_db::Error::Deadlock) => {
-                (search.reached, search.next_scan) = ([0; 3], outlook.now);
+                search.reached = [0; 3];
+                search.next_scan = outlook.now;
                 return Ok((Vec::new(), true));
             }
             Err(error) if may_be_one_row(&error) && search.unwritable.len() < MOST_REFUSED => error,

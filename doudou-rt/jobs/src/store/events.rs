@@ -197,7 +197,7 @@ impl Log {
             store.db.query(&sql, (*topic, *topic)).await.map_err(explained)?;
         let Some(&(_, last)) = waiting.first() else { return Ok(NumberingOutcome::Idle) };
 
-        let ids = Vec::from_iter(waiting.iter().map(|(id, _)| *id));
+        let ids: Vec<_> = waiting.iter().map(|(id, _)| *id).collect();
         let (step, list, listed) = self.steps(&ids);
         // `id - id` makes the sum a 64-bit integer. `coalesce` and `BETWEEN` make the planner use
         // the primary key. With only the list of ids, it would scan the table while that is small,
@@ -252,7 +252,7 @@ impl Log {
         rest: &str,
         arguments: impl IntoIterator<Item = Bound>,
     ) -> Result<Vec<Event>> {
-        let arguments = Vec::from_iter([known.into()].into_iter().chain(arguments));
+        let arguments: Vec<_> = [known.into()].into_iter().chain(arguments).collect();
         let rows = self.store.db.query(&self.query(index, rest), arguments).await;
         Ok(rows.map_err(explained)?.into_iter().map(Event::of_row).collect())
     }
@@ -306,7 +306,8 @@ impl Log {
         limit: usize,
     ) -> Result<(Vec<Event>, [Option<Event>; 2])> {
         let (index, rest, of_page) = self.page(lines, ends, limit);
-        let (page, end) = (self.query(index, &rest), self.query("place", FIRST_FROM));
+        let page = self.query(index, &rest);
+        let end = self.query("place", FIRST_FROM);
         let sql = format!(
             "SELECT 0, a.* FROM ({end}) a UNION ALL SELECT 1, b.* FROM ({end}) b \
              UNION ALL SELECT 2, c.* FROM ({page}) c"
@@ -319,7 +320,8 @@ impl Log {
         arguments.extend(of_page);
         let rows: Vec<(u32, _, _, _, _, _, _)> =
             self.store.db.query(&sql, arguments).await.map_err(explained)?;
-        let (mut events, mut ends) = (Vec::new(), [None, None]);
+        let mut events = Vec::new();
+        let mut ends = [None, None];
         for (part, place, mark, placed_at, line, payload, context) in rows {
             let event = Event::of_row((place, mark, placed_at, line, payload, context));
             match ends.get_mut(part as usize) {
@@ -355,9 +357,10 @@ impl Log {
             format!("SELECT place FROM (SELECT place FROM {table} WHERE line {range}) AS one");
         let all = vec![one; count].join(" UNION ALL ");
         let first = format!("SELECT place FROM ({all}) AS merged ORDER BY place LIMIT {limit}");
-        let places = match self.store.dialect.has_arrays {
-            true => format!("= ANY(ARRAY({first}))"),
-            false => format!("IN (SELECT place FROM ({first}) AS page)"),
+        let places = if self.store.dialect.has_arrays {
+            format!("= ANY(ARRAY({first}))")
+        } else {
+            format!("IN (SELECT place FROM ({first}) AS page)")
         };
         let padded = (0..count).flat_map(|at| bounds(lines.get(at).map_or("-", String::as_str)));
         let arguments = [self.topic.into()].into_iter().chain(padded).collect();
@@ -424,7 +427,7 @@ impl Store {
             // other order, a reader could find its position intact, and then read the erased row as
             // an event.
             if !rows.is_empty() {
-                let ids = Vec::from_iter(rows.iter().map(|(id, ..)| id.to_string())).join(",");
+                let ids = rows.iter().map(|(id, ..)| id.to_string()).collect::<Vec<_>>().join(",");
                 self.db.execute(&format!("{} id IN ({ids})", self.delete(EVENTS)), ()).await?;
             }
             let table = self.by_id(EVENTS);

@@ -98,7 +98,8 @@ pub(super) fn new_id() -> String {
     let now = since_1970(SystemTime::now()).cast_unsigned() << 12;
     LAST.fetch_max(now, Ordering::Relaxed);
     let stamp = LAST.fetch_add(1, Ordering::Relaxed);
-    let (high, low) = (stamp >> 12 << 16 | 0x7000 | stamp & 0xfff, 1 << 63 | random() >> 2);
+    let high = stamp >> 12 << 16 | 0x7000 | stamp & 0xfff;
+    let low = 1 << 63 | random() >> 2;
     uuid::Uuid::from_u64_pair(high, low).to_string()
 }
 
@@ -124,10 +125,10 @@ impl Store {
     async fn insert_all(&self, jobs: &[NewJob]) -> Result<HashSet<String>> {
         // Sort by unique key, so that all transactions lock the keys in the same order and can't
         // deadlock.
-        let mut sorted = Vec::from_iter(jobs);
+        let mut sorted: Vec<_> = jobs.iter().collect();
         sorted.sort_by_key(|job| (&job.unique, &job.kind));
         let (plain, unique) = sorted.split_at(sorted.partition_point(|job| job.unique.is_none()));
-        for jobs in Vec::from_iter(plain.chunk_by(|one, next| one.kind == next.kind)) {
+        for jobs in plain.chunk_by(|one, next| one.kind == next.kind).collect::<Vec<_>>() {
             let largest = jobs.iter().map(|job| job.payload.len()).fold(1, usize::max);
             for jobs in runs(jobs, CHUNK.min(LARGEST_BATCH / largest)) {
                 self.insert_rows(jobs, ("INSERT", "")).await?;
@@ -208,7 +209,8 @@ impl Store {
         kind: &str,
         delay: i64,
     ) -> impl FnOnce() + Clone + Send + use<> {
-        let (signals, kind) = (Arc::clone(self.signals()), Arc::<str>::from(kind));
+        let signals = Arc::clone(self.signals());
+        let kind = Arc::<str>::from(kind);
         let notify = self.dialect.notify.filter(|_| delay <= 0).map(|sql| (self.db.pool(), sql));
         move || {
             signals.wake(Arc::clone(&kind), duration(delay));

@@ -91,8 +91,9 @@ impl Store {
                 Err(error) if may_be_one_row(&error) => {
                     tracing::warn!(kind, "cannot add a job to the queue of its key: {error}");
                     jobs.sort_by(|(_, one), (_, other)| one.key.cmp(&other.key));
-                    for line in
-                        Vec::from_iter(jobs.chunk_by(|(_, one), (_, other)| one.key == other.key))
+                    for line in jobs
+                        .chunk_by(|(_, one), (_, other)| one.key == other.key)
+                        .collect::<Vec<_>>()
                     {
                         has_joined |= self.join(kind, line).await.unwrap_or(false);
                     }
@@ -112,7 +113,7 @@ impl Store {
             let ids: Vec<&str> = jobs.iter().map(|(id, _)| &**id).collect();
             let columns = "id, CASE WHEN due_at IS NULL THEN 0 ELSE format END";
             let locked: HashSet<(String, i64)> =
-                HashSet::from_iter(store.lock_rows(JOBS, columns, &ids).await?);
+                store.lock_rows(JOBS, columns, &ids).await?.into_iter().collect();
             let mut blocked = HashSet::new();
             let mut turns = Vec::new();
             for (id, context) in jobs {

@@ -38,7 +38,8 @@ struct Progress {
 impl Store {
     /// Reads a schedule's row. If there is none, inserts one that starts at the current time.
     async fn progress(&self, kind: &str, rule: &Rule) -> Result<Progress> {
-        let (table, now) = (self.table(SCHEDULES), self.now());
+        let table = self.table(SCHEDULES);
+        let now = self.now();
         let query = format!("SELECT cron, zone, stored_until, {now} FROM {table} WHERE kind = ?");
         loop {
             if let Some((cron, zone, stored_until, now)) =
@@ -117,7 +118,7 @@ impl Store {
 
     /// Records the kinds that are declared together with a scheduled one.
     pub(crate) async fn record_siblings(&self, kind: &str, siblings: &[&str]) -> Result<()> {
-        let digests = Vec::from_iter(siblings.iter().map(|&sibling| digest(&[sibling])));
+        let digests: Vec<_> = siblings.iter().map(|&sibling| digest(&[sibling])).collect();
         let row = Rule { cron: digests.join(" "), zone: kind.to_owned() };
         self.put(&format!("siblings {}", digest(&[kind])), &row).await.map(drop)
     }

@@ -169,7 +169,7 @@ impl Store {
             array(slots.iter().map(|slot| &slot.id)),
             array(slots.iter().map(|slot| &slot.line)),
             array(slots.iter().map(|slot| &slot.job)),
-            Vec::from_iter(slots.iter().map(|slot| slot.format)).into(),
+            slots.iter().map(|slot| slot.format).collect::<Vec<_>>().into(),
         ];
         self.db.execute_then(&sql, arguments, self.announcement(kind, 0)).await.map(drop)
     }
@@ -360,7 +360,7 @@ impl Store {
             plans.values().flat_map(|plan| &plan.removed).map(|(id, _)| &**id).collect();
         ids.extend(new.iter().map(|(_, id)| &**id));
         let mut turns: BTreeMap<String, String> =
-            BTreeMap::from_iter(self.lock_rows(TURNS, "id, job", &ids).await?);
+            self.lock_rows(TURNS, "id, job", &ids).await?.into_iter().collect();
         let mut keep = |plans: &mut BTreeMap<_, _>, holds: &dyn Fn(&Plan) -> bool| {
             lines
                 .pending
@@ -369,7 +369,7 @@ impl Store {
         keep(plans, &|plan| plan.removed.iter().all(|(id, job)| turns.get(id) == Some(job)));
         let ids: Vec<&str> =
             plans.values().flat_map(|plan| &plan.admitted).map(|turn| &*turn.job).collect();
-        let jobs: HashSet<String> = HashSet::from_iter(self.lock_rows(JOBS, "id", &ids).await?);
+        let jobs: HashSet<String> = self.lock_rows(JOBS, "id", &ids).await?.into_iter().collect();
         keep(plans, &|plan| plan.admitted.iter().all(|turn| jobs.contains(&turn.job)));
 
         let ids: Vec<&str> =

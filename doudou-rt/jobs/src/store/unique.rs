@@ -133,9 +133,12 @@ impl Store {
             self.dialect.for_update
         );
         let rows: Vec<(String, Text, Text, Option<i64>)> = self.query_on(&sql, ids).await?;
-        let mut failed = Vec::from_iter(rows.into_iter().filter_map(|(id, kind, context, due)| {
-            Some((Context::read(&context.0).unique.filter(|_| due.is_none())?, kind.0, id))
-        }));
+        let mut failed: Vec<_> = rows
+            .into_iter()
+            .filter_map(|(id, kind, context, due)| {
+                Some((Context::read(&context.0).unique.filter(|_| due.is_none())?, kind.0, id))
+            })
+            .collect();
         // Lock the unique keys in the same order as inserts do, to avoid deadlocks.
         failed.sort_unstable();
         for (key, kind, id) in failed {

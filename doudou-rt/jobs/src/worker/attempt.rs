@@ -43,13 +43,17 @@ pub(crate) struct Ended {
 
 impl Prepared {
     pub(crate) async fn attempt(&self, at: usize, mut job: Claimed) -> Ended {
-        let (kind, start) = (&self.kinds()[at], Instant::now());
-        let (name, id, attempt) = (&*kind.name, &*job.lease.id, job.attempt);
+        let kind = &self.kinds()[at];
+        let start = Instant::now();
+        let name = &*kind.name;
+        let id = &*job.lease.id;
+        let attempt = job.attempt;
         let waited = duration(job.claimed_at - job.was_due_at);
         METRICS.waits.with_label_values(&[name]).observe(waited.as_secs_f64());
         let mut current = job.context.current(id, start.checked_add(kind.timeout));
         let mut root = recording::job(name, &mut current, attempt);
-        let (request_id, trace_id) = (current.request_id(), current.trace_id());
+        let request_id = current.request_id();
+        let trace_id = current.trace_id();
         // The span has the highest level, so that every line that is logged has its fields.
         let span = tracing::error_span!("job", kind = name, id, attempt, request_id, trace_id);
         // A method with many attempts, such as an outbox call, must survive a long series of
@@ -141,7 +145,8 @@ fn failures(job: &Claimed) -> usize {
 /// Calls the handler, and completes the job with it if the kind has a transaction.
 async fn run(kind: &Kind, store: &Store, job: &Claimed) -> Result<(), Failure> {
     let call = |db| {
-        let (id, payload) = (job.lease.id.clone(), job.payload.clone());
+        let id = job.lease.id.clone();
+        let payload = job.payload.clone();
         (kind.handler)(Attempt {
             id,
             number: job.attempt,
@@ -178,11 +183,10 @@ async fn run(kind: &Kind, store: &Store, job: &Claimed) -> Result<(), Failure> {
             );
             return Err(Failure::snooze(LOCKED));
         };
-        match is_complete? {
-            true => Ok(()),
-            false => {
-                Err(Failure::retry("the job was taken over or cancelled, so its work is undone"))
-            }
+        if is_complete? {
+            Ok(())
+        } else {
+            Err(Failure::retry("the job was taken over or cancelled, so its work is undone"))
         }
     };
     store.transaction(work).await

@@ -139,7 +139,13 @@ impl Worker {
             if name.chars().count() > LONGEST_NAME {
                 return Err(refused(format!("a name may have {LONGEST_NAME} characters")));
             }
-            ticks.push(schedule.as_ref().map(|it| it.0.ticks()).transpose().map_err(refused)?);
+            ticks.push(
+                schedule
+                    .as_ref()
+                    .map(|schedule| schedule.0.ticks())
+                    .transpose()
+                    .map_err(refused)?,
+            );
         }
         prepare(db).await?;
         let store = Store::of(&db.pool());
@@ -191,9 +197,9 @@ impl Prepared {
 
     /// Records the schedules.
     pub(crate) async fn register(&self) -> Result<()> {
-        let names = Vec::from_iter(self.worker.kinds());
+        let names: Vec<_> = self.worker.kinds().collect();
         let removed = self.store.removed_from(&names).await?;
-        let mut others = Vec::from_iter(removed.iter().map(String::as_str));
+        let mut others: Vec<_> = removed.iter().map(String::as_str).collect();
         for (at, Kind { name, schedule, .. }) in self.kinds().iter().enumerate() {
             let Some((rule, missed)) = schedule else {
                 others.push(name);

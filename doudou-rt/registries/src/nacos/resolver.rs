@@ -60,12 +60,13 @@ impl Resolve for Api {
         may_be_incomplete |= listing.origin.server != previous.server;
         *previous = listing.origin;
 
-        let enabled: Vec<_> = listing.instances.into_iter().filter(|it| it.enabled).collect();
+        let enabled: Vec<_> =
+            listing.instances.into_iter().filter(|instance| instance.enabled).collect();
         // Nacos has weights from 0.01, but an endpoint's is a whole number.
         let has_fractions = enabled.iter().any(|instance| instance.weight.fract() != 0.0);
         let scale = if has_fractions { 100.0 } else { 1.0 };
         let mut resolved: Resolved =
-            enabled.into_iter().map(|it| it.into_endpoint(scale)).collect();
+            enabled.into_iter().map(|instance| instance.into_endpoint(scale)).collect();
         resolved.may_be_incomplete = may_be_incomplete;
         resolved.pause = Some(POLL_INTERVAL);
         Ok(resolved)
@@ -102,8 +103,9 @@ impl Api {
         let Ok(Body { hosts }) = serde_json::from_slice(&reply.body) else {
             return Err(self.not_understood(&reply));
         };
-        let sample =
-            hosts.first().map(|it| self.instance_query(&name, &it.cluster_name, &it.ip, it.port()));
+        let sample = hosts.first().map(|instance| {
+            self.instance_query(&name, &instance.cluster_name, &instance.ip, instance.port())
+        });
         Ok(Listing { instances: hosts, origin: Origin { server: Some(reply.server), sample } })
     }
 

@@ -115,7 +115,9 @@ impl Download {
     }
 
     fn of(source: Source) -> Self {
-        let (file_name, content_type, etag) = (None, None, None);
+        let file_name = None;
+        let content_type = None;
+        let etag = None;
         Self { source, file_name, is_inline: false, content_type, etag, modified: None }
     }
 

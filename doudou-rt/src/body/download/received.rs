@@ -39,7 +39,8 @@ mod tests {
             (LAST_MODIFIED, "Thu, 01 Jan 1970 00:00:07 GMT"),
         ];
         let headers = headers.map(|(name, value)| (name, HeaderValue::from_static(value)));
-        let download = Download::received(&HeaderMap::from_iter(headers), Body::from("hello"));
+        let download =
+            Download::received(&headers.into_iter().collect::<HeaderMap>(), Body::from("hello"));
         assert_eq!((download.file_name(), download.content_type()), (Some("a.txt"), "text/plain"));
         assert_eq!((download.size(), download.etag()), (Some(5), Some("\"v1\"")));
         assert_eq!(download.modified(), Some(UNIX_EPOCH + Duration::from_secs(7)));

@@ -39,7 +39,8 @@ fn events_are_the_same_however_they_are_cut() {
         };
         for first in 0..text.len() {
             for second in [first, first + 1, text.len()] {
-                let (second, text) = (second.min(text.len()), text.as_bytes());
+                let second = second.min(text.len());
+                let text = text.as_bytes();
                 let mut parser = Parser::default();
                 for piece in [&text[..first], &text[first..second], b"", &text[second..]] {
                     parser.feed(piece).unwrap();
@@ -151,7 +152,10 @@ async fn an_id_that_a_client_cannot_send_back_is_a_500() {
     for id in ["", "a\ndata: 2", "a\r", "\0", " a", "doudou-end"] {
         let text = sent(EventStream::from_iter([1]).with_ids(move |_| id)).await;
         let items = read::<u8>(&text, 100).await;
-        assert!(matches!(&*items, [Err(StreamError::Problem(it))] if it.status == 500), "{id:?}");
+        assert!(
+            matches!(&*items, [Err(StreamError::Problem(problem))] if problem.status == 500),
+            "{id:?}"
+        );
     }
 }
 

@@ -78,7 +78,9 @@ pub(crate) type Member = (&'static [&'static str], &'static Shape);
 
 /// Returns the shape of the field or variant with this name.
 pub(crate) fn find_member(members: &[Member], name: &[u8]) -> Option<&'static Shape> {
-    let matches = |names: &[&str]| names.is_empty() || names.iter().any(|it| it.as_bytes() == name);
+    let matches = |names: &[&str]| {
+        names.is_empty() || names.iter().any(|candidate| candidate.as_bytes() == name)
+    };
     members.iter().find(|(names, _)| matches(names)).map(|(_, shape)| *shape)
 }
 

@@ -81,7 +81,8 @@ pub(super) fn divert<'a, E: Environment>(
                 Availability::Ready | Availability::SlowStart(_)
             )
     });
-    let mut rest = unit(mix(context.draw())) * others.clone().map(|it| it.weight).sum::<f64>();
+    let mut rest =
+        unit(mix(context.draw())) * others.clone().map(|entry| entry.weight).sum::<f64>();
     let drawn = others.find(|entry| {
         rest -= entry.weight;
         rest < 0.0

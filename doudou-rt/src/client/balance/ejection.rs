@@ -78,7 +78,8 @@ impl<E: Environment> Shared<E> {
         }
         let period = node.eject(self.env.now());
         self.recount(&snapshot);
-        let (node, seconds) = (redact_url(&node.base_url), period.as_secs());
+        let node = redact_url(&node.base_url);
+        let seconds = period.as_secs();
         if cause == Cause::Trial {
             tracing::info!(%node, seconds, "extended an ejection: {}", cause.as_str());
         } else {
@@ -110,7 +111,8 @@ impl<E: Environment> Shared<E> {
         {
             return false;
         }
-        let (mut count, mut sum) = (0_u32, 0.0);
+        let mut count = 0_u32;
+        let mut sum = 0.0;
         for other in self.snapshot.load().nodes() {
             if other.id != node.id && !other.is_ejected() {
                 count += 1;
@@ -152,7 +154,8 @@ impl<E: Environment> Shared<E> {
 
 /// Returns the number of further nodes that may be ejected.
 fn ejection_budget<E: Environment>(snapshot: &Snapshot<E>) -> usize {
-    let (mut all, mut out) = (0_usize, 0_usize);
+    let mut all = 0_usize;
+    let mut out = 0_usize;
     for node in snapshot.nodes() {
         all += 1;
         out += usize::from(node.is_ejected());

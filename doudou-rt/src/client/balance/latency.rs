@@ -26,7 +26,8 @@ impl Routes {
     }
 
     pub(super) fn index(&self, route: u64) -> usize {
-        let (home, route) = (route as usize % ROUTES, route.max(1));
+        let home = route as usize % ROUTES;
+        let route = route.max(1);
         let claims = |index: &usize| match self.0[*index].load(Relaxed) {
             0 => self.0[*index].compare_exchange(0, route, Relaxed, Relaxed).is_ok(),
             owner => owner == route,
@@ -61,7 +62,8 @@ impl Estimate {
 
     /// Records a sample. It replaces an estimate that is lower or stale.
     pub(super) fn record(&self, nanos: u64, now: u64) {
-        let (found, before) = (nanos.max(1) as f64, self.latency());
+        let found = nanos.max(1) as f64;
+        let before = self.latency();
         let replaces = found >= before || self.has_expired(&self.sampled_at, now);
         let latency =
             if replaces { found } else { before * OLD_WEIGHT + found * (1.0 - OLD_WEIGHT) };

@@ -111,7 +111,8 @@ fn better<'a, E: Environment>(
     second: &'a Entry<E>,
     context: &PickContext<'_, E>,
 ) -> &'a Entry<E> {
-    let (route, now) = (context.route, context.now());
+    let route = context.route;
+    let now = context.now();
     let estimates = (&first.node.estimates[route], &second.node.estimates[route]);
     if estimates.1.tally.is_worse_than(&estimates.0.tally) {
         return first;

@@ -41,7 +41,8 @@ fn round(weights: &[f64]) -> Box<[u32]> {
     let mut whole: Vec<u64> =
         weights.iter().map(|weight| ((weight * PRECISION) as u64).max(1)).collect();
     reduce(&mut whole);
-    let (total, most) = (whole.iter().sum::<u64>(), TURNS.max(PER_NODE * count));
+    let total = whole.iter().sum::<u64>();
+    let most = TURNS.max(PER_NODE * count);
     if total > most {
         // Scale down, keeping at least one turn per node.
         for weight in &mut whole {

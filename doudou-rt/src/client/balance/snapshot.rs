@@ -116,7 +116,9 @@ impl<E: Environment> Snapshot<E> {
         let asked = || listed.iter().filter(|endpoint| rank(endpoint) == best);
         let has_near = asked().any(in_zone);
         let zones: HashSet<&str> = asked().map(|endpoint| &*endpoint.zone).collect();
-        let (mut near, mut far, mut reserve) = (Vec::new(), Vec::new(), Vec::new());
+        let mut near = Vec::new();
+        let mut far = Vec::new();
+        let mut reserve = Vec::new();
         for (endpoint, node) in listed.iter().zip(nodes) {
             if rank(endpoint) != best {
                 reserve.push((rank(endpoint), node));
@@ -242,8 +244,10 @@ fn nodes<E: Environment>(
     shared: &Shared<E>,
     now: u64,
 ) -> Vec<Arc<Node<E>>> {
-    let known: HashMap<_, _> =
-        before.all().map(|it| ((&*it.1.endpoint_id, &*it.1.base_url), it)).collect();
+    let known: HashMap<_, _> = before
+        .all()
+        .map(|ranked| ((&*ranked.1.endpoint_id, &*ranked.1.base_url), ranked))
+        .collect();
     let kept = |endpoint: &Endpoint| known.get(&(&*endpoint.id, &*endpoint.base_url)).copied();
     let warm_up = before.since != 0 && now.saturating_sub(before.since) > INITIAL_DISCOVERY;
     listed

@@ -522,7 +522,7 @@ impl Request {
         let Ok(Entry::Occupied(mut lines)) = self.inner.headers.try_entry(name) else { return };
         let separator = if *lines.key() == COOKIE { "; " } else { "," };
         let joined =
-            Vec::from_iter(lines.iter().map(HeaderValue::as_bytes)).join(separator.as_bytes());
+            lines.iter().map(HeaderValue::as_bytes).collect::<Vec<_>>().join(separator.as_bytes());
         if let Ok(mut value) = HeaderValue::from_bytes(&joined) {
             value.set_sensitive(lines.iter().any(HeaderValue::is_sensitive));
             lines.insert(value);

@@ -118,7 +118,7 @@ impl Request {
         // `to_value` would add digits to an `f32`.
         let json = serde_json::to_vec(value);
         let members: Map<_, _> =
-            json.and_then(|it| serde_json::from_slice(&it)).unwrap_or_else(|error| {
+            json.and_then(|json| serde_json::from_slice(&json)).unwrap_or_else(|error| {
                 request.refuse(&format_args!("body: {error}"));
                 Map::new()
             });
@@ -133,8 +133,10 @@ impl Request {
             }) {
                 continue;
             }
-            let is_scalar = |it: &Value| it.is_string() || it.is_number() || it.is_boolean();
-            let items = member.as_array().filter(|it| !it.is_empty() && it.iter().all(is_scalar));
+            let is_scalar =
+                |value: &Value| value.is_string() || value.is_number() || value.is_boolean();
+            let items =
+                member.as_array().filter(|items| !items.is_empty() && items.iter().all(is_scalar));
             for item in items.map_or(std::slice::from_ref(member), Vec::as_slice) {
                 request = match item {
                     Value::String(text) => request.part_text(name, text),

@@ -145,8 +145,10 @@ impl Stored {
             }
         };
         let options = &mut inner.options;
-        (options.idempotent, options.timeout) = (self.idempotent, self.timeout);
-        (options.key, options.route) = (self.node, self.route);
+        options.idempotent = self.idempotent;
+        options.timeout = self.timeout;
+        options.key = self.node;
+        options.route = self.route;
         Some(request)
     }
 }

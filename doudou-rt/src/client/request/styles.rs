@@ -32,7 +32,8 @@ impl Request {
     /// value is empty, starts with a slash, contains NUL or has a `.` or `..` segment.
     pub fn path_rest<T: Serialize + ?Sized>(mut self, name: &str, value: &T) -> Self {
         const ENCODED: &percent_encoding::AsciiSet = &RESERVED.remove(b'/');
-        let (start, mut is_list) = (self.inner.url.len(), false);
+        let start = self.inner.url.len();
+        let mut is_list = false;
         let result = text::write(value, &mut |text, in_list| {
             is_list |= in_list;
             match check_rest(text) {

@@ -65,7 +65,8 @@ impl Fleet {
         let fleet = Arc::new(Self { endpoints, timeouts: Mutex::default(), start: Instant::now() });
         fleet.resize(nodes);
         let mut builder = Client::builder("fleet").discover(fleet.clone());
-        let (this, script) = (fleet.clone(), Mutex::new(script));
+        let this = fleet.clone();
+        let script = Mutex::new(script);
         builder.http = Some(Channel::Memory(Arc::new(move |request| {
             let node = request.uri().host().unwrap()[1..].parse().unwrap();
             let timeout = request.headers()["x-request-timeout"].to_str().unwrap();
@@ -121,8 +122,9 @@ async fn respond(node: usize, act: Act, mark: HeaderValue) -> crate::Response {
         }
         Act::Refuse(status) => response.status(status).header("retry-after", 1).body(Body::empty()),
         Act::Shed(place, began) => {
-            let response =
-                began.iter().fold(response, |it, began| it.header("x-handler-began", *began));
+            let response = began
+                .iter()
+                .fold(response, |response, began| response.header("x-handler-began", *began));
             response.status(503).header("x-overloaded", place).body(Body::empty())
         }
         Act::NoRoute(status) => {

@@ -50,7 +50,7 @@ async fn a_file_has_a_name_and_a_type_and_an_absent_field_has_no_part() {
     let lines = str::from_utf8(&body).unwrap().lines().filter(|line| !line.starts_with("--"));
     let disposition = r#"Content-Disposition: form-data; name="f"; filename="blob""#;
     assert_eq!(
-        Vec::from_iter(lines),
+        lines.collect::<Vec<_>>(),
         [disposition, "Content-Type: application/octet-stream", "", "1"]
     );
 }

@@ -13,7 +13,7 @@ use crate::client::{Balance, Client, ClientBuilder, ClientError};
 
 /// Makes concurrent calls and returns the number of failures.
 async fn failures(client: &Client, calls: usize) -> usize {
-    join_all((0..calls).map(|_| get(client))).await.iter().filter(|it| it.is_err()).count()
+    join_all((0..calls).map(|_| get(client))).await.iter().filter(|result| result.is_err()).count()
 }
 
 #[tokio::test(start_paused = true)]

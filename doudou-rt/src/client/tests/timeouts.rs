@@ -41,25 +41,29 @@ async fn failed_retries_and_hedges_do_not_abort_a_pending_attempt() {
     let cases: &[(&[Act], Configure, &str)] = &[
         (&[SLOW], identity, "n0, 32 s, 1 sent"),
         (&[SLOW, SLOW], identity, "n0, 32 s, 2 sent"),
-        (&[SLOW], |it| it.attempt_timeout(secs(2)), "n0, 32 s, 3 sent"),
+        (&[SLOW], |builder| builder.attempt_timeout(secs(2)), "n0, 32 s, 3 sent"),
         (&[SLOW, After(0, 500), OK], identity, "n0, 32 s, 2 sent"),
         (&[SLOW, After(0, 503)], identity, "n0, 32 s, 2 sent"),
-        (&[SLOW, After(0, 429)], |it| it.hedge(HEDGE), "n0, 32 s, 2 sent"),
+        (&[SLOW, After(0, 429)], |builder| builder.hedge(HEDGE), "n0, 32 s, 2 sent"),
         (&[HANG, OK], identity, "n1, 15 s, 2 sent"),
         (&[HANG, HANG, OK], identity, "n2, 30 s, 3 sent"),
         (&[HANG, After(0, 503), OK], identity, "n2, 15 s, 3 sent"),
         (&[HANG, After(0, 404)], identity, "404, 15 s, 2 sent"),
         (&[HANG, After(0, 500)], identity, "500, 60 s, 2 sent"),
-        (&[HANG, OK], |it| it.timeout(secs(4)), "n1, 1 s, 2 sent"),
-        (&[HANG, OK], |it| it.timeout(Duration::MAX), "n1, 15 s, 2 sent"),
-        (&[HANG, OK], |it| it.attempt_timeout(secs(2)), "n1, 2 s, 2 sent"),
-        (&[HANG, OK], |it| it.attempt_timeout(Duration::MAX), "timeout, 60 s, 1 sent"),
-        (&[HANG, OK], |it| it.concurrency(1).hedge(HEDGE), "n1, 15 s, 2 sent"),
-        (&[HANG, OK], |it| it.retries(Retries::NONE), "timeout, 60 s, 1 sent"),
-        (&[HANG, OK], |it| it.retries(Retries::NONE).hedge(HEDGE), "n1, 1 s, 2 sent"),
-        (&[After(0, 503), OK], |it| it.retries(Retries::NONE).hedge(HEDGE), "503, 0 s, 1 sent"),
-        (&[HANG, OK], |it| it.hedge(Hedge::After(Duration::MAX)), "n1, 15 s, 2 sent"),
-        (&[HANG, HANG], |it| it.hedge(HEDGE), "timeout, 60 s, 2 sent"),
+        (&[HANG, OK], |builder| builder.timeout(secs(4)), "n1, 1 s, 2 sent"),
+        (&[HANG, OK], |builder| builder.timeout(Duration::MAX), "n1, 15 s, 2 sent"),
+        (&[HANG, OK], |builder| builder.attempt_timeout(secs(2)), "n1, 2 s, 2 sent"),
+        (&[HANG, OK], |builder| builder.attempt_timeout(Duration::MAX), "timeout, 60 s, 1 sent"),
+        (&[HANG, OK], |builder| builder.concurrency(1).hedge(HEDGE), "n1, 15 s, 2 sent"),
+        (&[HANG, OK], |builder| builder.retries(Retries::NONE), "timeout, 60 s, 1 sent"),
+        (&[HANG, OK], |builder| builder.retries(Retries::NONE).hedge(HEDGE), "n1, 1 s, 2 sent"),
+        (
+            &[After(0, 503), OK],
+            |builder| builder.retries(Retries::NONE).hedge(HEDGE),
+            "503, 0 s, 1 sent",
+        ),
+        (&[HANG, OK], |builder| builder.hedge(Hedge::After(Duration::MAX)), "n1, 15 s, 2 sent"),
+        (&[HANG, HANG], |builder| builder.hedge(HEDGE), "timeout, 60 s, 2 sent"),
     ];
     for (row, (acts, configure, expected)) in cases.iter().enumerate() {
         assert_eq!(call(acts, *configure, Method::GET, identity).await, *expected, "row {row}");
@@ -69,10 +73,10 @@ async fn failed_retries_and_hedges_do_not_abort_a_pending_attempt() {
 #[tokio::test(start_paused = true)]
 async fn the_request_decides_when_a_slow_attempt_is_backed_up() {
     let read = |options| call(&[HANG, OK], identity, Method::GET, options);
-    assert_eq!(read(|it| it.timeout(secs(4))).await, "n1, 1 s, 2 sent");
-    assert_eq!(read(|it| it.timeout(secs(400))).await, "n1, 100 s, 2 sent");
-    assert_eq!(read(|it| it.idempotent(false)).await, "timeout, 60 s, 1 sent");
-    assert_eq!(read(|it| it.bytes_body(vec![0; 2 << 20])).await, "timeout, 60 s, 1 sent");
+    assert_eq!(read(|request| request.timeout(secs(4))).await, "n1, 1 s, 2 sent");
+    assert_eq!(read(|request| request.timeout(secs(400))).await, "n1, 100 s, 2 sent");
+    assert_eq!(read(|request| request.idempotent(false)).await, "timeout, 60 s, 1 sent");
+    assert_eq!(read(|request| request.bytes_body(vec![0; 2 << 20])).await, "timeout, 60 s, 1 sent");
     let delete =
         call(&[SLOW, After(0, 404)], identity, Method::DELETE, Request::with_new_idempotency_key);
     assert_eq!(delete.await, "n0, 32 s, 2 sent");
@@ -83,14 +87,14 @@ async fn a_slow_write_is_repeated_only_under_a_key_or_by_choice() {
     type Options = fn(Request) -> Request;
     let cases: [(Configure, Options, bool); 9] = [
         (identity, identity, false),
-        (identity, |it| it.spare_key("a").idempotent(true), false),
-        (identity, |it| it.idempotent(true), false),
-        (identity, |it| it.idempotency_key("a"), false),
-        (|it| it.hedge(HEDGE), identity, false),
-        (|it| it.attempt_timeout(secs(1)), identity, false),
+        (identity, |request| request.spare_key("a").idempotent(true), false),
+        (identity, |request| request.idempotent(true), false),
+        (identity, |request| request.idempotency_key("a"), false),
+        (|builder| builder.hedge(HEDGE), identity, false),
+        (|builder| builder.attempt_timeout(secs(1)), identity, false),
         (identity, Request::with_new_idempotency_key, true),
-        (|it| it.hedge(HEDGE), |it| it.idempotent(true), true),
-        (|it| it.attempt_timeout(secs(1)), |it| it.idempotent(true), true),
+        (|builder| builder.hedge(HEDGE), |request| request.idempotent(true), true),
+        (|builder| builder.attempt_timeout(secs(1)), |request| request.idempotent(true), true),
     ];
     for (row, (configure, options, overlaps)) in cases.into_iter().enumerate() {
         for method in [Method::PUT, Method::DELETE, Method::POST, Method::PATCH] {
@@ -136,14 +140,14 @@ async fn each_attempt_sends_the_remaining_time_of_the_call() {
 async fn streams_have_their_own_idle_timeout() {
     // Seconds between events, the client, the call's timeout and idle timeout, and the result.
     let cases: [(u64, Configure, _, _, bool); 8] = [
-        (59, |it| it.timeout(secs(10)), None, None, true),
+        (59, |builder| builder.timeout(secs(10)), None, None, true),
         (59, identity, Some(secs(10)), None, true),
         (61, identity, None, None, false),
         (61, identity, Some(secs(100)), None, true),
-        (61, |it| it.timeout(Duration::MAX), None, None, true),
-        (6, |it| it.idle_timeout(secs(5)), None, None, false),
+        (61, |builder| builder.timeout(Duration::MAX), None, None, true),
+        (6, |builder| builder.idle_timeout(secs(5)), None, None, false),
         (6, identity, None, Some(secs(5)), false),
-        (61, |it| it.idle_timeout(secs(5)), None, Some(Duration::MAX), true),
+        (61, |builder| builder.idle_timeout(secs(5)), None, Some(Duration::MAX), true),
     ];
     for (row, (pause, configure, timeout, idle, survives)) in cases.into_iter().enumerate() {
         let mut call =

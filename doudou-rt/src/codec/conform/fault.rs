@@ -58,14 +58,19 @@ impl Mismatch {
                 format!("expected {length} items, found {}", tokens.children(self.at).count())
             }
             Fault::Number(numbers) => one_of(numbers.iter().map(i128::to_string).collect()),
-            Fault::Variant(variants) => {
-                one_of(variants.iter().filter_map(|it| Some((*it.0.first()?).to_owned())).collect())
-            }
+            Fault::Variant(variants) => one_of(
+                variants
+                    .iter()
+                    .filter_map(|variant| Some((*variant.0.first()?).to_owned()))
+                    .collect(),
+            ),
             Fault::Missing(name) => {
                 path.push(name.to_owned());
                 format!("missing field `{name}`")
             }
-            Fault::UnknownField => format!("unknown field `{}`", path.last().map_or("", |it| it)),
+            Fault::UnknownField => {
+                format!("unknown field `{}`", path.last().map_or("", |name| name))
+            }
         };
         (Error::custom(message), pointer::of(&path))
     }

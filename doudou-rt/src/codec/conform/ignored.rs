@@ -59,18 +59,19 @@ impl Search<'_> {
 
     /// A misspelled key may have ruled out one of the `rivals`, which are variants of its enum.
     fn object(&mut self, shape: &Shape, at: usize, untagged: u32, rivals: &[&Shape]) -> Option<()> {
-        let entries = Vec::from_iter(self.tokens.entries(at).take(self.steps as usize + 1));
+        let entries: Vec<_> = self.tokens.entries(at).take(self.steps as usize + 1).collect();
         self.steps = self.steps.checked_sub(entries.len() as u32)?;
         let object = Object::of(shape, self.tokens, &entries);
         let rivals = rivals.iter().map(|rival| Object::of(rival, self.tokens, &entries));
-        let rival_fields = Vec::from_iter(rivals.flat_map(|rival| rival.fields));
+        let rival_fields: Vec<_> = rivals.flat_map(|rival| rival.fields).collect();
         for (key, value) in &entries {
             match (object.position(key), object.others) {
                 (Some(field), _) => self.visit(object.fields[field].1, *value, untagged)?,
                 (None, Some(Shape::Map(item))) => self.visit(item, *value, untagged)?,
                 (None, None) if self.tokens.raw(*value) != b"null" && !object.is_unfit => {
                     let key = String::from_utf8_lossy(key);
-                    let is_sent = |name: &&str| entries.iter().any(|it| *it.0 == *name.as_bytes());
+                    let is_sent =
+                        |name: &&str| entries.iter().any(|entry| *entry.0 == *name.as_bytes());
                     let mut fields = object.fields.iter().chain(&rival_fields);
                     let meant = fields.find_map(|(names, _)| {
                         let name = *names.first()?;

@@ -42,7 +42,7 @@ pub(super) fn narrowed(
     }
     let message = |error: &serde_json::Error| without_position(&error.to_string()).to_owned();
     let mut reason = message(error);
-    let needed = Vec::from_iter(0..suspects.len()).partition_point(|&kept| {
+    let needed = (0..suspects.len()).collect::<Vec<_>>().partition_point(|&kept| {
         let removed = suspects[kept..].iter().map(|&at| (at, REMOVED.to_owned()));
         let failure = decode(&tokens.respell(removed.collect()));
         failure.is_none_or(|(error, at)| at != *pointer || message(&error) != reason)

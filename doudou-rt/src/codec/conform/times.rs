@@ -33,7 +33,8 @@ pub(super) fn respelled(
     at: usize,
     layout: &str,
 ) -> Option<Result<String, &'static str>> {
-    let (has_date, has_offset) = (layout.contains('-'), layout.ends_with('Z'));
+    let has_date = layout.contains('-');
+    let has_offset = layout.ends_with('Z');
     let text = tokens.text(at).unwrap_or_else(|| tokens.raw(at).into());
     let text = str::from_utf8(&text).ok()?.trim_ascii();
     let sent = if tokens.raw(at)[0] == b'[' {
@@ -110,7 +111,8 @@ pub(crate) fn local_json(text: &str) -> Option<String> {
 #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
 fn zone_offset(time: i64, is_local: bool) -> i64 {
     let zone = doudou_db::__private::declared_zone();
-    zone.map_or(0, |it| if is_local { it.offset_of_local(time) } else { it.offset_at(time) }).into()
+    zone.map_or(0, |zone| if is_local { zone.offset_of_local(time) } else { zone.offset_at(time) })
+        .into()
 }
 
 #[cfg(not(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite")))]
@@ -119,7 +121,8 @@ fn zone_offset(_: i64, _: bool) -> i64 {
 }
 
 fn digits(text: &str) -> Option<&str> {
-    ((1..=12).contains(&text.len()) && text.bytes().all(|it| it.is_ascii_digit())).then_some(text)
+    ((1..=12).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit()))
+        .then_some(text)
 }
 
 fn number(text: &str) -> Option<i64> {
@@ -130,18 +133,21 @@ fn number(text: &str) -> Option<i64> {
 fn of_text(text: &str) -> Option<Sent> {
     let (date, clock) = text.split_once(['T', ' ']).unwrap_or((text, "00:00"));
     // A `ZonedDateTime` may end with the name of its zone.
-    let clock =
-        clock.split_once('[').filter(|it| it.0.contains(['Z', '+', '-'])).map_or(clock, |it| it.0);
+    let clock = clock
+        .split_once('[')
+        .filter(|parts| parts.0.contains(['Z', '+', '-']))
+        .map_or(clock, |parts| parts.0);
     let (clock, offset) = clock.split_at(clock.find(['Z', '+', '-']).unwrap_or(clock.len()));
     let (clock, fraction) = clock.split_once('.').unwrap_or((clock, ""));
-    let fields = Vec::from_iter(date.split('-').chain(clock.split(':')).take(7));
+    let fields: Vec<_> = date.split('-').chain(clock.split(':')).take(7).collect();
     let is_whole = fields.len() == 6 && (fraction.is_empty() || digits(fraction).is_some());
     let is_valid = (is_whole || fields.len() == 5 && fraction.is_empty()) && date.len() == 10;
     let offset = match offset.replace(':', "").split_at_checked(1) {
         None => None,
         Some(("Z", "")) => Some(0),
         Some((sign @ ("+" | "-"), size)) if matches!(size.len(), 2 | 4) => {
-            let size = number(&format!("{size:0<4}")).filter(|it| *it < 2400 && it % 100 < 60)?;
+            let size =
+                number(&format!("{size:0<4}")).filter(|size| *size < 2400 && size % 100 < 60)?;
             Some((size / 100 * 3600 + size % 100 * 60) * if sign == "-" { -1 } else { 1 })
         }
         Some(_) => return None,
@@ -183,7 +189,7 @@ fn write(local: i64, fraction: &str, offset: i64, layout: &str) -> Option<String
     // An offset can't have seconds, as that of a zone had before 1900.
     let local = local - if layout.ends_with('Z') { offset % 60 } else { 0 };
     let [year, month, day] =
-        Some(date_of(local.div_euclid(DAY))).filter(|it| (0..=9999).contains(&it[0]))?;
+        Some(date_of(local.div_euclid(DAY))).filter(|date| (0..=9999).contains(&date[0]))?;
     let [hour, minute, second] =
         [local.rem_euclid(DAY) / 3600, local.rem_euclid(3600) / 60, local.rem_euclid(60)];
     let mut text = String::from('"');
@@ -197,7 +203,8 @@ fn write(local: i64, fraction: &str, offset: i64, layout: &str) -> Option<String
         }
     }
     if layout.ends_with('Z') {
-        let (sign, minutes) = (if offset < 0 { '-' } else { '+' }, offset.abs() / 60);
+        let sign = if offset < 0 { '-' } else { '+' };
+        let minutes = offset.abs() / 60;
         text += &format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60);
     }
     Some(text + "\"")
@@ -207,13 +214,15 @@ fn write(local: i64, fraction: &str, offset: i64, layout: &str) -> Option<String
 /// begin in March, and whose eras have 400 years.
 fn days_of([year, month, day]: [i64; 3]) -> i64 {
     let year = year - i64::from(month <= 2);
-    let (era, year) = (year.div_euclid(400), year.rem_euclid(400));
+    let era = year.div_euclid(400);
+    let year = year.rem_euclid(400);
     era * 146_097 + year * 365 + year / 4 - year / 100 + (153 * ((month + 9) % 12) + 2) / 5 + day
         - 719_469
 }
 
 fn date_of(days: i64) -> [i64; 3] {
-    let (era, day) = ((days + 719_468).div_euclid(146_097), (days + 719_468).rem_euclid(146_097));
+    let era = (days + 719_468).div_euclid(146_097);
+    let day = (days + 719_468).rem_euclid(146_097);
     let year = (day - day / 1460 + day / 36_524 - day / 146_096) / 365;
     let day = day - (365 * year + year / 4 - year / 100);
     let month = (5 * day + 2) / 153;

@@ -32,7 +32,9 @@ impl<'j> Tokens<'j> {
     pub(super) fn scan(json: &'j [u8]) -> Option<Self> {
         u32::try_from(json.len()).ok()?;
         let mut all: Vec<Token> = Vec::with_capacity(json.len().min(4096) / 4);
-        let (mut open, mut depth, mut end) = ([0; MAX_DEPTH], 0_usize, 0);
+        let mut open = [0; MAX_DEPTH];
+        let mut depth = 0_usize;
+        let mut end = 0;
         while let Some(byte) = json.get(end) {
             let start = end;
             end += 1;
@@ -91,7 +93,8 @@ impl<'j> Tokens<'j> {
 
     /// Returns the keys and indexes that lead to a value.
     pub(super) fn path(&self, target: usize) -> Vec<String> {
-        let (mut path, mut at) = (Vec::new(), 0);
+        let mut path = Vec::new();
+        let mut at = 0;
         while let Some((index, child)) =
             self.children(at).take_while(|child| *child <= target).enumerate().last()
         {
@@ -123,7 +126,8 @@ impl<'j> Tokens<'j> {
     /// Returns the text with some scalars, keys or arrays of numbers replaced, and some values [`REMOVED`].
     pub(super) fn respell(&self, mut edits: Vec<(usize, String)>) -> Vec<u8> {
         edits.sort_unstable();
-        let (mut json, mut copied) = (Vec::with_capacity(self.json.len()), 0);
+        let mut json = Vec::with_capacity(self.json.len());
+        let mut copied = 0;
         for (index, (at, text)) in edits.iter().enumerate() {
             let Token { mut start, end, .. } = self.all[*at];
             let is_key = self.json[end as usize..].trim_ascii_start().starts_with(b":");

@@ -118,11 +118,12 @@ impl<'t> Walk<'t> {
                 expect(is_finite, "a number that fits 32 bits")
             }
             Shape::Integer(min, max) => {
-                let fits = |it| (i128::from(min)..=i128::from(max)).contains(&it);
+                let fits = |integer| (i128::from(min)..=i128::from(max)).contains(&integer);
                 value.require(self.integer(value.at).is_some_and(fits), Fault::Range(min, max))
             }
             Shape::Numbers(numbers) => {
-                let is_known = self.integer(value.at).is_some_and(|it| numbers.contains(&it));
+                let is_known =
+                    self.integer(value.at).is_some_and(|integer| numbers.contains(&integer));
                 value.require(is_known, Fault::Number(numbers))
             }
             Shape::List(item) => {
@@ -230,7 +231,8 @@ impl<'t> Walk<'t> {
     /// Checks the named fields of an object, and returns whether it has other keys.
     fn fields(&mut self, fields: &'static [Member], object: Value<'_>) -> Result<bool, Mismatch> {
         let is_required = |shape: &Shape| matches!(shape, Shape::Required(_));
-        let (mut present, mut has_others) = (0, false);
+        let mut present = 0;
+        let mut has_others = false;
         for (key, at) in self.entries(object) {
             let Some(shape) = find_member(fields, &key) else {
                 has_others = true;
@@ -255,7 +257,8 @@ impl<'t> Walk<'t> {
     fn flattened(&mut self, shapes: &[&Shape], object: Value<'_>, previous: &Shape) -> Outcome {
         let [shape, later @ ..] = shapes else { return Ok(()) };
         let is_taken = |key: &[u8]| takes(previous, key) || (object.is_taken)(key);
-        let (rest, recorded) = (Value { at: object.at, is_taken: &is_taken }, self.numbers.len());
+        let rest = Value { at: object.at, is_taken: &is_taken };
+        let recorded = self.numbers.len();
         match (self.visit(shape, rest), shape) {
             // serde reads a flattened `Option` that doesn't match as `None`.
             (Err(_), Shape::Optional(_)) => self.numbers.truncate(recorded),
@@ -315,7 +318,8 @@ impl<'t> Walk<'t> {
     /// is the first variant that takes the number as it is written, if that declares a float there
     /// and loses no member. Without the edition, it is enough that it ignores no member.
     fn untagged(&mut self, variants: &[&Shape], value: Value<'_>) -> Outcome {
-        let (recorded, taken) = (self.numbers.len(), self.taken);
+        let recorded = self.numbers.len();
+        let taken = self.taken;
         let floats = self.floats.as_ref().map(Vec::len);
         let mut later = variants.iter();
         let try_variant = |walk: &mut Self, shape| {
@@ -326,7 +330,8 @@ impl<'t> Walk<'t> {
         };
         let is_found = later.any(|shape| try_variant(self, shape));
         value.require(is_found, Fault::Expected("a value that matches one of the variants"))?;
-        let (respelled, most) = (self.numbers.split_off(recorded), self.taken);
+        let respelled = self.numbers.split_off(recorded);
+        let most = self.taken;
         // As a string, a decimal could select another variant.
         if let Some((at, _)) = respelled.iter().find(|(_, text)| text.parse::<i64>().is_err()) {
             self.numbers.push((*at, ROUNDED.to_owned()));
@@ -341,7 +346,7 @@ impl<'t> Walk<'t> {
             let declares_floats = || {
                 // A set keeps the work linear.
                 let own = self.floats.iter().flat_map(|all| &all[floats.unwrap_or(0)..]);
-                let own = BTreeSet::from_iter(own);
+                let own: BTreeSet<_> = own.collect();
                 respelled.iter().all(|(at, _)| own.contains(at))
             };
             let is_float = is_taken_as_written

@@ -36,7 +36,8 @@ pub fn download(
     let validators = write_head(response.headers_mut(), &download)?;
     #[cfg(feature = "compression")]
     {
-        let (content_type, size) = (response.headers()[CONTENT_TYPE].clone(), download.size());
+        let content_type = response.headers()[CONTENT_TYPE].clone();
+        let size = download.size();
         response.extensions_mut().insert(crate::body::Representation { content_type, size });
     }
     let is_read = matches!(*method, Method::GET | Method::HEAD);

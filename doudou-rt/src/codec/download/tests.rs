@@ -8,7 +8,7 @@ const OLD: &str = "Thu, 01 Jan 1970 00:00:07 GMT";
 
 async fn ask(method: Method, headers: &[(HeaderName, &str)], file: Download) -> Response {
     let headers = headers.iter().map(|(name, text)| (name.clone(), text.parse().unwrap()));
-    let headers = HeaderMap::from_iter(headers);
+    let headers: HeaderMap = headers.collect();
     download(&method, &headers, 200, file).unwrap_or_else(Rejection::into_response)
 }
 

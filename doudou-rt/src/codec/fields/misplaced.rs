@@ -118,7 +118,7 @@ impl Fields {
             }
         }
         sent.retain(|index, (_, texts)| *texts != [""] || is_list(self.members[*index].1));
-        let mut slots = Vec::from_iter(self.members.iter().map(|_| Slot::Absent));
+        let mut slots: Vec<_> = self.members.iter().map(|_| Slot::Absent).collect();
         self.read(query, &[], &mut slots)?;
         let differing =
             sent.iter().find(|(index, (_, texts))| slots[**index].values() != Some(texts));

@@ -150,7 +150,8 @@ impl Fields {
             None => Ok(Some("".into())),
         };
         let mut push = |index: usize| {
-            let (name, shape) = (self.name(index), self.members[index].1);
+            let name = self.name(index);
+            let shape = self.members[index].1;
             let value = value(name, index)?;
             slots[index].check_repeat(value.as_ref(), shape, place, name)?;
             slots[index].push(value, shape).map_err(|gap| invalid(place, name, gap))
@@ -179,7 +180,8 @@ impl Fields {
             return Err(invalid(place, name, "send each of its fields as a parameter"));
         }
         if self.is_closed && !self.reserved.contains(&name) {
-            let known = Vec::from_iter(self.members.iter().map(|(names, _)| names[0])).join("`, `");
+            let known =
+                self.members.iter().map(|(names, _)| names[0]).collect::<Vec<_>>().join("`, `");
             return Err(invalid(place, name, &format!("unknown field, expected one of `{known}`")));
         }
         spellings.has_unknown = true;

@@ -41,7 +41,7 @@ impl Fields {
             }
             _ => (None, Vec::new()),
         };
-        let query = Vec::from_iter(pairs(request.uri.query()));
+        let query: Vec<_> = pairs(request.uri.query()).collect();
         let mut by_declared = Groups::new();
         for field in form.iter().chain(&query) {
             if let Ok(Some(found)) = self.resolve(Place::Query, &field.0) {

@@ -40,7 +40,8 @@ fn every_character_is_escaped_alike_at_every_position() {
     for character in ('\0'..='\u{ff}').chain(['\u{71c}', '\u{2028}', '😀']) {
         for (before, after) in (0..18).flat_map(|before| [0, 1, 7, 9].map(|after| (before, after)))
         {
-            let (before, after) = ("a".repeat(before), "é".repeat(after));
+            let before = "a".repeat(before);
+            let after = "é".repeat(after);
             agree(&format!("{before}{character}{after}"));
             agree(&[format_args!("{before}{character}{after}"); 2]);
         }

@@ -248,7 +248,8 @@ impl Index {
         });
         let at = same.unwrap_or_else(|| {
             let path = route.path;
-            let (operations, allow) = ([None; VERBS.len()], String::new());
+            let operations = [None; VERBS.len()];
+            let allow = String::new();
             self.resources.push(Resource { path, layout, literals, operations, allow });
             self.table.insert(hash, self.resources.len() - 1);
             self.resources.len() - 1
@@ -265,7 +266,8 @@ impl Index {
                 let place =
                     |wanted| (0..segments.len()).filter(|&at| is_param[at] == wanted).collect();
                 let seed = is_param.iter().fold(1, |seed, &bit| mix(seed << 1 | u64::from(bit)));
-                let (literals, params) = (place(false), place(true));
+                let literals = place(false);
+                let params = place(true);
                 layouts.push(Layout { literals, params, seed, is_param: is_param.clone() });
                 layouts.len() - 1
             });

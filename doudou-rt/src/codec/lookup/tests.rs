@@ -105,10 +105,10 @@ fn plainly<'p>(
         let template: Vec<&str> = template.split('/').skip(1).collect();
         let path = segments(path);
         template.len() == path.len()
-            && template.iter().zip(&path).all(|(t, p)| match t.starts_with('{') {
-                true => !p.is_empty(),
-                false => t == p,
-            })
+            && template
+                .iter()
+                .zip(&path)
+                .all(|(t, p)| if t.starts_with('{') { !p.is_empty() } else { t == p })
     };
     let shape = |path: &str| -> Vec<bool> { path.split('/').map(|s| s.starts_with('{')).collect() };
     let best = routes.iter().map(|route| route.1).filter(|path| matches(path)).map(shape).min()?;
@@ -134,9 +134,12 @@ fn the_look_up_finds_what_trying_every_route_finds() {
     for _ in 0..60 {
         let mut request = |values: &[&str], params: usize| {
             let path: String = (0..=below(4))
-                .map(|number| match below(3) < params {
-                    true => format!("/{{p{number}}}"),
-                    false => format!("/{}", values[below(values.len())]),
+                .map(|number| {
+                    if below(3) < params {
+                        format!("/{{p{number}}}")
+                    } else {
+                        format!("/{}", values[below(values.len())])
+                    }
                 })
                 .collect();
             (VERBS[below(VERBS.len())], path)
@@ -185,7 +188,8 @@ fn backtrack<'p>(template: &str, path: &'p str) -> Option<Vec<&'p str>> {
     let Some((text, after)) = template.split_once('{') else {
         return (template == path).then(Vec::new);
     };
-    let (path, (name, after)) = (path.strip_prefix(text)?, after.split_once('}')?);
+    let path = path.strip_prefix(text)?;
+    let (name, after) = after.split_once('}')?;
     (1..=path.len())
         .filter(|&end| name.starts_with('*') || !path[..end].contains('/'))
         .find_map(|end| Some([vec![&path[..end]], backtrack(after, &path[end..])?].concat()))
@@ -199,7 +203,7 @@ fn all_kinds_of_segments_follow_the_documented_precedence() {
         let mut segments: Vec<_> = right.split('/').skip(1).collect();
         segments.reverse();
         let segments = left.split('/').chain(segments).chain(["end"]);
-        segments.map(|it| KINDS.iter().position(|kind| *kind == it)).collect::<Vec<_>>()
+        segments.map(|segment| KINDS.iter().position(|kind| *kind == segment)).collect::<Vec<_>>()
     };
     let mut state = 3;
     let mut path = |segments: &[&str]| {
@@ -213,7 +217,8 @@ fn all_kinds_of_segments_follow_the_documented_precedence() {
     for count in (1..40).cycle().take(200) {
         let templates =
             (0..count).map(|_| path(&["", "a", "a", "ab", "{p}bb", "a{p}", "{p}", "{p}", "{*p}"]));
-        let valid = templates.filter(|it| !it.contains("//") && it.matches('*').count() < 2);
+        let valid = templates
+            .filter(|template| !template.contains("//") && template.matches('*').count() < 2);
         let routes: Vec<_> = valid.map(|template| ("GET", &*template.leak())).collect();
         let lookup = lookup(&routes);
         for _ in 0..40 {
@@ -222,7 +227,7 @@ fn all_kinds_of_segments_follow_the_documented_precedence() {
                 (0..routes.len()).filter_map(|at| Some((at, backtrack(routes[at].1, &path)?)));
             let expected = matches.min_by_key(|(at, _)| rank(routes[*at].1));
             let found = lookup.find::<4>(&Method::GET, &path).ok().map(|(at, values)| {
-                (at, values.into_iter().take_while(|it| !it.is_empty()).collect())
+                (at, values.into_iter().take_while(|value| !value.is_empty()).collect())
             });
             assert_eq!(found, expected, "{path} among {routes:?}");
             assert_eq!(lookup.route(&Method::GET, &path), expected.map(|(at, _)| at));

@@ -21,7 +21,8 @@ pub(super) struct Tree {
 impl Tree {
     /// Whether the hash table can't hold the template.
     pub(super) fn is_needed(template: &str) -> bool {
-        let is_special = |it: &str| it.is_empty() || it.contains('{') && it != PARAM;
+        let is_special =
+            |segment: &str| segment.is_empty() || segment.contains('{') && segment != PARAM;
         template.contains('{') && unnamed(template).split('/').skip(1).any(is_special)
     }
 
@@ -32,7 +33,9 @@ impl Tree {
             let has_text = || node.literals.keys().any(|text| !text.is_empty());
             let child = match node.patterns.first() {
                 _ if !segment.starts_with('{') => node.literals.get(segment),
-                first if has_text() || first.is_some_and(|it| it.0 != PARAM) => return true,
+                first if has_text() || first.is_some_and(|pattern| pattern.0 != PARAM) => {
+                    return true;
+                }
                 first => first.map(|(_, child)| child),
             };
             let Some(child) = child else { break };
@@ -106,7 +109,8 @@ impl Tree {
         #[cfg(test)]
         super::tests::VISITS.with(|visits| visits.update(|count| count + 1));
         let patterns = self.patterns.iter().map(|(pattern, child)| (&**pattern, child));
-        let matching = patterns.filter(move |(it, _)| capture(it, segment, |_, _| ()).is_some());
+        let matching =
+            patterns.filter(move |(pattern, _)| capture(pattern, segment, |_, _| ()).is_some());
         self.literals.get(segment).map(|child| ("", child)).into_iter().chain(matching)
     }
 }

@@ -44,7 +44,8 @@ impl Decoder {
 
     /// Decodes the next chunk, or with `None` the rest. An error is the name of the encoding.
     pub(super) fn decode(&mut self, chunk: Option<Bytes>) -> Result<Bytes, &'static str> {
-        let (is_last, chunk) = (chunk.is_none(), chunk.unwrap_or_default());
+        let is_last = chunk.is_none();
+        let chunk = chunk.unwrap_or_default();
         let decoded = match self.encoding {
             Encoding::Identity => return Ok(chunk),
             Encoding::Base64 => self.base64(&chunk, is_last).ok_or("base64"),
@@ -64,7 +65,8 @@ impl Decoder {
 
     fn quoted(&mut self, chunk: &[u8], is_last: bool) -> Option<Vec<u8>> {
         self.pending.extend_from_slice(chunk);
-        let (mut rest, mut decoded) = (&self.pending[..], Vec::new());
+        let mut rest = &self.pending[..];
+        let mut decoded = Vec::new();
         while let Some(&first) = rest.first() {
             let is_escape = first == b'=';
             let after = &rest[usize::from(is_escape)..];

@@ -81,7 +81,7 @@ impl<'r> Expected<'r> {
     /// Gives the parts that weren't sent their values in the query, as in a urlencoded form.
     fn complete(self, mut form: Multipart) -> Result<Multipart, Rejection> {
         let Some(query) = self.query else { return Ok(form) };
-        let mut sent = Vec::from_iter(self.parts.iter().map(|_| Slot::Absent));
+        let mut sent: Vec<_> = self.parts.iter().map(|_| Slot::Absent).collect();
         self.fields.read(Some(query), &[], &mut sent)?;
         let slots = self.parts.iter().zip(&mut form.slots).zip(&mut sent);
         for (index, ((part, slot), sent)) in slots.enumerate() {
@@ -284,7 +284,8 @@ impl Others {
             return Err(Problem::from(&BodyError::TooLarge { limit: self.limit }).into());
         }
         let text = String::from_utf8(bytes).map_err(|_| not_utf8(Place::Part, name))?;
-        let is_json = head.content_type.as_ref().is_some_and(|it| it.contains("json"));
+        let is_json =
+            head.content_type.as_ref().is_some_and(|content_type| content_type.contains("json"));
         self.fields.push(nested::Field { name: name.to_owned(), text, is_json });
         Ok(())
     }
@@ -404,7 +405,8 @@ async fn receive(
     let unlimited = if part.kind == PartKind::File { u64::MAX } else { LARGEST_VALUE };
     let limit = part.limit.unwrap_or(unlimited);
     if part.kind == PartKind::File {
-        let (mut spool, mut decoder) = (Spool::default(), Some(decoder(&head, name)?));
+        let mut spool = Spool::default();
+        let mut decoder = Some(decoder(&head, name)?);
         while let Some(chunk) = decoded(reader, &mut decoder, name).await? {
             check(name, spool.size(), &chunk, limit)?;
             spool.push(&chunk).await.map_err(|error| Problem::internal(&error))?;
@@ -455,7 +457,8 @@ async fn collect(
     name: &str,
     limit: u64,
 ) -> Result<Vec<u8>, Rejection> {
-    let (mut bytes, mut decoder) = (Vec::new(), Some(decoder(head, name)?));
+    let mut bytes = Vec::new();
+    let mut decoder = Some(decoder(head, name)?);
     while let Some(chunk) = decoded(reader, &mut decoder, name).await? {
         check(name, bytes.len() as u64, &chunk, limit)?;
         bytes.extend_from_slice(&chunk);

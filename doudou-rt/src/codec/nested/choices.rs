@@ -12,7 +12,9 @@ pub(super) struct Choices(Vec<&'static Shape>);
 impl Choices {
     /// Collects the alternatives of some shapes. No shapes stand for any value.
     pub(super) fn of(shapes: impl IntoIterator<Item = &'static Shape>) -> Self {
-        let (mut pending, mut seen, mut found) = (Vec::from_iter(shapes), Vec::new(), Vec::new());
+        let mut pending: Vec<_> = shapes.into_iter().collect();
+        let mut seen = Vec::new();
+        let mut found = Vec::new();
         while let Some(shape) = pending.pop() {
             if seen.contains(&std::ptr::from_ref(shape)) {
                 continue;
@@ -57,10 +59,11 @@ impl Choices {
     /// Returns the members of an object. `tag` returns the text of a field, which selects the
     /// variant of a tagged enum.
     pub(super) fn members<'a>(&self, tag: impl Fn(&str) -> Option<&'a str>) -> Members {
-        let (mut pending, mut members) = (self.0.clone(), Members::default());
+        let mut pending = self.0.clone();
+        let mut members = Members::default();
         let mut seen = Vec::new();
         let selected = |key: &str, variants: &[Member]| match tag(key) {
-            Some(name) => Vec::from_iter(find_member(variants, name.as_bytes())),
+            Some(name) => find_member(variants, name.as_bytes()).into_iter().collect::<Vec<_>>(),
             None => variants.iter().map(|variant| variant.1).collect(),
         };
         while let Some(shape) = pending.pop() {
@@ -71,21 +74,21 @@ impl Choices {
             match *shape {
                 Shape::Struct(fields, flattened) => {
                     members.add(fields);
-                    let flattened = flattened.iter().flat_map(|it| Self::of([*it]).0);
+                    let flattened = flattened.iter().flat_map(|shape| Self::of([*shape]).0);
                     pending.extend(flattened);
                 }
                 Shape::External(variants) => members.add(variants),
                 Shape::Internal(key, variants) => {
                     members.named.push((key, &Shape::Text));
                     pending.extend(
-                        selected(key, variants).into_iter().flat_map(|it| Self::of([it]).0),
+                        selected(key, variants).into_iter().flat_map(|shape| Self::of([shape]).0),
                     );
                 }
                 Shape::Adjacent(key, content, variants) => {
                     members.named.push((key, &Shape::Text));
                     members
                         .named
-                        .extend(selected(key, variants).into_iter().map(|it| (content, it)));
+                        .extend(selected(key, variants).into_iter().map(|shape| (content, shape)));
                 }
                 Shape::Map(value) => members.others.push(value),
                 Shape::Any => members.others.push(shape),
@@ -98,7 +101,8 @@ impl Choices {
     /// Lists the required lists of the only choice, which a form can't send when they are empty.
     pub(super) fn required_lists(&self) -> impl Iterator<Item = &'static str> {
         let fields = if let [Shape::Struct(fields, _)] = self.0[..] { *fields } else { &[] };
-        let lists = fields.iter().filter(|it| matches!(it.1, Shape::Required(Shape::List(_))));
+        let lists =
+            fields.iter().filter(|field| matches!(field.1, Shape::Required(Shape::List(_))));
         lists.filter_map(|(names, _)| names.first().copied())
     }
 }
@@ -137,9 +141,10 @@ impl Members {
     }
 
     pub(super) fn choices(&self, name: &str) -> Choices {
-        match self.declares(name) {
-            true => Choices::of(self.named.iter().filter(|it| it.0 == name).map(|it| it.1)),
-            false => Choices::of(self.others.iter().copied()),
+        if self.declares(name) {
+            Choices::of(self.named.iter().filter(|member| member.0 == name).map(|member| member.1))
+        } else {
+            Choices::of(self.others.iter().copied())
         }
     }
 }

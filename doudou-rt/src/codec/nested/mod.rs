@@ -57,7 +57,7 @@ pub fn form_as_json(form: &[u8], shape: &'static Shape) -> Result<Bytes, Rejecti
 
 pub(super) fn to_json(fields: &[Field], shape: &'static Shape) -> Result<Bytes, Rejection> {
     fields.first().map_or(Ok(()), |field| refuse_json(Place::Form, &field.name))?;
-    let entries = Vec::from_iter(fields.iter().map(|field| (&*field.name, field)));
+    let entries: Vec<_> = fields.iter().map(|field| (&*field.name, field)).collect();
     let json = object(&entries, &Choices::of([shape]), 0)?.into();
     input::keep_fields(Fields::Json, &json);
     Ok(json)
@@ -97,13 +97,15 @@ fn member<'a>(
 /// Splits the first step off a path. A name that `members` declares may contain dots and brackets.
 fn step<'a>(path: &'a str, members: Option<&Members>, depth: usize) -> (&'a str, &'a str) {
     if depth > 0
-        && let Some(split) = path.strip_prefix('[').and_then(|it| it.split_once(']'))
+        && let Some(split) = path.strip_prefix('[').and_then(|rest| rest.split_once(']'))
     {
         return split;
     }
     let path = path.strip_prefix('.').filter(|_| depth > 0).unwrap_or(path);
     let (first, rest) = path.split_at(path.find(['[', '.']).unwrap_or(path.len()));
-    let nests = |it: &Members| !it.declares(path) && (it.declares(first) || it.others_nest());
+    let nests = |members: &Members| {
+        !members.declares(path) && (members.declares(first) || members.others_nest())
+    };
     if rest.is_empty() || members.is_none_or(nests) { (first, rest) } else { (path, "") }
 }
 
@@ -174,7 +176,7 @@ fn value(
     let Some((_, last)) = entries.last() else { return Ok(None) };
     let ends = entries.iter().filter(|(rest, _)| ["", "[]"].contains(rest)).count();
     let refuse = |detail| Err(invalid(Place::Form, &last.name, detail));
-    let takes_list = choices.has(|it| is_list(it) || matches!(it, Shape::Any));
+    let takes_list = choices.has(|shape| is_list(shape) || matches!(shape, Shape::Any));
     match ends {
         2.. if !takes_list && entries[0].0 == "[]" => return refuse(NOT_A_LIST),
         2.. if !takes_list
@@ -226,7 +228,7 @@ fn texts(
     choices: &Choices,
 ) -> Result<Option<String>, Rejection> {
     let is_repeated = entries.len() > 1 || entries[0].0 == "[]";
-    let takes_list = choices.has(|it| is_list(it) || matches!(it, Shape::Any));
+    let takes_list = choices.has(|shape| is_list(shape) || matches!(shape, Shape::Any));
     if entries.len() > 1 && !takes_list && !choices.has(|shape| matches!(shape, Shape::Bool)) {
         // A blank input has no value to lose.
         let mut sent = entries.iter().filter(|(_, field)| choices.adapt(&field.text).is_some());
@@ -234,11 +236,11 @@ fn texts(
             warnings::repeated(Place::Form, &last.name)?;
         }
     }
-    if !takes_list || !is_repeated && choices.has(|it| !is_list(it)) {
+    if !takes_list || !is_repeated && choices.has(|shape| !is_list(shape)) {
         return Ok(scalar(last, choices));
     }
-    let has_strings = choices.has(|it| matches!(it, Shape::List(_)))
-        && choices.item(0).has(|it| is_text(it) && !matches!(it, Shape::Any));
+    let has_strings = choices.has(|shape| matches!(shape, Shape::List(_)))
+        && choices.item(0).has(|shape| is_text(shape) && !matches!(shape, Shape::Any));
     // In a list of strings, text that looks like a list is an item.
     if !is_repeated
         && (last.is_json || !has_strings)

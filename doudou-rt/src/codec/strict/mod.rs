@@ -80,10 +80,12 @@ impl<'j, E> Reader<'j, E> {
 
 #[cold]
 fn locate(error: serde_json::Error, trail: Trail, json: &[u8]) -> (serde_json::Error, String) {
-    let (message, mut at) = (error.to_string(), trail.pointer(json));
+    let message = error.to_string();
+    let mut at = trail.pointer(json);
     // serde reports these at the object, and names the field only in the message.
-    let rest =
-        ["missing field `", "duplicate field `"].iter().find_map(|it| message.strip_prefix(it));
+    let rest = ["missing field `", "duplicate field `"]
+        .iter()
+        .find_map(|prefix| message.strip_prefix(prefix));
     if let Some((field, _)) = rest.and_then(|rest| rest.rsplit_once('`')) {
         pointer::push(&mut at, field);
     }

@@ -9,7 +9,8 @@ pub(in crate::codec) fn items<'l>(
     line: &'l str,
 ) -> impl Iterator<Item = &'l str> + use<'l> {
     let is_split = !UNSPLIT.iter().any(|unsplit| unsplit.eq_ignore_ascii_case(name));
-    let (mut closing, mut is_escaped) = (None, false);
+    let mut closing = None;
+    let mut is_escaped = false;
     let is_separator = move |c: char| {
         match (closing, c) {
             _ if is_escaped => is_escaped = false,

@@ -136,14 +136,15 @@ fn from_pairs<T: DeserializeOwned>(pairs: &[(&str, &str)]) -> Result<T, TextErro
     let mut pairs = pairs.to_vec();
     pairs.sort_by_key(|(name, _)| *name);
     let pairs = pairs.into_iter().map(|(name, value)| (name.into(), Some(value.into())));
-    read_fields(&[], &Vec::from_iter(pairs), &[])
+    read_fields(&[], &pairs.collect::<Vec<_>>(), &[])
 }
 
 #[track_caller]
 fn same_fields<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
     let pairs = fields(value);
     let back: T =
-        from_pairs(&Vec::from_iter(pairs.iter().map(|(name, value)| (&**name, &**value)))).unwrap();
+        from_pairs(&pairs.iter().map(|(name, value)| (&**name, &**value)).collect::<Vec<_>>())
+            .unwrap();
     assert_eq!(&back, value);
 }
 

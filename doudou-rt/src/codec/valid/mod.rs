@@ -97,7 +97,8 @@ impl fmt::Debug for Name {
 /// use doudou_rt::codec::{Findings, Place};
 /// use doudou_rt::garde::rules::{length, range};
 ///
-/// let (name, page) = ("x", 0);
+/// let name = "x";
+/// let page = 0;
 /// let mut findings = Findings::new();
 /// findings.check(Place::Query, "name", "length", length::chars::apply(&name, (3, 20)));
 /// findings.check(Place::Query, "page", "range", range::apply(&page, (Some(1), None)));

@@ -51,9 +51,10 @@ struct Flat {
 }
 
 fn no_digits(text: &str, _: &()) -> garde::Result {
-    match text.contains(|letter: char| letter.is_ascii_digit()) {
-        true => Err(garde::Error::new("no digits, please")),
-        false => Ok(()),
+    if text.contains(|letter: char| letter.is_ascii_digit()) {
+        Err(garde::Error::new("no digits, please"))
+    } else {
+        Ok(())
     }
 }
 
@@ -244,6 +245,7 @@ fn a_violation_names_the_bound_that_failed() {
     findings.check_body(&[], "length", length::simple::apply(&vec![0; 4], (1, 3)));
     findings.check_body(&[], "range", range::apply(&-2.5, (Some(-1.5), Some(1.5))));
     findings.check_body(&[], "custom", Err(garde::Error::new("greater than 7")));
-    let bounds: Vec<_> = findings.listed.iter().map(|it| (it.min(), it.max())).collect();
+    let bounds: Vec<_> =
+        findings.listed.iter().map(|finding| (finding.min(), finding.max())).collect();
     assert_eq!(bounds, [(Some(1.0), None), (None, Some(3.0)), (Some(-1.5), None), (None, None)]);
 }

@@ -91,7 +91,7 @@ pub trait Settings: Sized {
         values: impl IntoIterator<Item = (&'a str, &'a str)>,
     ) -> Result<Self, ConfigError> {
         let values: Vec<_> = values.into_iter().collect();
-        let look_up = |name: &str| Some(values.iter().rfind(|it| it.0 == name)?.1.into());
+        let look_up = |name: &str| Some(values.iter().rfind(|pair| pair.0 == name)?.1.into());
         let files = Files::default();
         let mut reader = Reader::new(&look_up, &files);
         let settings = Self::read(&mut reader);

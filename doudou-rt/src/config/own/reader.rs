@@ -57,9 +57,10 @@ impl<'a> Reader<'a> {
         let value = self.optional(field, format)?;
         if value.is_none() {
             let name = field.name;
-            let cure = match format.is_secret {
-                true => format!("set it, or name a file in {name}_FILE"),
-                false => format!("set it to {}", format.accepts),
+            let cure = if format.is_secret {
+                format!("set it, or name a file in {name}_FILE")
+            } else {
+                format!("set it to {}", format.accepts)
             };
             let meaning = field.doc.split(". ").next().unwrap_or_default().trim_end_matches('.');
             let meaning = if meaning.is_empty() { String::new() } else { format!(" ({meaning})") };
@@ -85,7 +86,7 @@ impl<'a> Reader<'a> {
     pub(super) fn finish<T>(mut self, read: Option<T>) -> Result<(T, Vec<Setting>), ConfigError> {
         let is_field = |name: &str| {
             let name = name.strip_suffix("_FILE").unwrap_or(name);
-            self.settings.iter().any(|it| it.name == name)
+            self.settings.iter().any(|setting| setting.name == name)
         };
         for &(name, at) in &self.missing {
             let mut others = self.files.entries.iter().filter(|(other, _)| !is_field(other));
@@ -116,7 +117,8 @@ impl<'a> Reader<'a> {
                 None => format!("{label} must be {accepts}"),
                 Some(text) => {
                     let separator = if reason.is_empty() { "" } else { ": " };
-                    let (text, reason) = (OneLine(&text), OneLine(&reason));
+                    let text = OneLine(&text);
+                    let reason = OneLine(&reason);
                     format!("{label} is `{text}`, but must be {accepts}{separator}{reason}")
                 }
             })

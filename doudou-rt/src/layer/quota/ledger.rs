@@ -65,11 +65,12 @@ pub(super) type Placed = (Progress, oneshot::Receiver<Result<Grant, String>>);
 impl Ledger {
     /// Returns the ledger that the quotas of a pool share.
     pub(super) fn of(db: &Db) -> Arc<Self> {
-        let (db, store) = (db.pool().internal(), Store::of(db));
+        let store = Store::of(db);
+        let db = db.pool().internal();
         let mut all = lock(&LEDGERS);
         all.retain(|ledger| ledger.strong_count() > 0);
         let mut known = all.iter().filter_map(Weak::upgrade);
-        if let Some(ledger) = known.find(|it| Store::of(&it.db).shares_pool_with(&store)) {
+        if let Some(ledger) = known.find(|ledger| Store::of(&ledger.db).shares_pool_with(&store)) {
             return ledger;
         }
         let has_one_writer = store.has_one_writer();
@@ -146,7 +147,8 @@ impl Ledger {
     fn next_batch(&self) -> Option<Vec<Item>> {
         let mut queue = lock(&self.queue);
         queue.moved_at = Instant::now();
-        let (mut batch, mut ids) = (Vec::new(), HashSet::new());
+        let mut batch = Vec::new();
+        let mut ids = HashSet::new();
         while batch.len() < BATCH
             && let Some(item) = queue.waiting.pop_front_if(|item| ids.insert(item.id.clone()))
         {
@@ -181,14 +183,21 @@ impl Ledger {
             finish(batch, &|item| grant(item).amount == 0);
             for exists in [false, true] {
                 let is_part = |item: &Item| levels.contains_key(&item.id) == exists;
-                let changes = Vec::from_iter(batch.iter().filter(|it| is_part(it)).map(|item| {
-                    let Grant { amount, max_level, .. } = grant(item);
-                    (&*item.id, amount, max_level)
-                }));
-                let written = match exists {
-                    _ if changes.is_empty() => continue,
-                    true => table.extend_all_if(&changes).await,
-                    false => table.insert_all(KIND, &changes).await.map(|()| true),
+                let changes: Vec<_> = batch
+                    .iter()
+                    .filter(|item| is_part(item))
+                    .map(|item| {
+                        let Grant { amount, max_level, .. } = grant(item);
+                        (&*item.id, amount, max_level)
+                    })
+                    .collect();
+                if changes.is_empty() {
+                    continue;
+                }
+                let written = if exists {
+                    table.extend_all_if(&changes).await
+                } else {
+                    table.insert_all(KIND, &changes).await.map(|()| true)
                 };
                 match written {
                     Ok(true) => finish(batch, &is_part),
@@ -213,7 +222,7 @@ async fn levels(table: &Table, batch: &[Item]) -> db::Result<HashMap<String, Dur
     let is_doubtful = |item: &&Item| {
         levels.get(&item.id).is_some_and(|level| item.order.misses_narrowly(*level, error))
     };
-    let doubtful = Vec::from_iter(batch.iter().filter(is_doubtful).map(|item| &*item.id));
+    let doubtful: Vec<_> = batch.iter().filter(is_doubtful).map(|item| &*item.id).collect();
     if !doubtful.is_empty() {
         levels.extend(table.remaining(doubtful.into_iter()).await?);
     }

@@ -182,7 +182,8 @@ impl Quota {
         }
         let id = self.id(&key);
         let entry = lock(&self.entries).get(&id);
-        let (arrival, address) = (Instant::now(), Arc::as_ptr(&self.buckets).addr());
+        let arrival = Instant::now();
+        let address = Arc::as_ptr(&self.buckets).addr();
         loop {
             let refilled = entry.refilled.notified();
             match self.try_admit(&id, &entry, arrival) {
@@ -232,7 +233,7 @@ impl Quota {
                 }
             }
         }
-        if let (false, Some(fallbacks)) = (is_covered?, fallbacks) {
+        if !is_covered? && let Some(fallbacks) = fallbacks {
             fallbacks.inc();
         }
         share.spend(self.rate, now);
@@ -254,8 +255,9 @@ impl Quota {
 
     /// Returns the function that undoes the count of a request. It keeps nothing alive.
     fn refund(&self, id: String, entry: &Arc<Entry>) -> impl FnOnce() + use<> {
-        let (rate, entry, ledger) =
-            (self.rate, Arc::downgrade(entry), Arc::downgrade(&self.buckets.ledger));
+        let rate = self.rate;
+        let entry = Arc::downgrade(entry);
+        let ledger = Arc::downgrade(&self.buckets.ledger);
         let give_back = move |entry: Weak<Entry>| async move {
             sleep(REFUND_DELAY).await;
             let order = lock(&entry.upgrade()?.state).0.give_back(rate)?;

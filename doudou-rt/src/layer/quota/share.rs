@@ -146,7 +146,8 @@ impl Share {
     pub(super) fn order(&mut self, rate: Rate, waiting: usize, now: u64) -> Order {
         // Forgive the debt that would have leaked out by now, so that an outage locks no caller out.
         self.credit = self.credit.max(-i128::from(self.busy.saturating_sub(now)));
-        let (capacity, served) = (capacity(rate), take(&mut self.served));
+        let capacity = capacity(rate);
+        let served = take(&mut self.served);
         // The batches of many replicas would fill the bucket only to leak away. So above half its
         // capacity, a batch is no larger than the used part of the last one.
         if take(&mut self.has_leaked) && self.level > capacity / 2 {
@@ -269,7 +270,9 @@ mod tests {
         let mut numbers = Numbers(3);
         for (rate, burst) in [(Rate::per_second(1000), 1000), (Rate::per_minute(6000), 6000)] {
             for (replicas, percent) in [(3, 80), (20, 80), (50, 10), (50, 50), (100, 50)] {
-                let (rate, mut fleet, mut now) = (rate.burst(burst), Fleet::default(), 0);
+                let rate = rate.burst(burst);
+                let mut fleet = Fleet::default();
+                let mut now = 0;
                 let is_rejected = |_: &u32| {
                     now += rate.interval * numbers.next(200) as u64 / percent;
                     !fleet.admits(numbers.next(replicas), rate, now)

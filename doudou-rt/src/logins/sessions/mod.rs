@@ -203,9 +203,11 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// # use doudou_rt::{Error, db::Keyed, logins::Sessions};
     /// # trait Row { fn is_disabled(&self) -> bool; }
     /// # fn f<Account: Keyed<Key = u64> + Row>(sessions: Sessions<Account>) {
-    /// let sessions = sessions.with_check(|account| match account.is_disabled() {
-    ///     true => Err(Error::forbidden("the account is disabled")),
-    ///     false => Ok(()),
+    /// let sessions = sessions.with_check(|account| {
+    ///     if account.is_disabled() {
+    ///         return Err(Error::forbidden("the account is disabled"));
+    ///     }
+    ///     Ok(())
     /// });
     /// # }
     /// ```
@@ -224,9 +226,10 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// Sessions for all tenants stay so, unless `transaction` is the handle of one tenant.
     #[must_use]
     pub fn within(&self, transaction: &Db) -> Self {
-        let db = match self.table.0.has_all_tenants() && transaction.tenant_id().is_none() {
-            true => (*transaction.all_tenants()).clone(),
-            false => transaction.clone(),
+        let db = if self.table.0.has_all_tenants() && transaction.tenant_id().is_none() {
+            (*transaction.all_tenants()).clone()
+        } else {
+            transaction.clone()
         };
         Self { table: Table(db), ..self.clone() }
     }
@@ -457,8 +460,7 @@ fn invalid_token(detail: impl fmt::Display) -> Error {
 
 /// Returns the error for an unknown token. It may be an API key in the wrong place.
 fn unknown(kind: &str, caller: &Caller<'_>) -> Error {
-    let is_key =
-        |it: &&Scheme| matches!(it, Scheme::ApiKey { place, .. } if *place != KeyPlace::Cookie);
+    let is_key = |scheme: &&Scheme| matches!(scheme, Scheme::ApiKey { place, .. } if *place != KeyPlace::Cookie);
     match caller.route().security.iter().find(is_key).filter(|_| kind == ACCESS) {
         Some(scheme) => invalid_token(format_args!(
             "{INVALID}; an API key belongs in the {}",
@@ -496,7 +498,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send> + Sync> Authenticate for
 
 impl<T: Keyed> Clone for Sessions<T> {
     fn clone(&self) -> Self {
-        let (settings, check) = (self.settings.clone(), self.check.clone());
+        let settings = self.settings.clone();
+        let check = self.check.clone();
         Self { table: self.table.clone(), settings, name: self.name.clone(), check, ..*self }
     }
 }

@@ -52,12 +52,12 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
                 accounts.insert((holder, account));
             }
         }
-        let accounts = Vec::from_iter(accounts);
+        let accounts: Vec<_> = accounts.into_iter().collect();
         let mut orphans = Vec::new();
         for some in accounts.chunks(BATCH) {
             let keys = some.iter().filter_map(|(_, account)| serde_json::from_str(account).ok());
             let found = self.table.0.holders_of::<T>(keys.collect()).await?;
-            let found = HashSet::<_>::from_iter(found);
+            let found: HashSet<_> = found.into_iter().collect();
             let missing = some.iter().filter(|(holder, _)| !found.contains(holder));
             orphans.extend(missing.map(|(_, account)| account.clone()));
         }

@@ -94,7 +94,8 @@ impl Cluster {
 
     fn view(&self) -> View {
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        let (members, events) = (self.registry.members(), self.registry.recent_events());
+        let members = self.registry.members();
+        let events = self.registry.recent_events();
         let join = self.registry.0.join_status();
         let is_same = Arc::ptr_eq(&seen.members, &members)
             && seen.last.as_ref() == events.last()

@@ -57,7 +57,8 @@ pub(super) fn html(view: &View) -> Html {
     let half = radius.max(MIN_RADIUS);
     let letter = 8.0 * (half + 30.0) / (MIN_RADIUS + 30.0);
     let mut positions = positions.into_iter();
-    let (mut members, mut texts) = (Html::default(), Html::default());
+    let mut members = Html::default();
+    let mut texts = Html::default();
     let mut joined = Vec::new();
     for (group, of_group) in &groups {
         let taken: Vec<Position> = positions.by_ref().take(of_group.len()).collect();
@@ -216,7 +217,8 @@ fn label(name: &str, below: &str, position: Position, radius: f64, letter: f64) 
     let outward = at.angle.sin();
     // Adjust for the baseline, and let a second line extend outward.
     let lift = if below.is_empty() { 0.0 } else { 0.55 - 0.55 * outward };
-    let (x, y) = (at.x(), at.y() + letter * (0.35 + 0.35 * outward - lift));
+    let x = at.x();
+    let y = at.y() + letter * (0.35 + 0.35 * outward - lift);
     let mut content = Html::text(shortened(name));
     if !below.is_empty() {
         let line: [(_, &dyn Display); 3] =
@@ -239,12 +241,16 @@ fn shortened(name: &str) -> String {
 
 /// Draws a line between each pair of active members, dashed if one is suspect.
 fn lines(joined: &[(Position, Condition)]) -> Html {
-    let (mut solid, mut dashed) = (String::new(), String::new());
+    let mut solid = String::new();
+    let mut dashed = String::new();
     for (index, (from, condition)) in joined.iter().enumerate() {
         for (to, other) in &joined[..index] {
             let is_suspect = [condition, other].contains(&&Condition::Suspect);
             let lines = if is_suspect { &mut dashed } else { &mut solid };
-            let (x, y, to_x, to_y) = (from.x(), from.y(), to.x(), to.y());
+            let x = from.x();
+            let y = from.y();
+            let to_x = to.x();
+            let to_y = to.y();
             let _ = write!(lines, "M{x:.1} {y:.1}L{to_x:.1} {to_y:.1}");
         }
     }

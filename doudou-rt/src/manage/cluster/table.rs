@@ -18,14 +18,18 @@ const COLUMNS: [Column; 7] = [
     Column::new("Service", |_, _, record| service(record)),
     Column::new("Up for", up_for),
     Column::new("Weight", |_, _, record| Html::text(record.weight)),
-    Column::optional("Zone", |_, _, it| Html::text(&it.zone), |it| !it.zone.is_empty()),
+    Column::optional(
+        "Zone",
+        |_, _, record| Html::text(&record.zone),
+        |record| !record.zone.is_empty(),
+    ),
     Column::new("Runtime", |_, _, record| runtime(record)),
     Column::optional(
         "Built",
-        |_, _, it| built(it),
-        |it| !(it.build_time.is_empty() && it.build_user.is_empty()),
+        |_, _, record| built(record),
+        |record| !(record.build_time.is_empty() && record.build_user.is_empty()),
     ),
-    Column::optional("Data", |_, _, it| data(&it.data), |it| !it.data.is_empty()),
+    Column::optional("Data", |_, _, record| data(&record.data), |record| !record.data.is_empty()),
 ];
 
 impl Column {
@@ -90,7 +94,7 @@ fn node(view: &View, member: &Member) -> Html {
     if view.is_this(member) {
         html = Html::words([html, Html::badge("set", "this node")]);
     }
-    if let Some(url) = member.record.as_ref().and_then(|it| it.base_url(member.address)) {
+    if let Some(url) = member.record.as_ref().and_then(|record| record.base_url(member.address)) {
         html.push(&below(&Html::code(url)));
     }
     html
@@ -105,7 +109,8 @@ fn state(view: &View, member: &Member) -> Html {
     if condition == Condition::Suspect && is_draining(member) {
         html = Html::words([html, Html::badge("", "draining")]);
     }
-    if condition == Condition::Alive && member.record.as_ref().is_some_and(|it| it.unready) {
+    if condition == Condition::Alive && member.record.as_ref().is_some_and(|record| record.unready)
+    {
         html = Html::words([html, Html::badge("bad", "not ready")]);
     }
     if condition != Condition::Alive && condition != Condition::Draining {
@@ -185,7 +190,9 @@ fn beginning(text: &str, characters: usize) -> &str {
 /// Pretty-prints JSON, tolerating truncated or invalid input.
 fn indented(json: &str) -> String {
     let mut text = String::with_capacity(json.len() * 2);
-    let (mut depth, mut is_string, mut is_escaped) = (0_usize, false, false);
+    let mut depth = 0_usize;
+    let mut is_string = false;
+    let mut is_escaped = false;
     let line = |text: &mut String, depth: usize| {
         text.push('\n');
         // Cap the indentation, since remote nodes control the depth.

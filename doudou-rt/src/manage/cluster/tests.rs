@@ -235,7 +235,7 @@ async fn the_states_are_counted_named_and_drawn_in_forms_of_their_own() {
         .as_array()
         .unwrap()
         .iter()
-        .map(|it| [&it["state"], &it["draining"]])
+        .map(|node| [&node["state"], &node["draining"]])
         .collect();
     assert_eq!(
         json!(states),

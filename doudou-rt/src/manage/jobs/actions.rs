@@ -15,7 +15,7 @@ const FILTERS: [&str; 4] = ["kind", "key", "error", "tenant"];
 /// Whether a page of another origin has made a browser send the request. The browser would add the
 /// password by itself.
 fn is_cross_origin(head: &Parts) -> bool {
-    let text = |name: &str| head.headers.get(name).map(|it| it.to_str().unwrap_or_default());
+    let text = |name: &str| head.headers.get(name).map(|value| value.to_str().unwrap_or_default());
     // Browsers send this header only over HTTPS and to their own machine.
     if let Some(site) = text("sec-fetch-site") {
         return !matches!(site, "same-origin" | "none");

@@ -26,7 +26,9 @@ pub(in crate::manage) fn page(frame: &Frame, views: &Views<'_>) -> Response {
     let mut main = Html::title("Jobs");
     main.push(&Html::paragraph(&Html::fixed(INTRO)));
     for view in views {
-        main.push(&view.as_ref().map_or_else(|it| Html::paragraph(&Html::text(it)), View::html));
+        main.push(
+            &view.as_ref().map_or_else(|error| Html::paragraph(&Html::text(error)), View::html),
+        );
     }
     let headers = [(CONTENT_TYPE, "text/html; charset=utf-8"), (CONTENT_SECURITY_POLICY, POLICY)];
     with_headers(headers, frame.html("jobs", HEAD, &main, ""))
@@ -119,7 +121,8 @@ impl View<'_> {
             ahead @ 1.. => format!("in {}", Span(duration(ahead))),
             behind => format!("{} ago", Span(duration(-behind))),
         };
-        let (exact, title) = (format!("{:#}", utc(time)), format!("{} UTC", utc(time)));
+        let exact = format!("{:#}", utc(time));
+        let title = format!("{} UTC", utc(time));
         Html::element("time", [("datetime", &exact), ("title", &title)], &Html::text(text))
     }
 

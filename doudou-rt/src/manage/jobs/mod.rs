@@ -79,7 +79,7 @@ pub(super) fn json(views: &Views<'_>) -> Value {
         Ok(view) => view.json(),
         Err(error) => json!({ "error": error.to_string() }),
     });
-    json!({ "databases": Value::from_iter(databases) })
+    json!({ "databases": databases.collect::<Value>() })
 }
 
 fn has_due_time(state: State) -> bool {
@@ -150,24 +150,24 @@ impl<'a> View<'a> {
 
     fn json(&self) -> Value {
         let time = |millis| format!("{:#}", utc(millis));
-        let kinds = self.counts.iter().map(|it| {
+        let kinds = self.counts.iter().map(|count| {
             json!({
-                "kind": it.kind,
-                "runsHere": self.queue.runs(&it.kind),
-                "due": it.due,
-                "delayed": it.delayed,
-                "running": it.running,
-                "failed": it.failed,
-                "done": it.done,
-                "paused": it.is_paused,
-                "oldestDueSeconds": duration(it.oldest).as_secs(),
+                "kind": count.kind,
+                "runsHere": self.queue.runs(&count.kind),
+                "due": count.due,
+                "delayed": count.delayed,
+                "running": count.running,
+                "failed": count.failed,
+                "done": count.done,
+                "paused": count.is_paused,
+                "oldestDueSeconds": duration(count.oldest).as_secs(),
             })
         });
         let schedules = self.queue.worker.schedules(self.now).map(|([kind, cron, zone], next)| {
             json!({ "kind": kind, "cron": cron, "zone": zone, "nextTick": next.map(time) })
         });
         let mut all =
-            json!({ "kinds": Value::from_iter(kinds), "schedules": Value::from_iter(schedules) });
+            json!({ "kinds": kinds.collect::<Value>(), "schedules": schedules.collect::<Value>() });
         let causes = self.causes.iter().map(|(kind, state, Cause { jobs, note, request_id, .. })| {
             json!({ "kind": kind, "state": state, "jobs": jobs, "error": note.error, "requestId": request_id })
         });
@@ -177,7 +177,7 @@ impl<'a> View<'a> {
             let job = |job: &Listed| {
                 let errors = job.notes.iter();
                 let errors = errors.map(
-                    |it| json!({ "attempt": it.attempt, "at": time(it.at), "error": it.error }),
+                    |note| json!({ "attempt": note.attempt, "at": time(note.at), "error": note.error }),
                 );
                 let schedule = job
                     .schedule
@@ -193,7 +193,7 @@ impl<'a> View<'a> {
                     "storedAt": time(job.created_at),
                     "dueAt": job.due_at.filter(|_| has_due_time(*state)).map(time),
                     "attempts": job.attempts,
-                    "errors": Value::from_iter(errors),
+                    "errors": errors.collect::<Value>(),
                 })
             };
             all[name] = jobs.iter().map(job).collect();

@@ -22,7 +22,7 @@ const FIELDS: [(&str, &str, &str); 7] = [
 pub(super) fn html(parameters: &[(String, String)], requests: Result<List, String>) -> Html {
     let mut fields = Html::default();
     for (name, label, example) in FIELDS {
-        let value = parameters.iter().find(|(it, _)| it == name).map_or("", |(_, value)| value);
+        let value = parameters.iter().find(|(key, _)| key == name).map_or("", |(_, value)| value);
         let mut field = Html::text(label);
         field.push(&Html::input(name, value, example));
         fields.push(&Html::element("label", [], &field));

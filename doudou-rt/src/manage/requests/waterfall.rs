@@ -26,13 +26,15 @@ pub(super) fn html(waterfall: &Waterfall) -> Html {
         html.push(&hint("hint bad", &error.text, &error.name));
     }
     html.push(&hint("hint longest", &waterfall.longest.text, &waterfall.longest.name));
-    for it in &waterfall.repeated {
-        let (service, count, total) = (&it.service, it.count, Millis(it.duration_ms));
+    for repeated in &waterfall.repeated {
+        let service = &repeated.service;
+        let count = repeated.count;
+        let total = Millis(repeated.duration_ms);
         let text = format!(
             "{service} ran one statement {count} times, in {total}. If it runs for each row, load \
              all rows with one statement"
         );
-        html.push(&hint("hint", &text, &short_sql(&it.statement)));
+        html.push(&hint("hint", &text, &short_sql(&repeated.statement)));
     }
     let end = waterfall.lines.iter().map(|row| row.end_ms).fold(0.001, f64::max);
     let ticks =
@@ -103,7 +105,8 @@ fn line(row: &Row, end: f64) -> Html {
 
     let width = ((row.end_ms - row.start_ms) / end * 100.0).max(0.4);
     let x = (row.start_ms / end * 100.0).min(100.0 - width);
-    let (x, width) = (format!("{x:.2}%"), format!("{width:.2}%"));
+    let x = format!("{x:.2}%");
+    let width = format!("{width:.2}%");
     let bar = Html::element(
         "rect",
         [("x", &x), ("width", &width), ("height", &"100%"), ("rx", &2)],

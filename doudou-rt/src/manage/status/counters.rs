@@ -161,12 +161,11 @@ db_table_changes{service="shop",state="failed"} 1
 db_table_changes{service="shop",state="postponed"} 1"#,
         );
         let kinds = |earlier: Reading| {
-            Vec::from_iter(
-                judge(&now, &[earlier], &Failures::new(None).unwrap(), false)
-                    .findings
-                    .into_iter()
-                    .map(|finding| finding.kind),
-            )
+            judge(&now, &[earlier], &Failures::new(None).unwrap(), false)
+                .findings
+                .into_iter()
+                .map(|finding| finding.kind)
+                .collect::<Vec<_>>()
         };
         assert_eq!(
             kinds(Reading::parse("")),

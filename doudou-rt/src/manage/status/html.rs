@@ -129,7 +129,7 @@ fn row(row: &Row, [busiest, slowest]: [f32; 2]) -> [Html; 7] {
         });
         Html::element(
             "path",
-            [("class", &class), ("d", &String::from_iter(bars))],
+            [("class", &class), ("d", &bars.collect::<String>())],
             &Html::default(),
         )
     };

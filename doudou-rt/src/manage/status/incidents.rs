@@ -193,9 +193,9 @@ fn is_shared(cause: &Finding, symptom: &Finding) -> bool {
 
 /// Returns the index of the root cause of each finding. They must be sorted by their roles.
 fn roots(findings: &[Finding]) -> Vec<usize> {
-    let mut roots = Vec::from_iter(0..findings.len());
-    let services =
-        Vec::from_iter(findings.iter().map(|finding| Dependency::service(&finding.service)));
+    let mut roots: Vec<_> = (0..findings.len()).collect();
+    let services: Vec<_> =
+        findings.iter().map(|finding| Dependency::service(&finding.service)).collect();
     for (index, symptom) in findings.iter().enumerate() {
         // A finding's own symptoms can't be its cause, although services may call each other.
         let causes = findings.iter().enumerate().filter(|(at, cause)| {

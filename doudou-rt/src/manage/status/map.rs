@@ -61,7 +61,8 @@ pub(super) fn html(all: &BTreeSet<(String, String)>, troubled: &[&str]) -> Html 
             [("x", &x), ("y", &y), ("width", &box_width), ("height", &HEIGHT), ("rx", &8)],
             &nothing,
         ));
-        let (x, y) = (x + box_width / 2, y + HEIGHT / 2);
+        let x = x + box_width / 2;
+        let y = y + HEIGHT / 2;
         group.push(&Html::element("text", [("x", &x), ("y", &y)], &Html::text(short)));
         picture.push(&Html::element("g", [("data-troubled", &troubled.contains(name))], &group));
     }

@@ -250,7 +250,7 @@ mod tests {
             Report { version: version.to_string(), routes, ..Report::default() }
         });
         let mut findings = Vec::new();
-        judge(&Vec::from_iter(reports), &mut findings);
+        judge(&reports.collect::<Vec<_>>(), &mut findings);
         let problems = findings.iter().filter(|finding| !finding.note);
         problems.map(|finding| finding.text.split(':').next().unwrap()).collect()
     }

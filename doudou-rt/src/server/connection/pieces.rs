@@ -56,7 +56,8 @@ mod tests {
             pieces.cut(&mut data, activity);
             (data.len(), pieces.rest.take().map(|rest| rest.len()), activity.flushed())
         };
-        let (pieces, earlier) = (&mut Pieces::default(), Activity::new(clock.clone()));
+        let pieces = &mut Pieces::default();
+        let earlier = Activity::new(clock.clone());
         assert_eq!(cut(pieces, 10, &earlier), (10, None, false));
         assert!(Activity::new(clock.clone()).copies_responses());
         assert_eq!(cut(pieces, PIECE, &earlier), (PIECE - 10, Some(10), true));

@@ -78,8 +78,8 @@ impl Shared {
     ) -> Self {
         let http1 = http1(&config, &options);
         let http2 = Http2::new(options.http2_streams, HeadLimit::of(&config));
-        let (draining, connection_limit) =
-            (AtomicBool::new(false), ConnectionLimit::new(config.max_connections));
+        let draining = AtomicBool::new(false);
+        let connection_limit = ConnectionLimit::new(config.max_connections);
         let PortOptions {
             only_manage,
             cors,

@@ -45,7 +45,8 @@ mod tests {
 
     #[test]
     fn a_request_keeps_all_but_the_root() {
-        let (stripper, root) = (RootStripper::default(), "/api".parse().unwrap());
+        let stripper = RootStripper::default();
+        let root = "/api".parse().unwrap();
         for (outer, inner) in [
             ("/api/users?id=1&x=?", "/users?id=1&x=?"),
             ("/api", "/"),
@@ -66,7 +67,8 @@ mod tests {
 
     #[test]
     fn one_request_after_another_takes_no_more_memory() {
-        let (stripper, root) = (RootStripper::default(), "/api".parse().unwrap());
+        let stripper = RootStripper::default();
+        let root = "/api".parse().unwrap();
         let strip = |outer: &str| {
             let mut uri: Uri = outer.parse().unwrap();
             assert!(stripper.strip(&root, &mut uri));

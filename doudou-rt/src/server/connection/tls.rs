@@ -38,7 +38,8 @@ impl Tls {
         if !TlsError::check_both(cert, key)? {
             return Ok(None);
         }
-        let (cert, key) = (cert.clone(), key.clone());
+        let cert = cert.clone();
+        let key = key.clone();
         let config = RwLock::new(Arc::new(load(&cert, &key)?));
         Ok(Some(Arc::new(Self { cert, key, config })))
     }
@@ -114,7 +115,7 @@ fn load(cert: &PathBuf, key: &PathBuf) -> Result<ServerConfig, TlsError> {
         .with_single_cert(chain, private)
         .map_err(fit)?;
     config.alpn_protocols =
-        ["h2", "http/1.1", "http/1.0"].map(|it| it.as_bytes().to_vec()).to_vec();
+        ["h2", "http/1.1", "http/1.0"].map(|protocol| protocol.as_bytes().to_vec()).to_vec();
     Ok(config)
 }
 

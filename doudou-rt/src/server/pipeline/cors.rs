@@ -38,9 +38,10 @@ impl Cors {
     pub(crate) fn grant(&self, headers: &HeaderMap) -> Grant {
         let origin = match &self.origins {
             Origins::Any => Some(HeaderValue::from_static("*")),
-            Origins::Listed(listed) => {
-                headers.get(ORIGIN).and_then(|sent| listed.iter().find(|it| *it == sent)).cloned()
-            }
+            Origins::Listed(listed) => headers
+                .get(ORIGIN)
+                .and_then(|sent| listed.iter().find(|origin| *origin == sent))
+                .cloned(),
         };
         Grant { origin, credentials: self.credentials }
     }
@@ -101,7 +102,8 @@ pub(crate) fn extend_default_list(headers: &mut HeaderMap) {
 fn expose_all(headers: &mut HeaderMap) {
     let mut list = EXPOSED_HEADERS.to_owned();
     for name in headers.keys().filter(|name| **name != SET_COOKIE).map(HeaderName::as_str) {
-        if !name.starts_with("access-control-") && !EXPOSED_HEADERS.split(',').any(|it| it == name)
+        if !name.starts_with("access-control-")
+            && !EXPOSED_HEADERS.split(',').any(|exposed| exposed == name)
         {
             list.extend([",", name]);
         }

@@ -172,7 +172,8 @@ impl Pipeline {
 
     /// Records the requests.
     pub(super) fn record_to(&mut self, recorder: Arc<Recorder>) {
-        (self.recorder, self.needs_route) = (Some(recorder), true);
+        self.recorder = Some(recorder);
+        self.needs_route = true;
     }
 
     /// Turns load shedding on.
@@ -309,7 +310,8 @@ impl Pipeline {
                 peer: notes.origin.as_ref().map_or(peer, |origin| origin.peer),
                 request_id: current.id.clone(),
                 tenant: None,
-                trace_id: TraceContext::from_headers(request.headers()).map(|it| it.trace_id()),
+                trace_id: TraceContext::from_headers(request.headers())
+                    .map(|trace| trace.trace_id()),
                 user_agent: request.headers().get(USER_AGENT).cloned(),
                 status: None,
                 sent: AtomicU64::new(0),
@@ -324,7 +326,9 @@ impl Pipeline {
     fn similar_secret_route(&self, path: &str) -> Option<&'static Route> {
         let path = path.strip_prefix(self.root.as_str()).filter(|_| self.has_secret_paths)?;
         self.routes.iter().copied().find(|route| {
-            crate::path::template::reaches(route.path, path, |it| self.secret_names.in_template(it))
+            crate::path::template::reaches(route.path, path, |segment| {
+                self.secret_names.in_template(segment)
+            })
         })
     }
 
@@ -487,7 +491,7 @@ impl Arrival {
             record.status = Some(status);
             record.tenant.clone_from(&self.current.tenant);
             let trace = self.current.trace.as_ref();
-            record.trace_id = trace.map(|it| it.trace_id()).or(record.trace_id);
+            record.trace_id = trace.map(|trace| trace.trace_id()).or(record.trace_id);
             let declared = || headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok();
             record.length = length.or_else(declared).map(OnceLock::from).unwrap_or_default();
         }

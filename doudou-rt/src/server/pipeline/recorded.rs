@@ -32,15 +32,18 @@ impl Pipeline {
         peer: &SocketAddr,
     ) -> Root {
         let route = arrival.route.map_or(self.services, |route| route.min(self.services));
-        let origin =
-            Origin::Request { route, peer: arrival.peer().map_or(peer.ip(), |it| it.ip()) };
+        let origin = Origin::Request {
+            route,
+            peer: arrival.peer().map_or(peer.ip(), |address| address.ip()),
+        };
         // Readers redact the query and the headers. Only the route tells the secrets of a path.
         let hidden = self.has_secret_paths.then(|| {
             let (path, query) = input.target().split_at(input.path().len());
             self.loggable_path(request.method(), path.to_owned()) + query
         });
         let target = hidden.as_deref().unwrap_or(input.target());
-        let authority = request.uri().authority().map(|it| ("host", it.as_str().as_bytes()));
+        let authority =
+            request.uri().authority().map(|authority| ("host", authority.as_str().as_bytes()));
         let headers =
             request.headers().iter().map(|(name, value)| (name.as_str(), value.as_bytes()));
         recorder.request(

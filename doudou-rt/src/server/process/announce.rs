@@ -33,7 +33,8 @@ pub(crate) struct Announcement<'a> {
 impl Announcement<'_> {
     /// Writes the startup output. The startup began at `start`.
     pub(crate) fn write(&self, start: Instant) {
-        let (config, root) = (self.config, &self.config.route_root_path);
+        let config = self.config;
+        let root = &self.config.route_root_path;
         if config.banner {
             self.banner();
         }
@@ -94,7 +95,8 @@ impl Announcement<'_> {
     }
 
     fn address(&self, what: &str, address: SocketAddr, is_picked: bool) {
-        let (scheme, root) = (self.scheme, &self.config.route_root_path);
+        let scheme = self.scheme;
+        let root = &self.config.route_root_path;
         let url = if address.ip().is_unspecified() {
             format!("{scheme}://localhost:{}{root} and all other addresses", address.port())
         } else {
@@ -128,8 +130,14 @@ impl Announcement<'_> {
         let differs = |(port, address): (u16, SocketAddr)| port != 0 && port != address.port();
         let all = || self.addresses.iter();
         for (name, is_replaced) in [
-            ("GDD_HOST", host.parse().is_ok_and(|ip: IpAddr| all().all(|it| ip != it.ip()))),
-            ("GDD_PORT", *port != Config::default().port && all().all(|it| differs((*port, *it)))),
+            (
+                "GDD_HOST",
+                host.parse().is_ok_and(|ip: IpAddr| all().all(|address| ip != address.ip())),
+            ),
+            (
+                "GDD_PORT",
+                *port != Config::default().port && all().all(|address| differs((*port, *address))),
+            ),
             ("GDD_MANAGE_PORT", manage_port.zip(self.manage_address).is_some_and(differs)),
         ] {
             if is_replaced {

@@ -113,12 +113,15 @@ pub(crate) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), Serve
 fn filter(config: &Config) -> (EnvFilter, Vec<String>) {
     let is_exported = |name| env::var_os(name).is_some_and(|value| !value.is_empty());
     let rust_log = non_empty("RUST_LOG").unwrap_or_default();
-    let (mut directives, mut warnings) = (Vec::new(), Vec::new());
+    let mut directives = Vec::new();
+    let mut warnings = Vec::new();
     if !rust_log.is_empty() && log::overrides_rust_log(&dotenv::process) {
         warnings
             .push("RUST_LOG has no effect: GDD_LOG_LEVEL in the environment overrides it".into());
     } else {
-        for directive in rust_log.split(',').map(str::trim).filter(|it| !it.is_empty()) {
+        for directive in
+            rust_log.split(',').map(str::trim).filter(|directive| !directive.is_empty())
+        {
             match directive.parse::<Directive>() {
                 Ok(_) => directives.push(directive),
                 Err(error) => warnings.push(format!("ignoring `{directive}` in RUST_LOG: {error}")),
@@ -133,7 +136,9 @@ fn filter(config: &Config) -> (EnvFilter, Vec<String>) {
         }
     } else if config.log_level != Level::INFO {
         warnings.push("GDD_LOG_LEVEL has no effect: RUST_LOG overrides it".into());
-    } else if !is_exported("RUST_LOG") && directives.iter().all(|it| it.parse::<Level>().is_err()) {
+    } else if !is_exported("RUST_LOG")
+        && directives.iter().all(|directive| directive.parse::<Level>().is_err())
+    {
         warnings.push(
             "RUST_LOG in a .env file applies (earlier versions ignored it) and hides even the \
              errors of other targets; add a level for them, like `info,my_crate=debug`"

@@ -36,12 +36,16 @@ pub(super) fn rows(
     }
     rows.extend(services.tool_route().map(|route| row(route, "that of each tool".into())));
     let pages = manage::routes(&services.descriptions).iter();
-    for page in pages.filter(|page| endpoints.is_some_and(|it| it.serves(page.path))) {
+    for page in pages.filter(|page| endpoints.is_some_and(|endpoints| endpoints.serves(page.path)))
+    {
         let access = match endpoints.and_then(|endpoints| endpoints.pages.as_ref()) {
-            Some(pages) if !Endpoints::is_health(page.path) => match pages.is_open() {
-                true => "this machine",
-                false => "GDD_MANAGE_USER",
-            },
+            Some(pages) if !Endpoints::is_health(page.path) => {
+                if pages.is_open() {
+                    "this machine"
+                } else {
+                    "GDD_MANAGE_USER"
+                }
+            }
             _ => PUBLIC,
         };
         rows.push(row(page, access.into()));
@@ -67,13 +71,13 @@ fn access(route: &Route, has_sessions: bool) -> String {
     if has_sessions && route.refuses_scoped_keys {
         scopes = scopes.or_else(|| Some("no key with scopes".to_owned()));
     }
-    let callers = list("service", &Vec::from_iter(route.callers()), " or ");
+    let callers = list("service", &route.callers().collect::<Vec<_>>(), " or ");
     let is_public = callers.is_none() && (route.anonymous || route.security.is_empty());
     let schemes = route.security.iter().map(|scheme| scheme.describe());
-    let schemes = Vec::from_iter(is_public.then(|| PUBLIC.to_owned()).into_iter().chain(schemes));
+    let schemes: Vec<_> = is_public.then(|| PUBLIC.to_owned()).into_iter().chain(schemes).collect();
     let schemes = (!schemes.is_empty()).then(|| schemes.join(" or "));
     let parts = [callers, schemes, list("role", route.roles, " or "), scopes];
-    Vec::from_iter(parts.into_iter().flatten()).join("; ")
+    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ const MANAGE_NAMES: [&str; 2] = ["manage", "management"];
 pub(crate) async fn report(handle: &Handle) -> Result<(), ServeError> {
     handle.reached(Stage::Serving).await;
     if handle.is_ready() {
-        let address = handle.local_addr().map(|it| it.to_string()).unwrap_or_default();
+        let address = handle.local_addr().map(|address| address.to_string()).unwrap_or_default();
         notify(&format!("READY=1\nSTATUS=serving on {address}\n"));
     }
     handle.reached(Stage::Leaving).await;
@@ -55,7 +55,8 @@ pub(crate) fn sockets(config: &Config) -> Result<Inherited, ServeError> {
     let _taking = TAKING.lock().unwrap_or_else(PoisonError::into_inner);
     let mut given = ListenFd::from_env();
     let names = env::var("LISTEN_FDNAMES").unwrap_or_default();
-    let (mut listeners, mut labels) = (Vec::new(), Vec::new());
+    let mut listeners = Vec::new();
+    let mut labels = Vec::new();
     for (index, name) in (0..given.len()).zip(names.split(':').chain(std::iter::repeat(""))) {
         if let Some(listener) = given.take_tcp_listener(index).map_err(ServeError::Inherited)? {
             labels.push((name, listener.local_addr().map_err(ServeError::Inherited)?.port()));
@@ -72,8 +73,9 @@ pub(crate) fn sockets(config: &Config) -> Result<Inherited, ServeError> {
 
 /// Returns for each socket, given by name and port, whether it is for the management pages.
 fn select_manage(sockets: &[(&str, u16)], config: &Config) -> Vec<bool> {
-    let is_named =
-        |(name, _): &(&str, u16)| MANAGE_NAMES.iter().any(|it| it.eq_ignore_ascii_case(name));
+    let is_named = |(name, _): &(&str, u16)| {
+        MANAGE_NAMES.iter().any(|manage_name| manage_name.eq_ignore_ascii_case(name))
+    };
     if sockets.iter().any(is_named) {
         return sockets.iter().map(is_named).collect();
     }

@@ -140,11 +140,13 @@ mod tests {
         ] {
             let config = Config::from_lookup(|name| {
                 let mut all = used.split(' ').chain(unused.split(' '));
-                all.find_map(|it| Some(it.strip_prefix(&name[4..])?.strip_prefix('=')?.to_owned()))
+                all.find_map(|assignment| {
+                    Some(assignment.strip_prefix(&name[4..])?.strip_prefix('=')?.to_owned())
+                })
             });
             let found: Vec<_> = warnings(&config.unwrap(), usage).collect();
-            let names = found.iter().map(|it| it[4..].split(' ').next());
-            let expected = unused.split_whitespace().map(|it| it.split('=').next());
+            let names = found.iter().map(|warning| warning[4..].split(' ').next());
+            let expected = unused.split_whitespace().map(|assignment| assignment.split('=').next());
             assert!(names.eq(expected), "{used}: {found:?}");
         }
     }

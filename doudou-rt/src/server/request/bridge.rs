@@ -222,7 +222,7 @@ pub(super) async fn buffer(exchange: Exchange, limit: u64) -> Buffered {
 }
 
 fn other_route(route: &Route) -> Rejection {
-    let names = Vec::from_iter(arguments::pieces(route.path).filter_map(|(_, name)| name));
+    let names: Vec<_> = arguments::pieces(route.path).filter_map(|(_, name)| name).collect();
     let detail = match names.join("` or `").replace('*', "") {
         names if names.is_empty() => "a layer of the server has changed the route".to_owned(),
         names => format!("the value of `{names}` is reserved for another route; use another value"),

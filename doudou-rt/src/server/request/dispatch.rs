@@ -149,7 +149,8 @@ impl Steps {
     /// Returns the route of a request that needs none of the optional steps.
     #[inline(always)]
     fn direct_route(&self, request: &Request, present: Present) -> Option<Match> {
-        let (shared, path) = (&*self.connection.shared, request.uri().path());
+        let shared = &*self.connection.shared;
+        let path = request.uri().path();
         let is_direct = shared.is_direct
             && self.layers.is_empty()
             && self.connection.is_plain_head(request, present)
@@ -182,8 +183,9 @@ impl Steps {
             refusal = Some(Box::new(RouteError::not_found()));
         }
 
-        let (method, path) = (request.method().clone(), request.uri().path());
-        let manage = shared.manage.as_ref().filter(|it| refusal.is_none() && it.owns(path));
+        let method = request.method().clone();
+        let path = request.uri().path();
+        let manage = shared.manage.as_ref().filter(|manage| refusal.is_none() && manage.owns(path));
         let is_management = manage.is_some() || shared.only_manage;
         let mut found = None;
         if is_management || refusal.is_some() {

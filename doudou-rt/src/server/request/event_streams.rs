@@ -25,8 +25,9 @@ pub(super) struct Relayed;
 pub(crate) fn is_event_stream(headers: &HeaderMap) -> bool {
     let essence =
         headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()?.split(';').next());
-    essence.is_some_and(|essence| TYPES.iter().any(|it| essence.trim().eq_ignore_ascii_case(it)))
-        && !headers.contains_key(CONTENT_LENGTH)
+    essence.is_some_and(|essence| {
+        TYPES.iter().any(|media_type| essence.trim().eq_ignore_ascii_case(media_type))
+    }) && !headers.contains_key(CONTENT_LENGTH)
 }
 
 /// The shutdown state of one event stream.

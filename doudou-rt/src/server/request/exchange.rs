@@ -254,7 +254,8 @@ impl State {
     /// If the conversion panics, the response is a 500 with problem details.
     #[cold]
     fn apply_error_format(&mut self, response: &mut Response, shared: &Shared) {
-        let (path, id) = (self.input.path().to_owned(), self.arrival.current.id.clone());
+        let path = self.input.path().to_owned();
+        let id = self.arrival.current.id.clone();
         let path = shared.config.route_root_path.strip(&path).unwrap_or_default();
         self.swap(true);
         let converted =
@@ -274,7 +275,8 @@ impl State {
     #[inline(never)]
     fn observers(&mut self, response: &mut Response, in_flight: &mut InFlight) -> Box<Observers> {
         let mut observers = Box::<Observers>::default();
-        let (status, length) = (response.status(), response.body().size_hint().exact());
+        let status = response.status();
+        let length = response.body().size_hint().exact();
         if length.is_none() && is_event_stream(response.headers()) {
             let signal = in_flight.connection.shared.stop_streams.subscribe();
             observers.stop = Some(StreamStop::new(signal));

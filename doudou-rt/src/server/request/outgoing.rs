@@ -291,7 +291,7 @@ impl Body for Outgoing {
     #[inline]
     fn is_end_stream(&self) -> bool {
         self.body.is_end_stream()
-            && self.observers.as_ref().is_none_or(|it| it.pieces.rest.is_none())
+            && self.observers.as_ref().is_none_or(|observers| observers.pieces.rest.is_none())
     }
 
     /// Valid before the first frame, which is when hyper calls it.

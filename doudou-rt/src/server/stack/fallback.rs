@@ -39,7 +39,7 @@ impl Unrouted {
 
     /// Keeps the layers from matching a path outside the root path against the routes.
     pub(crate) fn mark_body(request: &mut Request<Incoming>) {
-        if request.extensions().get::<Self>().is_some_and(|it| it.is_outside_root) {
+        if request.extensions().get::<Self>().is_some_and(|unrouted| unrouted.is_outside_root) {
             request.body_mut().mark_outside_root();
         }
     }
@@ -68,7 +68,8 @@ impl Unrouted {
 /// Returns the request's URI with the root path restored; `None` if none was removed.
 /// The path is the one that was `sent`, unless a layer has rewritten it.
 fn with_root(request: &Request<Incoming>, sent: PathAndQuery) -> Option<Uri> {
-    let (root, current) = (request.body().root()?, request.uri().path_and_query()?);
+    let root = request.body().root()?;
+    let current = request.uri().path_and_query()?;
     let is_same = root.strip(sent.path())? == current.path() && sent.query() == current.query();
     let path = if is_same { sent } else { format!("{root}{current}").parse().ok()? };
     let mut parts = request.uri().clone().into_parts();

@@ -37,8 +37,11 @@ impl Workers {
         let (done, ends) = mpsc::unbounded_channel();
         let running = listeners.len();
         for (number, listener) in listeners.into_iter().enumerate() {
-            let (layers, shared, stage) = (layers.clone(), shared.clone(), handle.stage());
-            let (ticks, done) = (ticks.clone(), done.clone());
+            let layers = layers.clone();
+            let shared = shared.clone();
+            let stage = handle.stage();
+            let ticks = ticks.clone();
+            let done = done.clone();
             let work = move || {
                 let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
                 let end = runtime.block_on(super::serve(listener, layers, shared, ticks, stage));

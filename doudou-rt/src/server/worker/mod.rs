@@ -139,7 +139,8 @@ impl Connections {
     fn open(&mut self, stream: TcpStream, peer: SocketAddr) {
         let activity = Activity::new(self.clock.clone());
         let connection = Arc::new(Connection::new(self.shared.clone(), peer, activity));
-        let (layers, permit) = (self.layers.clone(), self.shared.connection_limit.try_acquire());
+        let layers = self.layers.clone();
+        let permit = self.shared.connection_limit.try_acquire();
         let work = protocol::serve(stream, connection.clone(), layers, permit);
         self.open.push((connection, tokio::spawn(work)));
         if self.open.len() > self.reap_at {

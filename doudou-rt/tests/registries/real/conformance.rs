@@ -114,7 +114,7 @@ async fn a_single_replica_is_replaced(backend: Backend) {
     drop(traffic);
     stock.stop().await;
     listed(&mut endpoints, |all| {
-        assert!(all.iter().all(|it| it.state != EndpointState::Suspect), "{all:?}");
+        assert!(all.iter().all(|endpoint| endpoint.state != EndpointState::Suspect), "{all:?}");
         all.is_empty()
     })
     .await;

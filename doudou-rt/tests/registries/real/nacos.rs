@@ -139,8 +139,9 @@ async fn the_console_sets_weights_and_disables_even_the_last_instance() {
     listed(&mut endpoints, |all| count_alive(all) == 2).await;
 
     group.operate(Method::PUT, "Stock", a.node.address, &[("weight", "0.5")]).await;
-    let found = listed(&mut endpoints, |all| all.iter().any(|it| it.weight == 50)).await;
-    assert!(found.iter().any(|it| it.weight == 1_000_000), "{found:?}");
+    let found =
+        listed(&mut endpoints, |all| all.iter().any(|endpoint| endpoint.weight == 50)).await;
+    assert!(found.iter().any(|endpoint| endpoint.weight == 1_000_000), "{found:?}");
 
     // An instance that the console has edited still follows its readiness.
     a.is_ready.send_replace(false);

@@ -29,7 +29,9 @@ async fn three_rollouts_switch_encryption_on_without_a_failed_call() {
 
         let new_stock = start_stock("stock", next("stock", orders.gossip().await)).await;
         for caller in [&orders, &new_orders] {
-            caller.sees(|all| all.get(&new_stock.name).is_some_and(|it| it.record.is_some())).await;
+            caller
+                .sees(|all| all.get(&new_stock.name).is_some_and(|member| member.record.is_some()))
+                .await;
         }
         let old_name = stock.name.clone();
         std::mem::replace(&mut stock, new_stock).stop().await;

@@ -63,7 +63,10 @@ async fn a_canary_serves_its_new_method_and_the_overview_names_the_old_node() {
     let _next = Node::run(Server::new(Stock::<true>("next")), config("next", &seeds)).await;
     orders.sees_alive(&["next", "old", "orders"]).await;
     let found = findings(&orders).await;
-    assert!(found.iter().all(|it| it["kind"] != "unrouted" || it["note"] == true), "{found:#?}");
+    assert!(
+        found.iter().all(|finding| finding["kind"] != "unrouted" || finding["note"] == true),
+        "{found:#?}"
+    );
 }
 
 #[tokio::test]

@@ -17,7 +17,8 @@ async fn app() -> App {
 
 /// Creates a user without the slow password hash, and returns a client with that user's token.
 async fn user(app: &App, name: &str) -> Client {
-    let (username, email) = (name.to_owned(), format!("{name}@example.com"));
+    let username = name.to_owned();
+    let email = format!("{name}@example.com");
     let new = dao::user::New { username, email, password_hash: String::new() };
     let tokens = app.sessions.start(&app.db.insert(new).await.unwrap()).await.unwrap();
     let header = format!("Token {}", tokens.access_token);
@@ -38,7 +39,8 @@ fn titles(list: &List) -> Vec<&str> {
 #[tokio::test]
 async fn articles_are_found_by_tag_author_favorite_and_feed() {
     let app = app().await;
-    let (ada, grace) = (user(&app, "ada").await, user(&app, "grace").await);
+    let ada = user(&app, "ada").await;
+    let grace = user(&app, "grace").await;
     let engines = publish(&ada, "Engines", &["math", "history", "math"]).await;
     publish(&grace, "Compilers", &["history"]).await;
     let articles = ArticlesClient::from(grace.clone());
@@ -65,9 +67,11 @@ async fn articles_are_found_by_tag_author_favorite_and_feed() {
 #[tokio::test]
 async fn only_its_author_removes_a_comment() {
     let app = app().await;
-    let (ada, grace) = (user(&app, "ada").await, user(&app, "grace").await);
+    let ada = user(&app, "ada").await;
+    let grace = user(&app, "grace").await;
     let slug = publish(&ada, "Engines", &[]).await;
-    let (ada, grace) = (CommentsClient::from(ada), CommentsClient::from(grace));
+    let ada = CommentsClient::from(ada);
+    let grace = CommentsClient::from(grace);
     let body = OfComment { comment: Text { body: "Bravo".into() } };
     let id = grace.comment(slug.clone(), body).await.unwrap().comment.id;
 
@@ -95,7 +99,8 @@ async fn unused_tags_are_gone_the_next_day() {
     let jobs = TestWorker::new(ChoresWorker::new(app.clone()), &app.db).await;
     let ada = user(&app, "ada").await;
     let slug = publish(&ada, "Engines", &["math", "draft"]).await;
-    let (ada, tag_list) = (ArticlesClient::from(ada), Some(vec!["math".to_owned()]));
+    let ada = ArticlesClient::from(ada);
+    let tag_list = Some(vec!["math".to_owned()]);
     ada.edit(slug, OfArticle { article: Edit { tag_list, ..Edit::default() } }).await.unwrap();
     assert_eq!(ada.get_tags().await.unwrap().tags.len(), 2);
 

@@ -14,7 +14,7 @@ fn read(file: &str) -> String {
 pub(crate) fn blocks() -> Vec<(String, String)> {
     let pages =
         PAGES.map(|page| read(&format!("../../../docs/tutorial/conduit/{page}.md"))).concat();
-    let blocks = pages.split("```").skip(1).step_by(2).filter_map(|it| it.split_once('\n'));
+    let blocks = pages.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n'));
     blocks.map(|(language, text)| (language.to_owned(), text.to_owned())).collect()
 }
 
@@ -34,7 +34,7 @@ fn the_edits_of_the_pages_give_this_package() {
             let file = files.get_mut(first_line.strip_prefix("# ").unwrap()).unwrap();
             for hunk in rest.split("@@\n") {
                 let [old, new] = ['+', '-'].map(|mark| {
-                    let lines = hunk.split_inclusive('\n').filter(|it| !it.starts_with(mark));
+                    let lines = hunk.split_inclusive('\n').filter(|line| !line.starts_with(mark));
                     lines.map(|line| &line[1..]).collect::<String>()
                 });
                 assert_eq!(file.matches(&old).count(), 1, "{first_line}:\n{old}");

@@ -44,10 +44,12 @@ $ curl -o /dev/null -w '%{http_code}' localhost:6060/user -H "$ADA"
 /// Starts a relay that accepts every mail. Returns its URL, and the text of each session.
 fn relay() -> (String, Receiver<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let (url, (sender, mails)) = (format!("smtp://{}", listener.local_addr().unwrap()), channel());
+    let url = format!("smtp://{}", listener.local_addr().unwrap());
+    let (sender, mails) = channel();
     std::thread::spawn(move || {
         for mut socket in listener.incoming().flatten() {
-            let (mut session, mut is_data) = (String::new(), false);
+            let mut session = String::new();
+            let mut is_data = false;
             socket.write_all(b"220 ready\r\n").unwrap();
             for line in BufReader::new(&socket).lines().map_while(Result::ok) {
                 is_data = line == "DATA" || (is_data && line != ".");
@@ -67,7 +69,8 @@ fn relay() -> (String, Receiver<String>) {
 
 /// Runs the commands of a session in one shell, and compares their output with what it shows.
 fn follow(session: &str, address: &str) {
-    let steps = session.split("\n$ ").skip(1).map(|it| it.split_once('\n').unwrap_or((it, "")));
+    let steps =
+        session.split("\n$ ").skip(1).map(|step| step.split_once('\n').unwrap_or((step, "")));
     let steps: Vec<_> = steps.filter(|(command, _)| !is_of_project(command)).collect();
     let mut script =
         r#"curl() { command curl -q -sS --max-time 60 --noproxy '*' "$@"; }"#.to_owned();

@@ -58,7 +58,8 @@ mod tests {
     #[tokio::test]
     async fn each_customer_has_a_list() {
         let shop = connect();
-        let (ada, grace) = (shop.clone().with_bearer("ada"), shop.with_bearer("grace"));
+        let ada = shop.clone().with_bearer("ada");
+        let grace = shop.with_bearer("grace");
         assert_eq!(ada.post_wish("Emma".into()).await.unwrap(), ["Emma"]);
         assert_eq!(grace.post_wish("Dune".into()).await.unwrap(), ["Dune"]);
     }

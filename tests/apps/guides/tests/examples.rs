@@ -66,7 +66,7 @@ impl Block<'_> {
     /// Also recognises Rust that is labelled as text, except in a compiler's message.
     fn is_rust(&self) -> bool {
         let starts = ["#[", "async fn ", "fn ", "impl ", "let ", "pub "];
-        let is_code = |line: &str| starts.iter().any(|it| line.trim_start().starts_with(it));
+        let is_code = |line: &str| starts.iter().any(|start| line.trim_start().starts_with(start));
         match self.language {
             "" | "text" => self.code.lines().any(is_code),
             language => language.starts_with("rust"),
@@ -106,7 +106,9 @@ fn read_from_root(file: &str) -> String {
 /// Returns the files at or below a path. All paths are relative to the repository.
 fn files(path: &str) -> Vec<String> {
     let Ok(entries) = Path::new(ROOT).join(path).read_dir() else { return vec![path.to_owned()] };
-    entries.flat_map(|it| files(&format!("{path}/{}", it.unwrap().file_name().display()))).collect()
+    entries
+        .flat_map(|entry| files(&format!("{path}/{}", entry.unwrap().file_name().display())))
+        .collect()
 }
 
 /// Removes comment lines, whitespace and trailing commas, because rustfmt lays out the copies.
@@ -118,9 +120,11 @@ fn without_layout(code: &str) -> String {
 
 /// Returns the first line of each Rust block of a page that no test compiles.
 fn uncompiled(page: &str, text: &str, copies: &[String]) -> Vec<String> {
-    let (mut parts, mut section, mut found) = (text.split("```"), "", Vec::new());
+    let mut parts = text.split("```");
+    let mut section = "";
+    let mut found = Vec::new();
     while let Some((prose, block)) = parts.next().zip(parts.next()) {
-        section = prose.lines().rev().find_map(|it| it.strip_prefix("## ")).unwrap_or(section);
+        section = prose.lines().rev().find_map(|line| line.strip_prefix("## ")).unwrap_or(section);
         let (language, code) = block.split_once('\n').unwrap();
         let block = Block { page, section, language, code };
         if block.is_rust() && !block.is_compiled(copies) {
@@ -133,14 +137,14 @@ fn uncompiled(page: &str, text: &str, copies: &[String]) -> Vec<String> {
 #[test]
 fn every_rust_block_is_compiled() {
     let copies = COPIES.into_iter().flat_map(files);
-    let copies = Vec::from_iter(copies.map(|file| without_layout(&read_from_root(&file))));
+    let copies: Vec<_> = copies.map(|file| without_layout(&read_from_root(&file))).collect();
     let mut pages = files("docs");
     // `tests/run repository` compares the code of the translations with that of the originals.
     pages.retain(|page| page.ends_with(".md") && !page.ends_with("_zh.md"));
     pages.push("README.md".to_owned());
     pages.extend(CRATES.map(|name| format!("{name}/README.md")));
     let found = pages.iter().flat_map(|page| uncompiled(page, &read_from_root(page), &copies));
-    let found = Vec::from_iter(found).join("\n");
+    let found = found.collect::<Vec<_>>().join("\n");
     assert!(found.is_empty(), "copy these blocks to tests/apps/guides/src/excerpts:\n{found}");
 }
 
@@ -149,7 +153,10 @@ fn the_other_packages_still_name_their_pages() {
     for (page, _, test) in ELSEWHERE {
         let name = page.rsplit('/').next().unwrap();
         let names = [format!("{name}\""), format!("\"{}\"", name.trim_end_matches(".md"))];
-        assert!(names.iter().any(|it| read_from_root(test).contains(it)), "{test} lacks {page}");
+        assert!(
+            names.iter().any(|name| read_from_root(test).contains(name)),
+            "{test} lacks {page}"
+        );
     }
 }
 

@@ -49,7 +49,9 @@ pub(crate) fn read(file: &str) -> String {
 fn blocks(page: &str, language: &str) -> Vec<String> {
     let page = read(&format!("../../../{page}"));
     let blocks = page.split("```").skip(1).step_by(2);
-    blocks.filter_map(|it| Some(it.strip_prefix(language)?.strip_prefix('\n')?.into())).collect()
+    blocks
+        .filter_map(|block| Some(block.strip_prefix(language)?.strip_prefix('\n')?.into()))
+        .collect()
 }
 
 /// A block begins with `// FILE` or `// FILE, continued`, or with `// In FILE` for an excerpt.
@@ -84,14 +86,16 @@ fn the_commands_of_the_pages_print_what_they_show() {
         let home = program::home(env!("CARGO_TARGET_TMPDIR"), "guides");
         let settings = read(".env").replace("localhost:6060", &address.to_string());
         fs::write(home.join(".env"), settings).unwrap();
-        let (port, folder) = (address.port().to_string(), home.to_str().unwrap());
+        let port = address.port().to_string();
+        let folder = home.to_str().unwrap();
         let variables = [("GDD_HOST", &*ip), ("GDD_PORT", &port), ("TMPDIR", folder)];
         let mut command = Command::new(env!("CARGO_BIN_EXE_doudou-guides"));
         let mut server = program::start(&mut command, home.clone(), variables);
         server.wait_for_address();
 
         let session = format!("\n{}", blocks(page, "console").concat());
-        let steps = session.split("\n$ ").skip(1).map(|it| it.split_once('\n').unwrap_or((it, "")));
+        let steps =
+            session.split("\n$ ").skip(1).map(|step| step.split_once('\n').unwrap_or((step, "")));
         let steps: Vec<(&str, &str)> = steps.collect();
         assert!(!steps.is_empty(), "{page} has no commands");
         // One shell runs all commands, so that its variables last. A NUL ends each output.
@@ -99,9 +103,10 @@ fn the_commands_of_the_pages_print_what_they_show() {
             r#"curl() { command curl -q -sS --max-time 60 --noproxy '*' "$@"; }"#.to_owned();
         for (command, _) in &steps {
             // Without https, curl accepts secure cookies only from `localhost`.
-            let target = match command.contains(" jar") {
-                true => format!("--connect-to ::{address} localhost:6060"),
-                false => address.to_string(),
+            let target = if command.contains(" jar") {
+                format!("--connect-to ::{address} localhost:6060")
+            } else {
+                address.to_string()
             };
             let command = command.replace("localhost:6060", &target);
             script += &format!("\n{{ {command}; }} 2>&1; printf '\\0'");

@@ -28,7 +28,8 @@ const OPERATIONS: &str = "
 pub fn print() -> Result<()> {
     let mut rows = Vec::new();
     for (name, uses) in [("struct and generated code", ""), ("and five operations", OPERATIONS)] {
-        let (few, many) = (measure(TABLES[0], uses)?, measure(TABLES[1], uses)?);
+        let few = measure(TABLES[0], uses)?;
+        let many = measure(TABLES[1], uses)?;
         let slope =
             |(few, many): (&f64, f64)| grouped((many - few) / f64::from(TABLES[1] - TABLES[0]));
         rows.push([name.to_owned()].into_iter().chain(few.iter().zip(many).map(slope)).collect());
@@ -40,7 +41,8 @@ pub fn print() -> Result<()> {
 /// Returns the milliseconds of the generator, and of rustc in each mode.
 fn measure(tables: u32, uses: &str) -> Result<Vec<f64>> {
     let folder = tempfile::tempdir()?;
-    let (folder, program) = (folder.path(), std::env::current_exe()?);
+    let folder = folder.path();
+    let program = std::env::current_exe()?;
     let repeat = |text: &str| -> String {
         let names = ('a'..).take(tables as usize).map(|letter| format!("erson{letter}"));
         names.map(|name| text.replace("erson", &name)).collect()
@@ -67,7 +69,7 @@ fn library(deps: &Path, name: &str) -> Result<PathBuf> {
         let file = file.file_name().display().to_string();
         file.starts_with(&format!("lib{name}-")) && file.ends_with(".rlib")
     });
-    let newest = files.max_by_key(|file| file.metadata().and_then(|it| it.modified()).ok());
+    let newest = files.max_by_key(|file| file.metadata().and_then(|metadata| metadata.modified()).ok());
     Ok(newest.ok_or_else(|| format!("no {name} in {}", deps.display()))?.path())
 }
 

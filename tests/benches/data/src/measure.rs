@@ -72,10 +72,13 @@ impl Bench {
         for (scenario, samples) in SCENARIOS.iter().zip(&mut samples) {
             // Each round starts with another library.
             for at in (0..ROUNDS * count).map(|turn| (turn + turn / count) % count) {
-                let (tasks, operations) = (scenario.tasks(), f64::from(scenario.count));
-                let (region, start) = (Region::new(ALLOCATOR), Instant::now());
+                let tasks = scenario.tasks();
+                let operations = f64::from(scenario.count);
+                let region = Region::new(ALLOCATOR);
+                let start = Instant::now();
                 self.libraries[at].1.run(tasks).await?;
-                let (elapsed, heap) = (start.elapsed(), region.change());
+                let elapsed = start.elapsed();
+                let heap = region.change();
                 samples[at].push(Sample {
                     micros: elapsed.as_secs_f64() * 1e6 / operations,
                     allocations: (heap.allocations + heap.reallocations) as f64 / operations,
@@ -84,7 +87,8 @@ impl Bench {
             }
         }
         self.print(&format!("{database}, µs (speed)"), |scenario, at| {
-            let (own, baseline) = (&samples[scenario][at], &samples[scenario][0]);
+            let own = &samples[scenario][at];
+            let baseline = &samples[scenario][0];
             let speeds = own.iter().zip(baseline).map(|(own, base)| base.micros / own.micros);
             let micros = median(own.iter().map(|sample| sample.micros).collect());
             format!("{} ({:.2})", grouped(micros), median(speeds.collect()))
@@ -146,7 +150,8 @@ pub async fn profile(url: &str) -> Result<()> {
     let mut bench = Bench::connect(url).await?;
     for scenario in &SCENARIOS {
         for at in 0..bench.libraries.len() {
-            let (library, tasks) = (&mut bench.libraries[at].1, scenario.tasks());
+            let library = &mut bench.libraries[at].1;
+            let tasks = scenario.tasks();
             // Each of a pool's 10 connections has to prepare the statement first.
             for _ in 0..(10 / scenario.count).max(1) {
                 library.run(scenario.tasks()).await?;

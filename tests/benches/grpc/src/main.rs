@@ -29,7 +29,7 @@ const CALLS: [&str; 3] = ["PageUsers", "GetUser", "GetPing"];
 const COUNTS: [u32; 2] = [200, 1200];
 
 fn main() -> Result<(), BoxError> {
-    if let [_, server, address] = &Vec::from_iter(env::args())[..] {
+    if let [_, server, address] = &env::args().into_iter().collect::<Vec<_>>()[..] {
         return serve(server, address.parse()?);
     }
     let runtime = Builder::new_current_thread().enable_all().build()?;
@@ -46,7 +46,7 @@ fn main() -> Result<(), BoxError> {
         }
     }
     let header = [""].into_iter().chain(CALLS.into_iter().flat_map(|call| [call, "ratio"]));
-    print!("{}", table::table(&Vec::from_iter(header), &rows));
+    print!("{}", table::table(&header.collect::<Vec<_>>(), &rows));
     Ok(())
 }
 

@@ -125,8 +125,8 @@ impl Engine {
 
     /// Starts a worker that runs up to `concurrency` empty jobs at a time.
     pub async fn work(&self, concurrency: usize) -> Result<Working> {
-        let ((sender, starts), (stop, stopped)) =
-            (mpsc::unbounded_channel(), oneshot::channel::<()>());
+        let (sender, starts) = mpsc::unbounded_channel();
+        let (stop, stopped) = oneshot::channel::<()>();
         let note = Arc::new(move || _ = sender.send(Instant::now()));
         let task = match self.clone() {
             Self::Doudou(db) => {

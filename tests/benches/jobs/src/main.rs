@@ -19,7 +19,7 @@ async fn main() -> Result<()> {
     let server = &*Box::leak(Box::new(server));
     for part in PARTS
         .into_iter()
-        .filter(|part| arguments.is_empty() || arguments.iter().any(|it| it == part))
+        .filter(|part| arguments.is_empty() || arguments.iter().any(|argument| argument == part))
     {
         let table = match part {
             "rate" => measure::rate(server).await?,

@@ -27,7 +27,7 @@ async fn next_start(working: &mut Working) -> Result<Instant> {
 /// Formats the median with the range.
 fn spread(samples: &[f64]) -> String {
     let (least, most) =
-        samples.iter().fold((f64::MAX, 0.0_f64), |(a, b), it| (a.min(*it), b.max(*it)));
+        samples.iter().fold((f64::MAX, 0.0_f64), |(a, b), sample| (a.min(*sample), b.max(*sample)));
     format!("{} ({} to {})", grouped(median(samples.to_vec())), grouped(least), grouped(most))
 }
 
@@ -42,8 +42,8 @@ pub async fn rate(server: &'static TestServer) -> Result<String> {
             let (database, engine) = open(server, ALL[at]).await?;
             engine.store(JOBS).await?;
             database.run("VACUUM ANALYZE").await?;
-            let (mut connection, mut working) =
-                (database.connect().await, engine.work(concurrency).await?);
+            let mut connection = database.connect().await;
+            let mut working = engine.work(concurrency).await?;
             let first = next_start(&mut working).await?;
             for _ in 1..JOBS {
                 next_start(&mut working).await?;
@@ -68,7 +68,8 @@ pub async fn latency(server: &'static TestServer) -> Result<String> {
     let mut engines = Vec::new();
     for name in ALL {
         let (database, own) = open(server, name).await?;
-        let (other, working) = (Engine::open(name, &database.url).await?, own.work(100).await?);
+        let other = Engine::open(name, &database.url).await?;
+        let working = own.work(100).await?;
         engines.push((database, [own, other], working, [Vec::new(), Vec::new()]));
     }
     sleep(Duration::from_secs(2)).await;
@@ -164,10 +165,11 @@ pub async fn keys(server: &'static TestServer) -> Result<String> {
     }
     for _ in 0..ROUNDS {
         for (has_keys, database, engine, samples) in &mut cases {
-            match *has_keys {
-                true => store(engine, (1..KEYS).cycle().take(JOBS)).await?,
-                false => engine.store(JOBS).await.map(drop)?,
-            }
+            if *has_keys {
+store(engine, (1..KEYS).cycle().take(JOBS)).await?
+} else {
+engine.store(JOBS).await.map(drop)?
+}
             database.run("VACUUM ANALYZE").await?;
             let mut working = engine.work(100).await?;
             let first = next_start(&mut working).await?;
@@ -209,7 +211,8 @@ pub async fn idle(server: &'static TestServer) -> Result<String> {
     sleep(Duration::from_secs(5)).await;
     let before = std::fs::read_to_string(&log)?.len();
     sleep(TIME).await;
-    let (log, mut rows) = (std::fs::read_to_string(&log)?, Vec::new());
+    let log = std::fs::read_to_string(&log)?;
+    let mut rows = Vec::new();
     for (name, working, database) in workers {
         let start = format!("{} LOG:", database.name);
         assert!(log[..before].contains(&start), "statements aren't logged");

@@ -78,7 +78,8 @@ fn measure(criterion: &mut Criterion, server: &Server) -> Result<Vec<Vec<f64>>, 
         .measurement_time(Duration::from_millis(200));
     for number in 1..=ROUNDS {
         for ((how, caller), times) in How::ALL.into_iter().zip(&callers).zip(&mut times) {
-            let (mut calls, mut time) = (0, Duration::ZERO);
+            let mut calls = 0;
+            let mut time = Duration::ZERO;
             group.bench_function(format!("{}/{number}", how.name()), |bencher| {
                 bencher.iter_custom(|count| {
                     let start = Instant::now();

@@ -114,7 +114,8 @@ fn phases(generate: &Path, package: &Package) -> Result<String, Error> {
 
 /// Times the generator on services that grow in one respect each.
 fn growth(generate: &Path, package: &Package) -> Result<String, Error> {
-    let (mut rows, mut ratios) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut ratios = Vec::new();
     for growth::Dimension { name, .. } in growth::DIMENSIONS {
         let mut pairs = [[0.0; 2]; PAIRS];
         for (size, seconds) in pairs.iter_mut().flat_map(|pair| SIZES.iter().zip(pair)) {
@@ -148,7 +149,8 @@ fn run(generate: &Path, package: &Package, what: &str) -> Result<Duration, Error
 
 /// Times rustc on the types, the trait and the generated code.
 fn checks(generate: &Path, package: &Package) -> Result<String, Error> {
-    let (types, service) = (synthetic::types(RESOURCES), synthetic::service(RESOURCES));
+    let types = synthetic::types(RESOURCES);
+    let service = synthetic::service(RESOURCES);
     let module = "pub mod svc;\n";
     let included = "pub mod svc;\npub mod api { include!(\"../out/svc.rs\"); }\n";
     let variants = [

@@ -128,7 +128,8 @@ async fn with_server(
     }
 
     let mut bare = database.connect().await;
-    let (mut catalogue, mut empty) = (Duration::MAX, Duration::MAX);
+    let mut catalogue = Duration::MAX;
+    let mut empty = Duration::MAX;
     let mut trips = 0;
     for _ in 0..runs {
         let started = Instant::now();

@@ -33,7 +33,8 @@ fn main() -> Result<(), Error> {
             };
             Ok(callgrind::count(&program, &scenarios, &folder)?[0])
         };
-        let (off, on) = (count("off")?, count("on")?);
+        let off = count("off")?;
+        let on = count("on")?;
         println!("| {path} | {off:.0} | {on:.0} | {:.3} |", on / off);
     }
     Ok(())

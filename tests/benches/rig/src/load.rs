@@ -225,9 +225,8 @@ impl Load {
         scenario: &Scenario,
         connections: usize,
     ) -> Result<Self, Error> {
-        let requests = Vec::from_iter(
-            (0..scenario.varying.len().max(1)).map(|number| scenario.request(number)),
-        );
+        let requests: Vec<_> =
+            (0..scenario.varying.len().max(1)).map(|number| scenario.request(number)).collect();
         let connections =
             (0..connections).map(|_| connect(address)).collect::<io::Result<Vec<_>>>()?;
         let Some(mut connection) = connections.first() else {

@@ -71,7 +71,8 @@ impl Package {
         let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
         cargo.arg("--quiet").args(arguments).current_dir(&self.folder);
         cargo.env("CARGO_INCREMENTAL", "0").env("CARGO_TARGET_DIR", &self.target);
-        let (clock, start) = (Instant::now(), cpu::of_children());
+        let clock = Instant::now();
+        let start = cpu::of_children();
         if !cargo.status()?.success() {
             return Err(format!("{} doesn't compile", self.folder.display()).into());
         }

@@ -48,7 +48,7 @@ async fn rates(arguments: &[&str]) -> Result<()> {
         ["--serve", peer] => {
             peers::serve(peer, &var("DATABASE_URL")?, var("GDD_PORT")?.parse()?).await
         }
-        _ if arguments.iter().all(|it| DATABASES.contains(it) || LOADS.contains(it)) => {
+        _ if arguments.iter().all(|argument| DATABASES.contains(argument) || LOADS.contains(argument)) => {
             run(&chosen(&DATABASES, arguments), &chosen(&LOADS, arguments)).await
         }
         _ => Err(format!(
@@ -61,7 +61,7 @@ async fn rates(arguments: &[&str]) -> Result<()> {
 
 /// Returns the names that are among the arguments, or all if none is.
 fn chosen(names: &[&'static str], arguments: &[&str]) -> Vec<&'static str> {
-    let named = Vec::from_iter(names.iter().copied().filter(|name| arguments.contains(name)));
+    let named: Vec<_> = names.iter().copied().filter(|name| arguments.contains(name)).collect();
     if named.is_empty() { names.to_vec() } else { named }
 }
 
@@ -133,7 +133,7 @@ fn compare(database: &str, url: &str, names: &[&str], loads: &[&str]) -> Result<
     let rounds = var("DOUDOU_ROUNDS").map_or(Ok(9), |rounds| rounds.parse())?;
     let mut rows = Vec::new();
     for load in loads.iter().filter(|load| **load != "patches" || names.contains(&"mysql_async")) {
-        let mut samples = Vec::from_iter(names.iter().map(|_| Vec::new()));
+        let mut samples: Vec<_> = names.iter().map(|_| Vec::new()).collect();
         // This opens the connections and prepares the statements.
         services.iter().try_for_each(|service| service.measure(load, 1).map(drop))?;
         // Each round starts with another service.
@@ -146,11 +146,11 @@ fn compare(database: &str, url: &str, names: &[&str], loads: &[&str]) -> Result<
                 samples[0].iter().zip(own).map(|(ours, own)| ours.per_second / own.per_second);
             rows.push(vec![
                 format!("{load}, {name}"),
-                grouped(middle(|it| it.per_second)),
+                grouped(middle(|sample| sample.per_second)),
                 format!("{:.2}", median(ratios.collect())),
-                format!("{:.1}", middle(|it| it.p99_millis)),
-                grouped(middle(|it| it.cpu_micros)),
-                grouped(own.iter().map(|it| it.failures).sum()),
+                format!("{:.1}", middle(|sample| sample.p99_millis)),
+                grouped(middle(|sample| sample.cpu_micros)),
+                grouped(own.iter().map(|sample| sample.failures).sum()),
             ]);
         }
     }

@@ -57,7 +57,8 @@ impl Process {
     }
 
     pub fn get(&self, target: &str) -> Result<serde_json::Value> {
-        let (mut stream, mut text) = (TcpStream::connect(("127.0.0.1", self.port))?, String::new());
+        let mut stream = TcpStream::connect(("127.0.0.1", self.port))?;
+        let mut text = String::new();
         write!(stream, "GET {target} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")?;
         stream.read_to_string(&mut text)?;
         match text.split_once("\r\n\r\n") {

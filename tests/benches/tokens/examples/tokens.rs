@@ -27,14 +27,15 @@ fn main() -> Result<(), Error> {
     let count = (1 + callgrind::REQUESTS).to_string();
     let measure = |name: &str, variable: String, tokens: Vec<&str>| -> Result<(), Error> {
         let lines = tokens.iter().map(|token| format!("authorization: Bearer {token}\r\n"));
-        let (headers, varying) = Vec::from_iter(lines).leak().split_first().ok_or("no token")?;
+        let (headers, varying) =
+            lines.collect::<Vec<_>>().leak().split_first().ok_or("no token")?;
         let [open, token, grants] =
             ["/ping", "/token", "/grants"].map(|path| Scenario { path, headers, ..SCENARIOS[2] });
         let scenarios = [open, token, grants, Scenario { headers: "", varying, ..token }];
         let arguments = vec![audience.clone(), variable];
         let program = Program { name: name.into(), path: server.clone(), arguments, under: &[] };
         let counts = callgrind::count(&program, &scenarios, &target.join("tmp/tokens"))?;
-        let cells = Vec::from_iter(counts.iter().map(|count| format!("{count:.0}")));
+        let cells: Vec<_> = counts.iter().map(|count| format!("{count:.0}")).collect();
         println!("| {name} | {} |", cells.join(" | "));
         Ok(())
     };

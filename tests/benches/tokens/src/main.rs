@@ -18,8 +18,9 @@ struct Issued {
 #[expect(clippy::print_stdout, reason = "the tokens are the output")]
 async fn main() -> Result<()> {
     let mut arguments = std::env::args().skip(1);
-    let (address, variables) = (arguments.next().unwrap_or_default(), Vec::from_iter(arguments));
-    let variables = variables.iter().filter_map(|it| it.split_once('='));
+    let address = arguments.next().unwrap_or_default();
+    let variables: Vec<_> = arguments.collect();
+    let variables = variables.iter().filter_map(|assignment| assignment.split_once('='));
     if let Ok(count) = address.parse::<u64>() {
         let tokens = Jwt::from_values(variables)?;
         for number in 0..count {

@@ -26,10 +26,11 @@ async fn rate(db: &Db, publishes: bool) -> Result<f64> {
     let start = Instant::now();
     let writers = (0..WRITERS).map(|org| {
         let db = db.clone();
-        let work = async move |db: Db| match publishes {
-            true => UPDATES.publish(&db, org, &SUBJECT.to_owned()).await,
-            false => db.insert(plain::New { org, subject: SUBJECT.to_owned() }).await.map(drop),
-        };
+        let work = async move |db: Db| if publishes {
+UPDATES.publish(&db, org, &SUBJECT.to_owned()).await
+} else {
+db.insert(plain::New { org, subject: SUBJECT.to_owned() }).await.map(drop)
+};
         async move {
             for _ in 0..EACH {
                 db.transaction(work).await?;
@@ -37,7 +38,7 @@ async fn rate(db: &Db, publishes: bool) -> Result<f64> {
             Ok::<_, Error>(())
         }
     });
-    JoinSet::from_iter(writers)
+    writers.collect::<JoinSet<_>>()
         .join_all()
         .await
         .into_iter()
@@ -104,7 +105,7 @@ pub async fn latency(database: &Database) -> Result<String> {
             vec![label.to_owned(), middle, slow]
         },
     );
-    Ok(table(&["ms to another process", "median", "p95"], &Vec::from_iter(rows)))
+    Ok(table(&["ms to another process", "median", "p95"], &rows.collect::<Vec<_>>()))
 }
 
 /// Reads from a stream until it has a text.

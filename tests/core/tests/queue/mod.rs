@@ -149,7 +149,8 @@ async fn no_write_hides_the_violation_of_a_deferred_key() {
 async fn readers_and_backups_do_not_wait_for_writers() {
     let (db, folder) = file(&[("DB_POOL_SIZE", "2")]).await;
     let backup = folder.path().join("backup.db").display().to_string();
-    let (pool, reader) = (db.clone(), db.clone());
+    let pool = db.clone();
+    let reader = db.clone();
     let held = db.transaction(async |db| -> Result<_> {
         note(&db, "first").await?;
         let writes = (0..20).map(|number| {
@@ -161,7 +162,7 @@ async fn readers_and_backups_do_not_wait_for_writers() {
                 }
             })
         });
-        let writes = Vec::from_iter(writes);
+        let writes: Vec<_> = writes.collect();
         let reads = tokio::spawn(async move {
             assert_eq!(reader.count(log::all()).await.unwrap(), 0);
             assert!(lines(&reader).await.is_empty());
@@ -204,7 +205,7 @@ async fn no_write_is_acknowledged_if_the_commit_cannot_get_its_lock() {
     let mut reader = other.sqlx::<sqlx::SqliteConnection>().await.unwrap();
     sqlx::raw_sql("BEGIN; SELECT * FROM log").execute(reader.connection()).await.unwrap();
     let results = join_all(["a", "b", "c"].map(|line| note(&db, line))).await;
-    assert!(results.iter().all(|it| matches!(it, Err(Error::LockTimeout))), "{results:?}");
+    assert!(results.iter().all(|result| matches!(result, Err(Error::LockTimeout))), "{results:?}");
     drop(reader);
     other.close().await;
     between(&db, async {}).await;
@@ -215,7 +216,7 @@ async fn each_write_to_a_read_only_file_is_refused() {
     let (_writer, folder) = file(&[]).await;
     let db = Db::connect(&format!("{}?mode=ro", url(&folder))).await.unwrap();
     let results = join_all(["a", "b", "c"].map(|line| note(&db, line))).await;
-    assert!(results.iter().all(|it| matches!(it, Err(Error::ReadOnly))), "{results:?}");
+    assert!(results.iter().all(|result| matches!(result, Err(Error::ReadOnly))), "{results:?}");
 }
 
 #[tokio::test]
@@ -245,29 +246,40 @@ async fn a_second_pool_and_rebuilds_of_the_table_lose_no_write() {
 async fn a_statement_is_logged_and_recorded_for_its_own_request() {
     // With a single subscriber, tracing asks the thread that first reaches an event for all threads.
     let _second = tracing::Dispatch::new(tracing::subscriber::NoSubscriber::new());
-    let ((db, _folder), output) =
-        (file(&[("DB_SLOW_MS", "0")]).await, tempfile::NamedTempFile::new().unwrap());
+    let (db, _folder) = file(&[("DB_SLOW_MS", "0")]).await;
+    let output = tempfile::NamedTempFile::new().unwrap();
     let logger = tracing_subscriber::fmt().with_ansi(false).with_writer(output.reopen().unwrap());
     let _logger = tracing::subscriber::set_default(logger.finish());
     let recorder = Recorder::new("test", 1 << 20);
     let sql = |id: &str| format!("INSERT INTO log VALUES ('{id}')");
     let request = async |id: &'static str| {
         let mut current = Current { id: id.try_into().ok(), ..Current::NOTHING };
-        let (origin, sql) = (Origin::Job { attempt: 1 }, sql(id));
+        let origin = Origin::Job { attempt: 1 };
+        let sql = sql(id);
         let mut root = recorder.request(origin, &mut current, id, "", std::iter::empty());
         let mut write = pin!(db.execute(&sql, ()));
         poll_fn(|task| current.during(|| root.during(|| write.as_mut().poll(task)))).await.unwrap();
     };
     let held = db.transaction(|_| tokio::time::sleep(Duration::from_millis(5)).map(Ok::<_, Error>));
     join!(held, request("one"), request("two")).0.unwrap();
-    let (logged, recordings) = (std::fs::read_to_string(&output).unwrap(), recorder.recordings());
+    let logged = std::fs::read_to_string(&output).unwrap();
+    let recordings = recorder.recordings();
     for id in ["one", "two"] {
         let field = format!("request_id=\"{id}\"");
-        assert!(logged.lines().any(|it| it.contains(&sql(id)) && it.contains(&field)), "{logged}");
-        let entry =
-            recordings.iter().map(|it| it.entry()).find(|it| it.text(it.name) == id).unwrap();
+        assert!(
+            logged.lines().any(|line| line.contains(&sql(id)) && line.contains(&field)),
+            "{logged}"
+        );
+        let entry = recordings
+            .iter()
+            .map(|recording| recording.entry())
+            .find(|entry| entry.text(entry.name) == id)
+            .unwrap();
         assert_eq!(entry.spans[0].kind, Kind::Wait);
         let spans = entry.spans[1..].iter();
-        assert_eq!(Vec::from_iter(spans.map(|span| entry.text(span.text))), [&*sql(id), "COMMIT"]);
+        assert_eq!(
+            spans.map(|span| entry.text(span.text)).collect::<Vec<_>>(),
+            [&*sql(id), "COMMIT"]
+        );
     }
 }

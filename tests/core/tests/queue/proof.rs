@@ -78,7 +78,7 @@ async fn write_forever(db: Db, writer: String, mut random: StdRng) {
 fn kill(mut process: Child, count: usize, pause: Duration) -> Vec<String> {
     let output = BufReader::new(process.stdout.take().unwrap()).lines();
     let mut printed = output.filter_map(|line| Some(line.unwrap().strip_prefix("> ")?.to_owned()));
-    let mut answers = Vec::from_iter(printed.by_ref().take(count));
+    let mut answers: Vec<_> = printed.by_ref().take(count).collect();
     std::thread::sleep(pause);
     process.kill().unwrap();
     process.wait().unwrap();
@@ -89,18 +89,21 @@ fn kill(mut process: Child, count: usize, pause: Duration) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_process_loses_no_acknowledged_write() {
-    let number = |name, default| std::env::var(name).map_or(default, |it| it.parse().unwrap());
-    let (rounds, seed): (u64, u64) = (number("DOUDOU_ROUNDS", 6), number("DOUDOU_SEED", 1));
+    let number =
+        |name, default| std::env::var(name).map_or(default, |value| value.parse().unwrap());
+    let rounds: u64 = number("DOUDOU_ROUNDS", 6);
+    let seed: u64 = number("DOUDOU_SEED", 1);
     if let Some((db, round)) = orders().await {
         let writers = (0..WRITERS).map(|writer| {
             let random =
                 StdRng::seed_from_u64(seed << 40 | round.parse::<u64>().unwrap() << 8 | writer);
             write_forever(db.clone(), format!("{round}.{writer}"), random)
         });
-        tokio::task::JoinSet::from_iter(writers).join_all().await;
+        writers.collect::<tokio::task::JoinSet<_>>().join_all().await;
         return;
     }
-    let (mut random, mut totals) = (StdRng::seed_from_u64(seed), [0; 2]);
+    let mut random = StdRng::seed_from_u64(seed);
+    let mut totals = [0; 2];
     let (db, folder) = file(&[]).await;
     db.insert(named("taken")).await.unwrap();
     db.close().await;
@@ -116,9 +119,10 @@ async fn a_killed_process_loses_no_acknowledged_write() {
         let db = Db::connect(&url(&folder)).await.unwrap();
         assert_eq!(db.query::<String>("PRAGMA integrity_check", ()).await.unwrap(), ["ok"]);
         let rows = lines(&db).await;
-        let stored = BTreeSet::from_iter(rows.iter().map(|line| line.trim_end_matches(['+', '-'])));
+        let stored: BTreeSet<_> =
+            rows.iter().map(|line| line.trim_end_matches(['+', '-'])).collect();
         let whole = stored.iter().flat_map(|key| [format!("{key}+"), format!("{key}-")]);
-        let mut whole = Vec::from_iter(whole);
+        let mut whole: Vec<_> = whole.collect();
         whole.sort();
         assert_eq!(rows, whole, "round {round}: a write is stored in part, or twice");
         for answer in &answers {
@@ -144,8 +148,8 @@ async fn a_write_that_makes_the_commit_fail_fails_alone() {
     let (db, folder) = file(&[]).await;
     db.close().await;
     // A block has 512 or 1,024 bytes, depending on the shell.
-    let (limit, test) =
-        ("trap '' XFSZ && ulimit -f 1000", "a_write_that_makes_the_commit_fail_fails_alone");
+    let limit = "trap '' XFSZ && ulimit -f 1000";
+    let test = "a_write_that_makes_the_commit_fail_fails_alone";
     let output = spawn(limit, test, &url(&folder), "limited").wait_with_output().unwrap();
     assert!(
         output.status.success() && String::from_utf8_lossy(&output.stdout).contains("\nchecked\n")

@@ -90,8 +90,10 @@ fn on_u(body: &str) -> String {
 
 #[tokio::test]
 async fn a_change_that_would_break_a_view_or_trigger_is_refused() {
-    let (drop, swap) = ("a: i64", "b: Option<i64>, a: i64");
-    let (text, more) = ("a: i64, b: Option<String>", "a: i64, b: Option<i64>, c: u8");
+    let drop = "a: i64";
+    let swap = "b: Option<i64>, a: i64";
+    let text = "a: i64, b: Option<String>";
+    let more = "a: i64, b: Option<i64>, c: u8";
     for (object, fields) in [
         ("CREATE VIEW x AS SELECT \"b\" FROM t".to_owned(), drop),
         ("CREATE VIEW w AS SELECT * FROM main.t; CREATE VIEW x AS SELECT z.b FROM u, w z".into(), drop),

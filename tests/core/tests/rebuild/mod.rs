@@ -71,7 +71,9 @@ impl Database {
                 Err(match error {
                     sqlite::Error::Refused(plan) => {
                         let refused = plan.changes().filter(|change| change.is_refused(allow));
-                        refused.map(|it| format!("{}: {}\n", it.object, it.reason)).collect()
+                        refused
+                            .map(|change| format!("{}: {}\n", change.object, change.reason))
+                            .collect()
                     }
                     sqlite::Error::Conflict(conflict) => conflict.to_string(),
                     error => panic!("{structs}: {error}"),

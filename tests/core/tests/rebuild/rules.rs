@@ -20,7 +20,9 @@ async fn table(rest: &str) -> Database {
 async fn a_rule_works_after_the_conversion_and_after_later_rebuilds() {
     let insert = |row: &str| format!("INSERT INTO t (id, a, n) VALUES ({row})");
     let all = |sql: String| sql + "; SELECT id || quote(a) || n FROM t ORDER BY id";
-    let (same, upper, other) = (insert("2, 'Ada', 1"), insert("2, 'ADA', 2"), insert("2, 'Bo', 9"));
+    let same = insert("2, 'Ada', 1");
+    let upper = insert("2, 'ADA', 2");
+    let other = insert("2, 'Bo', 9");
     for (rest, probe, expected) in [
         ("PRIMARY KEY, a text UNIQUE, n int)", same.clone(), "error"),
         ("PRIMARY KEY, a text CONSTRAINT [o ne] unique /* , */, n int)", same.clone(), "error"),
@@ -87,7 +89,8 @@ async fn a_rule_works_after_the_conversion_and_after_later_rebuilds() {
                 assert_eq!(db.probe(&probe).await, expected, "{rest}");
             }
             // Only pruning removes it, and only with permission.
-            (db.1.prune, db.1.keep_undeclared) = (true, false);
+            db.1.prune = true;
+            db.1.keep_undeclared = false;
             let structs = format!("struct P {{ #[dd(pk)] id: i64 }} struct T {{ {FIELDS} }}");
             let refusal = db.try_sync(&structs, &[]).await.unwrap_err();
             assert!(refusal.contains("no struct declares it"), "{rest}: {refusal}");
@@ -99,7 +102,8 @@ async fn a_rule_works_after_the_conversion_and_after_later_rebuilds() {
 
 #[tokio::test]
 async fn a_rule_that_cannot_stay_is_named_and_needs_permission() {
-    let (key, plain) = ("#[dd(pk)] id: i64", "a: String, n: i64");
+    let key = "#[dd(pk)] id: i64";
+    let plain = "a: String, n: i64";
     let child = "a: String, #[dd(references(P.id))] n: i64";
     for (rest, key, fields, named) in [
         (
@@ -228,7 +232,8 @@ async fn the_foreign_keys_of_other_tables_keep_their_targets() {
             "CREATE TABLE c (v int REFERENCES {target}); CREATE TABLE broken (v REFERENCES c (v))"
         );
         let mut db = Database::new(table, &others).await;
-        (db.1.prune, db.1.keep_undeclared) = (prune, prune);
+        db.1.prune = prune;
+        db.1.keep_undeclared = prune;
         let refusal = db.try_sync(structs, ALL).await.unwrap_err();
         assert!(refusal.starts_with("table `c`") && refusal.contains("foreign key"), "{refusal}");
         db.1.prune = false;

@@ -35,7 +35,7 @@ async fn the_plan_names_what_breaks(schema: &Schema) {
         .iter()
         .enumerate()
         .map(|(at, (_, sql))| format!("CREATE VIEW v{at} AS SELECT {sql};"));
-    schema.run(&String::from_iter(views)).await;
+    schema.run(&views.collect::<String>()).await;
     schema
         .run("CREATE MATERIALIZED VIEW stored AS TABLE v0; CREATE VIEW above AS TABLE stored")
         .await;

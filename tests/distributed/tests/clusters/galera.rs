@@ -149,7 +149,8 @@ async fn the_lock_of_a_sync_holds_across_nodes() {
         let (target, _) = Target::parse(&cluster.node(node, "locks")).unwrap();
         Connection::open(&target, Waits::default()).await.unwrap()
     };
-    let (mut first, mut second) = (connect(0).await, connect(1).await);
+    let mut first = connect(0).await;
+    let mut second = connect(1).await;
     let guard = first.lock(Duration::ZERO).await.unwrap();
     assert!(matches!(second.lock(Duration::ZERO).await, Err(plan::Error::Locked { .. })));
     assert!(second.lock_status().await.unwrap().is_some());
@@ -168,7 +169,8 @@ async fn the_lock_of_a_sync_holds_across_nodes() {
 async fn a_plan_states_the_block_of_the_cluster_and_refuses_what_is_unsafe() {
     needs!(MariaDb);
     let cluster = cluster_with("plans").await;
-    let (single, listed) = (cluster.node(0, "plans"), cluster.url("plans"));
+    let single = cluster.node(0, "plans");
+    let listed = cluster.url("plans");
     run(
         &single,
         "CREATE TABLE a (id int PRIMARY KEY, s varchar(9)); INSERT INTO a VALUES (1, 'long')",
@@ -176,7 +178,8 @@ async fn a_plan_states_the_block_of_the_cluster_and_refuses_what_is_unsafe() {
     .await;
     let table =
         |rest| schema(&format!("CREATE TABLE `a` (`id` int NOT NULL, {rest}, PRIMARY KEY (`id`))"));
-    let (mut connection, options) = (open(&single).await, plan::Options::default());
+    let mut connection = open(&single).await;
+    let options = plan::Options::default();
     let indexed = table("`s` varchar(9), KEY `k` (`s`)");
     let planned = database::plan(&mut connection, &indexed, &options).await.unwrap();
     let cost = connection.cost(&planned.plan.statements[0]).unwrap();

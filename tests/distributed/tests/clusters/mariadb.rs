@@ -24,7 +24,8 @@ async fn a_host_list_follows_the_writable_server() {
     let admin = start(&first, true).await.unwrap();
 
     let url = listing(&nodes, "app").replace("doudou:secret", "app");
-    let (writer, reader) = (start(&url, false).await.unwrap(), Db::connect(&url).await.unwrap());
+    let writer = start(&url, false).await.unwrap();
+    let reader = Db::connect(&url).await.unwrap();
     writer.insert_many(&[1, 2].map(|id| Account { id, balance: 0 })).await.unwrap();
     assert_eq!(reader.count(account::all()).await.unwrap(), 2);
 

@@ -28,8 +28,8 @@ pub(crate) async fn value(db: &Db, sql: &str) -> String {
 
 /// Returns a URL that lists several nodes.
 pub(crate) fn listing<'a>(nodes: impl IntoIterator<Item = &'a String>, database: &str) -> String {
-    let parts = Vec::from_iter(nodes.into_iter().map(|url| url.rsplit_once('@').unwrap()));
-    let hosts = Vec::from_iter(parts.iter().map(|(_, host)| host.trim_end_matches('/')));
+    let parts: Vec<_> = nodes.into_iter().map(|url| url.rsplit_once('@').unwrap()).collect();
+    let hosts: Vec<_> = parts.iter().map(|(_, host)| host.trim_end_matches('/')).collect();
     format!("{}@{}/{database}", parts[0].0, hosts.join(","))
 }
 
@@ -63,7 +63,7 @@ impl Cluster {
             // A later node gets the account with its snapshot.
             let files: &[_] = if number == 0 { &[] } else { &[("init-file", "")] };
             peer = group;
-            let options = Vec::from_iter(options.split(' '));
+            let options: Vec<_> = options.split(' ').collect();
             keep(mysql_server::private(&format!("-{name}-{number}"), &options, files))
         };
         Self { nodes: (0..size).map(start).collect() }
@@ -80,7 +80,7 @@ impl Cluster {
                  --group-replication-recovery-use-ssl=ON --group-replication-member-expel-timeout=0",
                 number + 1
             );
-            let options = Vec::from_iter(options.split(' '));
+            let options: Vec<_> = options.split(' ').collect();
             nodes.push(keep(mysql_server::private_mysql(&format!("-{name}-{number}"), &options)));
             let address = |at: usize| nodes[at].rsplit_once('@').unwrap().1.trim_end_matches('/');
             let join = format!(

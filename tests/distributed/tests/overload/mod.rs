@@ -37,7 +37,7 @@ async fn memory() -> Db {
 impl Node {
     /// Starts a server that relays its calls to `next`.
     async fn start(db: Db, sheds: bool, next: &[Self]) -> Self {
-        let urls = Vec::from_iter(next.iter().map(|node| &*node.url)).join(",");
+        let urls = next.iter().map(|node| &*node.url).collect::<Vec<_>>().join(",");
         let app = App::new(db.clone(), (!next.is_empty()).then(|| client(&urls)));
         let config = Config { ready_timeout: Duration::from_secs(20), ..config() };
         let mut server = Server::new(BusyServer::new(app.clone())).config(config);
@@ -111,7 +111,7 @@ fn has_begun(response: &Response) -> bool {
 fn assert_shed(response: &Response, place: &str) {
     assert_eq!(response.status(), 503, "{}", response.url());
     let values =
-        ["retry-after", "x-overloaded", "x-handler-began"].map(|it| &response.headers()[it]);
+        ["retry-after", "x-overloaded", "x-handler-began"].map(|name| &response.headers()[name]);
     assert_eq!(values, ["1", place, if place == "node" { "false" } else { "true" }]);
 }
 

@@ -42,7 +42,7 @@ impl Node {
         let db = &self.app.db;
         until("all writes", async || db.count(entry::all()).await.unwrap() == count).await;
         let names = db.list(entry::all().sort(entry::ID.asc()).select(entry::NAME)).await.unwrap();
-        assert_eq!(names, Vec::from_iter((0..count).map(|name| name.to_string())));
+        assert_eq!(names, (0..count).map(|name| name.to_string()).collect::<Vec<_>>());
         db.execute("DELETE FROM entry", ()).await.unwrap();
     }
 }

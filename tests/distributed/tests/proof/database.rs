@@ -95,9 +95,10 @@ impl Database {
     async fn kill_primary(&self) {
         let db = Db::connect(&self.urls[0]).await.unwrap();
         let is_postgres = db.backend() == Backend::Postgres;
-        let file = match is_postgres {
-            true => "SELECT current_setting('data_directory') || '/postmaster.pid'",
-            false => "SELECT @@pid_file",
+        let file = if is_postgres {
+            "SELECT current_setting('data_directory') || '/postmaster.pid'"
+        } else {
+            "SELECT @@pid_file"
         };
         let file = PathBuf::from(value(&db, file).await);
         let text = std::fs::read_to_string(&file).unwrap();

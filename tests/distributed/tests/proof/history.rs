@@ -78,7 +78,9 @@ impl Log {
             Ok(operation) => (*operation, start, self.clock.fetch_add(1, SeqCst) + 1),
             Err(_) if verb == Verb::Get => return false,
             // It is left out, so a read of its value fails the check.
-            Err(error) if verb == Verb::Post && error.status().is_some_and(|it| it == 503) => {
+            Err(error)
+                if verb == Verb::Post && error.status().is_some_and(|status| status == 503) =>
+            {
                 self.shed.fetch_add(1, SeqCst);
                 return false;
             }
@@ -103,7 +105,8 @@ fn is_linearizable(calls: &[Call]) -> bool {
         if end == NEVER {
             // Such a write matters only until the last read of its value. Open calls would make the
             // search exponential.
-            let reads = calls.iter().filter(|call| matches!(call.0, Read(it) if it == Some(start)));
+            let reads =
+                calls.iter().filter(|call| matches!(call.0, Read(value) if value == Some(start)));
             let Some(last) = reads.map(|call| call.2).max() else { continue };
             end = last.max(start);
         }
@@ -139,7 +142,7 @@ async fn keep_calling(log: Arc<Log>, client: BoardClient, row: i32, mut random: 
 async fn check(sheds: bool, seed: u64) {
     let database = mysql_server::mysql().database("history").await;
     open(&database.url).await.close().await;
-    let rows = Vec::from_iter((0..ROWS).map(|row| format!("({row}, 0)"))).join(", ");
+    let rows = (0..ROWS).map(|row| format!("({row}, 0)")).collect::<Vec<_>>().join(", ");
     database.run(&format!("INSERT INTO account (id, balance) VALUES {rows}")).await.unwrap();
     let mails = tempfile::NamedTempFile::new().unwrap();
     let mut replicas = Replicas::new(&format!("board, shedding: {sheds}"), &database.url).await;
@@ -148,7 +151,8 @@ async fn check(sheds: bool, seed: u64) {
     let connect = || BoardClient::discover(nodes.parse::<StaticList>().unwrap()).unwrap();
 
     let mut random = StdRng::seed_from_u64(seed);
-    let (log, crowd) = (Arc::<Log>::default(), connect());
+    let log = Arc::<Log>::default();
+    let crowd = connect();
     let mut tasks = JoinSet::new();
     for number in 0..CLIENTS {
         tasks.spawn(keep_calling(
@@ -162,8 +166,8 @@ async fn check(sheds: bool, seed: u64) {
     faults.shuffle(&mut random);
     for fault in faults {
         log.progress().await;
-        let (node, time) =
-            (random.random_range(0..3), TIMEOUT.mul_f64(random.random_range(0.5..1.2)));
+        let node = random.random_range(0..3);
+        let time = TIMEOUT.mul_f64(random.random_range(0.5..1.2));
         match fault {
             Fault::Pause => replicas.pause(node, time).await,
             Fault::Kill => replicas.replace(&[node]).await,
@@ -195,9 +199,9 @@ async fn check(sheds: bool, seed: u64) {
     }
 
     let rows = log.rows.lock().unwrap();
-    let wrong = Vec::from_iter(rows.iter().filter(|(_, calls)| !is_linearizable(calls)));
+    let wrong: Vec<_> = rows.iter().filter(|(_, calls)| !is_linearizable(calls)).collect();
     let mails = fs::read_to_string(mails.path()).unwrap();
-    let repeats = mails.lines().count() - BTreeSet::from_iter(mails.lines()).len();
+    let repeats = mails.lines().count() - mails.lines().collect::<BTreeSet<_>>().len();
     let Log { succeeded, shed, .. } = &*log;
     println!(
         "seed {seed}, shedding {sheds}: {succeeded:?} calls succeeded, {shed:?} POSTs were shed, \

@@ -69,9 +69,11 @@ fn setting(name: &str) -> u64 {
 async fn customer(number: u64, seed: u64, banks: [BankClient; 2], load: Arc<Load>) {
     let mut random = StdRng::seed_from_u64(seed * CUSTOMERS + number);
     for count in (0..).take_while(|_| !load.stops.load(Ordering::Relaxed)) {
-        let (name, account) = (format!("{number}-{count}"), random.random_range(0..ACCOUNTS));
+        let name = format!("{number}-{count}");
+        let account = random.random_range(0..ACCOUNTS);
         let transfer = Transfer { name, account, amount: random.random_range(1..1000) };
-        let (from, regret) = (random.random_range(0..2), random.random_ratio(1, 5));
+        let from = random.random_range(0..2);
+        let regret = random.random_ratio(1, 5);
         let is_committed = loop {
             let call = banks[from].send(regret, transfer.clone()).idempotency_key(&transfer.name);
             match call
@@ -186,7 +188,8 @@ async fn check_order(dbs: &[Db; 2], answered: &[Answered]) {
 }
 
 async fn prove(database: Database) {
-    let (rounds, seed) = (setting("DOUDOU_ROUNDS"), setting("DOUDOU_SEED"));
+    let rounds = setting("DOUDOU_ROUNDS");
+    let seed = setting("DOUDOU_SEED");
     let mut random = StdRng::seed_from_u64(seed);
     let dbs = [open(&database.urls[0]).await, open(&database.urls[1]).await];
     for db in &dbs {
@@ -204,7 +207,8 @@ async fn prove(database: Database) {
     }
     let clients =
         nodes.map(|list| BankClient::discover(list.parse::<StaticList>().unwrap()).unwrap());
-    let (load, mut customers) = (Arc::new(Load::default()), tokio::task::JoinSet::new());
+    let load = Arc::new(Load::default());
+    let mut customers = tokio::task::JoinSet::new();
     for number in 0..CUSTOMERS {
         let banks = clients.clone().map(|bank| bank.with_bearer(&format!("customer{number}:")));
         customers.spawn(customer(number, seed, banks, Arc::clone(&load)));
@@ -273,7 +277,7 @@ async fn prove(database: Database) {
         );
     }
     let dropped: u32 = banks.iter().map(Replicas::dropped).sum();
-    let committed = answered.iter().filter(|it| it.is_committed).count();
+    let committed = answered.iter().filter(|answer| answer.is_committed).count();
     assert!(dropped > 0 && 0 < committed && committed < answered.len());
     println!(
         "{:?}: {committed} transfers arrived once and {} were rolled back, with {} kills, {rounds} pauses, \
@@ -290,7 +294,8 @@ async fn check(dbs: &[Db; 2], answered: &[Answered]) {
     for (bank, db) in dbs.iter().enumerate() {
         let mut balances: Vec<i64> = vec![0; ACCOUNTS as usize];
         let mut differences = BTreeMap::<(String, i64), i32>::new();
-        for Answered { from, transfer, .. } in answered.iter().filter(|it| it.is_committed) {
+        for Answered { from, transfer, .. } in answered.iter().filter(|answer| answer.is_committed)
+        {
             let amount = if *from == bank { -transfer.amount } else { transfer.amount };
             balances[transfer.account as usize] += amount;
             differences.insert((transfer.name.clone(), amount), -1);

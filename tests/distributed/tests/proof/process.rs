@@ -133,8 +133,8 @@ impl Replicas {
             let command =
                 command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
             let mut process = Process(command.spawn().unwrap());
-            let (output, errors) =
-                (process.0.stdout.take().unwrap(), process.0.stderr.take().unwrap());
+            let output = process.0.stdout.take().unwrap();
+            let errors = process.0.stderr.take().unwrap();
             let errors = std::thread::spawn(|| std::io::read_to_string(errors).unwrap());
             let (found, address) = tokio::sync::oneshot::channel();
             std::thread::spawn(|| {

@@ -108,7 +108,7 @@ impl Reader {
     /// Waits until the reader has the notes of its key among these, and nothing else.
     async fn expect(&mut self, all: &[Note]) {
         let own = all.iter().filter(|note| self.key.is_none_or(|key| key == note.key));
-        let own = Vec::from_iter(own.cloned());
+        let own: Vec<_> = own.cloned().collect();
         let has_enough = || self.notes.lock().unwrap().len() >= own.len();
         until("a reader", async || has_enough() || self.task.is_finished()).await;
         assert!(!self.task.is_finished(), "a stream has ended: {:?}", (&mut self.task).await);
@@ -155,7 +155,7 @@ async fn follow_ids(db: Db, load: Arc<Load>) -> usize {
 }
 
 async fn publish_for_each_key(db: &Db, name: &str) -> Vec<Note> {
-    let notes = Vec::from_iter((0..KEYS).map(|key| Note { name: format!("{name} {key}"), key }));
+    let notes: Vec<_> = (0..KEYS).map(|key| Note { name: format!("{name} {key}"), key }).collect();
     for note in &notes {
         NOTES.publish(db, note.key, note).await.unwrap();
     }
@@ -184,7 +184,7 @@ async fn prove(urls: [String; 2], cluster: Option<&Database>) {
     let watching_ids = Arc::new(Load::default());
     let by_id = tokio::spawn(follow_ids(press_db.clone(), Arc::clone(&watching_ids)));
     let writers = (0..WRITERS).map(|number| writer(number, seed, press.clone(), Arc::clone(&load)));
-    let writers = JoinSet::from_iter(writers);
+    let writers: JoinSet<_> = writers.collect();
 
     let progress = async || {
         let goal = load.committed.load(Ordering::Relaxed) + PROGRESS;
@@ -228,7 +228,8 @@ async fn prove(urls: [String; 2], cluster: Option<&Database>) {
     watching_ids.stops.store(true, Ordering::Relaxed);
 
     let mut all = events(&press_db).await;
-    let names = |notes: &[Note]| BTreeSet::from_iter(notes.iter().map(|note| note.name.clone()));
+    let names =
+        |notes: &[Note]| notes.iter().map(|note| note.name.clone()).collect::<BTreeSet<_>>();
     assert_eq!(names(&all), names(&stored(&press_db).await));
     assert_eq!(names(&all).len(), all.len());
     let seen_by_id = by_id.await.unwrap();

@@ -83,7 +83,7 @@ impl Caller {
             request = request.header(sent, format!("a=b; {bookmark}"));
         }
         let response = request.header("idempotency-key", "once").send().await.unwrap();
-        let new = response.headers().get(received).map(|it| it.to_str().unwrap().to_owned());
+        let new = response.headers().get(received).map(|value| value.to_str().unwrap().to_owned());
         let body = response.text().await.unwrap();
         assert_eq!(new.is_none(), is_read, "{path}: {body}");
         if let Some(new) = new {
@@ -133,7 +133,8 @@ async fn replicas_share_the_reads_of_other_callers(
     servers: &Replicated,
     instances: &[Instance; 2],
 ) {
-    let (mut writer, mut reader) = (Caller::default(), Caller::default());
+    let mut writer = Caller::default();
+    let mut reader = Caller::default();
     let mut ports = Vec::new();
     for round in 0..number("DOUDOU_PAIRS", 200) as usize / 5 {
         let write = writer.set(&instances[0], 0, round as i64, Way::Patch);
@@ -178,7 +179,7 @@ async fn a_replayed_response_has_a_bookmark([one, other]: &[Instance; 2]) {
 
 async fn a_bookmark_passes_through_clients_and_services(instances: &[Instance; 2]) {
     let [one, other] =
-        instances.each_ref().map(|it| Instance::start("sqlite::memory:", "", &it.url));
+        instances.each_ref().map(|instance| Instance::start("sqlite::memory:", "", &instance.url));
     // The first call teaches a service that replicas are involved.
     for balance in 1..3 {
         let mut caller = Caller { has_cookies: true, ..Caller::default() };
@@ -187,7 +188,8 @@ async fn a_bookmark_passes_through_clients_and_services(instances: &[Instance; 2
     }
     assert_eq!(Caller::default().balance(&one, 4).await, 0, "callers share no bookmark");
 
-    let [one, other] = instances.each_ref().map(|it| LedgerClient::new(&it.url).unwrap());
+    let [one, other] =
+        instances.each_ref().map(|instance| LedgerClient::new(&instance.url).unwrap());
     one.set(4, 9, Way::Patch).await.unwrap();
     assert_eq!(other.balance(4).await.unwrap(), 9);
 }
@@ -206,7 +208,8 @@ async fn a_forged_bookmark_moves_only_its_own_reads(servers: &Replicated, instan
 
 async fn no_read_is_stale_under_random_delays(servers: &Replicated, instances: &[Instance; 2]) {
     const CALLERS: i32 = 4;
-    let (pairs, seed) = (number("DOUDOU_PAIRS", 200), number("DOUDOU_SEED", 1));
+    let pairs = number("DOUDOU_PAIRS", 200);
+    let seed = number("DOUDOU_SEED", 1);
     let [done, on_replicas, stale_for_others] = [0; 3].map(Cell::new);
     let delay = async |(number, replica): (u64, &Server)| {
         let mut random = StdRng::seed_from_u64(seed * 100 + number);

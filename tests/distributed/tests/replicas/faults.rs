@@ -48,9 +48,10 @@ fn port_with<'a>(db: &'a Db, rest: &str) -> LocalBoxFuture<'a, Result<i64>> {
 /// Returns the ending of a query that takes `seconds` for each of two rows, but only on `server`.
 fn sleep_on(server: &Server, seconds: u32) -> String {
     let port = server.port;
-    let condition = match server.is_postgres() {
-        true => format!("pg_sleep((inet_server_port() = {port})::int * {seconds}) IS NOT NULL"),
-        false => format!("sleep((@@port = {port}) * {seconds}) = 0"),
+    let condition = if server.is_postgres() {
+        format!("pg_sleep((inet_server_port() = {port})::int * {seconds}) IS NOT NULL")
+    } else {
+        format!("sleep((@@port = {port}) * {seconds}) = 0")
     };
     format!("FROM account WHERE id < 2 AND {condition}")
 }
@@ -62,7 +63,8 @@ async fn behind_proxy(servers: &Replicated, timeout: Option<Duration>) -> (Db, A
     proxy.lead_to(replica.address().parse().ok());
     let url = replica.url.replace(&replica.address(), &proxy.url["http://".len()..]);
     let mut options = options(&servers.primary.url, &url, "5m").unwrap();
-    (options.timeout, options.wait) = (timeout, Duration::from_hours(1));
+    options.timeout = timeout;
+    options.wait = Duration::from_hours(1);
     (Box::pin(Db::connect_with(options)).await.unwrap(), proxy)
 }
 
@@ -92,9 +94,10 @@ async fn a_slow_read_stays_also_behind_a_load_balancer(servers: &Replicated) {
 async fn a_stopped_query_is_not_repeated(servers: &Replicated) {
     let Replicated { primary, replicas: [replica, _] } = servers;
     let db = connect(&primary.url, &replica.url, "5m").await.unwrap();
-    let find = match replica.is_postgres() {
-        true => "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'",
-        false => "SELECT id FROM information_schema.processlist WHERE state = 'User sleep'",
+    let find = if replica.is_postgres() {
+        "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+    } else {
+        "SELECT id FROM information_schema.processlist WHERE state = 'User sleep'"
     };
     let sleepers = async || replica.admin.query::<i64>(find, ()).await.unwrap();
     for (postgres, mysql) in [("cancel", "QUERY"), ("terminate", "CONNECTION")] {

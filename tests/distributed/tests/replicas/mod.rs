@@ -18,7 +18,8 @@ use self::servers::Replicated;
 fn options(url: &str, replicas: &str, max_lag: &str) -> Result<Options> {
     let variables =
         [("DATABASE_URL", url), ("DB_REPLICAS", replicas), ("DB_REPLICA_MAX_LAG", max_lag)];
-    let lookup = |name: &str| Some(variables.iter().find(|it| it.0 == name)?.1.to_owned());
+    let lookup =
+        |name: &str| Some(variables.iter().find(|variable| variable.0 == name)?.1.to_owned());
     Options::from_variables(lookup)
 }
 
@@ -105,7 +106,7 @@ async fn without_replicas_the_handle_reads_the_primary_and_cannot_write(db: Db) 
     ] {
         let refusal = db.replica().query::<i64>(sql, ()).await;
         assert!(
-            matches!(refusal, Err(Error::Unsupported(it)) if it.contains("only reads")),
+            matches!(refusal, Err(Error::Unsupported(message)) if message.contains("only reads")),
             "{sql}"
         );
     }

@@ -46,7 +46,7 @@ pub(super) async fn set(db: &Db, id: i32, balance: i64) {
 pub(super) fn gauge(name: &str, server: &Server) -> f64 {
     let family = doudou_db::gather().into_iter().find(|family| family.name() == name).unwrap();
     let series =
-        family.get_metric().iter().find(|it| it.get_label()[0].value() == server.address());
+        family.get_metric().iter().find(|metric| metric.get_label()[0].value() == server.address());
     series.unwrap().get_gauge().get_value()
 }
 
@@ -65,7 +65,7 @@ pub(super) async fn run_all(servers: &Replicated) {
 
 async fn the_handle_keeps_its_tenant_and_follows_a_migration(servers: &Replicated) {
     let Replicated { primary, replicas } = servers;
-    let hosts = replicas.each_ref().map(|it| it.url.trim_end_matches("app").to_owned());
+    let hosts = replicas.each_ref().map(|replica| replica.url.trim_end_matches("app").to_owned());
     let db = connect(&primary.url, &listing(&hosts, "app"), "5m").await.unwrap();
     until_served_by(&db, &replicas[0]).await;
     until_served_by(&db, &replicas[1]).await;
@@ -96,9 +96,10 @@ async fn the_handle_keeps_its_tenant_and_follows_a_migration(servers: &Replicate
 
     servers.pause().await;
     let sql = "UPDATE account SET balance = 1 WHERE id = 5";
-    match primary.is_postgres() {
-        true => drop(db.sqlx::<PgConnection>().await.unwrap().connection().execute(sql).await),
-        false => drop(db.sqlx::<MySqlConnection>().await.unwrap().connection().execute(sql).await),
+    if primary.is_postgres() {
+        drop(db.sqlx::<PgConnection>().await.unwrap().connection().execute(sql).await);
+    } else {
+        drop(db.sqlx::<MySqlConnection>().await.unwrap().connection().execute(sql).await);
     }
     assert_eq!(balance(&db, 5).await, 1);
     let after_position = async {

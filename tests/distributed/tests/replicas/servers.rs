@@ -26,7 +26,7 @@ impl Replicated {
         let rules = "host all,replication all 127.0.0.1/32 trust\n";
         let primary = postgres_server::private("", &[("pg_hba.conf", rules)]);
         let [first, second] = [primary.standby(), primary.standby()];
-        let urls = [primary, first, second].map(|it| Box::leak(Box::new(it)).url.clone());
+        let urls = [primary, first, second].map(|server| Box::leak(Box::new(server)).url.clone());
         let create = "CREATE ROLE app LOGIN; CREATE DATABASE other; CREATE DATABASE app OWNER app; \
                       ALTER DATABASE app SET synchronous_commit = on";
         run(&format!("{}postgres", urls[0]), create).await;
@@ -39,9 +39,10 @@ impl Replicated {
             let suffix = format!("-replicas-{is_mariadb}-{number}");
             let id = &*format!("--server-id={number}");
             let gtids = [id, "--gtid-mode=ON", "--enforce-gtid-consistency=ON"];
-            keep(match is_mariadb {
-                true => mysql_server::private(&suffix, &[id, "--log-bin=binlog"], &[]),
-                false => mysql_server::private_mysql(&suffix, &gtids),
+            keep(if is_mariadb {
+                mysql_server::private(&suffix, &[id, "--log-bin=binlog"], &[])
+            } else {
+                mysql_server::private_mysql(&suffix, &gtids)
             })
         };
         let urls = [1, 2, 3].map(start);
@@ -50,12 +51,13 @@ impl Replicated {
             "SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {port}, SOURCE_USER = 'doudou', \
              SOURCE_PASSWORD = 'secret'"
         );
-        let (reset, follow) = match is_mariadb {
-            true => ("RESET MASTER", format!("MASTER TO {}", source.replace("SOURCE", "MASTER"))),
-            false => (
+        let (reset, follow) = if is_mariadb {
+            ("RESET MASTER", format!("MASTER TO {}", source.replace("SOURCE", "MASTER")))
+        } else {
+            (
                 "RESET BINARY LOGS AND GTIDS",
                 format!("REPLICATION SOURCE TO {source}, GET_SOURCE_PUBLIC_KEY = 1"),
-            ),
+            )
         };
         let create = "CREATE USER app@'127.0.0.1'; GRANT ALL ON app.* TO app@'127.0.0.1'; \
                       GRANT ALL ON other.* TO app@'127.0.0.1'; CREATE DATABASE other; \
@@ -78,7 +80,7 @@ impl Replicated {
         let servers = Self { primary: open(0).await, replicas: [open(1).await, open(2).await] };
         let db = Db::connect(&servers.primary.url).await.unwrap();
         db.sync(dao::TABLES).await.unwrap();
-        let accounts = Vec::from_iter((0..20).map(|id| Account { id, balance: 0 }));
+        let accounts: Vec<_> = (0..20).map(|id| Account { id, balance: 0 }).collect();
         db.insert_many(&accounts).await.unwrap();
         servers
     }

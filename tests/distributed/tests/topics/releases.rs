@@ -35,10 +35,10 @@ fn each_topic_is_compared_or_gets_a_warning() {
     std::fs::write(folder.path().join("src/lib.rs"), SOURCE).unwrap();
     let topics = OtherPackage::read(folder.path()).unwrap().jobs(Builder::default());
     let warnings = topics.iter().map(|topic| {
-        (&*topic.kind, Vec::from_iter(topic.opaque.iter().map(|(argument, _)| &**argument)))
+        (&*topic.kind, topic.opaque.iter().map(|(argument, _)| &**argument).collect::<Vec<_>>())
     });
     assert_eq!(
-        Vec::from_iter(warnings),
+        warnings.collect::<Vec<_>>(),
         [("shop.sales", vec![]), ("name ! ()", vec!["name"]), ("shop.orders", vec!["event"])]
     );
 }

@@ -81,7 +81,7 @@ async fn a_reader_continues_after_an_id_or_a_time(db: Db) {
         ids.push(settled(&db).await);
     }
     let press = client(&db);
-    let from = |first: usize| Vec::from_iter((first..40).map(|number| number.to_string()));
+    let from = |first: usize| (first..40).map(|number| number.to_string()).collect::<Vec<_>>();
     let since = |at: usize| format!("since-{}", times[at]);
     let starts =
         [(empty, 0), (ids[0].clone(), 1), (ids[22].clone(), 23), (since(0), 0), (since(17), 17)];
@@ -146,9 +146,9 @@ async fn a_slow_reader_delays_nobody_and_misses_nothing(db: Db) {
     let mut quick = NOTES.stream(&db, 1, None).await.unwrap();
     // Each batch is larger than a reader's queue, and than a round of numbering. Both together are
     // more than a process keeps.
-    let all = Vec::from_iter((0..600).map(|number| format!("{number:8000}")));
+    let all: Vec<_> = (0..600).map(|number| format!("{number:8000}")).collect();
     for batch in all.chunks(300) {
-        let batch = Vec::from_iter(batch.iter().map(String::as_str));
+        let batch: Vec<_> = batch.iter().map(String::as_str).collect();
         let work = async |db: Db| {
             publish(&db, 1, &batch).await;
             Ok::<_, Error>(())
@@ -165,7 +165,7 @@ async fn a_slow_reader_delays_nobody_and_misses_nothing(db: Db) {
 
 async fn a_burst_sends_no_reader_to_the_table(db: Db) {
     let mut events = NOTES.stream(&db, 1, None).await.unwrap();
-    let all = Vec::from_iter((0..6).map(|number| format!("{number:60000}")));
+    let all: Vec<_> = (0..6).map(|number| format!("{number:60000}")).collect();
     for name in &all {
         publish(&db, 1, &[name]).await;
         publish(&db, 2, &["other"]).await;
@@ -181,7 +181,7 @@ async fn a_reader_of_several_keys_gets_their_events_in_order_and_resumes(db: Db)
     for count in [2, 3, 9, 700] {
         // Keys may repeat, and each reader has the key of the last event.
         let some = (1..count).map(|_| rng.random_range(0..count.clamp(12, 256)));
-        let keys = Vec::from_iter(some.chain([0]));
+        let keys: Vec<_> = some.chain([0]).collect();
         readers.push((NOTES.stream_keys(&db, &keys, None).await.unwrap(), keys));
     }
     let mut all = Vec::new();
@@ -193,7 +193,7 @@ async fn a_reader_of_several_keys_gets_their_events_in_order_and_resumes(db: Db)
             let key = if number % 100 == 99 { 0 } else { rng.random_range(0..12) };
             note(key, &format!("{number:4000}"))
         });
-        let notes = Vec::from_iter(notes);
+        let notes: Vec<_> = notes.collect();
         let work = async |db: Db| {
             for note in &notes {
                 NOTES.publish(&db, note.key, note).await?;

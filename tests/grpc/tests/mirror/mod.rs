@@ -150,9 +150,8 @@ impl Call {
 }
 
 fn connect_code(code: tonic::Code) -> String {
-    let spell = |letter: char| match letter.is_uppercase() {
-        true => format!("_{}", letter.to_lowercase()),
-        false => letter.into(),
+    let spell = |letter: char| {
+        if letter.is_uppercase() { format!("_{}", letter.to_lowercase()) } else { letter.into() }
     };
     format!("{code:?}").chars().map(spell).collect::<String>().split_off(1)
 }

@@ -122,7 +122,7 @@ fn time(rng: &mut StdRng) -> Sample {
 }
 
 fn parameters(rng: &mut StdRng) -> Sample {
-    let bytes = Vec::from_iter((0..rng.random_range(0..5)).map(|_| rng.random::<u8>()));
+    let bytes: Vec<_> = (0..rng.random_range(0..5)).map(|_| rng.random::<u8>()).collect();
     let base64 = json!(BASE64_STANDARD.encode(&bytes));
     object(&[
         ("flag", same(rng.random::<bool>())),
@@ -164,9 +164,10 @@ fn texts(json: &str) -> BTreeMap<&str, Vec<String>> {
     let encode = |value: &RawValue| {
         let text = serde_json::from_str(value.get()).unwrap_or_else(|_| value.to_string());
         text.bytes().fold(String::new(), |mut text, byte| {
-            match byte.is_ascii_alphanumeric() {
-                true => text.push(byte.into()),
-                false => write!(text, "%{byte:02X}").unwrap(),
+            if byte.is_ascii_alphanumeric() {
+                text.push(byte.into());
+            } else {
+                write!(text, "%{byte:02X}").unwrap();
             }
             text
         })
@@ -183,7 +184,7 @@ fn pairs(json: &str) -> String {
     let texts = texts(json).into_iter();
     let pairs =
         texts.flat_map(|(name, texts)| texts.into_iter().map(move |text| format!("{name}={text}")));
-    Vec::from_iter(pairs).join("&")
+    pairs.collect::<Vec<_>>().join("&")
 }
 
 #[tokio::test]
@@ -225,12 +226,13 @@ async fn random_values_are_the_same_on_every_protocol() {
             let seen = if has_body { &route["seen"] } else { &route };
             assert!(seen.is_string(), "seed {seed}, {name}: {route}");
 
-            let (arguments, result) = match has_body {
-                true => (
+            let (arguments, result) = if has_body {
+                (
                     object(&[("value", sample.clone())]),
                     object(&[("value", sample), ("seen", same(seen))]),
-                ),
-                false => (sample, same(seen)),
+                )
+            } else {
+                (sample, same(seen))
             };
             let tool = json_of(site.tool(name, &arguments.route).header("x-count", &count)).await;
             let content = &tool["result"]["structuredContent"];

@@ -78,7 +78,8 @@ fn ask<S: Service>(service: &S, document: &Value, choices: &mut Choices<'_>) -> 
     let routes = S::descriptions().next().unwrap().routes;
     let route = routes[choices.below(routes.len())];
     let request = request(document, route, choices)?;
-    let (method, path) = (request.method().clone(), request.uri().path().to_owned());
+    let method = request.method().clone();
+    let path = request.uri().path().to_owned();
     let shown = format!("{request:?}");
     let (status, answer) = RUNTIME.with(|runtime| {
         let answer = async {
@@ -112,7 +113,9 @@ fn request(document: &Value, route: Route, choices: &mut Choices<'_>) -> Option<
     let operation = &document["paths"][documented_path(&route)][route.method.to_lowercase()];
     let mut values = Values { document, choices };
     let mut path = documented_path(&route);
-    let (mut query, mut cookies, mut headers) = (Vec::new(), Vec::new(), Vec::new());
+    let mut query = Vec::new();
+    let mut cookies = Vec::new();
+    let mut headers = Vec::new();
     for parameter in operation["parameters"].as_array().into_iter().flatten() {
         let name = parameter["name"].as_str().unwrap();
         if parameter["required"] != true && values.choices.below(2) == 0
@@ -138,9 +141,10 @@ fn request(document: &Value, route: Route, choices: &mut Choices<'_>) -> Option<
         headers.push(("content-type".to_owned(), kind.as_bytes().to_vec()));
     }
     if !route.security.is_empty() && !values.choices.rarely(8) {
-        let secret = match route.security.contains(&Scheme::Basic) {
-            true => "Basic YWRhOnNlY3JldA==",
-            false => "Bearer secret",
+        let secret = if route.security.contains(&Scheme::Basic) {
+            "Basic YWRhOnNlY3JldA=="
+        } else {
+            "Bearer secret"
         };
         headers.push(("authorization".to_owned(), secret.into()));
     }

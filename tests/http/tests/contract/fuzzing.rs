@@ -15,7 +15,8 @@ fn fuzzed_sources_do_not_panic_the_generator() {
 fn fuzzed_requests_cause_no_panic_or_server_error() {
     let mut numbers = Numbers(2);
     for (number, name) in requests::NAMES.iter().enumerate() {
-        let (mut good, mut refused) = (0, 0);
+        let mut good = 0;
+        let mut refused = 0;
         for _ in 0..2000 {
             let mut bytes = numbers.bytes(200);
             bytes[0] = u8::try_from(number).unwrap();

@@ -7,7 +7,8 @@ use crate::support::{client, rule};
 
 #[tokio::test]
 async fn uploads_and_downloads_get_visible_names_that_fit() {
-    let (long, cut) = ("Ж".repeat(130) + ".csv", "Ж".repeat(125) + ".csv");
+    let long = "Ж".repeat(130) + ".csv";
+    let cut = "Ж".repeat(125) + ".csv";
     let extension = format!("a.{}", "b".repeat(300));
     for (sent, expected) in [
         ("report 1.tar.gz", Some("report 1.tar.gz")),

@@ -22,7 +22,8 @@ fn work_and_responses_are_bounded_by_the_size_of_the_body() {
             for noisy in [false, true, true] {
                 let body = body(group, levels, noisy.then_some(&mut numbers));
                 let response = post(api::RandomServer::new(()), &path, &body);
-                let (work, size) = (&response.work, body.len() as u64);
+                let work = &response.work;
+                let size = body.len() as u64;
                 let case = format!("{path} {body}: {work:?} {}", response.text);
                 assert!(work.count_total <= 2048 * size, "{case}");
                 // A result of 1,024 values is always allowed, and a map takes hundreds of bytes.

@@ -94,7 +94,9 @@ fn cycle(group: usize) -> Vec<(Form, [&'static str; 3])> {
 
 /// Returns the source of all types, of the service `Random` and of its implementation for `()`.
 pub(crate) fn source() -> String {
-    let (mut types, mut methods, mut handlers) = (String::new(), String::new(), String::new());
+    let mut types = String::new();
+    let mut methods = String::new();
+    let mut handlers = String::new();
     for group in 0..GROUPS {
         let cycle = cycle(group);
         let name = |index: usize| format!("G{group}T{}", index % cycle.len());

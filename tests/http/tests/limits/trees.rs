@@ -7,7 +7,8 @@ use futures_util::StreamExt;
 use crate::support::{Measured, client, post, rule, server};
 
 fn forest(kind: &str, [open, leaf, close]: [&str; 3], levels: usize) -> Measured {
-    let (open, close) = (open.repeat(levels), close.repeat(levels));
+    let open = open.repeat(levels);
+    let close = close.repeat(levels);
     post(server(), "/forest", &format!(r#"{{"{kind}":{open}{leaf}{close}}}"#))
 }
 

@@ -133,10 +133,12 @@ impl Bench {
             nullable: true,
             ..Column::default()
         };
-        let expression = match self.is_mysql() {
-            true if has_day => "concat(speed, '件', date(sent))",
-            true => "concat(speed, '件')",
-            false => "upper(speed)",
+        let expression = if !self.is_mysql() {
+            "upper(speed)"
+        } else if has_day {
+            "concat(speed, '件', date(sent))"
+        } else {
+            "concat(speed, '件')"
         };
         let generated = Some(Generated { expression: expression.to_owned(), stored: true });
         let columns = vec![
@@ -171,8 +173,10 @@ impl Bench {
             .literals(self.db.backend())
             .enumerate()
             .map(|(id, value)| format!("({id}, {value}, '加急')"));
-        let insert =
-            format!("INSERT INTO pair (id, v, speed) VALUES {}", Vec::from_iter(rows).join(", "));
+        let insert = format!(
+            "INSERT INTO pair (id, v, speed) VALUES {}",
+            rows.collect::<Vec<_>>().join(", ")
+        );
         self.db.execute(&self.fresh(&insert), ()).await?;
         if let Some(east) = &mut self.east {
             east.execute("SET time_zone = DEFAULT; UPDATE pair SET sent = '2025-06-10 07:30:00'")
@@ -263,7 +267,7 @@ impl Bench {
         let blocking = self.at_stake(&plan, None, &before).await?;
         if !blocking.is_empty() {
             assert_ne!(refused(&plan, &[Allow::DataLoss]), []);
-            let ids = Vec::from_iter(blocking.keys().map(i64::to_string)).join(", ");
+            let ids = blocking.keys().map(i64::to_string).collect::<Vec<_>>().join(", ");
             self.db.execute(&format!("DELETE FROM pair WHERE id IN ({ids})"), ()).await?;
             before.retain(|id, _| !blocking.contains_key(id));
             plan = self.plan(&new).await?;
@@ -339,7 +343,7 @@ fn shows(example: &str, value: &Seen) -> bool {
     let shown = example.rsplit('\u{1f}').next().unwrap();
     match (value, shown.strip_prefix("0x")) {
         (Seen::Bytes(bytes), Some(digits)) => {
-            String::from_iter(bytes.iter().map(|byte| format!("{byte:02X}"))) == digits
+            bytes.iter().map(|byte| format!("{byte:02X}")).collect::<String>() == digits
         }
         _ => value.is_spelt(shown),
     }

@@ -142,7 +142,7 @@ impl Subject {
         let Column { ty, sql_type, charset, .. } = &self.column;
         let field =
             if let Type::Enum { labels, .. } = ty { labels.join("|") } else { format!("{ty:?}") };
-        Vec::from_iter([&field].into_iter().chain(sql_type).chain(charset).cloned()).join(" ")
+        [&field].into_iter().chain(sql_type).chain(charset).cloned().collect::<Vec<_>>().join(" ")
     }
 
     pub(super) fn is_number(&self) -> bool {

@@ -70,7 +70,7 @@ async fn a_copy_is_named_also_if_its_table_is_renamed() {
         project.write("mod.rs", renamed);
         let plan = connection.plan(&project.declared(), &Options::default()).await.unwrap();
         let found = connection.blocking(&plan, 0).await.unwrap();
-        let found = Vec::from_iter(found.iter().map(|found| (&*found.table, &*found.what)));
+        let found: Vec<_> = found.iter().map(|found| (&*found.table, &*found.what)).collect();
         assert_eq!(found, [("north_part", "changing `n` copies the table")]);
         assert_eq!(connection.blocking(&plan, u64::MAX).await.unwrap(), []);
         let child = "CREATE TABLE other (id int REFERENCES north_item (id)); INSERT INTO other VALUES (1), (1)";

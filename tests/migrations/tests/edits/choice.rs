@@ -83,7 +83,7 @@ impl Layout {
 
     /// Returns the database that the profile names.
     fn named(&self) -> Option<&'static str> {
-        self.read().into_iter().find(|it| matches!(it.0, 1 | 3)).map(|it| it.2)
+        self.read().into_iter().find(|source| matches!(source.0, 1 | 3)).map(|source| source.2)
     }
 
     /// Returns the database by the documented precedence, or `None` for an error.
@@ -92,12 +92,12 @@ impl Layout {
         if self.selection == Selection::Name && self.named().is_some() {
             read.retain(|&(at, form, _)| (at, form) != (4, Form::Url));
         }
-        let url = read.iter().find(|it| it.1 == Form::Url);
+        let url = read.iter().find(|source| source.1 == Form::Url);
         match (read.first()?, url) {
             (&(0, Form::Url | Form::Parts, name), _) => Some(name),
             (&(0, Form::NameAlone, name), Some(url)) => (name == url.2).then_some(name),
             (_, Some(url)) => Some(url.2),
-            (first, None) => read.iter().any(|it| it.1 == Form::Parts).then_some(first.2),
+            (first, None) => read.iter().any(|source| source.1 == Form::Parts).then_some(first.2),
         }
     }
 
@@ -112,13 +112,17 @@ impl Layout {
             _ if read[0].2 != used => true,
             // A name alone may only repeat that of development.
             (_, Some(_))
-                if read.iter().all(|it| !matches!(it.0, 1 | 3) || it.1 == Form::NameAlone) =>
+                if read
+                    .iter()
+                    .all(|source| !matches!(source.0, 1 | 3) || source.1 == Form::NameAlone) =>
             {
                 return None;
             }
             // The environment may repeat the name of a file's URL, or hide a file's disagreement.
             (Selection::Variable | Selection::Name, None) if read[0].1 != Form::Url => return None,
-            _ if read.iter().all(|it| it.2 == used) || read[0].1 == Form::Url && read[0].0 != 0 => {
+            _ if read.iter().all(|source| source.2 == used)
+                || read[0].1 == Form::Url && read[0].0 != 0 =>
+            {
                 false
             }
             _ => return None,
@@ -148,7 +152,7 @@ impl Layout {
             }
             let text = variables.iter().map(|(name, value)| format!("{name}={value}\n"));
             let text =
-                String::from_iter(text) + if file == ".env" { "DB_PREFIX=shop_" } else { "" };
+                text.collect::<String>() + if file == ".env" { "DB_PREFIX=shop_" } else { "" };
             match file {
                 "" => environment = variables,
                 file => folder.write(&file.replace('P', "staging"), &text),
@@ -186,11 +190,12 @@ async fn random_settings_select_the_database_of_the_model() {
         let layout = Layout::random(&mut StdRng::seed_from_u64(seed));
         let folder = Folder::new();
         let (environment, flags) = layout.write(&folder, socket.local_addr().unwrap().port());
-        let variables = Vec::from_iter(environment.iter().map(|(name, value)| (*name, &**value)));
+        let variables: Vec<_> = environment.iter().map(|(name, value)| (*name, &**value)).collect();
         let log = folder.run(&format!("-v {flags} --pre= lock-status"), &variables).err;
         let context = format!("seed {seed}: {layout:?}\n{log}");
 
-        let (chosen, used) = (layout.chosen(), database(&log, "connecting to "));
+        let chosen = layout.chosen();
+        let used = database(&log, "connecting to ");
         let is_warned = log.contains("warning: ");
         let is_refused = chosen.is_some() && used.is_none();
         assert!(used == chosen || is_refused && layout.has_edition, "{context}");
@@ -225,7 +230,8 @@ fn only_a_sign_of_another_database_is_a_doubt() {
     let port = socket.local_addr().unwrap().port();
     let parts = format!("DB_HOST=127.0.0.1\nDB_PORT={port}\nDB_USER=u\nDB_SCHEMA=shop");
     let postgres = format!("DATABASE_URL=postgres://u@127.0.0.1:{port}/shop\nDB_SCHEMA=public");
-    let (sample, exported) = ("DATABASE_URL=sqlite://sample.db", "sqlite://exported.db");
+    let sample = "DATABASE_URL=sqlite://sample.db";
+    let exported = "sqlite://exported.db";
     for (base, profile, url, doubt) in [
         (sample, "DB_PORT=1", "", "names no database"),
         (&*parts, "DB_SCHEMA=shop", "", "names no database"),
@@ -244,7 +250,7 @@ fn only_a_sign_of_another_database_is_a_doubt() {
                 folder.run(&format!("-v {flag} lock-status"), &variables).prints("connecting").err;
             let warning = log.lines().find(|line| line.contains(" is used, from "));
             let is_expected =
-                warning.map_or(doubt.is_empty(), |it| !doubt.is_empty() && it.contains(doubt));
+                warning.map_or(doubt.is_empty(), |line| !doubt.is_empty() && line.contains(doubt));
             assert!(is_expected, "{profile}: {log}");
         }
     }

@@ -34,16 +34,18 @@ fn announces_copy(plan: &str) -> bool {
 /// Fails unless the server has done what the plans in `run` say. `before` is the earlier [`storage`].
 pub(super) async fn is_true(project: &mut Project, run: &Run, before: &str) -> Result<(), String> {
     let is_copied = storage(project).await != before;
-    let overview = run.out.split("database: ").flat_map(|it| section(it, "blocking or copying"));
+    let overview =
+        run.out.split("database: ").flat_map(|plan| section(plan, "blocking or copying"));
     let is_listed = overview
         .filter(|line| line.starts_with("north_item"))
         .any(|line| line.contains("copies the table") || line.contains("rewrites the table"));
     // SQLite may give a table its former page again when it copies it twice.
     let fits = is_listed == is_copied || project.letter == 's' && !is_copied;
     // The statements name their algorithm and lock, so the server refuses to block more.
-    match fits && announces_copy(&run.out) == is_listed && !run.err.contains("refuses") {
-        true => Ok(()),
-        false => Err("the plan's cost is true".to_owned()),
+    if fits && announces_copy(&run.out) == is_listed && !run.err.contains("refuses") {
+        Ok(())
+    } else {
+        Err("the plan's cost is true".to_owned())
     }
 }
 
@@ -240,7 +242,7 @@ async fn the_checks_of_a_script_lock_no_row() {
         project.begin("#[dd(index)] a: i32, b: Option<i32>", row).await;
         declare(&project, "#[dd(index, references(Item.id))] a: i32");
         let script = project.run("plan --format sql").ended(0).out;
-        let checks = Vec::from_iter(script.split(";\n").filter(|sql| sql.contains(" FROM `")));
+        let checks: Vec<_> = script.split(";\n").filter(|sql| sql.contains(" FROM `")).collect();
         assert_eq!(checks.len(), 2, "{script}");
         let other = doudou_test_support::orm::connect(&project.url, &[]).await;
         for check in checks {

@@ -45,17 +45,17 @@ impl Table {
     fn text(&self) -> String {
         let field = |Column { name, ty, attributes, history, .. }: &Column| {
             let all = [&attributes[..], history].concat();
-            String::from_iter(all.iter().map(|one| format!("#[dd({one})] ")))
+            all.iter().map(|one| format!("#[dd({one})] ")).collect::<String>()
                 + &format!("{name}: {ty}, ")
         };
         let former = self.renamed_from.iter().map(|name| format!("#[dd(rename_from = {name:?})] "));
         format!(
             "{}#[dd(name = {:?})] struct {} {{ {}link: i32, {}}}\n",
-            String::from_iter(former),
+            former.collect::<String>(),
             self.name,
             self.name.to_uppercase(),
             field(&self.key),
-            String::from_iter(self.columns.iter().map(field))
+            self.columns.iter().map(field).collect::<String>()
         )
     }
 }
@@ -87,14 +87,17 @@ impl Model {
             Column { name, ty, attributes, history: Vec::new(), values }
         };
         let key = column('k', "i64", &["pk"]);
-        let columns = Vec::from_iter((0..columns).map(|_| column('c', "String", &[])));
+        let columns: Vec<_> = (0..columns).map(|_| column('c', "String", &[])).collect();
         let table = Table { name: self.name('t'), renamed_from: None, key, columns };
         let rows = (0..ROWS).map(|row| {
             let texts = table.columns.iter().map(|column| format!(", '{}'", column.values[row]));
-            format!("({}, {row}{})", table.key.values[row], String::from_iter(texts))
+            format!("({}, {row}{})", table.key.values[row], texts.collect::<String>())
         });
-        let insert =
-            format!("INSERT INTO {} VALUES {}", table.sql_name(), Vec::from_iter(rows).join(", "));
+        let insert = format!(
+            "INSERT INTO {} VALUES {}",
+            table.sql_name(),
+            rows.collect::<Vec<_>>().join(", ")
+        );
         self.tables.push(table);
         project.declare(&self.text());
         project.run("sync").ended(0);
@@ -107,7 +110,8 @@ impl Model {
 
     /// Returns a `fill` for the table `to` that reads a column of the table `from`.
     fn fill(&mut self, from: usize, column: &str, to: usize, end: &str) -> String {
-        let (source, target) = (self.tables[from].sql_name(), self.tables[to].sql_name());
+        let source = self.tables[from].sql_name();
+        let target = self.tables[to].sql_name();
         let link = format!("link = {target}.link");
         let sql = match self.random.random_range(0..4) {
             0 => format!("(SELECT {source}.{column} FROM {source} WHERE {source}.{link})"),
@@ -135,8 +139,8 @@ impl Model {
     /// Makes one edit that reads `from` and writes `to`. Returns its kind, or `None` if it isn't possible.
     fn edit(&mut self, from: usize, to: usize) -> Option<&'static str> {
         let columns = &self.tables[from].columns;
-        let free =
-            Vec::from_iter((0..columns.len()).filter(|at| !self.used.contains(&columns[*at].name)));
+        let free: Vec<_> =
+            (0..columns.len()).filter(|at| !self.used.contains(&columns[*at].name)).collect();
         let is_untouched =
             free.len() == columns.len() && !self.targets.contains(&self.tables[from].name);
         let at = *free.choose(&mut self.random)?;
@@ -194,7 +198,8 @@ impl Model {
 
     /// Returns the kinds of the edits for one sync.
     fn edits(&mut self) -> Vec<&'static str> {
-        let (mut kinds, wanted) = (Vec::new(), self.random.random_range(1..=3));
+        let mut kinds = Vec::new();
+        let wanted = self.random.random_range(1..=3);
         for _ in 0..20 {
             let [from, to] = [(); 2].map(|()| self.random.random_range(0..self.tables.len()));
             if from != to && kinds.len() < wanted {
@@ -236,7 +241,7 @@ impl Model {
 async fn kill(project: &mut Project, arguments: &str, lines: usize) {
     let mut sync = project.start(arguments);
     let mut progress = BufReader::new(sync.stderr.take().unwrap()).lines();
-    let seen = Vec::from_iter(progress.by_ref().take(lines).map(Result::unwrap));
+    let seen: Vec<_> = progress.by_ref().take(lines).map(Result::unwrap).collect();
     sync.kill().unwrap();
     sync.wait().unwrap();
     project.log += &format!("$ {arguments}\n{}\nkilled\n", seen.join("\n"));
@@ -290,7 +295,8 @@ async fn run(project: &mut Project, seed: usize, seen: &mut BTreeSet<&str>) -> R
 async fn random_moves_keep_every_value() {
     let first = variable("DOUDOU_SEED").unwrap_or(0);
     let seeds = variable("DOUDOU_SOAK").map_or(2, |edits| edits.div_ceil(2 * SYNCS));
-    let (mut failures, mut seen) = (Vec::new(), BTreeSet::new());
+    let mut failures = Vec::new();
+    let mut seen = BTreeSet::new();
     for seed in first..first + seeds {
         for mut project in Project::on("maps").await {
             if let Err(problem) = run(&mut project, seed, &mut seen).await {

@@ -25,7 +25,7 @@ fn orders(fill: &str) -> String {
 
 async fn column(project: &mut Project, table: &str, column: &str) -> String {
     let rows = project.query(&format!("SELECT {column} FROM north_{table} ORDER BY 1")).await;
-    Vec::from_iter(rows.unwrap().concat().into_iter().map(Option::unwrap_or_default)).join(" ")
+    rows.unwrap().concat().into_iter().map(Option::unwrap_or_default).collect::<Vec<_>>().join(" ")
 }
 
 #[tokio::test]

@@ -39,8 +39,8 @@ async fn every_format_begins_with_losses_copies_and_invented_values() {
 
         project.run("plan --out a.plan").ended(0);
         let saved = fs::read_to_string(project.root().join("a.plan")).unwrap();
-        let [script, markdown] =
-            ["sql", "markdown"].map(|it| project.run(&format!("plan --format {it}")).ended(0).out);
+        let [script, markdown] = ["sql", "markdown"]
+            .map(|format| project.run(&format!("plan --format {format}")).ended(0).out);
         for (text, end) in [(&saved, "\n~ "), (&script, "\n\n"), (&markdown, "<details>")] {
             let (head, rest) = text.split_once(end).unwrap();
             for line in losses.iter().chain(&["existing rows get 'S'", "s the table"]) {

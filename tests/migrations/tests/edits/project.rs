@@ -165,11 +165,12 @@ impl Project {
 
     /// Writes the structs, deriving `Table` for each.
     pub(super) fn declare(&self, structs: &str) {
-        let (start, derive) = ("struct ", "#[derive(Table)] ");
+        let start = "struct ";
+        let derive = "#[derive(Table)] ";
         let lines = structs.lines().map(|line| {
             if line.contains(start) { derive.to_owned() + line } else { line.to_owned() }
         });
-        self.write("mod.rs", &Vec::from_iter(lines).join("\n"));
+        self.write("mod.rs", &lines.collect::<Vec<_>>().join("\n"));
     }
 
     /// Runs a sync. Fails if it is refused, but has changed a definition, a row or a record.
@@ -204,8 +205,8 @@ impl Project {
 
     /// Runs a script until its first error, as the database's own client does.
     pub(super) async fn script(&mut self, script: &str) -> sqlx::Result<()> {
-        let script =
-            String::from_iter(script.split_inclusive('\n').filter(|line| !line.starts_with('.')));
+        let script: String =
+            script.split_inclusive('\n').filter(|line| !line.starts_with('.')).collect();
         // PostgreSQL would run one text as one transaction.
         let parts = script.splitn(if self.letter == 'p' { usize::MAX } else { 1 }, ";\n");
         let mut result = Ok(());

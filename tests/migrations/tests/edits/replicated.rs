@@ -44,7 +44,8 @@ pub(super) async fn replicated(letter: char) -> (Project, String) {
         };
         &*Box::leak(Box::new(server))
     };
-    let (primary, replica) = (start(1), start(2));
+    let primary = start(1);
+    let replica = start(2);
     let port = primary.url.trim_end_matches('/').rsplit(':').next().unwrap();
     let place = format!(
         "SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {port}, SOURCE_USER = 'doudou', SOURCE_PASSWORD = 'secret'"
@@ -89,7 +90,7 @@ async fn pause_backfill(project: &mut Project, url: &str, [stop, resume]: [&str;
     );
     assert_eq!(project.value("SELECT count(b) FROM north_item").await, "0");
     replica.execute(resume, ()).await.unwrap();
-    let rest = Vec::from_iter(lines);
+    let rest: Vec<_> = lines.collect();
     assert!(sync.wait().unwrap().success(), "{rest:?}");
     until(&replica, "SELECT count(*) FROM north_item WHERE b = 42").await;
     project.sql("DROP TABLE north_item").await.unwrap();
@@ -133,7 +134,10 @@ pub(super) async fn start_declared(project: &Project, name: &str) {
 /// Inserts, updates and deletes rows. Returns the count and the checksum that the table must have.
 #[allow(clippy::print_stdout, reason = "cargo shows it on request")]
 async fn write(db: Db, rows: i64, stop: Arc<AtomicBool>) -> (i64, i64) {
-    let (mut count, mut sum, mut round, mut slowest) = (rows, 0, 0, Duration::ZERO);
+    let mut count = rows;
+    let mut sum = 0;
+    let mut round = 0;
+    let mut slowest = Duration::ZERO;
     while !stop.load(Ordering::Relaxed) {
         round += 1;
         let odd = round * 7919 % (rows / 2) * 2 + 1;

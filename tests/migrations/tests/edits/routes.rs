@@ -73,7 +73,8 @@ async fn apply(project: &mut Project, route: usize) -> bool {
 
 /// Syncs without flags, and then with them. Fails unless the plan has told the truth.
 async fn sync_truthfully(project: &mut Project) -> Result<bool, String> {
-    let (before, values) = (storage(project).await, project.values().await);
+    let before = storage(project).await;
+    let values = project.values().await;
     for arguments in ["sync", SYNC] {
         let run = project.refusable(arguments).await?;
         if run.code == Some(0) {
@@ -98,7 +99,7 @@ async fn random_edits_end_alike_by_every_route() {
                 trials.push(Trial::new(project, seed).await);
             }
             let item = trials[0].project.files().remove("item.rs").unwrap();
-            let mut accepted = Vec::from_iter(FORMS.map(|forms| forms[0].to_owned()));
+            let mut accepted: Vec<_> = FORMS.iter().map(|forms| forms[0].to_owned()).collect();
             for step in 0..=super::STEPS {
                 let mut fields = accepted.clone();
                 let dice = &mut trials[0];
@@ -258,7 +259,7 @@ async fn a_stale_rebuild_changes_nothing_even_if_its_errors_are_ignored() {
     declare(&project, checked);
     let script = project.run("plan --format sql").ended(0).out;
     let lines = script.split_inclusive('\n');
-    let script = String::from_iter(lines.filter(|line| !line.starts_with('.')));
+    let script: String = lines.filter(|line| !line.starts_with('.')).collect();
     for (change, undo) in [
         ("UPDATE north_item SET a = 0", "UPDATE north_item SET a = 2"),
         ("CREATE INDEX mine ON north_item (a)", "DROP INDEX mine"),

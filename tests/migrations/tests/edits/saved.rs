@@ -181,7 +181,7 @@ async fn a_file_survives_an_editor_but_no_edit() {
     let saved = fs::read_to_string(&path).unwrap();
     let windows = format!("\u{feff}{}\r\n", saved.replace('\n', " \r\n"));
     for (bytes, code, shown) in [
-        (Vec::from_iter(windows.encode_utf16().flat_map(u16::to_le_bytes)), 0, "1 to create"),
+        (windows.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>(), 0, "1 to create"),
         (windows.into(), 0, "1 to create"),
         (saved.trim_end().into(), 0, "1 to create"),
         (saved.replacen("NOT NULL", "NULL", 1).into(), 2, "changed after it had been saved"),
@@ -198,8 +198,8 @@ async fn a_file_survives_an_editor_but_no_edit() {
 #[tokio::test]
 async fn the_review_of_the_guide_works() {
     let guide = include_str!("../../../../docs/guides/reviewing-migrations.md");
-    let commands =
-        Vec::from_iter(guide.lines().filter_map(|line| line.strip_prefix("$ doudou ddl ")));
+    let commands: Vec<_> =
+        guide.lines().filter_map(|line| line.strip_prefix("$ doudou ddl ")).collect();
     assert_eq!(commands.len(), 8);
     for (mut project, mut staging) in
         Project::on("maps").await.into_iter().zip(Project::on("maps").await)

@@ -23,7 +23,7 @@ async fn installed(others: &[&str]) -> Vec<Project> {
 }
 
 async fn tables(project: &mut Project) -> String {
-    Vec::from_iter(project.values().await.into_keys().map(|(table, _)| table)).join(" ")
+    project.values().await.into_keys().map(|(table, _)| table).collect::<Vec<_>>().join(" ")
 }
 
 #[tokio::test]

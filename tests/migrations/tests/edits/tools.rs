@@ -50,7 +50,7 @@ async fn try_case(
     case: &str,
     copies: bool,
 ) -> bool {
-    let [tools, one, other, before, after] = Vec::from_iter(case.split(" | "))[..] else {
+    let [tools, one, other, before, after] = case.split(" | ").collect::<Vec<_>>()[..] else {
         panic!("{case}")
     };
     let is_accepted = tools.contains([letter, project.letter]);
@@ -75,7 +75,7 @@ async fn try_case(
         return false;
     }
     let value = |number: usize| [one, other][number % 2];
-    let rows = Vec::from_iter((1..=ROWS).map(|id| format!("({id}, {}, 0)", value(id))));
+    let rows: Vec<_> = (1..=ROWS).map(|id| format!("({id}, {}, 0)", value(id))).collect();
     write(
         project,
         &format!("INSERT INTO $ (id, v, n) VALUES {}; ANALYZE TABLE $", rows.join(", ")),
@@ -121,7 +121,7 @@ async fn try_case(
 /// Presses Ctrl-C during a copy. `hold` keeps the tool from finishing.
 async fn interrupt(project: &mut Project, tool: &str, hold: &str) {
     start_version(project, "1.0", "n: i32").await;
-    let rows = Vec::from_iter((1..=ROWS).map(|id| format!("({id}, 1)"))).join(", ");
+    let rows = (1..=ROWS).map(|id| format!("({id}, 1)")).collect::<Vec<_>>().join(", ");
     project
         .sql(&format!("INSERT INTO north_item VALUES {rows}; ANALYZE TABLE north_item"))
         .await
@@ -173,39 +173,41 @@ fn a_tool_leaves_the_same_rows_or_is_refused_before_its_copy() {
     let first = super::variable("DOUDOU_SEED").unwrap_or(0);
     let mariadb = Server::MariaDb.is_selected().then(|| ('p', mysql_server::mariadb()));
     let runs = [('g', server), ('p', server)].into_iter().chain(mariadb);
-    let runs = Vec::from_iter(runs.map(|(letter, server)| {
-        let percona = format!("{percona} --chunk-size 10 --sleep 0.01");
-        std::thread::spawn(move || {
-            tokio::runtime::Runtime::new().unwrap().block_on(async {
-                let project = &mut Project::on_mysql(server).await;
-                let (tool, hold) = match letter {
-                    'g' => (gh_ost(project), "--postpone-cut-over-flag-file=hold"),
-                    _ => (percona, "--sleep 600"),
-                };
-                let is_installed = letter == 'p' || has_gh_ost;
-                let mut copies = 0;
-                let mut failed = Vec::new();
-                for (number, case) in
-                    std::fs::read_to_string(CASES).unwrap().lines().enumerate().skip(first)
-                {
-                    let is_sampled = is_soak || number % 15 == 0;
-                    if is_sampled || letter == 'g' {
-                        let tried =
-                            try_case(project, letter, &tool, case, is_installed && is_sampled);
-                        match AssertUnwindSafe(tried).catch_unwind().await {
-                            Ok(is_copied) => copies += usize::from(is_copied),
-                            Err(_) => failed.push(number),
+    let runs: Vec<_> = runs
+        .map(|(letter, server)| {
+            let percona = format!("{percona} --chunk-size 10 --sleep 0.01");
+            std::thread::spawn(move || {
+                tokio::runtime::Runtime::new().unwrap().block_on(async {
+                    let project = &mut Project::on_mysql(server).await;
+                    let (tool, hold) = match letter {
+                        'g' => (gh_ost(project), "--postpone-cut-over-flag-file=hold"),
+                        _ => (percona, "--sleep 600"),
+                    };
+                    let is_installed = letter == 'p' || has_gh_ost;
+                    let mut copies = 0;
+                    let mut failed = Vec::new();
+                    for (number, case) in
+                        std::fs::read_to_string(CASES).unwrap().lines().enumerate().skip(first)
+                    {
+                        let is_sampled = is_soak || number % 15 == 0;
+                        if is_sampled || letter == 'g' {
+                            let tried =
+                                try_case(project, letter, &tool, case, is_installed && is_sampled);
+                            match AssertUnwindSafe(tried).catch_unwind().await {
+                                Ok(is_copied) => copies += usize::from(is_copied),
+                                Err(_) => failed.push(number),
+                            }
                         }
                     }
-                }
-                println!("{letter} on {}: {copies} copies", server.name);
-                if is_installed {
-                    project.sql("DROP TABLE IF EXISTS north_item").await.unwrap();
-                    Box::pin(interrupt(project, &tool, hold)).await;
-                }
-                assert!(failed.is_empty(), "{letter} on {}: the cases {failed:?}", server.name);
-            });
+                    println!("{letter} on {}: {copies} copies", server.name);
+                    if is_installed {
+                        project.sql("DROP TABLE IF EXISTS north_item").await.unwrap();
+                        Box::pin(interrupt(project, &tool, hold)).await;
+                    }
+                    assert!(failed.is_empty(), "{letter} on {}: the cases {failed:?}", server.name);
+                });
+            })
         })
-    }));
+        .collect();
     assert_eq!(runs.into_iter().filter_map(|run| run.join().err()).count(), 0);
 }

@@ -248,7 +248,8 @@ impl Trial {
 
     /// Syncs the tables, which must then have the `expected` values. Returns `false` on a refusal.
     async fn forward(&mut self, expected: Values) -> Outcome<bool> {
-        let (before, old) = (storage(&mut self.project).await, self.project.values().await);
+        let before = storage(&mut self.project).await;
+        let old = self.project.values().await;
         let Some(run) = self.sync_beside_unmanaged(&expected).await? else { return Ok(false) };
         costs::is_true(&mut self.project, &run, &before).await?;
         all_are_named(&mut self.project, &run.out, &old).await?;
@@ -265,7 +266,8 @@ impl Trial {
     /// Syncs with a trigger, a view and a unique index on the table, and removes each that a refusal
     /// names. Returns the output of the runs.
     async fn sync_beside_unmanaged(&mut self, expected: &Values) -> Outcome<Option<Run>> {
-        let (letter, values) = (self.project.letter, self.project.values().await);
+        let letter = self.project.letter;
+        let values = self.project.values().await;
         let lost =
             values.keys().find(|key| !expected.contains_key(key) && !key.1.starts_with("up"));
         let column = lost.filter(|_| self.below(2) == 0).map_or("id", |(_, column)| column);
@@ -369,9 +371,12 @@ impl Trial {
 fn rename_uses(text: &str, old: &str, new: &str) -> String {
     let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '_';
     let words = text.split_inclusive(is_separator);
-    let rename = |word: &str| match word.trim_end_matches(is_separator) == old {
-        true => word.replace(old, new),
-        false => word.to_owned(),
+    let rename = |word: &str| {
+        if word.trim_end_matches(is_separator) == old {
+            word.replace(old, new)
+        } else {
+            word.to_owned()
+        }
     };
     let index = |name| format!("index(name = \"{name}\"");
     // An enum's module may be named after its column.

@@ -92,7 +92,8 @@ async fn a_change_that_would_break_code_is_refused_by_name() {
 async fn a_backfill_fires_no_trigger_unasked() {
     for mut project in Project::on("maps").await {
         begin(&mut project).await;
-        let (letter, log) = (project.letter, "INSERT INTO other VALUES (1)");
+        let letter = project.letter;
+        let log = "INSERT INTO other VALUES (1)";
         project.sql(&trigger(letter, "UPDATE ON north_item", log)).await.unwrap();
         declare(&project, r#"a: i32, b: i32, #[dd(fill = "a")] c: i32"#);
         expect_refusal(&mut project, "sync", "`watch` would run for every row").await;
@@ -205,8 +206,8 @@ async fn hidden_triggers_stop_a_wrapper_and_the_rename_of_a_variant() {
         let mut project = Project::on_mysql(server).await;
         declare(&project, "a: i32, size: Size");
         project.run("sync").ended(0);
-        let (name, admin) =
-            (project.value("SELECT DATABASE()").await, server.database("few").await);
+        let name = project.value("SELECT DATABASE()").await;
+        let admin = server.database("few").await;
         let grants = format!(
             "GRANT SELECT ON {}.* TO {{}}; GRANT SELECT, UPDATE, ALTER ON {name}.* TO {{}}",
             admin.name
@@ -224,7 +225,8 @@ async fn hidden_triggers_stop_a_wrapper_and_the_rename_of_a_variant() {
 #[tokio::test]
 async fn code_in_another_database_counts_if_it_names_this_one() {
     for server in doudou_test_support::mysql_server::servers() {
-        let (mut project, other) = (Project::on_mysql(server).await, server.database("far").await);
+        let mut project = Project::on_mysql(server).await;
+        let other = server.database("far").await;
         begin(&mut project).await;
         other.run("CREATE TABLE north_item (a int)").await.unwrap();
         let table = format!("`{}` . north_item", project.value("SELECT DATABASE()").await);

@@ -38,7 +38,7 @@ async fn an_empty_list_has_both_spellings_on_every_database() {
             project.run("sync").ended(0);
             project.sql("INSERT INTO north_item (id) VALUES (2)").await.unwrap();
             let list = if project.letter == 'p' { "{}" } else { "[]" };
-            let row = [list, list, "[]", "[]", "[]", "{}"].map(|it| Some(it.to_owned()));
+            let row = [list, list, "[]", "[]", "[]", "{}"].map(|value| Some(value.to_owned()));
             let rows = project.query("SELECT a, b, c, d, e, f FROM north_item").await.unwrap();
             assert_eq!(rows, [row.clone(), row], "{}", project.log);
             project.run("check").ended(0);

@@ -84,7 +84,7 @@ async fn a_saved_plan_keeps_its_zone() {
 
 #[tokio::test]
 async fn the_trigger_of_a_fill_has_the_clock_of_its_backfill() {
-    for mut project in projects().await.into_iter().filter(|it| it.letter != 'p') {
+    for mut project in projects().await.into_iter().filter(|project| project.letter != 'p') {
         project.begin("", "INSERT INTO north_item (id) VALUES (1)").await;
         project.run("sync --records").ended(0);
         let db = doudou_test_support::orm::connect(&project.url, &[]).await;
@@ -125,7 +125,7 @@ async fn a_zone_from_the_shell_is_named_and_gives_way() {
 
 #[tokio::test]
 async fn a_field_that_stays_naive_keeps_its_time() {
-    for mut project in projects().await.into_iter().filter(|it| it.letter == 'p') {
+    for mut project in projects().await.into_iter().filter(|project| project.letter == 'p') {
         let field = "pub at: chrono::NaiveDateTime,";
         project.begin(field, &format!("INSERT INTO north_item VALUES (1, '{NOON}')")).await;
         declare(&project, &format!("#[dd(type = \"timestamptz\")] {field}"));
@@ -173,7 +173,7 @@ async fn a_new_column_gets_the_same_default_as_a_new_row() {
     for mut project in projects().await.into_iter().filter(|project| project.letter == 'p') {
         project.begin("", "INSERT INTO north_item (id) VALUES (1)").await;
         let field = |(at, sql)| format!("#[dd(default = {sql:?})] c{at}: chrono::NaiveDateTime,");
-        declare(&project, &String::from_iter(DEFAULTS.iter().enumerate().map(field)));
+        declare(&project, &DEFAULTS.iter().enumerate().map(field).collect::<String>());
         project.run("sync").ended(0);
         project.run("check").ended(0);
         project.sql("INSERT INTO north_item (id) VALUES (2)").await.unwrap();
@@ -272,7 +272,7 @@ async fn a_conversion_on_postgres_has_its_released_sql_unless_that_moves_a_row()
 
 #[tokio::test]
 async fn an_instant_in_an_external_table_is_no_drift_on_postgres() {
-    for mut project in projects().await.into_iter().filter(|it| it.letter == 'p') {
+    for mut project in projects().await.into_iter().filter(|project| project.letter == 'p') {
         project
             .begin(
                 "pub at: chrono::NaiveDateTime,",
@@ -292,7 +292,7 @@ async fn an_instant_in_an_external_table_is_no_drift_on_postgres() {
 
 #[tokio::test]
 async fn each_command_checks_the_zone_until_it_is_confirmed() {
-    for mut project in projects().await.into_iter().filter(|it| it.url.contains("loc=")) {
+    for mut project in projects().await.into_iter().filter(|project| project.url.contains("loc=")) {
         project.begin("pub at: chrono::NaiveDateTime,", "SELECT 1").await;
         for command in ["check", "plan", "sync", "inspect", "sync --reverse --dry-run"] {
             let warnings = project.run(command).ended(0).err;

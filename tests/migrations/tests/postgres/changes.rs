@@ -102,7 +102,8 @@ async fn a_change_arrives_or_is_refused_and_loses_nothing_without_permission() {
             );
             column(client, &sql).await;
             let tables = tables(&format!("pub struct T {{ #[dd(pk, auto)] id: i32, {fields}"));
-            let (before, file) = (state(client).await, "SELECT pg_relation_filenode('t')");
+            let before = state(client).await;
+            let file = "SELECT pg_relation_filenode('t')";
             let old_file = column(client, file).await;
             let planned = plan(&mut connection, &tables).await;
             assert_eq!(planned.is_empty(), matches!(outcome, Same), "{case}: {planned:#?}");
@@ -188,8 +189,10 @@ async fn partitions_made_at_run_time_follow_their_parent_and_are_not_pruned() {
         let indexed = with("#[dd(index)] n: i32");
         let done = sync(&mut connection, &indexed).await.done;
         assert!(
-            done.iter()
-                .any(|it| it.statement.sql.starts_with("CREATE INDEX CONCURRENTLY \"t1_n_idx\""))
+            done.iter().any(|done| done
+                .statement
+                .sql
+                .starts_with("CREATE INDEX CONCURRENTLY \"t1_n_idx\""))
         );
         let mut options = Options::default();
         options.prune = true;

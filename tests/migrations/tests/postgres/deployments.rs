@@ -20,14 +20,14 @@ fn version(more: &str) -> Vec<Table> {
 async fn replicas_of_an_ordinary_role_change_each_table_once_through_a_pooler() {
     needs!(Postgres);
     let server = &servers()[0];
-    let (database, pooler) =
-        (server.database("pooled").await, server.pooler("default_pool_size = 2"));
+    let database = server.database("pooled").await;
+    let pooler = server.pooler("default_pool_size = 2");
     let direct = database.account("GRANT CREATE ON SCHEMA public TO {}").await;
     let url = direct.replace(server.address(), &format!("127.0.0.1:{}", pooler.port));
     for tables in [version(""), version("#[dd(index)] b: Option<i32>")] {
         let mut replicas = [connect(&url).await, connect(&url).await, connect(&url).await];
         let reports = join_all(replicas.iter_mut().map(|replica| sync(replica, &tables))).await;
-        let done = Vec::from_iter(reports.iter().map(|report| report.done.len()));
+        let done: Vec<_> = reports.iter().map(|report| report.done.len()).collect();
         assert_eq!(done.iter().filter(|count| **count > 0).count(), 1, "{done:?}");
         database.run("INSERT INTO t (id) VALUES (1) ON CONFLICT DO NOTHING").await.unwrap();
     }
@@ -73,7 +73,8 @@ async fn the_previous_version_starts_beside_the_next_one() {
         let database = server.database("previous").await;
         let mut connection = connect(&database.url).await;
         sync(&mut connection, &with("#[dd(index)]", "Up, Down")).await;
-        let (previous, mut options) = (with("", "Up"), Options::default());
+        let previous = with("", "Up");
+        let mut options = Options::default();
         options.keep_undeclared = true;
         let report = connection.apply(&previous, &options, &ApplyOptions::default(), &mut ()).await;
         assert_eq!(report.unwrap().done, []);

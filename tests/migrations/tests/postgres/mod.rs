@@ -23,7 +23,8 @@ fn tables(structs: &str) -> Vec<Table> {
 
 fn declared(folder: &std::path::Path) -> Vec<Table> {
     let parsed = doudou_ddl::parse::declare(folder, "", doudou_schema::Kind::Postgres).unwrap();
-    let found: Vec<_> = parsed.diagnostics.iter().map(|it| parsed.diagnostics.render(it)).collect();
+    let found: Vec<_> =
+        parsed.diagnostics.iter().map(|diagnostic| parsed.diagnostics.render(diagnostic)).collect();
     assert!(!parsed.diagnostics.has_errors(), "{}", found.join("\n"));
     parsed.declared
 }

@@ -87,7 +87,10 @@ async fn a_generated_column_is_stored_if_it_cannot_be_virtual() {
         sync(&mut connect(&database.url).await, &tables(structs)).await;
         let found =
             database.column("SELECT attname FROM pg_attribute WHERE attgenerated = 'v'").await;
-        assert_eq!(found, Vec::from_iter((server.version >= 18).then_some("plain")));
+        assert_eq!(
+            found,
+            (server.version >= 18).then_some("plain").into_iter().collect::<Vec<_>>()
+        );
     }
 }
 

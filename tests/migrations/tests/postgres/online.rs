@@ -43,7 +43,8 @@ async fn a_locked_table_is_retried_and_requests_pass_in_between() {
     for server in servers() {
         let database = server.database("retry").await;
         database.run(BEFORE).await.unwrap();
-        let (mut reader, mut connection) = (database.connect().await, connect(&database.url).await);
+        let mut reader = database.connect().await;
+        let mut connection = connect(&database.url).await;
         reader.execute("BEGIN; TABLE t").await.unwrap();
 
         connection.lock_wait_timeout = Duration::ZERO;
@@ -67,12 +68,14 @@ async fn the_next_run_finishes_a_killed_one() {
     for server in servers() {
         let database = server.database("killed").await;
         database.run(BEFORE).await.unwrap();
-        let (mut old, mut connection) = (database.connect().await, connect(&database.url).await);
+        let mut old = database.connect().await;
+        let mut connection = connect(&database.url).await;
         // A concurrent build waits for older snapshots.
         old.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await.unwrap();
         let kill = async {
             let process = waiting(&database, "CONCURRENTLY").await;
-            let (mut other, wait) = (connect(&database.url).await, Duration::ZERO);
+            let mut other = connect(&database.url).await;
+            let wait = Duration::ZERO;
             assert!(other.lock_status().await.unwrap().is_some());
             let impatient = ApplyOptions { wait, ..ApplyOptions::default() };
             let second = other.apply(&keyed, &Options::default(), &impatient, &mut ()).await;
@@ -120,7 +123,8 @@ async fn a_run_can_stop_before_any_statement() {
         for number in 0.. {
             let sql = format!("DROP TABLE IF EXISTS t; {BEFORE}; CREATE INDEX t_n_key ON t (n)");
             column(&mut client, &sql).await;
-            let (options, apply) = (Options::default(), ApplyOptions::default());
+            let options = Options::default();
+            let apply = ApplyOptions::default();
             let report = connection.apply(&changed, &options, &apply, &mut StopAt(number, 0)).await;
             let report = report.unwrap();
             sync(&mut connection, &changed).await;
@@ -150,11 +154,14 @@ async fn a_build_reports_what_it_waits_for() {
     for server in servers() {
         let database = server.database("progress").await;
         database.run(BEFORE).await.unwrap();
-        let (mut old, mut connection) = (database.connect().await, connect(&database.url).await);
+        let mut old = database.connect().await;
+        let mut connection = connect(&database.url).await;
         old.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1").await.unwrap();
         let (sender, seen) = tokio::sync::oneshot::channel();
-        let (indexed, mut watching) = (with("#[dd(index)] n: Option<i32>"), Watching(Some(sender)));
-        let (options, apply) = (Options::default(), ApplyOptions::default());
+        let indexed = with("#[dd(index)] n: Option<i32>");
+        let mut watching = Watching(Some(sender));
+        let options = Options::default();
+        let apply = ApplyOptions::default();
         let run = connection.apply(&indexed, &options, &apply, &mut watching);
         let end = async {
             let _ = seen.await;
@@ -181,7 +188,8 @@ async fn a_value_that_is_written_after_the_count_is_not_lost() {
         let database = server.database("meanwhile").await;
         database.run(&format!("{BEFORE}; ALTER TABLE t ALTER n TYPE numeric")).await.unwrap();
         let mut meanwhile = Meanwhile(&database, "INSERT INTO t VALUES (2, 0.5)");
-        let (options, apply) = (Options::default(), ApplyOptions::default());
+        let options = Options::default();
+        let apply = ApplyOptions::default();
         let mut connection = connect(&database.url).await;
         let result =
             connection.apply(&with("n: Option<i32>"), &options, &apply, &mut meanwhile).await;
@@ -208,9 +216,11 @@ async fn keys_are_added_under_load_and_no_request_fails() {
              INSERT INTO item (owner) SELECT generate_series(1, {rows}) % 100"
         );
         database.run(&sql).await.unwrap();
-        let (database, is_done) = (&database, &AtomicBool::new(false));
+        let database = &database;
+        let is_done = &AtomicBool::new(false);
         let client = |number: usize| async move {
-            let (mut connection, mut times) = (database.connect().await, Vec::new());
+            let mut connection = database.connect().await;
+            let mut times = Vec::new();
             while !is_done.load(Ordering::Relaxed) {
                 let id = (times.len() * 7919 % (rows / CLIENTS)) * CLIENTS + number + 1;
                 let request = match times.len() % 3 {
@@ -229,7 +239,8 @@ async fn keys_are_added_under_load_and_no_request_fails() {
             times
         };
         let change = async {
-            let (mut connection, start) = (connect(&database.url).await, Instant::now());
+            let mut connection = connect(&database.url).await;
+            let start = Instant::now();
             for statement in plan(&mut connection, &keyed).await.statements {
                 let cost = connection.cost(&statement).unwrap().to_string();
                 assert!(!cost.contains("the table") || cost.contains("blocks no"), "{statement:?}");
@@ -240,8 +251,8 @@ async fn keys_are_added_under_load_and_no_request_fails() {
         };
         let (times, took) =
             tokio::join!(futures_util::future::join_all((0..CLIENTS).map(client)), change);
-        let (count, longest) =
-            (times.iter().flatten().count(), times.iter().flatten().max().unwrap());
+        let count = times.iter().flatten().count();
+        let longest = times.iter().flatten().max().unwrap();
         #[expect(clippy::print_stderr, reason = "the figures are the result")]
         {
             eprintln!(

@@ -82,7 +82,7 @@ impl Bench {
 
     /// Describes the columns, indexes and constraints of the tables, without positions and names of keys.
     async fn definitions(&mut self, tables: &[Table]) -> Vec<String> {
-        let names = Vec::from_iter(tables.iter().map(|table| string(&table.name))).join(", ");
+        let names = tables.iter().map(|table| string(&table.name)).collect::<Vec<_>>().join(", ");
         let sql = format!(
             "SELECT relname || ': ' || part FROM pg_class JOIN (
                SELECT attrelid, concat_ws(' ', attname, format_type(atttypid, atttypmod), attnotnull,
@@ -136,9 +136,8 @@ impl Bench {
                 };
                 let sql =
                     format!("SELECT coalesce({text}, '<null>') FROM {}", identifier(&table.name));
-                let mut values = Vec::from_iter(
-                    column(&mut self.client, &sql).await.iter().map(|value| plain(value)),
-                );
+                let mut values: Vec<_> =
+                    column(&mut self.client, &sql).await.iter().map(|value| plain(value)).collect();
                 values.sort();
                 all.insert((table.name.clone(), field.name.clone()), values);
             }
@@ -190,9 +189,11 @@ impl Bench {
             return Err(format!("a second plan has {}", statement.sql));
         }
         let now = self.definitions(after).await;
-        let differing = Vec::from_iter(
-            now.iter().chain(&fresh).filter(|part| now.contains(part) != fresh.contains(part)),
-        );
+        let differing: Vec<_> = now
+            .iter()
+            .chain(&fresh)
+            .filter(|part| now.contains(part) != fresh.contains(part))
+            .collect();
         if differing.is_empty() {
             Ok(outcome)
         } else {
@@ -225,7 +226,7 @@ fn literal(ty: &Type, value: Option<&[u8]>) -> String {
     match value {
         None => "NULL".to_owned(),
         Some(bytes) if matches!(ty, Type::Bytes | Type::Uuid) => {
-            let digits = String::from_iter(bytes.iter().map(|byte| format!("{byte:02x}")));
+            let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
             format!("'{}{digits}'", if *ty == Type::Bytes { "\\x" } else { "" })
         }
         Some(bytes) => string(&String::from_utf8_lossy(bytes).replace('\0', "")),

@@ -46,15 +46,16 @@ async fn structs_and_definitions_reproduce_their_tables() {
         let original = server.database("original").await;
         original.run(&format!("{GIVEN}{TABLES}")).await.unwrap();
         let mut connection = connect(&original.url).await;
-        let (folder, described) =
-            (tempfile::tempdir().unwrap(), connection.describe(&[], "").await.unwrap());
+        let folder = tempfile::tempdir().unwrap();
+        let described = connection.describe(&[], "").await.unwrap();
         let edits =
             update_declared(folder.path(), "", &Default::default(), &described.tables, None);
         write(&edits.unwrap()).unwrap();
         let structs = declared(folder.path());
         assert_eq!(plan(&mut connection, &structs).await.statements, [], "{}", server.name);
 
-        let (copy, scripted) = (server.database("copy").await, server.database("scripted").await);
+        let copy = server.database("copy").await;
+        let scripted = server.database("scripted").await;
         copy.run(GIVEN).await.unwrap();
         sync(&mut connect(&copy.url).await, &structs).await;
         scripted
@@ -83,7 +84,7 @@ async fn a_description_has_the_spelling_of_the_structs() {
         assert_eq!(connection.describe(&structs, "").await.unwrap().tables, structs);
         let fresh = connection.describe(&[], "").await.unwrap().tables.remove(0);
         let types = |table: &doudou_schema::declared::Table| {
-            table.columns.iter().map(|it| it.ty.clone()).collect::<Vec<_>>()
+            table.columns.iter().map(|column| column.ty.clone()).collect::<Vec<_>>()
         };
         assert_eq!((types(&fresh), fresh.checks.len()), (types(&structs[0]), 1), "{}", server.name);
     }

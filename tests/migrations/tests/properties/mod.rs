@@ -49,7 +49,7 @@ async fn migration_properties_hold_for_random_schemas_and_rows() {
     let clock = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let elsewhere = soak.map_or(1, |_| clock % 1_000_000 * 1_000_000);
     let first = number("DOUDOU_SEED").unwrap_or(elsewhere);
-    let all = Vec::from_iter(servers());
+    let all: Vec<_> = servers().collect();
     if all.is_empty() {
         return doudou_test_support::skip("DOUDOU_DATABASES omits MySql and MariaDb");
     }

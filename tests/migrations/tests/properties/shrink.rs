@@ -30,7 +30,8 @@ pub(super) async fn shrink(
         if let Err(other) = trial::run(bench, &smaller).await
             && kind(&other) == kind(&failure)
         {
-            (pair, failure) = (smaller, other);
+            pair = smaller;
+            failure = other;
             at = at.saturating_sub(1);
         }
     }
@@ -122,11 +123,10 @@ fn take(pair: &Pair, before: bool, place: usize, at: usize) -> Option<Pair> {
             // Shared parts are simplified in both schemas.
             let after = &mut smaller.after;
             if let Some(other) = other(after, &name) {
-                let same = other
-                    .columns
-                    .iter()
-                    .find(|it| it.renamed_from.as_ref().unwrap_or(&it.name) == &column);
-                if let Some(same) = same.map(|it| it.name.clone()) {
+                let same = other.columns.iter().find(|candidate| {
+                    candidate.renamed_from.as_ref().unwrap_or(&candidate.name) == &column
+                });
+                if let Some(same) = same.map(|column| column.name.clone()) {
                     simplify(other, &same, what);
                 }
             }
@@ -137,7 +137,7 @@ fn take(pair: &Pair, before: bool, place: usize, at: usize) -> Option<Pair> {
     if at < table.indexes.len() {
         let index = table.indexes.remove(at);
         if before && let Some(other) = other(&mut smaller.after, &name) {
-            other.indexes.retain(|it| it.name != index.name);
+            other.indexes.retain(|candidate| candidate.name != index.name);
         }
         return Some(smaller);
     }
@@ -145,20 +145,23 @@ fn take(pair: &Pair, before: bool, place: usize, at: usize) -> Option<Pair> {
     if at < table.foreign_keys.len() {
         let key = table.foreign_keys.remove(at);
         if before && let Some(other) = other(&mut smaller.after, &name) {
-            other.foreign_keys.retain(|it| it.name != key.name);
+            other.foreign_keys.retain(|candidate| candidate.name != key.name);
         }
         return Some(smaller);
     }
     at -= table.foreign_keys.len();
     let check = table.checks.remove(at);
     if before && let Some(other) = other(&mut smaller.after, &name) {
-        other.checks.retain(|it| it.expression != check.expression);
+        other.checks.retain(|candidate| candidate.expression != check.expression);
     }
     Some(smaller)
 }
 
 fn other<'a>(schema: &'a mut Schema, name: &str) -> Option<&'a mut Table> {
-    schema.tables.iter_mut().find(|it| it.renamed_from.as_deref().unwrap_or(&it.name) == name)
+    schema
+        .tables
+        .iter_mut()
+        .find(|table| table.renamed_from.as_deref().unwrap_or(&table.name) == name)
 }
 
 /// Removes a column or some of its attributes.
@@ -176,7 +179,8 @@ fn simplify(table: &mut Table, name: &str, what: usize) {
         2 => (column.charset, column.collation) = (None, None),
         3 => {
             column.comment.clear();
-            (column.invisible, column.srid) = (false, None);
+            column.invisible = false;
+            column.srid = None;
         }
         _ => column.generated = None,
     }

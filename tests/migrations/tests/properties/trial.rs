@@ -19,9 +19,10 @@ pub(super) async fn run(bench: &mut Bench, pair: &Pair) -> Result<&'static str, 
     let migrated = &mut bench.migrated;
 
     done(sync(&mut migrated.connection, before, &[]).await)
-        .map_err(|it| format!("creating: {it}"))?;
-    let first =
-        equal(&mut migrated.connection, before).await.map_err(|it| format!("created: {it}"))?;
+        .map_err(|error| format!("creating: {error}"))?;
+    let first = equal(&mut migrated.connection, before)
+        .await
+        .map_err(|error| format!("created: {error}"))?;
     back_from_structs(&first, migrated.connection.server())?;
 
     for insert in rows {
@@ -41,7 +42,7 @@ pub(super) async fn run(bench: &mut Bench, pair: &Pair) -> Result<&'static str, 
             }
             outcome = allowed(bench, pair, &was).await?;
         }
-        result => match attempted(result).map_err(|it| format!("without leave: {it}"))? {
+        result => match attempted(result).map_err(|error| format!("without leave: {error}"))? {
             Attempt::Done => {
                 let now = values::read(migrated, after).await?;
                 nothing_lost(pair, &was, &now)?;
@@ -51,10 +52,12 @@ pub(super) async fn run(bench: &mut Bench, pair: &Pair) -> Result<&'static str, 
     }
 
     let migrated = &mut bench.migrated;
-    equal(&mut migrated.connection, after).await.map_err(|it| format!("changed: {it}"))?;
+    equal(&mut migrated.connection, after).await.map_err(|error| format!("changed: {error}"))?;
     let fresh = &mut bench.fresh;
-    done(sync(&mut fresh.connection, after, &[]).await).map_err(|it| format!("anew: {it}"))?;
-    let (now, anew) = (bench.migrated.definitions().await, bench.fresh.definitions().await);
+    done(sync(&mut fresh.connection, after, &[]).await)
+        .map_err(|error| format!("anew: {error}"))?;
+    let now = bench.migrated.definitions().await;
+    let anew = bench.fresh.definitions().await;
     for (name, anew) in &anew {
         let now = now.get(name).ok_or_else(|| format!("`{name}` isn't there"))?;
         if lines(now) != lines(anew) {
@@ -75,17 +78,18 @@ async fn allowed(
     let migrated = &mut bench.migrated;
     match sync(&mut migrated.connection, &pair.after, &ALL).await {
         Err(Error::Refused(refused)) => {
-            if let Some(wrong) = refused.iter().find(|it| it.change.allow.is_some()) {
+            if let Some(wrong) = refused.iter().find(|refusal| refusal.change.allow.is_some()) {
                 return Err(format!("refused although allowed: {wrong:?}"));
             }
-            let failed =
-                |change: &Change| change.at_stake.as_ref().is_some_and(|it| it.rows.is_none());
-            if let Some(wrong) = refused.iter().find(|it| failed(&it.change)) {
+            let failed = |change: &Change| {
+                change.at_stake.as_ref().is_some_and(|at_stake| at_stake.rows.is_none())
+            };
+            if let Some(wrong) = refused.iter().find(|refusal| failed(&refusal.change)) {
                 return Err(format!("a count failed: {wrong:?}"));
             }
             without_rows(bench, pair).await
         }
-        result => match attempted(result).map_err(|it| format!("with leave: {it}"))? {
+        result => match attempted(result).map_err(|error| format!("with leave: {error}"))? {
             Attempt::Done => {
                 let now = values::read(migrated, &pair.after).await?;
                 what_fits_is_kept(pair, was, &now, migrated.connection.server())?;
@@ -103,7 +107,7 @@ async fn without_rows(bench: &mut Bench, pair: &Pair) -> Result<&'static str, St
     let migrated = &mut bench.migrated;
     migrated.empty().await;
     let result = sync(&mut migrated.connection, &pair.after, &ALL).await;
-    done(result).map_err(|it| format!("without rows: {it}"))?;
+    done(result).map_err(|error| format!("without rows: {error}"))?;
     Ok("applied without rows")
 }
 
@@ -157,22 +161,23 @@ fn done(result: Result<Report, Error>) -> Result<(), String> {
 
 /// Checks that the database matches the schema, by planning and by direct comparison.
 async fn equal(connection: &mut Connection, schema: &Schema) -> Result<Schema, String> {
-    let planned = plan(connection, schema, &options()).await.map_err(|it| it.to_string())?;
+    let planned = plan(connection, schema, &options()).await.map_err(|error| error.to_string())?;
     if let Some(statement) = planned.plan.statements.first() {
-        let changes = statement.changes.iter().map(|it| format!("{}: {}", it.object, it.reason));
+        let changes =
+            statement.changes.iter().map(|change| format!("{}: {}", change.object, change.reason));
         return Err(format!(
             "a second plan isn't empty: {}\n  {}",
             changes.collect::<Vec<_>>().join("; "),
             statement.sql
         ));
     }
-    let inspected = inspect(connection).await.map_err(|it| it.to_string())?;
+    let inspected = inspect(connection).await.map_err(|error| error.to_string())?;
     if let Some(kept) = inspected.inexpressible.first() {
         return Err(format!("can't be read: {kept:?}"));
     }
-    let answers = ask(connection, &schema.tables).await.map_err(|it| it.to_string())?;
+    let answers = ask(connection, &schema.tables).await.map_err(|error| error.to_string())?;
     let answers: Result<Vec<_>, _> = answers.into_iter().collect();
-    let wanted = answers.map_err(|it| format!("the server refuses {it:?}"))?;
+    let wanted = answers.map_err(|refusal| format!("the server refuses {refusal:?}"))?;
     same(&wanted, &inspected.schema.tables, connection.server())?;
     Ok(inspected.schema)
 }
@@ -186,7 +191,7 @@ fn back_from_structs(schema: &Schema, server: &Server) -> Result<(), String> {
     if parsed.diagnostics.has_errors() {
         return Err(format!("structs: {}", parsed.diagnostics));
     }
-    same(&parsed.schema.tables, &schema.tables, server).map_err(|it| format!("structs: {it}"))
+    same(&parsed.schema.tables, &schema.tables, server).map_err(|error| format!("structs: {error}"))
 }
 
 /// Compares canonical tables, ignoring index order and generated names.
@@ -200,7 +205,8 @@ fn same(wanted: &[Table], found: &[Table], server: &Server) -> Result<(), String
     }
     for table in wanted {
         let other = found.iter().find(|other| other.name == table.name).unwrap();
-        let (mut one, mut other) = (canonical(table, server), canonical(other, server));
+        let mut one = canonical(table, server);
+        let mut other = canonical(other, server);
         let named: Vec<_> = one.checks.iter().filter_map(|check| check.name.clone()).collect();
         for check in &mut other.checks {
             check.name = check.name.take().filter(|name| named.contains(name));
@@ -212,7 +218,8 @@ fn same(wanted: &[Table], found: &[Table], server: &Server) -> Result<(), String
             table.foreign_keys.sort_by(|a, b| a.name.cmp(&b.name));
             table.checks.sort_by_key(|check| format!("{check:?}"));
         }
-        let (one, other) = (format!("{one:#?}"), format!("{other:#?}"));
+        let one = format!("{one:#?}");
+        let other = format!("{other:#?}");
         if let Some((a, b)) = one.lines().zip(other.lines()).find(|(a, b)| a != b) {
             return Err(format!("`{}`: {} is {}\n{one}\n{other}", table.name, a.trim(), b.trim()));
         }
@@ -272,17 +279,19 @@ fn nothing_lost(
     now: &BTreeMap<String, Values>,
 ) -> Result<(), String> {
     for table in &pair.before.tables {
-        let claims = |it: &&Table| {
-            values::former_table(it, &pair.before).is_some_and(|it| it.name == table.name)
+        let claims = |candidate: &&Table| {
+            values::former_table(candidate, &pair.before)
+                .is_some_and(|former| former.name == table.name)
         };
         let Some(after) = pair.after.tables.iter().find(claims) else {
             return Err(format!("`{}` is gone without leave", table.name));
         };
         for column in &table.columns {
-            let is_it = |it: &&doudou_ddl::model::Column| {
-                values::former(it, after, table).is_some_and(|it| it.name == column.name)
+            let is_it = |candidate: &&doudou_ddl::model::Column| {
+                values::former(candidate, after, table)
+                    .is_some_and(|former| former.name == column.name)
             };
-            let lost = !after.columns.iter().any(|it| is_it(&it));
+            let lost = !after.columns.iter().any(|candidate| is_it(&candidate));
             let any = was[&table.name].columns[&column.name].iter().any(Option::is_some);
             if lost && any && column.generated.is_none() {
                 return Err(format!("`{}`.`{}` is gone without leave", table.name, column.name));

@@ -109,7 +109,8 @@ fn number(text: &str) -> String {
         return text.to_owned();
     }
     let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
-    let (whole, fraction) = (whole.trim_start_matches('0'), fraction.trim_end_matches('0'));
+    let whole = whole.trim_start_matches('0');
+    let fraction = fraction.trim_end_matches('0');
     let whole = if whole.is_empty() { "0" } else { whole };
     match (whole, fraction) {
         ("0", "") => "0".to_owned(),
@@ -193,7 +194,9 @@ fn holds_text(from: &ColumnType, to: &Column, value: &str) -> bool {
             ColumnType::Set(all) => {
                 matches!(from, ColumnType::Set(_))
                     && (value.is_empty()
-                        || members(value).iter().all(|it| all.iter().any(|member| member == it)))
+                        || members(value)
+                            .iter()
+                            .all(|chosen| all.iter().any(|member| member == chosen)))
             }
             _ => false,
         }

@@ -174,14 +174,17 @@ fn rename_column(random: &mut Random, schema: &mut Schema, at: usize, before: &S
 fn swap_names(random: &mut Random, schema: &mut Schema, at: usize, before: &Schema) {
     let table = &schema.tables[at];
     let was = table.renamed_from.as_ref().unwrap_or(&table.name);
-    let order = |table: &Table| table.columns.iter().map(|it| it.name.clone()).collect::<Vec<_>>();
+    let order =
+        |table: &Table| table.columns.iter().map(|column| column.name.clone()).collect::<Vec<_>>();
     let is_same = before.table(was).is_some_and(|was| order(was) == order(table));
-    let (one, other) = (random.pick(&table.columns), random.pick(&table.columns));
+    let one = random.pick(&table.columns);
+    let other = random.pick(&table.columns);
     let computed = one.generated.is_some() || other.generated.is_some();
     if !is_same || computed || one.name == other.name {
         return;
     }
-    let (one, other) = (one.name.clone(), other.name.clone());
+    let one = one.name.clone();
+    let other = other.name.clone();
     rename(schema, at, &[(&one, &other), (&other, &one)]);
 }
 
@@ -209,7 +212,8 @@ fn rename(schema: &mut Schema, at: usize, names: &[(&String, &String)]) {
         }
         column.generated.iter_mut().for_each(|generated| in_sql(&mut generated.expression));
     }
-    for part in table.primary_key.iter_mut().chain(&mut table.indexes).flat_map(|it| &mut it.parts)
+    for part in
+        table.primary_key.iter_mut().chain(&mut table.indexes).flat_map(|index| &mut index.parts)
     {
         match &mut part.key {
             IndexKey::Column(name) => new(name),
@@ -247,7 +251,8 @@ fn retype(random: &mut Random, table: &mut Table, server: &Server) {
     {
         *members = columns::members(random);
     }
-    (column.default, column.on_update) = (None, None);
+    column.default = None;
+    column.on_update = None;
     if random.chance(40) {
         column.default = columns::default(random, column, &options, server);
     }
@@ -339,7 +344,7 @@ fn change_index(random: &mut Random, table: &mut Table, name: String, server: &S
         6 => {
             let Some(part) = index.parts.first_mut() else { return };
             if let IndexKey::Column(name) = &part.key
-                && let Some(column) = columns.iter().find(|it| same_name(&it.name, name))
+                && let Some(column) = columns.iter().find(|column| same_name(&column.name, name))
             {
                 part.prefix = keys::part(random, column).prefix;
             }

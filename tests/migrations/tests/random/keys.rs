@@ -11,10 +11,17 @@ use super::{Random, expressions, names};
 /// Returns the index and constraint names in use. Constraint names are unique per database, and a
 /// foreign key may create an index with its name.
 pub(super) fn name(random: &mut Random, schema: &Schema) -> String {
-    let indexes = schema.tables.iter().flat_map(|table| &table.indexes).map(|it| &*it.name);
-    let keys = schema.tables.iter().flat_map(|table| &table.foreign_keys).map(|it| &*it.name);
-    let checks =
-        schema.tables.iter().flat_map(|table| &table.checks).filter_map(|it| it.name.as_deref());
+    let indexes = schema.tables.iter().flat_map(|table| &table.indexes).map(|index| &*index.name);
+    let keys = schema
+        .tables
+        .iter()
+        .flat_map(|table| &table.foreign_keys)
+        .map(|foreign_key| &*foreign_key.name);
+    let checks = schema
+        .tables
+        .iter()
+        .flat_map(|table| &table.checks)
+        .filter_map(|check| check.name.as_deref());
     names::name(random, indexes.chain(keys).chain(checks).chain(["primary"]))
 }
 
@@ -150,7 +157,8 @@ fn can_refer(ty: &ColumnType) -> bool {
 
 /// Adds a foreign key, possibly a self-reference, on new or existing columns.
 pub(super) fn add_foreign_key(random: &mut Random, schema: &mut Schema, server: &Server) {
-    let (from, to) = (random.below(schema.tables.len()), random.below(schema.tables.len()));
+    let from = random.below(schema.tables.len());
+    let to = random.below(schema.tables.len());
     let target = schema.tables[to].clone();
     let keys: Vec<_> = candidates(&target).collect();
     if keys.is_empty() {

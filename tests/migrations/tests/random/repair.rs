@@ -53,7 +53,8 @@ fn repair_columns(table: &mut Table, server: &Server) {
     });
     for column in &mut table.columns {
         if !column.ty.has_charset() {
-            (column.charset, column.collation) = (None, None);
+            column.charset = None;
+            column.collation = None;
         }
         // MariaDB reads a default in the table's charset first.
         let plain = Column { charset: None, collation: None, ..column.clone() };
@@ -64,14 +65,18 @@ fn repair_columns(table: &mut Table, server: &Server) {
         repair_default(column, unicode);
         // MySQL treats a column with a default expression as generated, so it must come first.
         let computed = matches!(column.default, Some(DefaultValue::Expression(_)));
-        let is_base = known.iter().filter_map(|it| it.generated.as_ref());
+        let is_base = known.iter().filter_map(|column| column.generated.as_ref());
         if computed
-            && is_base.into_iter().any(|it| expressions::mentions(&it.expression, &column.name))
+            && is_base
+                .into_iter()
+                .any(|generated| expressions::mentions(&generated.expression, &column.name))
         {
             column.default = None;
         }
         if column.generated.is_some() {
-            (column.default, column.on_update, column.auto_increment) = (None, None, false);
+            column.default = None;
+            column.on_update = None;
+            column.auto_increment = false;
             column.nullable = true;
             // The source column determines this.
             let from = known.iter().find(|from| {
@@ -79,11 +84,13 @@ fn repair_columns(table: &mut Table, server: &Server) {
                 expressions::mentions(expression, &from.name) && from.ty.has_charset()
             });
             if let Some(from) = from.filter(|_| column.ty.has_charset()) {
-                (column.charset, column.collation) = (from.charset.clone(), from.collation.clone());
+                column.charset = from.charset.clone();
+                column.collation = from.collation.clone();
             }
         }
         if column.auto_increment {
-            (column.default, column.nullable) = (None, false);
+            column.default = None;
+            column.nullable = false;
             column.auto_increment = matches!(column.ty, ColumnType::Integer { .. });
         }
         if !matches!(column.ty, ColumnType::Geometry(_)) || !innodb {
@@ -127,7 +134,7 @@ fn repair_default(column: &mut Column, unicode: bool) {
     let fits = match (default, &column.ty) {
         (DefaultValue::Literal(text), ColumnType::Enum(members)) => members.contains(text),
         (DefaultValue::Literal(text), ColumnType::Set(members)) => {
-            text.is_empty() || text.split(',').all(|one| members.iter().any(|it| it == one))
+            text.is_empty() || text.split(',').all(|one| members.iter().any(|member| member == one))
         }
         (DefaultValue::Literal(text), ty) if ty.has_charset() => {
             let length = text.chars().count() as u32;
@@ -155,7 +162,7 @@ fn repair_keys(table: &mut Table, server: &Server) {
     if let Some(key) = &mut table.primary_key {
         repair_parts(key, table.options.row_format.as_deref(), innodb, &columns, server);
         key.parts.retain(|part| match &part.key {
-            IndexKey::Column(name) => column(name).is_some_and(|it| it.generated.is_none()),
+            IndexKey::Column(name) => column(name).is_some_and(|column| column.generated.is_none()),
             IndexKey::Expression(_) => false,
         });
         key.invisible = false;
@@ -286,7 +293,8 @@ fn repair_fulltext(index: &mut Index, columns: &[Column], options: &TableOptions
     let find = |name: &str| columns.iter().find(|column| same_name(&column.name, name));
     let mut charset = None;
     index.parts.retain_mut(|part| {
-        (part.prefix, part.descending) = (None, false);
+        part.prefix = None;
+        part.descending = false;
         let IndexKey::Column(name) = &part.key else { return false };
         let Some(column) = find(name) else { return false };
         let is_text = matches!(
@@ -297,7 +305,8 @@ fn repair_fulltext(index: &mut Index, columns: &[Column], options: &TableOptions
         let is_same = *charset.get_or_insert_with(|| own.clone()) == own;
         is_text && is_same && column.generated.is_none()
     });
-    (index.invisible, index.method) = (false, None);
+    index.invisible = false;
+    index.method = None;
 }
 
 /// Gives referencing columns the types of the referenced ones.
@@ -314,15 +323,18 @@ fn fit_foreign_keys(schema: &mut Schema, server: &Server) {
                 let Some(referred) = referred else { continue };
                 if referred.ty.has_charset() {
                     let (charset, collation) = effective(referred, &options, server);
-                    (referred.charset, referred.collation) = (Some(charset), Some(collation));
+                    referred.charset = Some(charset);
+                    referred.collation = Some(collation);
                 }
                 let like = referred.clone();
                 let Some(own) = column_mut(&mut schema.tables[at], own) else { continue };
                 if own.ty != like.ty {
-                    (own.default, own.on_update) = (None, None);
+                    own.default = None;
+                    own.on_update = None;
                     own.ty = like.ty;
                 }
-                (own.charset, own.collation) = (like.charset, like.collation);
+                own.charset = like.charset;
+                own.collation = like.collation;
             }
         }
     }
@@ -424,17 +436,22 @@ fn drop_actions(table: &mut Table, schema: &Schema) {
     let table_before = table.clone();
     for key in &mut table.foreign_keys {
         let depended = key.columns.iter().any(|name| {
-            let generated = table_before.columns.iter().filter_map(|it| it.generated.as_ref());
+            let generated =
+                table_before.columns.iter().filter_map(|column| column.generated.as_ref());
             generated
-                .map(|it| &it.expression)
-                .chain(table_before.checks.iter().map(|it| &it.expression))
-                .any(|it| expressions::mentions(it, name))
+                .map(|generated| &generated.expression)
+                .chain(table_before.checks.iter().map(|check| &check.expression))
+                .any(|expression| expressions::mentions(expression, name))
         });
-        let nullable =
-            key.columns.iter().all(|name| table_before.column(name).is_some_and(|it| it.nullable));
+        let nullable = key
+            .columns
+            .iter()
+            .all(|name| table_before.column(name).is_some_and(|column| column.nullable));
         let target = table_of(schema, &key.table);
-        let referred =
-            key.references.iter().any(|name| target.column(name).is_some_and(|it| it.nullable));
+        let referred = key
+            .references
+            .iter()
+            .any(|name| target.column(name).is_some_and(|column| column.nullable));
         if referred && !nullable && key.on_update == Some(Action::Cascade) {
             key.on_update = None;
         }

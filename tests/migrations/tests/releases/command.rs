@@ -22,7 +22,8 @@ fn declared(kind: Kind, names: &[String]) -> Vec<Table> {
 pub(super) async fn sync(url: &str, names: &[String]) -> Vec<String> {
     let mut connection =
         Connection::open(&Target::parse(url).unwrap().0, Waits::default()).await.unwrap();
-    let (tables, mut options) = (declared(connection.kind(), names), Options::default());
+    let tables = declared(connection.kind(), names);
+    let mut options = Options::default();
     options.prune = true;
     let version = Version::new("", "command", connection.kind(), &tables, Duration::ZERO);
     let mut release = Release::new(tables.clone(), options.clone(), Role::Command, version);

@@ -474,8 +474,8 @@ async fn a_backfill_that_is_interrupted_in_its_last_batch_is_repeated() {
         let connection = &mut shop.connection().await;
         let apply = ApplyOptions { allow: vec![Allow::Drop], ..ApplyOptions::default() };
         let pass = release.plan(connection, &apply.allow).await.unwrap();
-        let (migration_lock, mut progress) =
-            (MigrationLock::new(Locking::Never), DuringBackfill::default());
+        let migration_lock = MigrationLock::new(Locking::Never);
+        let mut progress = DuringBackfill::default();
         let run = release.run(connection, &migration_lock, pass, &apply, &mut progress);
         assert!(Box::pin(run).await.unwrap().0.interrupted);
         shop.expect("b", &[2]).await;

@@ -32,7 +32,8 @@ pub(super) async fn act() -> bool {
     let [url, version, number, names] = orders.lines().collect::<Vec<_>>()[..] else {
         panic!("{orders}")
     };
-    let (version, number): (usize, i64) = (version.parse().unwrap(), number.parse().unwrap());
+    let version: usize = version.parse().unwrap();
+    let number: i64 = number.parse().unwrap();
     let mut cases = cases::accepted();
     cases.retain(|case| names.split(' ').any(|name| name == case.name));
     let mut db = super::connect(url, &[("DB_FINISH_RENAMES", "true")]).await;
@@ -51,7 +52,8 @@ pub(super) async fn act() -> bool {
         let _ = std::io::stdin().read_line(&mut String::new());
         stopper.store(true, Ordering::Relaxed);
     });
-    let (origin, mut round) = (version as u8 + 1, 0);
+    let origin = version as u8 + 1;
+    let mut round = 0;
     while !stop.load(Ordering::Relaxed) {
         round += 1;
         let facts =

@@ -23,7 +23,9 @@ async fn release_under_load(url: &str, cases: &[Case], test: &str) {
     // A killed sync leaves less for the next one, so these reach into all its phases.
     let longest = 150 + 20 * cases.len() as u64;
     let mut delays = || {
-        Vec::from_iter((0..5).map(|_| Duration::from_millis(random.random_range(0..longest))))
+        (0..5)
+            .map(|_| Duration::from_millis(random.random_range(0..longest)))
+            .collect::<Vec<_>>()
             .into_iter()
     };
     let names: Vec<_> =

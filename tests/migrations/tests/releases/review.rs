@@ -29,7 +29,7 @@ async fn a_plan_shows_the_statements_that_the_history_has_afterwards() {
             );
             assert!(events.iter().all(|event| event.outcome == "done"), "{events:?}");
             for sql in forecast.iter().filter(|sql| {
-                ["/* in ", "/* must ", "DROP TRIGGER"].iter().any(|it| sql.starts_with(it))
+                ["/* in ", "/* must ", "DROP TRIGGER"].iter().any(|prefix| sql.starts_with(prefix))
             }) {
                 assert!(events.iter().any(|event| event.statements.contains(sql)), "{sql}");
             }

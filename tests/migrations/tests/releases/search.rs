@@ -149,7 +149,7 @@ async fn an_ngram_index_follows_its_table_and_leaves_nothing() {
 #[tokio::test]
 async fn both_versions_search_while_the_parser_changes() {
     on_all(async |shop| {
-        let [plain, ngram] = ["columns(title, body)", NGRAM].map(|it| memo(it, "body: Option<String>"));
+        let [plain, ngram] = ["columns(title, body)", NGRAM].map(|options| memo(options, "body: Option<String>"));
         shop.start("1.0", &plain).await.unwrap();
         shop.run("INSERT INTO memo (id, title) VALUES (1, '微服务 otter')").await;
         for outcome in [shop.start("2.0", &ngram).await, shop.command(&ngram).await] {
@@ -197,8 +197,8 @@ async fn an_index_of_the_last_release_serves_both_versions_until_and_after_its_s
         assert_eq!(shop.otters(BODY_IDX).await, [1, 2]);
         let new = BODY_IDX.matches("otter").select(ID).to_sql(shop.db.backend()).unwrap();
         let mut old = new.clone();
-        (old.text, old.arguments) =
-            (format!("SELECT id FROM item WHERE {OLD} @@ 'otter'"), Vec::new());
+        old.text = format!("SELECT id FROM item WHERE {OLD} @@ 'otter'");
+        old.arguments = Vec::new();
         for sql in [new, old] {
             let plan = doudou_test_support::orm::plan(&shop.db, sql).await;
             assert!(plan.contains("Bitmap Index Scan on item_body_idx"), "{plan}");

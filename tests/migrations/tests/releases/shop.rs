@@ -96,10 +96,15 @@ impl Shop {
         };
         let (report, rest) =
             Box::pin(run).await.map_err(|error| format!("{:?}: {error}", self.kind))?;
-        let lines =
-            Vec::from_iter(rest.survey.differences().iter().map(ToString::to_string)).join("\n");
+        let lines = rest
+            .survey
+            .differences()
+            .iter()
+            .map(ToString::to_string)
+            .collect::<Vec<_>>()
+            .join("\n");
         if rest.is_refused() || report.failed.is_some() {
-            let refusals = String::from_iter(rest.refusals().map(|finding| format!("{finding}\n")));
+            let refusals: String = rest.refusals().map(|finding| format!("{finding}\n")).collect();
             return Err(format!(
                 "{:?}: {refusals}{lines} {:?} {:?}",
                 self.kind, report.failed, rest.plan

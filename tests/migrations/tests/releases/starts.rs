@@ -41,7 +41,8 @@ async fn use_the_room(db: &Db) {
 
 #[tokio::test]
 async fn a_program_without_records_starts_on_wider_tables_and_leaves_them() {
-    let ((urls, _guard), [old, new]) = (all_urls().await, widening());
+    let (urls, _guard) = all_urls().await;
+    let [old, new] = widening();
     for url in &urls {
         let db = connect(url, &[]).await;
         for tables in [old, new, old] {
@@ -65,7 +66,8 @@ async fn a_program_without_records_starts_on_wider_tables_and_leaves_them() {
 
 #[tokio::test]
 async fn an_older_version_undoes_nothing_even_after_the_newer_one_is_gone() {
-    let ((urls, _guard), [old, new]) = (all_urls().await, widening());
+    let (urls, _guard) = all_urls().await;
+    let [old, new] = widening();
     for url in &urls {
         // The name alone doesn't tell the versions apart.
         release(url, "main", old).await.unwrap();
@@ -119,10 +121,8 @@ async fn both_names_of_a_column_report_duplicates_and_have_their_default() {
         )
         .await
         .unwrap();
-        let (old, new) = (
-            before::RenameUnique { base: OLD, mail: "a".into() },
-            after::RenameUnique { base: NEW, email: "a".into() },
-        );
+        let old = before::RenameUnique { base: OLD, mail: "a".into() };
+        let new = after::RenameUnique { base: NEW, email: "a".into() };
         db.insert(&old).await.unwrap();
         fails!(db.insert(&old), Error::Duplicate(before_dao::rename_unique::unique::MAIL_IDX));
         fails!(db.insert(&new), Error::Duplicate(after_dao::rename_unique::unique::EMAIL_IDX));

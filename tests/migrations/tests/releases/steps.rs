@@ -21,7 +21,7 @@ fn person(at: u32) -> before::Person {
 async fn populated(url: &str, rows: u32) -> Db {
     let db = release(url, "1.0.0", tables![before::Person]).await.unwrap();
     for start in (0..rows).step_by(10_000) {
-        db.insert_many(&Vec::from_iter((start..rows.min(start + 10_000)).map(person)))
+        db.insert_many(&(start..rows.min(start + 10_000)).map(person).collect::<Vec<_>>())
             .await
             .unwrap();
     }
@@ -53,18 +53,21 @@ async fn rows_are_filled_in_batches_while_the_old_version_writes() {
     let (urls, _guard) = all_urls().await;
     for url in &urls {
         let db = populated(url, rows).await;
-        let (start, memory) = (Instant::now(), peak_memory());
+        let start = Instant::now();
+        let memory = peak_memory();
         let owned = url.clone();
         let new =
             tokio::spawn(async move { release(&owned, "2.0.0", tables![after::Person]).await });
-        let (mut all, mut longest) = (rows, Duration::ZERO);
+        let mut all = rows;
+        let mut longest = Duration::ZERO;
         // The last insert follows the start, so a trigger must fill it.
         let mut is_last = false;
         while !is_last {
             is_last = new.is_finished();
             let start = Instant::now();
             db.insert(&person(all)).await.unwrap();
-            (all, longest) = (all + 1, longest.max(start.elapsed()));
+            all += 1;
+            longest = longest.max(start.elapsed());
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         new.await.unwrap().unwrap();

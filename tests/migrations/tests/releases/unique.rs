@@ -82,14 +82,19 @@ async fn it_is_described_with_its_condition() {
         let mut connection = Connection::open(&target, Waits::default()).await.unwrap();
         let tables = connection.describe(&[], "", Mapping::Narrow).await.unwrap().tables;
         let ([table], options) = (&tables[..], Options::default()) else { panic!("{tables:?}") };
-        assert!(table.columns.iter().map(|it| &it.name).eq(["id", "name", "gone"]), "{table:?}");
+        assert!(
+            table.columns.iter().map(|column| &column.name).eq(["id", "name", "gone"]),
+            "{table:?}"
+        );
         let index = &table.indexes[0];
         assert!(index.parts.len() == 1 && index.condition.is_some(), "{index:?}");
         assert!(connection.plan(&tables, &options).await.unwrap().is_empty());
 
         // The index can be renamed and dropped, and leaves nothing behind.
-        let (mut renamed, mut bare) = (table.clone(), table.clone());
-        (renamed.indexes[0].name, renamed.indexes[0].is_named) = ("other".into(), true);
+        let mut renamed = table.clone();
+        let mut bare = table.clone();
+        renamed.indexes[0].name = "other".into();
+        renamed.indexes[0].is_named = true;
         bare.indexes.clear();
         for tables in [[renamed], [bare]] {
             connection.apply(&tables, &options, &ApplyOptions::default(), &mut ()).await.unwrap();

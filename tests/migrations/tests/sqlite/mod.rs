@@ -55,7 +55,8 @@ pub(crate) async fn check(
     on_server: &Outcome,
 ) -> Result<Verdict, String> {
     let Ok(desired) = structs(case) else { return Ok(Verdict::HasNoDatabase) };
-    let mut columns = desired.tables.iter().chain(&before.schema.tables).flat_map(|it| &it.columns);
+    let mut columns =
+        desired.tables.iter().chain(&before.schema.tables).flat_map(|table| &table.columns);
     if columns.any(|column| matches!(column.ty, ColumnType::Geometry(_))) {
         return Ok(Verdict::HasGeometry);
     }
@@ -71,7 +72,7 @@ pub(crate) async fn check(
                 && on_server
                     .refused
                     .lines()
-                    .all(|it| it.ends_with("allow-data-loss lets it through"));
+                    .all(|line| line.ends_with("allow-data-loss lets it through"));
             (
                 (found == expected && is_by_type).then_some(verdict),
                 format!("arrives\n{}", shown(&found)),
@@ -145,7 +146,9 @@ async fn run(
         Err(Error::Refused(plan)) => {
             let mut refused = String::new();
             for statement in &plan.statements {
-                for change in statement.changes.iter().filter(|it| it.is_refused(&case.allowed)) {
+                for change in
+                    statement.changes.iter().filter(|change| change.is_refused(&case.allowed))
+                {
                     crate::sync::refusal(&mut refused, &statement.table, change);
                 }
             }
@@ -198,7 +201,8 @@ async fn execute(connection: &mut SqliteConnection, sql: String) -> Result<(), S
 
 fn shown(rows: &Rows<String>) -> String {
     let mut text = String::new();
-    for (table, row) in rows.iter().flat_map(|(table, rows)| rows.iter().map(move |it| (table, it)))
+    for (table, row) in
+        rows.iter().flat_map(|(table, rows)| rows.iter().map(move |row| (table, row)))
     {
         let values: Vec<_> = row.iter().map(|(name, value)| format!("{name}={value}")).collect();
         text += &format!("{table}: {}\n", values.join(", "));

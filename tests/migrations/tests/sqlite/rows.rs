@@ -46,7 +46,8 @@ pub(super) async fn of_sqlite(connection: &mut SqliteConnection) -> Rows<String>
         sqlx::query_as(columns).fetch_all(&mut *connection).await.unwrap();
     let mut all = Rows::new();
     for (table, column) in columns {
-        let (name, from) = (quoted(&column), quoted(&table));
+        let name = quoted(&column);
+        let from = quoted(&table);
         let sql = format!(
             "SELECT quote({name}), iif(typeof({name}) = 'real', {name}, NULL) FROM {from} ORDER BY rowid"
         );
@@ -68,7 +69,7 @@ pub(super) fn stored(shown: &Rows<Shown>, schema: &Schema) -> Rows<String> {
     for (name, rows) in shown {
         let convert = |(column, value): (&String, &Shown)| {
             let ty = &schema.table(name)?.column(column)?.ty;
-            Some((column.clone(), value.as_ref().map_or("NULL".into(), |it| literal(ty, it))))
+            Some((column.clone(), value.as_ref().map_or("NULL".into(), |text| literal(ty, text))))
         };
         let mut rows: Vec<_> =
             rows.iter().map(|row| row.iter().filter_map(convert).collect()).collect();
@@ -93,8 +94,8 @@ fn literal(ty: &ColumnType, bytes: &[u8]) -> String {
     let literal = match ty {
         Integer { .. } | Year => number(&text).map(|number| number.to_string()),
         Bit(_) => Some(bytes.iter().fold(0, |all, byte| all << 8 | u64::from(*byte)).to_string()),
-        Float { double: true, .. } => text.parse::<f64>().ok().map(|it| format!("{it:?}")),
-        Float { .. } => text.parse::<f32>().ok().map(|it| format!("{:?}", f64::from(it))),
+        Float { double: true, .. } => text.parse::<f64>().ok().map(|number| format!("{number:?}")),
+        Float { .. } => text.parse::<f32>().ok().map(|number| format!("{:?}", f64::from(number))),
         Decimal { scale, .. } => Some(string(&format!("{whole}{}", point(scale)))),
         DateTime(digits) | Timestamp(digits) => {
             let zone = if matches!(ty, Timestamp(_)) { "Z" } else { "" };
@@ -107,9 +108,10 @@ fn literal(ty: &ColumnType, bytes: &[u8]) -> String {
             let micros = seconds.zip(number(&format!("{fraction:0<6}")));
             micros.map(|(seconds, micros)| (sign * (seconds * 1_000_000 + micros)).to_string())
         }
-        Binary(_) | Varbinary(_) | Blob(_) => {
-            Some(format!("X'{}'", bytes.iter().map(|it| format!("{it:02X}")).collect::<String>()))
-        }
+        Binary(_) | Varbinary(_) | Blob(_) => Some(format!(
+            "X'{}'",
+            bytes.iter().map(|byte| format!("{byte:02X}")).collect::<String>()
+        )),
         _ => None,
     };
     literal.unwrap_or_else(|| string(&text))

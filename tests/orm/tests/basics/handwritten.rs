@@ -184,10 +184,8 @@ async fn structs_are_read_by_name(db: Db) {
 async fn a_star_follows_the_changes_of_another_process() {
     let (urls, _guard) = all_urls().await;
     for url in urls {
-        let (db, other) = (
-            start(&url, &[("DB_POOL_SIZE", "1")]).await.unwrap(),
-            Db::connect(&url).await.unwrap(),
-        );
+        let db = start(&url, &[("DB_POOL_SIZE", "1")]).await.unwrap();
+        let other = Db::connect(&url).await.unwrap();
         let core = [db.insert(team::New { name: "Core".into() }).await.unwrap()];
         for change in [
             "CREATE TABLE copy AS SELECT id, name, parent_id FROM team",
@@ -210,7 +208,8 @@ async fn a_star_follows_the_changes_of_another_process() {
 
 async fn arguments_compare_by_value(db: Db) {
     let nine: DateTime<Utc> = "2026-01-05T09:00:00Z".parse().unwrap();
-    let (later, price) = (nine + TimeDelta::milliseconds(500), Decimal::TEN);
+    let later = nine + TimeDelta::milliseconds(500);
+    let price = Decimal::TEN;
     db.insert(&Sample { moment: nine.naive_utc(), price, ..Sample::default() }).await.unwrap();
     db.insert(named("a")).await.unwrap();
     // Only PostgreSQL's column keeps microseconds.

@@ -23,14 +23,16 @@ struct Row {
 type Model = BTreeMap<u64, Row>;
 
 async fn step(db: &Db, model: &mut Model, random: &mut StdRng) {
-    let (id, limit) = (random.random_range(1..20), random.random_range(0..4));
+    let id = random.random_range(1..20);
+    let limit = random.random_range(0..4);
     let name = format!("n{}", random.random_range(0..25));
     let dept = [Dept::Support, Dept::Engineering, Dept::Sales][random.random_range(0..3)];
     let score = random.random_bool(0.7).then_some(limit);
     let sets = [NAME.set(&name), DEPT.set(dept), SCORE.set(score)];
     let new = named("").with(sets.clone()).with(ID.set(id));
     let owner = model.iter().find(|(_, row)| row.name == name).map(|(id, _)| *id);
-    let (free, live) = (!model.contains_key(&id), model.get(&id).is_some_and(|row| row.live));
+    let free = !model.contains_key(&id);
+    let live = model.get(&id).is_some_and(|row| row.live);
     let (result, expected) = match random.random_range(0..8) {
         0 | 1 => (db.insert(new).await, (free && owner.is_none()).then_some(id)),
         2 | 3 => (db.upsert(new, user::unique::NAME_IDX).await, owner.or(free.then_some(id))),
@@ -95,10 +97,12 @@ async fn compare(db: &Db, model: &Model, descending: bool) {
 }
 
 async fn random_operations_match_the_model(db: Db) {
-    let (mut model, mut random) = (Model::new(), StdRng::seed_from_u64(17));
+    let mut model = Model::new();
+    let mut random = StdRng::seed_from_u64(17);
     for _ in 0..60 {
         step(&db, &mut model, &mut random).await;
-        let (mut draft, commit) = (model.clone(), random.random_bool(0.7));
+        let mut draft = model.clone();
+        let commit = random.random_bool(0.7);
         let result = db.transaction(async |db| {
             for _ in 0..5 {
                 step(&db, &mut draft, &mut random).await;

@@ -87,7 +87,8 @@ async fn sums_are_right_with_64_tasks_on_8_connections() {
         let attempts = Arc::new(AtomicU32::new(0));
         let mut tasks = tokio::task::JoinSet::new();
         for amount in 0..64 {
-            let (db, attempts) = (db.clone(), Arc::clone(&attempts));
+            let db = db.clone();
+            let attempts = Arc::clone(&attempts);
             // Opposite lock orders provoke deadlocks.
             let (from, to) = if amount % 2 == 0 { (1, 2) } else { (2, 1) };
             tasks.spawn(async move {
@@ -143,7 +144,8 @@ async fn the_isolation_level_decides_what_is_seen() {
 }
 
 async fn read_at_each_level(url: &str) {
-    let (db, other) = (start(url, &[]).await.unwrap(), Db::connect(url).await.unwrap());
+    let db = start(url, &[]).await.unwrap();
+    let other = Db::connect(url).await.unwrap();
     for (level, expected) in [(Isolation::ReadCommitted, 1), (Isolation::RepeatableRead, 0)] {
         let seen =
             db.transaction_with(Transaction::new().isolation(level), async |db| -> Result<_> {

@@ -78,7 +78,7 @@ async fn many_rows_are_upserted_as_one_by_one(db: Db) {
     db.delete_where(NAME.eq("c")).await.unwrap();
     let rows = [("d", 1), ("c", 2), ("a", 3), ("e", 4), ("d", 5)];
     let stored = db.upsert_many(rows.map(scored), index).await.unwrap();
-    let stored = Vec::from_iter(stored.iter().map(|row| (row.id, row.score.unwrap())));
+    let stored: Vec<_> = stored.iter().map(|row| (row.id, row.score.unwrap())).collect();
     assert_eq!(stored, [(4, 1), (3, 2), (1, 3), (5, 4), (4, 5)]);
     assert_eq!(db.insert(named("f").with(EMAIL.set("taken"))).await.unwrap().id, 6);
 
@@ -100,7 +100,8 @@ async fn concurrent_upserts_of_many_rows_agree(db: Db) {
     let rows = |start| (start..start + 250).map(|number: i32| named(&number.to_string()));
     let upsert = |start| db.upsert_many(rows(start), user::unique::NAME_IDX);
     let lists = try_join_all([0, 0, 100].map(upsert)).await.unwrap();
-    let lists = Vec::from_iter(lists.iter().map(|it| Vec::from_iter(it.iter().map(|row| row.id))));
+    let lists: Vec<_> =
+        lists.iter().map(|rows| rows.iter().map(|row| row.id).collect::<Vec<_>>()).collect();
     assert_eq!(lists[0], lists[1]);
     assert_eq!(lists[0][100..], lists[2][..150]);
     assert_eq!(names(&db).await.len(), 350);
@@ -128,13 +129,16 @@ async fn a_column_is_set_from_another(db: Db) {
 
 /// On SQLite this is spawned, so its future must be `Send`.
 async fn closures_move_and_change_their_captures(db: Db) {
-    let (mut seen, first, second) = (Vec::new(), named("a"), named("b"));
+    let mut seen = Vec::new();
+    let first = named("a");
+    let second = named("b");
     let plain = db.transaction(async |db| db.insert(first).await.map(|row| seen.push(row.id)));
     plain.await.unwrap();
     let isolated = Transaction::new().isolation(Isolation::Serializable);
     seen.push(isolated.run(&db, async |db| db.insert(second).await).await.unwrap().id);
     assert_eq!(seen, [1, 2]);
-    let (mut rows, suffix) = (vec![named("c")], &String::from("d"));
+    let mut rows = vec![named("c")];
+    let suffix = &String::from("d");
     let deadlock = match db.backend() {
         Backend::MySql => Some("SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213"),
         Backend::Postgres => Some("DO $$ BEGIN RAISE serialization_failure; END $$"),

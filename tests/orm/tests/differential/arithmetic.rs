@@ -78,7 +78,8 @@ async fn toggle(db: &Db, at: usize, case: &str) {
     let column = Column::<Row, Option<bool>>::new(at + 1);
     let flags = async || db.list(Filter::all().select(column)).await.unwrap();
     for _ in 0..2 {
-        let expected = Vec::from_iter(flags().await.into_iter().map(|flag| flag.map(|flag| !flag)));
+        let expected: Vec<_> =
+            flags().await.into_iter().map(|flag| flag.map(|flag| !flag)).collect();
         db.update_where(ID.gt(0), column.toggle())
             .await
             .unwrap_or_else(|error| panic!("{case}: {error}"));

@@ -50,30 +50,34 @@ fn formula(lines: &[Line], random: &mut StdRng, depth: u32) -> (Formula, Vec<Opt
 }
 
 async fn fill(pool: &Db, org: i64, random: &mut StdRng) -> (Vec<Invoice>, Vec<Line>) {
-    let invoices = Vec::from_iter((0..6).map(|at| Invoice {
-        org,
-        series: format!("s{}", at / 3),
-        number: at % 3,
-        gone: random.random_bool(0.3),
-    }));
-    let lines = Vec::from_iter((0..16).map(|id| {
-        let Invoice { series, number, .. } = invoices[random.random_range(0..5)].clone();
-        Line {
+    let invoices: Vec<_> = (0..6)
+        .map(|at| Invoice {
             org,
-            id,
-            series,
-            number,
-            price: Decimal::new(random.random_range(-20..300) * 5, 2),
-            quantity: random.random_range(0..6),
-            returned: random.random_bool(0.8).then(|| random.random_range(-3..4)),
-            sold_at: DateTime::from_timestamp(
-                1_767_225_600 + 1_339_199 * random.random_range(-3..4),
-                0,
-            )
-            .unwrap(),
-            checked: random.random_bool(0.8).then(|| random.random()),
-        }
-    }));
+            series: format!("s{}", at / 3),
+            number: at % 3,
+            gone: random.random_bool(0.3),
+        })
+        .collect();
+    let lines: Vec<_> = (0..16)
+        .map(|id| {
+            let Invoice { series, number, .. } = invoices[random.random_range(0..5)].clone();
+            Line {
+                org,
+                id,
+                series,
+                number,
+                price: Decimal::new(random.random_range(-20..300) * 5, 2),
+                quantity: random.random_range(0..6),
+                returned: random.random_bool(0.8).then(|| random.random_range(-3..4)),
+                sold_at: DateTime::from_timestamp(
+                    1_767_225_600 + 1_339_199 * random.random_range(-3..4),
+                    0,
+                )
+                .unwrap(),
+                checked: random.random_bool(0.8).then(|| random.random()),
+            }
+        })
+        .collect();
     pool.tenant(org).upsert_many(&invoices, invoice::unique::PRIMARY).await.unwrap();
     pool.tenant(org).upsert_many(&lines, line::unique::PRIMARY).await.unwrap();
     (invoices, lines)
@@ -103,13 +107,13 @@ async fn formulas_agree_with_the_model() {
 /// Checks a query's order as a list and as pages by key. The id follows in ascending order.
 async fn sorts<K: Ord>(db: &Db<Tenant>, query: Query<Line>, key: impl Fn(usize) -> K) {
     let query = query.sort(ID.asc());
-    let mut expected = Vec::from_iter(0..16);
+    let mut expected: Vec<_> = (0..16).collect();
     expected.sort_by_key(|id| key(*id as usize));
     assert_eq!(db.list(query.clone().select(ID)).await.unwrap(), expected, "{query:?}");
     let mut cursor = None;
     for ids in expected.chunks(3) {
         let page = db.page_after(query.clone(), cursor.as_deref(), 3).await.unwrap();
-        assert_eq!(Vec::from_iter(page.items.iter().map(|line| line.id)), ids, "{query:?}");
+        assert_eq!(page.items.iter().map(|line| line.id).collect::<Vec<_>>(), ids, "{query:?}");
         cursor = page.next;
     }
     let relation = parent(line::references::NUMBER.or_none());
@@ -121,7 +125,7 @@ async fn reads(db: &Db<Tenant>, lines: &[Line], formula: &Formula, values: &[Opt
     assert_eq!(db.list(line::all().select(formula.clone())).await.unwrap(), values, "{formula:?}");
     let ids = |test: &dyn Fn(&Line, Option<i32>) -> bool| {
         let pairs = lines.iter().zip(values).filter(|(line, value)| test(line, **value));
-        Vec::from_iter(pairs.map(|(line, _)| line.id))
+        pairs.map(|(line, _)| line.id).collect::<Vec<_>>()
     };
     let largest = values.iter().copied().max().flatten();
     for (condition, expected) in [
@@ -165,7 +169,10 @@ async fn reads(db: &Db<Tenant>, lines: &[Line], formula: &Formula, values: &[Opt
     let query = line::all().select((formula.clone(), (count(), sum.clone()))).having(sum.gt(7));
     groups.retain(|_, group| group.1 > 7);
     let page = db.page(query.sort(formula.asc()), 1, 20).await.unwrap();
-    assert_eq!((page.total, page.items), (groups.len() as u64, Vec::from_iter(groups)));
+    assert_eq!(
+        (page.total, page.items),
+        (groups.len() as u64, groups.into_iter().collect::<Vec<_>>())
+    );
 }
 
 async fn money(db: &Db<Tenant>, lines: &[Line]) {
@@ -179,7 +186,7 @@ async fn money(db: &Db<Tenant>, lines: &[Line]) {
     for line in lines {
         *months.entry(line.sold_at.date_naive().with_day(1).unwrap()).or_default() += of(line);
     }
-    let mut expected = Vec::from_iter(months.into_iter().filter(|(_, sum)| *sum >= 9.into()));
+    let mut expected: Vec<_> = months.into_iter().filter(|(_, sum)| *sum >= 9.into()).collect();
     expected.sort_by_key(|(_, sum)| *sum);
     let query =
         line::all().select((SOLD_AT.month(), total.sum())).having(total.sum().ge(Decimal::from(9)));
@@ -190,29 +197,33 @@ async fn relations(db: &Db<Tenant>, invoices: &[Invoice], lines: &[Line]) {
     let key = line::references::NUMBER;
     let belongs = |line: &Line, to: &Invoice| line.series == to.series && line.number == to.number;
     let live = || invoices.iter().filter(|invoice| !invoice.gone).cloned();
-    let pairs = Vec::from_iter(
-        lines.iter().map(|line| (line.clone(), live().find(|invoice| belongs(line, invoice)))),
-    );
+    let pairs: Vec<_> = lines
+        .iter()
+        .map(|line| (line.clone(), live().find(|invoice| belongs(line, invoice))))
+        .collect();
     assert_eq!(db.list(line::all().join(key.or_none())).await.unwrap(), pairs);
     assert_eq!(db.list_with(line::all(), parent(key.or_none())).await.unwrap(), pairs);
     assert_eq!(db.load(lines.to_vec(), parent(key.or_none())).await.unwrap(), pairs);
     let orphans = pairs.iter().filter(|(_, invoice)| invoice.is_none()).count() as u64;
     assert_eq!(db.count(key.has(invoice::all()).not()).await.unwrap(), orphans);
     assert_eq!(db.count(key.has(children(key).any(line::all()))).await.unwrap(), 16 - orphans);
-    let mut by_number = Vec::from_iter(0..16);
+    let mut by_number: Vec<_> = (0..16).collect();
     by_number.sort_by_key(|id| pairs[*id as usize].1.as_ref().map(|invoice| invoice.number));
     let query = line::all().sort(invoice::NUMBER.asc().of_parent(key));
     assert_eq!(db.list(query.select(ID)).await.unwrap(), by_number);
 
-    let mut expected = Vec::from_iter(live().map(|invoice| {
-        let mut own = Vec::from_iter(lines.iter().filter(|line| belongs(line, &invoice)).cloned());
-        let size = own.len() as u64;
-        let sum = own.iter().map(|line| line.id * 2).reduce(|sum, id| sum + id);
-        own.retain(|line| line.quantity > 0);
-        own.sort_by_key(|line| Reverse((line.returned, line.id)));
-        own.truncate(2);
-        (invoice, size, own, Vec::from_iter(sum))
-    }));
+    let mut expected: Vec<_> = live()
+        .map(|invoice| {
+            let mut own: Vec<_> =
+                lines.iter().filter(|line| belongs(line, &invoice)).cloned().collect();
+            let size = own.len() as u64;
+            let sum = own.iter().map(|line| line.id * 2).reduce(|sum, id| sum + id);
+            own.retain(|line| line.quantity > 0);
+            own.sort_by_key(|line| Reverse((line.returned, line.id)));
+            own.truncate(2);
+            (invoice, size, own, sum.into_iter().collect::<Vec<_>>())
+        })
+        .collect();
     expected.sort_by_key(|(_, size, ..)| *size);
     let first = children(key).filter(QUANTITY.gt(0)).sort((RETURNED + 1).desc()).limit(2);
     let relations = (children(key).count(), first, children(key).select((ID * 2).sum()));

@@ -36,7 +36,7 @@ macro_rules! check {
         }
         let query = $table::all().select((($table::ORG, $table::EMAIL.lower()), $table::VISITS));
         let found = $pool.all_tenants().list(query).await.unwrap();
-        assert_eq!(BTreeMap::from_iter(found), model, "{}", $name);
+        assert_eq!(found.into_iter().collect::<BTreeMap<_, _>>(), model, "{}", $name);
 
         let rows =
             ["x", "y", "X"].map(|email| $table::New { email: email.into(), seen_at, visits: 0 });

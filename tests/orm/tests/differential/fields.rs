@@ -123,7 +123,7 @@ pub(super) fn all() -> Vec<Field> {
         ),
         field(Ordered, uuids),
         field(Class::Json, documents.into_iter().chain([json!(null), json!([]), json!("")])),
-        field(Class::Json, [Some(0.5), None, Some(f64::NAN)].map(|it| Json(vec![it]))),
+        field(Class::Json, [Some(0.5), None, Some(f64::NAN)].map(|number| Json(vec![number]))),
         field(Class::Json, [vec![], vec![1_i64, 2], vec![2, 1]]),
         field(Member, [Dept::Support, Dept::Engineering, Dept::Sales]),
         field(Ordered, [Level::Low, Level::High]),

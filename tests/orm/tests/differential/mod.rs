@@ -108,7 +108,8 @@ async fn compare(urls: impl Iterator<Item = (&'static str, &'static str)>) {
         subjects.push(subject(name, url, Tables::new(&[])).await);
     }
     // One run reports every table that fails.
-    let (mut seen, mut failures) = (BTreeSet::new(), 0);
+    let mut seen = BTreeSet::new();
+    let mut failures = 0;
     let rounds = std::env::var("DOUDOU_ROUNDS").ok().map(|rounds| rounds.parse().unwrap());
     for seed in 0..rounds.unwrap_or(1) {
         let mut random = StdRng::seed_from_u64(seed);
@@ -130,7 +131,8 @@ async fn try_pairs(
     seen: &mut differences::Seen,
 ) -> usize {
     pairs.shuffle(random);
-    let (mut usable, mut failures) = (Vec::new(), 0);
+    let mut usable = Vec::new();
+    let mut failures = 0;
     for pairs in pairs.chunks(COLUMNS) {
         let tried = AssertUnwindSafe(operations::try_values(subjects, pairs, seen));
         usable
@@ -138,7 +140,8 @@ async fn try_pairs(
     }
     for pairs in usable.chunks_mut(COLUMNS) {
         for pair in pairs.iter_mut() {
-            (pair.is_nullable, pair.is_indexed) = (random.random_bool(0.7), random.random());
+            pair.is_nullable = random.random_bool(0.7);
+            pair.is_indexed = random.random();
         }
         let run = AssertUnwindSafe(operations::run(subjects, pairs, random));
         failures += usize::from(run.catch_unwind().await.is_err());

@@ -58,7 +58,8 @@ impl Pair {
 
     /// Returns whether a value that was read is the given one, reduced to the column's precision.
     pub(super) fn keeps(&self, given: &Bound, stored: &Bound) -> bool {
-        let digits = self.ty.split(['(', ',', ')']).rev().nth(1).and_then(|it| it.parse().ok());
+        let digits =
+            self.ty.split(['(', ',', ')']).rev().nth(1).and_then(|digits| digits.parse().ok());
         match (self.key(given), self.key(stored)) {
             (given, stored) if given == stored => true,
             (Key::Time(given), Key::Time(stored)) => {
@@ -152,7 +153,8 @@ impl Test {
         use Ordering::{Equal, Greater, Less};
         match self {
             Self::Compare(at, ways, value) => {
-                let (column, value) = (column(*at), Any(value.clone()));
+                let column = column(*at);
+                let value = Any(value.clone());
                 match ways {
                     [Equal] => column.eq(value),
                     [Less, Greater] => column.ne(value),

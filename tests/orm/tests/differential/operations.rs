@@ -29,7 +29,8 @@ async fn stored(db: &Db) -> Vec<Row> {
 /// Stores each sample on each database. Returns the pairs that have samples which all store alike.
 pub(super) async fn try_values(subjects: &[Subject], pairs: &[Pair], seen: &mut Seen) -> Vec<Pair> {
     table::create(subjects, pairs).await;
-    let (mut pairs, mut id) = (pairs.to_vec(), 0);
+    let mut pairs = pairs.to_vec();
+    let mut id = 0;
     for (at, pair) in pairs.iter_mut().enumerate() {
         for given in &pair.field.samples {
             id += 1;
@@ -46,7 +47,7 @@ pub(super) async fn try_values(subjects: &[Subject], pairs: &[Pair], seen: &mut 
                 if let Some(value) = &value {
                     let own = ID.eq(id).and(column(at).eq(Any(value.clone())));
                     assert_eq!(
-                        db.count(own).await.map_err(|it| it.to_string()),
+                        db.count(own).await.map_err(|error| error.to_string()),
                         Ok(1),
                         "{case}: {value:?}"
                     );
@@ -88,7 +89,8 @@ pub(super) async fn run(subjects: &[Subject], pairs: &[Pair], random: &mut StdRn
         let expected = model.values().filter(|row| test.holds(pairs, row) == Some(true));
         let expected: Vec<i64> = expected.map(|row| row.id).collect();
         for Subject { name, db } in subjects {
-            let found = db.list(test.condition().select(ID)).await.map_err(|it| it.to_string());
+            let found =
+                db.list(test.condition().select(ID)).await.map_err(|error| error.to_string());
             assert_eq!(found.as_ref(), Ok(&expected), "{test:?} in {name}: {pairs:?} {model:?}");
         }
     }
@@ -105,7 +107,7 @@ pub(super) async fn run(subjects: &[Subject], pairs: &[Pair], random: &mut StdRn
         for Subject { name, db } in subjects {
             let case = format!(
                 "{pair:?} in {name}: {:?}",
-                Vec::from_iter(model.values().map(|row| &row.values[at]))
+                model.values().map(|row| &row.values[at]).collect::<Vec<_>>()
             );
             check_order(db, (at, pair), descending, &model, &case).await;
             check_aggregates(db, (at, pair), &model, &case).await;
@@ -126,10 +128,13 @@ async fn change(
     random: &mut StdRng,
 ) {
     let (given, values) = pick(pairs, random);
-    let (id, at) = (random.random_range(1..16), random.random_range(0..pairs.len()));
-    let (given, row) = (Row { id, values: given }, Row { id, values });
-    let (test, one, exists) =
-        (Test::random(pairs, random), set(at, &given.values[at]), model.contains_key(&id));
+    let id = random.random_range(1..16);
+    let at = random.random_range(0..pairs.len());
+    let given = Row { id, values: given };
+    let row = Row { id, values };
+    let test = Test::random(pairs, random);
+    let one = set(at, &given.values[at]);
+    let exists = model.contains_key(&id);
     let matches = |row: &Row| test.holds(pairs, row) == Some(true);
     let few = |row: &Row| row.id <= id / 3 && matches(row);
     let expected = match choice {
@@ -156,7 +161,7 @@ async fn change(
         let case = format!("change {choice} with {given:?} and {test:?} in {name}: {pairs:?}");
         match result {
             Err(Error::Duplicate(_) | Error::NotFound { .. }) => assert_eq!(expected, 0, "{case}"),
-            result => assert_eq!(result.map_err(|it| it.to_string()), Ok(expected), "{case}"),
+            result => assert_eq!(result.map_err(|error| error.to_string()), Ok(expected), "{case}"),
         }
         check_rows(db, pairs, model, &case).await;
     }
@@ -164,9 +169,12 @@ async fn change(
 
 /// Returns the values of a random row, as they are given and as they are read.
 fn pick(pairs: &[Pair], random: &mut StdRng) -> (Vec<Bound>, Vec<Bound>) {
-    let pick = |pair: &Pair| match pair.is_nullable && random.random_bool(0.15) {
-        true => (Bound::Null, Bound::Null),
-        false => pair.values.choose(random).unwrap().clone(),
+    let pick = |pair: &Pair| {
+        if pair.is_nullable && random.random_bool(0.15) {
+            (Bound::Null, Bound::Null)
+        } else {
+            pair.values.choose(random).unwrap().clone()
+        }
     };
     pairs.iter().map(pick).unzip()
 }
@@ -177,7 +185,10 @@ fn primary() -> Index {
 
 async fn check_rows(db: &Db, pairs: &[Pair], model: &Model, case: &str) {
     let keys = |row: &Row| {
-        (row.id, Vec::from_iter(pairs.iter().zip(&row.values).map(|(it, value)| it.key(value))))
+        (
+            row.id,
+            pairs.iter().zip(&row.values).map(|(pair, value)| pair.key(value)).collect::<Vec<_>>(),
+        )
     };
     let found = stored(db).await;
     assert!(found.iter().map(keys).eq(model.values().map(keys)), "{case}: {found:?}");
@@ -186,7 +197,8 @@ async fn check_rows(db: &Db, pairs: &[Pair], model: &Model, case: &str) {
 async fn upsert_many(subjects: &[Subject], pairs: &[Pair], model: &mut Model, random: &mut StdRng) {
     let mut rows = Vec::new();
     for _ in 0..10 {
-        let (id, (given, values)) = (random.random_range(1..16), pick(pairs, random));
+        let id = random.random_range(1..16);
+        let (given, values) = pick(pairs, random);
         model.insert(id, Row { id, values });
         rows.push(Row { id, values: given });
     }
@@ -223,10 +235,11 @@ async fn check_order(
         expected.sort_by_key(|(key, _)| (*key == Key::Null) != descending);
     }
     assert!(
-        !pair.has_order() || sorted.iter().eq(expected.iter().map(|it| &it.1)),
+        !pair.has_order() || sorted.iter().eq(expected.iter().map(|entry| &entry.1)),
         "{case}: {sorted:?}"
     );
-    let (mut paged, mut cursor) = (Vec::new(), Some(String::new()));
+    let mut paged = Vec::new();
+    let mut cursor = Some(String::new());
     while let Some(after) = cursor.filter(|_| paged.len() <= model.len()) {
         let page = db.page_after(query(), Some(&after), 2).await;
         let page = page.unwrap_or_else(|error| panic!("{case}: {error}"));
@@ -247,7 +260,7 @@ async fn check_aggregates(db: &Db, (at, pair): (usize, &Pair), model: &Model, ca
     let found = found.unwrap_or_else(|error| panic!("{case}: {error}"));
     assert_eq!(found.len(), groups.len(), "{case}");
     assert_eq!(
-        BTreeMap::from_iter(found.into_iter().map(|(value, count)| (key(value), count))),
+        found.into_iter().map(|(value, count)| (key(value), count)).collect::<BTreeMap<_, _>>(),
         groups,
         "{case}"
     );
@@ -260,8 +273,8 @@ async fn check_aggregates(db: &Db, (at, pair): (usize, &Pair), model: &Model, ca
     }
     if pair.field.class == Class::Number {
         let numbers = || model.values().filter_map(|row| number(&row.values[at]));
-        let (sum, size): (BigDecimal, BigDecimal) =
-            (numbers().sum(), numbers().map(|it| it.abs()).sum());
+        let sum: BigDecimal = numbers().sum();
+        let size: BigDecimal = numbers().map(|number| number.abs()).sum();
         match db.find(all().select(column(at).sum())).await {
             Ok(found) => assert!((found.unwrap() - sum).abs() <= tolerance(pair, size), "{case}"),
             Err(error) => assert!(differences::of_adding(db, pair, &size), "{case}: {error}"),
@@ -282,19 +295,22 @@ async fn increase(
     model: &mut Model,
     random: &mut StdRng,
 ) {
-    let (amount, is_down) = (pair.values.choose(random).unwrap().1.clone(), random.random());
+    let amount = pair.values.choose(random).unwrap().1.clone();
+    let is_down = random.random();
     let step = if is_down {
         column(at).decrease(Any(amount.clone()))
     } else {
         column(at).increase(Any(amount.clone()))
     };
-    let (size, mut outcomes) = (number(&amount).unwrap(), BTreeSet::new());
-    let largest = model.values().filter_map(|row| number(&row.values[at])).map(|it| it.abs()).max();
+    let size = number(&amount).unwrap();
+    let mut outcomes = BTreeSet::new();
+    let largest =
+        model.values().filter_map(|row| number(&row.values[at])).map(|number| number.abs()).max();
     let largest = largest.unwrap_or_default() + size.abs();
     for Subject { name, db } in subjects {
         let case = format!(
             "{pair:?} in {name}, {step:?}: {:?}",
-            Vec::from_iter(model.values().map(|row| &row.values[at]))
+            model.values().map(|row| &row.values[at]).collect::<Vec<_>>()
         );
         let undone = db.transaction(async |db| {
             let result = db.update_where(ID.gt(0), step.clone()).await;

@@ -31,14 +31,17 @@ impl Model {
         let size = |random: &mut StdRng| random.random_bool(0.8).then(|| random.random_range(0..5));
         let mut model = Self { countries: vec![], cities: vec![], rivers: vec![], banks: vec![] };
         for id in 1..=6 {
-            let (code, rank, gone) = (format!("c{id}"), size(random), random.random_bool(0.25));
+            let code = format!("c{id}");
+            let rank = size(random);
+            let gone = random.random_bool(0.25);
             model.countries.push(Country { code, rank, gone });
             model.rivers.push(River { id, size: size(random), gone: random.random_bool(0.25) });
         }
         for id in 1..=20 {
             let country = format!("c{}", random.random_range(1..=5));
             let twin_id = (id > 1 && random.random()).then(|| random.random_range(1..id));
-            let (size, gone) = (size(random), random.random_bool(0.25));
+            let size = size(random);
+            let gone = random.random_bool(0.25);
             model.cities.push(City { id, size, country, twin_id, gone });
             for river_id in 1..=6 {
                 let link =
@@ -59,31 +62,34 @@ impl Model {
     }
 
     fn cities(&self) -> impl Iterator<Item = &City> {
-        self.cities.iter().filter(|it| !it.gone)
+        self.cities.iter().filter(|city| !city.gone)
     }
 
     fn country(&self, city: &City) -> Option<Country> {
-        self.countries.iter().find(|it| !it.gone && it.code == city.country).cloned()
+        self.countries.iter().find(|country| !country.gone && country.code == city.country).cloned()
     }
 
     fn twin(&self, city: &City) -> Option<City> {
-        self.cities().find(|it| Some(it.id) == city.twin_id).cloned()
+        self.cities().find(|twin| Some(twin.id) == city.twin_id).cloned()
     }
 
     fn rivers(&self, city: &City) -> Vec<River> {
-        let is_linked =
-            |id| self.banks.iter().any(|it| !it.gone && (it.city_id, it.river_id) == (city.id, id));
-        self.rivers.iter().filter(|it| !it.gone && is_linked(it.id)).cloned().collect()
+        let is_linked = |id| {
+            self.banks
+                .iter()
+                .any(|bank| !bank.gone && (bank.city_id, bank.river_id) == (city.id, id))
+        };
+        self.rivers.iter().filter(|river| !river.gone && is_linked(river.id)).cloned().collect()
     }
 
     fn ids(&self, test: impl Fn(&City) -> bool) -> Vec<i64> {
-        self.cities().filter(|it| test(it)).map(|it| it.id).collect()
+        self.cities().filter(|city| test(city)).map(|city| city.id).collect()
     }
 
     fn sorted<K: Ord>(&self, key: impl Fn(&City) -> K) -> Vec<i64> {
-        let mut cities = Vec::from_iter(self.cities());
-        cities.sort_by_key(|it| (key(it), it.id));
-        cities.into_iter().map(|it| it.id).collect()
+        let mut cities: Vec<_> = self.cities().collect();
+        cities.sort_by_key(|city| (key(city), city.id));
+        cities.into_iter().map(|city| city.id).collect()
     }
 }
 
@@ -94,11 +100,12 @@ async fn relations_agree_with_the_model() {
         let variables = [("DATABASE_URL", &*url), ("GDD_ENV", "test"), ("DB_PREFIX", "p_")];
         let db = Db::connect_with(options(&variables).unwrap()).await.unwrap();
         db.sync(TABLES).await.unwrap();
-        let rounds = std::env::var("DOUDOU_ROUNDS").map_or(1, |it| it.parse().unwrap());
+        let rounds = std::env::var("DOUDOU_ROUNDS").map_or(1, |value| value.parse().unwrap());
         for seed in 0..5 * rounds {
             println!("seed {seed} on {:?}", db.backend());
             let mut random = StdRng::seed_from_u64(seed);
-            let (model, least) = (Model::random(&mut random), random.random_range(1..4));
+            let model = Model::random(&mut random);
+            let least = random.random_range(1..4);
             model.store(&db).await;
             filters(&db, &model, least).await;
             orders(&db, &model).await;
@@ -116,51 +123,53 @@ async fn ids(db: &Db, query: Query<City>) -> Vec<i64> {
 
 async fn filters(db: &Db, model: &Model, least: i32) {
     let is_large = |size: Option<i32>| size >= Some(least);
-    let on_large = |it: &City| model.rivers(it).iter().any(|it| is_large(it.size));
+    let on_large = |city: &City| model.rivers(city).iter().any(|river| is_large(river.size));
     let large = || river::SIZE.ge(least);
-    let near_large = |it: &City| {
-        model.country(it).is_some()
-            && model.cities().any(|c| c.country == it.country && on_large(c))
+    let near_large = |city: &City| {
+        model.country(city).is_some()
+            && model.cities().any(|c| c.country == city.country && on_large(c))
     };
     type Model<'a> = &'a dyn Fn(&City) -> bool;
     let cases: [(Condition<City>, Model<'_>); 6] = [
         (RIVERS.any(large()), &on_large),
         (RIVERS.any(Condition::raw("size >= ? AND id > 0", (least,))), &on_large),
-        (RIVERS.any(Condition::every_row()), &|it| !model.rivers(it).is_empty()),
-        (TWINS.any(city::SIZE.ge(least)), &|it| {
-            model.cities().any(|twin| twin.twin_id == Some(it.id) && is_large(twin.size))
+        (RIVERS.any(Condition::every_row()), &|city| !model.rivers(city).is_empty()),
+        (TWINS.any(city::SIZE.ge(least)), &|city| {
+            model.cities().any(|twin| twin.twin_id == Some(city.id) && is_large(twin.size))
         }),
         (city::COUNTRY.has(CITIES.any(RIVERS.any(large()))), &near_large),
-        (city::ID.in_query(bank::all().select(bank::CITY_ID).having(count().ge(2))), &|it| {
-            model.banks.iter().filter(|bank| !bank.gone && bank.city_id == it.id).count() >= 2
+        (city::ID.in_query(bank::all().select(bank::CITY_ID).having(count().ge(2))), &|city| {
+            model.banks.iter().filter(|bank| !bank.gone && bank.city_id == city.id).count() >= 2
         }),
     ];
     for (condition, test) in cases {
         assert_eq!(ids(db, condition.clone().offset(0)).await, model.ids(test), "{condition:?}");
-        let others = model.ids(|it| !test(it));
+        let others = model.ids(|city| !test(city));
         assert_eq!(ids(db, condition.clone().not().offset(0)).await, others, "{condition:?}");
     }
     let omitted = RIVERS.any(river::SIZE.eq_some(None::<i32>)).not();
     assert_eq!(ids(db, omitted.offset(0)).await, model.ids(|_| true));
 
-    let sizes = Vec::from_iter(model.cities().filter_map(|it| it.size));
-    let (sum, number) = (sizes.iter().sum::<i32>(), sizes.len() as i32);
+    let sizes: Vec<_> = model.cities().filter_map(|city| city.size).collect();
+    let sum = sizes.iter().sum::<i32>();
+    let number = sizes.len() as i32;
     let above = city::SIZE.gt(city::all().select(city::SIZE.avg()));
-    let expected = model.ids(|it| it.size.is_some_and(|size| size * number > sum));
+    let expected = model.ids(|city| city.size.is_some_and(|size| size * number > sum));
     assert_eq!(ids(db, above.offset(0)).await, expected);
     let second_and_third = city::all().sort(city::SIZE.asc()).offset(1).limit(2).select(city::ID);
     let found = city::ID.in_query(second_and_third).sort(city::SIZE.asc());
-    assert_eq!(ids(db, found).await, model.sorted(|it| it.size)[1..3]);
+    assert_eq!(ids(db, found).await, model.sorted(|city| city.size)[1..3]);
 
     let heavy = city::SIZE.sum().ge(5).or(count().eq(1)).and(city::SIZE.avg().lt(3.5));
     let heavy = city::all().select(city::COUNTRY).having(heavy);
-    let expected = model.countries.iter().map(|it| it.code.clone()).filter(|code| {
-        let cities = Vec::from_iter(model.cities().filter(|it| it.country == *code));
-        let sizes = || cities.iter().filter_map(|it| it.size);
+    let expected = model.countries.iter().map(|country| country.code.clone()).filter(|code| {
+        let cities: Vec<_> = model.cities().filter(|city| city.country == *code).collect();
+        let sizes = || cities.iter().filter_map(|city| city.size);
         let sum = sizes().sum::<i32>();
         (sum >= 5 || cities.len() == 1) && 2 * sum < 7 * sizes().count() as i32
     });
-    let (page, expected) = (db.page(heavy, 1, 10).await.unwrap(), Vec::from_iter(expected));
+    let page = db.page(heavy, 1, 10).await.unwrap();
+    let expected: Vec<_> = expected.collect();
     assert_eq!((page.total, page.items), (expected.len() as u64, expected));
 }
 
@@ -168,16 +177,19 @@ async fn orders(db: &Db, model: &Model) {
     // The handwritten name would be ambiguous beside a joined table.
     let all = || Filter::<City>::raw("id > 0", ());
     let by_rank = country::RANK.asc().of_parent(city::COUNTRY);
-    let rank = |it: &City| model.country(it)?.rank;
+    let rank = |city: &City| model.country(city)?.rank;
     assert_eq!(ids(db, all().sort(by_rank).for_update()).await, model.sorted(rank));
     let by_twin = [by_rank.of_parent(city::TWIN_ID).reverse(), city::SIZE.asc()];
-    let expected = model.sorted(|it| (Reverse(model.twin(it).and_then(|it| rank(&it))), it.size));
+    let expected =
+        model.sorted(|city| (Reverse(model.twin(city).and_then(|twin| rank(&twin))), city.size));
     assert_eq!(ids(db, all().sort(by_twin)).await, expected);
     let by_twins = count().asc().of_children(city::TWIN_ID);
-    let expected = model.sorted(|it| model.cities().filter(|c| c.twin_id == Some(it.id)).count());
+    let expected =
+        model.sorted(|city| model.cities().filter(|c| c.twin_id == Some(city.id)).count());
     assert_eq!(ids(db, all().sort(by_twins)).await, expected);
     let by_river = river::SIZE.max().asc().of_parent(bank::RIVER_ID).of_children(bank::CITY_ID);
-    let expected = model.sorted(|it| model.rivers(it).iter().filter_map(|it| it.size).max());
+    let expected =
+        model.sorted(|city| model.rivers(city).iter().filter_map(|river| river.size).max());
     let page = db.page(all().sort([by_rank, by_river]).select(city::ID), 2, 3).await.unwrap();
     assert_eq!(page.total, expected.len() as u64);
     assert_eq!(ids(db, all().sort(by_river)).await, expected);
@@ -185,12 +197,12 @@ async fn orders(db: &Db, model: &Model) {
 
 async fn joins(db: &Db, model: &Model) {
     let query = city::all().join(city::TWIN_ID).then_join(city::COUNTRY).and_join(city::COUNTRY);
-    let expected = model.cities().filter_map(|it| {
-        let twin = model.twin(it);
+    let expected = model.cities().filter_map(|city| {
+        let twin = model.twin(city);
         let abroad = twin.as_ref().and_then(|twin| model.country(twin));
-        Some((it.clone(), twin, abroad, model.country(it)?))
+        Some((city.clone(), twin, abroad, model.country(city)?))
     });
-    assert_eq!(db.list(query.for_update()).await.unwrap(), Vec::from_iter(expected));
+    assert_eq!(db.list(query.for_update()).await.unwrap(), expected.collect::<Vec<_>>());
 }
 
 async fn loads(db: &Db, model: &Model, least: i32) {
@@ -203,28 +215,29 @@ async fn loads(db: &Db, model: &Model, least: i32) {
         RIVERS.filter(Condition::raw("size >= ? AND id > 0", (least,))).count(),
         TWINS.filter(city::SIZE.ge(least)).exists(),
     );
-    let cities = Vec::from_iter(model.cities.iter().rev().cloned());
-    let expected = cities.iter().filter_map(|it| {
-        let (country, mut rivers) = (model.country(it)?, model.rivers(it));
-        rivers.sort_by_key(|it| Reverse((it.size, it.id)));
+    let cities: Vec<_> = model.cities.iter().rev().cloned().collect();
+    let expected = cities.iter().filter_map(|city| {
+        let country = model.country(city)?;
+        let mut rivers = model.rivers(city);
+        rivers.sort_by_key(|river| Reverse((river.size, river.id)));
         Some((
-            it.clone(),
-            (country.clone(), model.ids(|c| c.country == it.country).len() as u64),
-            model.twin(it).map(|twin| (twin.clone(), model.rivers(&twin))),
+            city.clone(),
+            (country.clone(), model.ids(|c| c.country == city.country).len() as u64),
+            model.twin(city).map(|twin| (twin.clone(), model.rivers(&twin))),
             is_large(country.rank).then_some(country.code),
-            Vec::from_iter(rivers.iter().map(|it| it.id)),
-            rivers.iter().filter(|it| is_large(it.size)).count() as u64,
-            model.cities().any(|twin| twin.twin_id == Some(it.id) && is_large(twin.size)),
+            rivers.iter().map(|river| river.id).collect::<Vec<_>>(),
+            rivers.iter().filter(|river| is_large(river.size)).count() as u64,
+            model.cities().any(|twin| twin.twin_id == Some(city.id) && is_large(twin.size)),
         ))
     });
-    assert_eq!(db.load(cities.clone(), relations).await.unwrap(), Vec::from_iter(expected));
+    assert_eq!(db.load(cities.clone(), relations).await.unwrap(), expected.collect::<Vec<_>>());
     let kept = db.load(cities, parent(city::COUNTRY).with_deleted()).await.unwrap();
     assert!(kept.len() == 20 && kept.iter().all(|(city, country)| city.country == country.code));
 
     let nested = CITIES.with(parent(city::TWIN_ID));
     for (country, cities) in db.load(model.countries.clone(), nested).await.unwrap() {
-        let own = model.cities().filter(|it| it.country == country.code);
-        assert_eq!(cities, Vec::from_iter(own.map(|it| (it.clone(), model.twin(it)))));
+        let own = model.cities().filter(|city| city.country == country.code);
+        assert_eq!(cities, own.map(|city| (city.clone(), model.twin(city))).collect::<Vec<_>>());
     }
 }
 
@@ -277,7 +290,7 @@ async fn windows<L: Load<Row: PartialEq + Debug>>(
         let part = query.clone().offset(offset).limit(limit);
         let found = db.list_with(part.clone(), relations()).await.unwrap();
         let expected = all.iter().skip(offset as usize).take(limit as usize);
-        assert_eq!(Vec::from_iter(&found), Vec::from_iter(expected), "{part:?}");
+        assert_eq!(found.iter().collect::<Vec<_>>(), expected.collect::<Vec<_>>(), "{part:?}");
     }
 }
 
@@ -289,5 +302,5 @@ async fn deletes(db: &Db, model: &Model, least: i32) {
     let condition = alone.or(smallest).or(is_twin).or(RIVERS.any(river::SIZE.ge(least)).not());
     let doomed = ids(db, condition.clone().offset(0)).await;
     assert_eq!(db.delete_where(condition).await.unwrap(), doomed.len() as u64);
-    assert_eq!(ids(db, city::all().offset(0)).await, model.ids(|it| !doomed.contains(&it.id)));
+    assert_eq!(ids(db, city::all().offset(0)).await, model.ids(|city| !doomed.contains(&city.id)));
 }

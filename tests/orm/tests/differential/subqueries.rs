@@ -11,38 +11,39 @@ use super::table::{Any, ID, Pair, Row, column};
 
 pub(super) async fn check(db: &Db, (at, pair): (usize, &Pair), model: &Model, case: &str) {
     let all = || Filter::<Row>::all();
-    let (own, key) =
-        (|row: &Row| pair.key(&row.values[at]), |it: Option<Any>| pair.key(&it.into()));
+    let own = |row: &Row| pair.key(&row.values[at]);
+    let key = |value: Option<Any>| pair.key(&value.into());
     let ids = async |query: Query<Row, i64>| {
         db.list(query.clone()).await.unwrap_or_else(|error| panic!("{case}: {query:?}: {error}"))
     };
     let agrees = async |query: Query<Row, i64>, test: &dyn Fn(&Key) -> bool| {
         let rows = model.values().filter(|row| own(row) != Key::Null && test(&own(row)));
-        let expected = Vec::from_iter(rows.map(|row| row.id));
+        let expected: Vec<_> = rows.map(|row| row.id).collect();
         assert_eq!(ids(query.clone()).await, expected, "{case}: {query:?}");
     };
 
-    let rows = Vec::from_iter(model.values().cloned());
+    let rows: Vec<_> = model.values().cloned().collect();
     let loaded = db.load(rows, parent(ID).select(column(at))).await.unwrap();
-    assert!(loaded.into_iter().map(|it| key(it.1)).eq(model.values().map(own)), "{case}");
+    assert!(loaded.into_iter().map(|entry| key(entry.1)).eq(model.values().map(own)), "{case}");
     let times = |key: &Key| model.values().filter(|row| own(row) == *key).count();
-    let values = BTreeSet::from_iter(model.values().map(own));
+    let values: BTreeSet<_> = model.values().map(own).collect();
     assert_eq!(db.count(all().select(column(at)).distinct()).await.unwrap(), values.len() as u64);
     let repeated = || all().select(column(at)).having(count().ge(2));
-    let found = BTreeSet::from_iter(db.list(repeated()).await.unwrap().into_iter().map(key));
+    let found: BTreeSet<_> = db.list(repeated()).await.unwrap().into_iter().map(key).collect();
     assert!(found.iter().eq(values.iter().filter(|key| times(key) >= 2)), "{case}");
     if pair.field.class == Class::Json {
         return;
     }
 
     let early = || column(at).in_query(ID.le(6).select(column(at)));
-    let keys = BTreeSet::from_iter(model.range(..=6).map(|(_, row)| own(row)));
+    let keys: BTreeSet<_> = model.range(..=6).map(|(_, row)| own(row)).collect();
     agrees(early().select(ID), &|key| keys.contains(key)).await;
     let others = early().not().and(column(at).is_not_null());
     agrees(others.select(ID), &|key| !keys.contains(key)).await;
     agrees(column(at).in_query(repeated()).select(ID), &|key| times(key) >= 2).await;
     let Some(sample) = model.values().find(|row| own(row) != Key::Null) else { return };
-    let (bound, value) = (own(sample), || Any(sample.values[at].clone()));
+    let bound = own(sample);
+    let value = || Any(sample.values[at].clone());
     let first = || ID.ge(sample.id).select(column(at));
     agrees(column(at).eq(first()).select(ID), &|key| *key == bound).await;
     if !pair.has_order() {
@@ -55,7 +56,7 @@ pub(super) async fn check(db: &Db, (at, pair): (usize, &Pair), model: &Model, ca
     let listed = db.list_with(some, parent(ID)).await.unwrap();
     let listed = listed.iter().map(|(row, same)| (row.id, own(row), own(same)));
     let expected = sorted.iter().skip(1).take(10).map(|id| (*id, own(&model[id]), own(&model[id])));
-    assert_eq!(Vec::from_iter(listed), Vec::from_iter(expected), "{case}");
+    assert_eq!(listed.collect::<Vec<_>>(), expected.collect::<Vec<_>>(), "{case}");
     let by_parent = all().sort(column(at).desc().of_parent(ID));
     assert_eq!(ids(by_parent.select(ID)).await, sorted, "{case}");
     if pair.field.class == Class::Member {

@@ -106,7 +106,8 @@ fn define(_: &str) -> declared::Table {
 
 /// Declares a foreign key from `id` to itself, for queries through relations. It is never created.
 fn define_related(prefix: &str) -> declared::Table {
-    let (mut table, id) = (define(prefix), || vec!["id".to_owned()]);
+    let mut table = define(prefix);
+    let id = || vec!["id".to_owned()];
     let parent = table.full_name();
     let key =
         declared::ForeignKey { columns: id(), parent, references: id(), ..Default::default() };
@@ -117,8 +118,8 @@ fn define_related(prefix: &str) -> declared::Table {
 /// Creates a table on each database. From then on, [`Row`] is a row of it.
 pub(super) async fn create(subjects: &[Subject], pairs: &[Pair]) {
     static NONE: Tables = Tables::new(&[]);
-    let fields = [FieldType::of::<i64>()].into_iter().chain(pairs.iter().map(|it| it.field.ty));
-    let fields = &*Vec::from_iter(fields).leak();
+    let fields = [FieldType::of::<i64>()].into_iter().chain(pairs.iter().map(|pair| pair.field.ty));
+    let fields = &*fields.into_iter().collect::<Vec<_>>().leak();
     let [shape, related] = [define, define_related]
         .map(|define| &*Box::leak(Box::new(Shape::new(define, None, &NONE, fields))));
     NUMBER.set(NUMBER.get() + 1);

@@ -18,7 +18,8 @@ on_each_url!(
 );
 
 async fn retries_back_off_and_the_job_is_kept_with_its_errors(url: &str) {
-    let (db, fail) = (open(url).await, async |it: Attempt| Err(Failure::retry(it.number())));
+    let db = open(url).await;
+    let fail = async |attempt: Attempt| Err(Failure::retry(attempt.number()));
     let jobs = TestWorker::new(worker(Kind::new("work", fail).attempts(12)), &db).await;
     let id = job(1).later(&db).unique("key").await.unwrap().unwrap();
     // The pauses are up to a fifth shorter than 1, 2 and 4 seconds.
@@ -29,7 +30,7 @@ async fn retries_back_off_and_the_job_is_kept_with_its_errors(url: &str) {
 
     let store = Store::of(&db);
     let failed = store.list(State::Failed, Some("work"), 10).await.unwrap();
-    let kept = Vec::from_iter(failed[0].notes.iter().map(|note| &*note.error));
+    let kept: Vec<_> = failed[0].notes.iter().map(|note| &*note.error).collect();
     assert_eq!(kept, ["1", "4", "5", "6", "7", "8", "9", "10", "11", "12"]);
     assert!(store.retry(&id).await.unwrap());
     assert_eq!(errors(&jobs.run_due().await), ["1"]);
@@ -66,7 +67,7 @@ async fn a_payload_that_cannot_be_decoded_fails_alone(url: &str) {
     Job::new("work", &"text").later(&db).await.unwrap();
     job(3).later(&db).await.unwrap();
     let runs = TestWorker::new(recorder(), &db).await.run_due().await;
-    assert_eq!(errors(&runs).iter().filter(|it| it.starts_with("cannot decode")).count(), 2);
+    assert_eq!(errors(&runs).iter().filter(|error| error.starts_with("cannot decode")).count(), 2);
     // A later version may be able to read the text.
     let count = &counts(&db).await[0];
     assert_eq!((effects(&db).await, count.failed + count.delayed), (vec![3], 2));
@@ -112,7 +113,8 @@ async fn the_request_id_and_the_trace_continue(url: &str) {
     let report = async |_| {
         let current = Current::get();
         assert!(current.deadline.is_some());
-        let trace = current.trace.as_ref().map(|it| format!(" {it} {}", it.state().unwrap()));
+        let trace =
+            current.trace.as_ref().map(|trace| format!(" {trace} {}", trace.state().unwrap()));
         Err(Failure::permanent(
             current.request_id().unwrap().to_owned() + &trace.unwrap_or_default(),
         ))

@@ -81,7 +81,7 @@ async fn jobs_are_grouped_by_their_errors(url: &str) {
     jobs.run_due().await;
     let store = Store::of(&db);
     let failed = store.causes("work", State::Failed, 1000).await.unwrap();
-    assert_eq!(Vec::from_iter(failed.iter().map(|cause| cause.jobs)), [103, 1]);
+    assert_eq!(failed.iter().map(|cause| cause.jobs).collect::<Vec<_>>(), [103, 1]);
     let listed = store.list_from(State::Failed, Some("work"), Some(&failed[1].id), 1).await;
     assert_eq!(listed.unwrap()[0].payload, "1");
     let retried = store.causes("work", State::Waiting, 1000).await.unwrap();

@@ -38,7 +38,8 @@ async fn replicas_run_each_tick_once(url: &str) {
         replicas.push(start(&open(url).await, "0 3 * * *", Missed::All, 0).await);
     }
     for _ in 0..3 {
-        futures_util::future::join_all(replicas.iter().map(|it| it.advance(24 * HOUR))).await;
+        futures_util::future::join_all(replicas.iter().map(|replica| replica.advance(24 * HOUR)))
+            .await;
     }
     assert_eq!(effects(&open(url).await).await, [19, 43, 67]);
 }
@@ -66,7 +67,8 @@ async fn a_changed_schedule_applies_from_its_start(url: &str) {
 }
 
 async fn running_workers_follow_a_schedule(url: &str) {
-    let (db, mut replicas) = (open(url).await, Vec::new());
+    let db = open(url).await;
+    let mut replicas = Vec::new();
     for _ in 0..2 {
         let worker = ticker("* * * * * *", Missed::All, 1);
         replicas.push(Running::start(worker, open(url).await).await.unwrap());
@@ -75,7 +77,8 @@ async fn running_workers_follow_a_schedule(url: &str) {
     for replica in replicas {
         replica.stop(HOUR).await;
     }
-    let (ticks, waiting) = (effects(&db).await, counts(&db).await.pop().unwrap_or_default().due);
+    let ticks = effects(&db).await;
+    let waiting = counts(&db).await.pop().unwrap_or_default().due;
     assert!(ticks.is_sorted_by(|a, b| a < b), "{ticks:?}");
     assert!(ticks[ticks.len() - 1] - ticks[0] < (ticks.len() as u64 + waiting) as i64, "{ticks:?}");
 }
@@ -113,7 +116,7 @@ async fn waiting_ticks_do_not_pile_up(url: &str) {
     let store = Store::of(&db);
     store.pause("tick").await.and(store.pause("work").await).unwrap();
     jobs.advance(3 * HOUR).await;
-    assert_eq!(Vec::from_iter(counts(&db).await.iter().map(|count| count.due)), [1, 2]);
+    assert_eq!(counts(&db).await.iter().map(|count| count.due).collect::<Vec<_>>(), [1, 2]);
     store.resume("tick").await.and(store.resume("work").await).unwrap();
     jobs.advance(HOUR / 2).await;
     assert_eq!(effects(&db).await, [-2, -2, -2, -1, 3]);

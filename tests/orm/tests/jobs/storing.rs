@@ -76,7 +76,7 @@ async fn an_oversized_job_is_refused_and_the_transaction_goes_on(url: &str) {
         text(1 << 20).later(&db).await
     };
     db.transaction(store).await.unwrap();
-    assert_eq!(Vec::from_iter(counts(&db).await.iter().map(|it| it.due)), [1]);
+    assert_eq!(counts(&db).await.iter().map(|count| count.due).collect::<Vec<_>>(), [1]);
 }
 
 async fn other_kinds_formats_and_prefixes_are_left_alone(url: &str) {
@@ -88,7 +88,7 @@ async fn other_kinds_formats_and_prefixes_are_left_alone(url: &str) {
     db.execute("UPDATE doudou_jobs SET format = 2", ()).await.unwrap();
     Job::new("Work", &3).later(&db).await.unwrap();
     assert_eq!(TestWorker::new(recorder(), &db).await.advance(HOUR).await, []);
-    assert_eq!(counts(&db).await.iter().map(|it| it.due).sum::<u64>(), 2);
+    assert_eq!(counts(&db).await.iter().map(|count| count.due).sum::<u64>(), 2);
     TestWorker::new(recorder(), &other).await.run_due().await;
     assert_eq!(effects(&db).await, [1]);
 }

@@ -12,7 +12,8 @@ pub(crate) const HOUR: Duration = Duration::from_hours(1);
 /// Opens a pool, as one more process would.
 pub(crate) async fn open_with(url: &str, change: impl FnOnce(&mut Options)) -> Db {
     let mut options = Options::new(url).unwrap();
-    (options.sync, options.pool_size) = (SyncMode::Apply, 4);
+    options.sync = SyncMode::Apply;
+    options.pool_size = 4;
     change(&mut options);
     Db::connect_with(options).await.unwrap()
 }

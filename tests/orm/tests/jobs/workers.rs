@@ -76,18 +76,20 @@ pub(crate) async fn store(db: &Db, count: i64) {
 }
 
 async fn replicas_share_the_jobs_and_run_each_once(url: &str) {
-    let (db, mut replicas) = (open(url).await, Vec::new());
+    let db = open(url).await;
+    let mut replicas = Vec::new();
     let plain = Kind::new("work", record);
     for kind in [plain.clone().concurrency(300), plain.clone().in_transaction(), plain] {
         replicas.push(Running::start(worker(kind), open(url).await).await.unwrap());
     }
     store(&db, 400).await;
     until(async || counts(&db).await.is_empty()).await;
-    assert_eq!(effects(&db).await, Vec::from_iter(0..400));
+    assert_eq!(effects(&db).await, (0..400).collect::<Vec<_>>());
 }
 
 async fn concurrency_is_limited_and_a_stop_lets_jobs_finish(url: &str) {
-    let (db, gate) = (open(url).await, Gate::new());
+    let db = open(url).await;
+    let gate = Gate::new();
     store(&db, 10).await;
     let running = Running::start(worker(gate.before(record).concurrency(3)), db.clone()).await;
     until(async || gate.arrived() == 3).await;
@@ -98,17 +100,19 @@ async fn concurrency_is_limited_and_a_stop_lets_jobs_finish(url: &str) {
 }
 
 async fn a_stop_without_time_gives_jobs_back(url: &str) {
-    let (db, gate) = (open(url).await, Gate::new());
+    let db = open(url).await;
+    let gate = Gate::new();
     store(&db, 1).await;
     let running = Running::start(worker(gate.before(record).in_transaction()), db.clone()).await;
     until(async || gate.arrived() == 1).await;
     assert_eq!(running.unwrap().stop(Duration::ZERO).await, 1);
     let waiting = Store::of(&db).list(State::Waiting, None, 9).await.unwrap();
-    assert_eq!(Vec::from_iter(waiting.iter().map(|job| job.attempts)), [0]);
+    assert_eq!(waiting.iter().map(|job| job.attempts).collect::<Vec<_>>(), [0]);
 }
 
 async fn a_lease_is_renewed_until_its_worker_dies(url: &str) {
-    let (db, gate) = (open(url).await, Gate::new());
+    let db = open(url).await;
+    let gate = Gate::new();
     store(&db, 1).await;
     let hang = worker(gate.before(|_| pending()).concurrency(1)).lease(SECOND / 4);
     let first = Running::start(hang, db.clone()).await.unwrap();
@@ -125,7 +129,8 @@ async fn a_lease_is_renewed_until_its_worker_dies(url: &str) {
 async fn a_paused_worker_changes_nothing_after_a_takeover(url: &str) {
     let db = open(url).await;
     // For this replica, every lease has expired.
-    let (other, future) = (open(url).await, SystemTime::now() + 10 * HOUR);
+    let other = open(url).await;
+    let future = SystemTime::now() + 10 * HOUR;
     let fail = worker(Kind::new("work", async |_| Err(Failure::retry("second"))));
     let taker = TestWorker::starting_at(fail, &other, future).await;
     // The last one has a transaction. On SQLite, that keeps all other writers out.
@@ -149,9 +154,11 @@ async fn a_paused_worker_changes_nothing_after_a_takeover(url: &str) {
 }
 
 async fn jobs_leave_connections_to_requests(url: &str) {
-    let (db, gate) = (open(url).await, Gate::new());
+    let db = open(url).await;
+    let gate = Gate::new();
     store(&db, 8).await;
-    let (started, holding) = (Arc::new(AtomicUsize::new(0)), gate.clone());
+    let started = Arc::new(AtomicUsize::new(0));
+    let holding = gate.clone();
     let counter = Arc::clone(&started);
     let hold = move |attempt: Attempt| {
         counter.fetch_add(1, SeqCst);
@@ -183,7 +190,8 @@ async fn a_commit_wakes_workers_without_a_poll(url: &str) {
 }
 
 async fn a_worker_outlasts_the_loss_of_its_table(url: &str) {
-    let (db, gate) = (open(url).await, Gate::new());
+    let db = open(url).await;
+    let gate = Gate::new();
     store(&db, 2).await;
     let kind = gate.before(record).concurrency(1);
     let _running = Running::start(worker(kind).lease(HOUR), db.clone()).await.unwrap();
@@ -216,7 +224,8 @@ async fn an_idle_worker_sends_one_query_a_second(url: &str) {
     let unknown = "INSERT INTO doudou_jobs (id, kind, format, payload, context, created_at, due_at, \
                    attempts) VALUES ('a', 'unknown', 1, '{}', '{}', 0, 0, 0)";
     db.execute(unknown, ()).await.unwrap();
-    let (queries, start) = (Arc::new(AtomicUsize::new(0)), Instant::now());
+    let queries = Arc::new(AtomicUsize::new(0));
+    let start = Instant::now();
     let _log = tracing::subscriber::set_default(
         tracing_subscriber::registry().with(Lines(Arc::clone(&queries))),
     );

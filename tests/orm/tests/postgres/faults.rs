@@ -47,7 +47,8 @@ async fn a_cancelled_statement_is_stopped_before_its_place_is_used_again() {
 #[tokio::test]
 async fn clients_of_a_pooler_run_only_their_own_statements() {
     needs!(Postgres);
-    let (server, database) = (&servers()[0], servers()[0].database("pooled").await);
+    let server = &servers()[0];
+    let database = servers()[0].database("pooled").await;
     let pooler = server.pooler("default_pool_size = 3");
     let url = database.url.replace(server.address(), &format!("127.0.0.1:{}", pooler.port));
     start(&database.url, &[]).await.unwrap();
@@ -84,7 +85,8 @@ async fn writes_and_readiness_follow_a_failover() {
     let url = format!("{}postgres", old.url);
     start(&url, &[]).await.unwrap().insert(named("first")).await.unwrap();
     let new = old.standby();
-    let (proxy, settings) = (Proxy::new(&url).await, [("DB_SYNC", "off")]);
+    let proxy = Proxy::new(&url).await;
+    let settings = [("DB_SYNC", "off")];
     let db = start(&proxy.url, &settings).await.unwrap();
     db.ready()().await.unwrap();
 
@@ -107,7 +109,8 @@ async fn writes_and_readiness_follow_a_failover() {
 #[tokio::test]
 async fn removing_a_test_database_lets_the_runtime_finish_a_login() {
     needs!(Postgres);
-    let (server, observer) = (&servers()[0], servers()[0].database("observer").await);
+    let server = &servers()[0];
+    let observer = servers()[0].database("observer").await;
     let name: String = on_a_thread(async {
         let db = Db::test_on(&server.url, Tables::new(&[])).await;
         let name = db.query("SELECT current_database()::text", ()).await.unwrap().remove(0);

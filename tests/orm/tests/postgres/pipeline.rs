@@ -100,9 +100,12 @@ async fn a_prepared_statement_that_times_out_is_stopped() {
     }
     let held = holder.transaction(async |holder| -> Result<()> {
         holder.execute("LOCK TABLE team", ()).await?;
-        let wait = async |(at, db): (usize, &Db)| match at < urls.len() {
-            true => fails!(db.get::<Team>(1), Error::Timeout),
-            false => fails!(db.insert(new("late")), Error::Timeout),
+        let wait = async |(at, db): (usize, &Db)| {
+            if at < urls.len() {
+                fails!(db.get::<Team>(1), Error::Timeout);
+            } else {
+                fails!(db.insert(new("late")), Error::Timeout);
+            }
         };
         futures_util::future::join_all(pools.iter().enumerate().map(wait)).await;
         until_waiting(&database, 0).await;

@@ -200,7 +200,7 @@ async fn tenants_in_one_round_trip_get_only_their_own_rows() {
         let db = start(&counter.url, SMALL).await.unwrap();
         let read = async |org: i64| {
             let rows: Vec<Ticket> = db.tenant(org).list(desk::ticket::all()).await.unwrap();
-            assert_eq!(Vec::from_iter(rows.iter().map(|row| row.org)), [org]);
+            assert_eq!(rows.iter().map(|row| row.org).collect::<Vec<_>>(), [org]);
         };
         until_shared(&counter, async || _ = join_all((1..=20).map(&read)).await).await;
     }

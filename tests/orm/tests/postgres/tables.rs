@@ -122,7 +122,8 @@ async fn an_ordinary_index_serves_every_page_by_key() {
     for order in [user::SCORE.asc(), user::SCORE.desc()] {
         for skipped in [0, 1000, 3000, 5000] {
             let query = || user::all().sort(order);
-            let cursor = db.page_after(query(), None, skipped).await.ok().and_then(|it| it.next);
+            let cursor =
+                db.page_after(query(), None, skipped).await.ok().and_then(|page| page.next);
             let cost = db.transaction(async |db| -> doudou_db::Result<u64> {
                 let before = db.query::<u64>(read, ()).await?[0];
                 db.page_after(query(), cursor.as_deref(), 20).await?;

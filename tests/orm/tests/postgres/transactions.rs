@@ -43,9 +43,10 @@ async fn an_upsert_waits_for_another_or_repeats_its_transaction() {
         let database = server.database("upserts").await;
         let pool = start(&database.url, &[]).await.unwrap();
         for (level, retries) in [(ReadCommitted, 0), (RepeatableRead, 1), (Serializable, 1)] {
-            let (row, settings) =
-                (named(&format!("{level:?}")), Transaction::new().isolation(level));
-            let (other, later) = (pool.clone(), row.clone().with(SCORE.set(1)));
+            let row = named(&format!("{level:?}"));
+            let settings = Transaction::new().isolation(level);
+            let other = pool.clone();
+            let later = row.clone().with(SCORE.set(1));
             let second = async move {
                 let upsert = |db: doudou_db::Db| {
                     let later = later.clone();
@@ -95,8 +96,8 @@ async fn prepared_statements_survive_a_change_of_their_types() {
 async fn explicit_ids_hold_no_lock_and_never_move_the_sequence_back() {
     needs!(Postgres);
     let database = servers()[0].database("ids").await;
-    let (db, other) =
-        (start(&database.url, &[]).await.unwrap(), start(&database.url, &[]).await.unwrap());
+    let db = start(&database.url, &[]).await.unwrap();
+    let other = start(&database.url, &[]).await.unwrap();
     let with_id = |id: u64| named(&id.to_string()).with(user::ID.set(id));
     let both = db.transaction(async |db| {
         db.insert(with_id(5000)).await?;

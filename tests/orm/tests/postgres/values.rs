@@ -32,9 +32,10 @@ async fn every_type_has_a_text(db: Db) -> Result<()> {
     let counts = "SELECT name, count(*), count(NULL) FROM room WHERE name = ? GROUP BY name";
     assert_eq!(db.query::<(String, u8, u8)>(counts, ("HALL",)).await?, [("Hall".into(), 1, 0)]);
     let write = db.query::<String>("UPDATE room SET name = name RETURNING free", ());
-    match db.options().pipeline {
-        true => assert_eq!(write.await?, [free]),
-        false => fails!(write, Error::Invalid { .. }, "cast"),
+    if db.options().pipeline {
+        assert_eq!(write.await?, [free]);
+    } else {
+        fails!(write, Error::Invalid { .. }, "cast");
     }
     let delete = "WITH gone (n) AS (DELETE FROM room RETURNING name) SELECT n FROM gone";
     assert_eq!(db.query::<String>(delete, ()).await?, ["Hall"]);

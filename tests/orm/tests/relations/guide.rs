@@ -36,7 +36,7 @@ pub(crate) async fn list(
 pub(crate) async fn set_tags(db: &Db, id: i64, names: &[&str]) -> db::Result<()> {
     let rows = names.iter().map(|&name| tag::New { name: name.into() });
     let tags = db.upsert_many(rows, tag::unique::NAME_IDX).await?;
-    db.set_links(article_tag::ARTICLE_ID, id, article_tag::TAG_ID, tags.iter().map(|it| it.id))
+    db.set_links(article_tag::ARTICLE_ID, id, article_tag::TAG_ID, tags.iter().map(|tag| tag.id))
         .await
 }
 

@@ -32,7 +32,7 @@ async fn databases(tables: Tables) -> Vec<Db> {
 #[test]
 fn the_code_of_the_guide_is_tested() {
     let blocks = GUIDE.split("```rust,ignore\n").skip(1);
-    let shown = Vec::from_iter(blocks.filter_map(|block| block.split("```").next())).join("\n");
+    let shown = blocks.filter_map(|block| block.split("```").next()).collect::<Vec<_>>().join("\n");
     let tested =
         [include_str!("../../../fixtures/tables/src/blog.rs"), include_str!("guide.rs")].join("\n");
     let tested = (tested.replace("doudou_ddl", "doudou_rt").replace("super::", "crate::"))
@@ -44,11 +44,12 @@ fn the_code_of_the_guide_is_tested() {
 /// Returns the number of statements so far on the tables of the guide, which one test uses.
 fn statements() -> u64 {
     let families = doudou_db::gather();
-    let family = families.iter().find(|it| it.name() == "db_statement_seconds").unwrap();
+    let family = families.iter().find(|family| family.name() == "db_statement_seconds").unwrap();
     let tables = ["author", "article", "tag", "article_tag", "favorite"];
     let own = family.get_metric().iter();
-    let own = own.filter(|it| it.get_label().iter().any(|label| tables.contains(&label.value())));
-    own.map(|it| it.get_histogram().get_sample_count()).sum()
+    let own =
+        own.filter(|metric| metric.get_label().iter().any(|label| tables.contains(&label.value())));
+    own.map(|metric| metric.get_histogram().get_sample_count()).sum()
 }
 
 #[tokio::test]
@@ -74,14 +75,16 @@ async fn the_guide_runs_and_its_statements_do_not_grow_with_the_rows() {
 
         let mut counts = Vec::new();
         for rows in [20, 200] {
-            let names = Vec::from_iter((0..rows).map(|number| format!("{rows}-{number}")));
+            let names: Vec<_> = (0..rows).map(|number| format!("{rows}-{number}")).collect();
             let authors = names.iter().map(|name| author::New { name: name.clone() });
             let authors = db.upsert_many(authors, author::unique::NAME_IDX).await.unwrap();
             db.delete_where(favorite::ARTICLE_ID.gt(0)).await.unwrap();
             let missing = rows - db.count(article::all()).await.unwrap() as usize;
-            db.insert_many(authors[..missing].iter().map(|it| new(("a", it.id)))).await.unwrap();
+            db.insert_many(authors[..missing].iter().map(|author| new(("a", author.id))))
+                .await
+                .unwrap();
             let before = statements();
-            guide::set_tags(&db, 3, &Vec::from_iter(names.iter().map(String::as_str)))
+            guide::set_tags(&db, 3, &names.iter().map(String::as_str).collect::<Vec<_>>())
                 .await
                 .unwrap();
             let between = statements();
@@ -97,7 +100,7 @@ const CITY: City = City { id: 0, size: None, country: String::new(), twin_id: No
 async fn add_cities(db: &Db, countries: &[&str]) -> Vec<City> {
     db.insert(&Country { code: "de".into(), rank: None, gone: false }).await.unwrap();
     let city = |(id, &code): (i64, &&str)| City { id, country: code.into(), ..CITY };
-    let cities = Vec::from_iter((1..).zip(countries).map(city));
+    let cities: Vec<_> = (1..).zip(countries).map(city).collect();
     db.insert_many(&cities).await.map(|_| cities).unwrap()
 }
 
@@ -109,7 +112,12 @@ async fn a_key_may_be_spelled_as_its_collation_allows() {
         let cities = add_cities(&db, &spellings).await;
         let relation = parent(city::COUNTRY).with(children(city::COUNTRY).count());
         let loaded = db.load(cities, relation).await.unwrap();
-        assert!(loaded.iter().map(|(_, (it, cities))| (&*it.code, *cities)).eq([("de", 4); 4]));
+        assert!(
+            loaded
+                .iter()
+                .map(|(_, (country, cities))| (&*country.code, *cities))
+                .eq([("de", 4); 4])
+        );
         let listed = db.list_with(city::all(), parent(city::COUNTRY).select(country::CODE)).await;
         assert!(listed.unwrap().iter().map(|(_, code)| code).eq(["de"; 4]));
     }
@@ -129,7 +137,8 @@ async fn a_list_reads_parents_and_indexed_counts_in_its_own_statement() {
 
     for db in databases(places_dao::TABLES).await {
         add_cities(&db, &["de"; 3]).await;
-        let (two, home) = (|| city::all().limit(2), || parent(city::COUNTRY));
+        let two = || city::all().limit(2);
+        let home = || parent(city::COUNTRY);
         let banks = || children(bank::CITY_ID);
         let folded = (
             home(),
@@ -224,7 +233,8 @@ async fn queries_that_cannot_run_say_why() {
     let city = add_cities(&db, &["de"]).await.remove(0);
     let by_twin = city::SIZE.asc().of_parent(city::TWIN_ID);
     let far = [(); 3].iter().fold(by_twin, |order, ()| order.of_parent(city::TWIN_ID));
-    let (all, locked) = (city::all, city::all().for_update().select(city::ID));
+    let all = city::all;
+    let locked = city::all().for_update().select(city::ID);
     fails!(db.list(all().sort(far)), Error::Unsupported(_), "at most 3");
     fails!(db.page_after(all().sort(by_twin), None, 1), Error::Unsupported(_), "use `page`");
     let by_child = city::SIZE.asc().of_children(city::TWIN_ID);
@@ -240,8 +250,8 @@ async fn queries_that_cannot_run_say_why() {
 async fn sums_of_decimals_compare_as_numbers() {
     use crate::dao::sale::{self, PAID, PRICE};
     for db in databases(crate::dao::TABLES).await {
-        let (at, token) =
-            (chrono::DateTime::from_timestamp(1 << 30, 0).unwrap(), uuid::Uuid::nil());
+        let at = chrono::DateTime::from_timestamp(1 << 30, 0).unwrap();
+        let token = uuid::Uuid::nil();
         let sale = |(paid, price): (bool, u8)| sale::New { at, price: price.into(), token, paid };
         db.insert_many([(false, 4), (false, 6), (true, 9)].map(sale)).await.unwrap();
         let sorted = sale::all().sort(PRICE.sum().asc()).select(PAID).distinct();

@@ -29,7 +29,7 @@ async fn a_selection_has_the_relations_of_its_row(db: Db) {
         assert_eq!(rows.unwrap(), [row("BOB", None), row("ADA", Some("core"))]);
     });
     let entry = entry.await;
-    let spans = String::from_iter(entry.spans.iter().map(|span| entry.text(span.text).to_string()));
+    let spans: String = entry.spans.iter().map(|span| entry.text(span.text).to_string()).collect();
     assert!(spans.contains("doudou_list") && !spans.contains("email"), "{spans}");
     let members = || children(user::TEAM_ID).select(user::NAME);
     let rows = db.select_with(team::all(), (team::NAME, team::ID), members()).await.unwrap();

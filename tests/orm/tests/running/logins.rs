@@ -42,9 +42,11 @@ async fn failed_logins_name_their_cure() {
 async fn a_server_that_never_answers_is_skipped() {
     needs!(Postgres);
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (silent, server) = (listener.local_addr().unwrap(), servers()[0].address());
+    let silent = listener.local_addr().unwrap();
+    let server = servers()[0].address();
     let url = |hosts| format!("postgres://doudou:secret@{hosts}/postgres?connect_timeout=60");
-    let (alone, first) = (url(silent.to_string()), url(format!("{silent},{server}")));
+    let alone = url(silent.to_string());
+    let first = url(format!("{silent},{server}"));
     // The limit also applies to the real server. So it is long, and the clock skips it once.
     let skip = async {
         let sockets = [listener.accept().await.unwrap(), listener.accept().await.unwrap()];
@@ -74,7 +76,8 @@ async fn parameters_reach_the_session() {
 async fn a_unix_socket_works_in_each_form() {
     needs!(Postgres);
     let process = servers()[0].process.as_ref().unwrap();
-    let (folder, port) = (process.home.to_str().unwrap(), process.port);
+    let folder = process.home.to_str().unwrap();
+    let port = process.port;
     for url in [
         format!("postgres://doudou:secret@/postgres?host={folder}&port={port}&sslmode=require"),
         format!("postgres://doudou:secret@{}:{port}/postgres", folder.replace('/', "%2F")),
@@ -92,7 +95,8 @@ async fn tls_is_used_and_verified_as_asked() {
     let server = encrypted();
     server.run("CREATE ROLE client LOGIN; CREATE ROLE plain LOGIN PASSWORD 'p'").await.unwrap();
     let url = |query: &str| format!("{}postgres?{query}", server.url);
-    let (ca, other) = (format!("{TLS}/authority.pem"), format!("{TLS}/second.cert.pem"));
+    let ca = format!("{TLS}/authority.pem");
+    let other = format!("{TLS}/second.cert.pem");
     let identity = format!("user=client&sslcert={TLS}/client.cert.pem&sslkey={TLS}/client.key.pem");
     let by_name = |name: &str| format!("host={name}&hostaddr=127.0.0.1&sslrootcert={ca}");
     for query in [
@@ -133,7 +137,8 @@ async fn a_pooler_is_detected_and_drops_no_setting_unnoticed() {
     let server = &servers()[0];
     let database = server.database("pooled").await;
     let account = database.account("CREATE SCHEMA app AUTHORIZATION {}").await;
-    let [strict, lenient] = ["", "ignore_startup_parameters = options"].map(|it| server.pooler(it));
+    let [strict, lenient] =
+        ["", "ignore_startup_parameters = options"].map(|settings| server.pooler(settings));
     let url = |port: u16, query: &str| {
         format!("{}?{query}", account.replace(server.address(), &format!("127.0.0.1:{port}")))
     };

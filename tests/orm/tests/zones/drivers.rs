@@ -96,14 +96,18 @@ async fn serve() {
         db = Some(Db::from_env().await?);
         Ok(())
     });
-    let warning = log.await.lines().find(|it| it.contains("CONFIRMED")).map(str::to_owned);
-    let (db, now) = (db.unwrap(), DateTime::<Utc>::from(SystemTime::now()));
+    let warning = log.await.lines().find(|line| line.contains("CONFIRMED")).map(str::to_owned);
+    let db = db.unwrap();
+    let now = DateTime::<Utc>::from(SystemTime::now());
     db.insert(Insert::new([moment::CREATED.set(now), moment::STAMPED.set(now)])).await.unwrap();
     let rows = db.list(moment::all().sort(moment::ID.asc())).await.unwrap();
     let times =
         rows.iter().flat_map(|row| [row.created, row.stamped, row.filled, row.filled_stamp]);
     println!("\nwarning {}", warning.unwrap_or_default());
-    println!("times {}", Vec::from_iter(times.map(|time| time.timestamp().to_string())).join(" "));
+    println!(
+        "times {}",
+        times.map(|time| time.timestamp().to_string()).collect::<Vec<_>>().join(" ")
+    );
     println!("offset {}", db.time_zone().to_instant(now.naive_utc()).unwrap().offset());
     db.close().await;
 }
@@ -149,7 +153,9 @@ impl Cell {
     async fn run(&self, other: &mut Other, database: &Database, account: &str) -> Round {
         let (login, place) = account["mysql://".len()..].split_once('@').unwrap();
         let (user, password) = login.split_once(':').unwrap();
-        let jdbc = |it| format!("jdbc:mysql://{place}?user={user}&password={password}&{it}");
+        let jdbc = |parameters| {
+            format!("jdbc:mysql://{place}?user={user}&password={password}&{parameters}")
+        };
         let (others_url, url) = if other.is_java {
             (jdbc(&self.others_parameters), jdbc(&self.parameters))
         } else {
@@ -165,7 +171,8 @@ impl Cell {
             let hours = database.column(&format!("SELECT {hours} FROM moment")).await.remove(0);
             format!("{:+03}:00", hours.parse::<i32>().unwrap())
         };
-        let (stored, session) = (offset("created").await, offset("filled").await);
+        let stored = offset("created").await;
+        let session = offset("filled").await;
         let output = Command::new(std::env::current_exe().unwrap())
             .args(["--ignored", "--nocapture", "zones::drivers::"])
             .envs([(SERVICE, "1"), ("TZ", self.process), ("DATABASE_URL", &url)])
@@ -174,9 +181,11 @@ impl Cell {
             .unwrap();
         assert!(output.status.success(), "{self:?}: {}", String::from_utf8_lossy(&output.stderr));
         let output = String::from_utf8(output.stdout).unwrap();
-        let line = |start| output.lines().find_map(|it| it.strip_prefix(start)).unwrap().to_owned();
-        let (warning, errors, own) =
-            (line("warning "), hours_off(&line("times ")), line("offset "));
+        let line =
+            |start| output.lines().find_map(|line| line.strip_prefix(start)).unwrap().to_owned();
+        let warning = line("warning ");
+        let errors = hours_off(&line("times "));
+        let own = line("offset ");
         let others_errors = hours_off(&other.ask("read", &others_url));
         Round { warning, others_errors, errors, own, stored, session }
     }
@@ -186,8 +195,11 @@ impl Cell {
         let Round { warning, own, stored, session, .. } = round;
         let between = |start, end| Some(warning.split_once(start)?.1.split_once(end)?.0);
         let set = |parameters: &mut String, name: &str, new: String| {
-            let kept = parameters.split('&').filter(|it| !it.starts_with(name)).chain([&*new]);
-            *parameters = Vec::from_iter(kept).join("&");
+            let kept = parameters
+                .split('&')
+                .filter(|parameter| !parameter.starts_with(name))
+                .chain([&*new]);
+            *parameters = kept.collect::<Vec<_>>().join("&");
         };
         if let Some(added) = between("dd `", "` to the URL") {
             self.parameters += &format!("&{added}");
@@ -200,7 +212,8 @@ impl Cell {
         } else if stored == own && session == own {
             between("DB_TIME_ZONE_CONFIRMED=", ". ").unwrap().clone_into(&mut self.confirmed);
         } else if let Some(rest) = between("as `loc=ZONE", "`") {
-            (self.parameters, self.variable) = (format!("loc={stored}{rest}"), String::new());
+            self.parameters = format!("loc={stored}{rest}");
+            self.variable = String::new();
         } else if stored != own {
             let of_server = between("(DB_TIME_ZONE=", " ").filter(|_| stored == usual);
             of_server.unwrap_or(stored).clone_into(&mut self.variable);
@@ -226,13 +239,15 @@ async fn both_programs_read_the_same_times_or_a_warning_has_the_cure() {
     let database = server.database("drivers").await;
     database.run(TABLE).await.unwrap();
     let account = database.account(&format!("GRANT ALL ON {}.* TO {{}}", database.name)).await;
-    let (mut cells, mut warned, mut cured) = (0, 0, 0);
+    let mut cells = 0;
+    let mut warned = 0;
+    let mut cured = 0;
     for [others_process, process] in PROCESSES {
         // Connector/J never converts a `LocalDateTime`, so such a program runs in the server's zone.
         for (client, all) in [("go", GO), ("Timestamp", JAVA), ("LocalDateTime", &JAVA[..2])] {
             let mut other = Other::start(client, others_process);
             for ((global, init), parameters) in
-                SERVERS.iter().flat_map(|it| all.iter().map(move |own| (it, own)))
+                SERVERS.iter().flat_map(|server| all.iter().map(move |own| (server, own)))
             {
                 let usual = init.unwrap_or(global);
                 let init = init.map(|zone| format!("SET time_zone = '{zone}'")).unwrap_or_default();

@@ -12,8 +12,10 @@ use crate::warnings::logged;
 /// Returns the warning, which a service would log only once.
 async fn mismatch(url: &str, variables: &[(&str, &str)]) -> String {
     let (mut target, _) = Target::parse(url).unwrap();
-    let find = |name: &str| variables.iter().find(|it| it.0 == name);
-    target.read_zone(&|name| Ok(find(name).map(|it| Variable::exported(it.1.into())))).unwrap();
+    let find = |name: &str| variables.iter().find(|variable| variable.0 == name);
+    target
+        .read_zone(&|name| Ok(find(name).map(|variable| Variable::exported(variable.1.into()))))
+        .unwrap();
     let mut connection = Connection::open(&target, Waits::default()).await.unwrap();
     connection.zone_mismatch().await.unwrap_or_default()
 }

@@ -91,7 +91,8 @@ async fn agrees(db: &Db, other: &Db) {
                    written = '2026-07-01T02:00:00+02:00', updated_at = '2020-01-01 00:00:00', \
                    created_at = '2020-01-01 00:00:00' WHERE id = 1";
     other.execute(written, ()).await.unwrap();
-    let (row, time) = (db.get::<Visit>(1).await.unwrap(), utc("2026-07-01T00:00:00"));
+    let row = db.get::<Visit>(1).await.unwrap();
+    let time = utc("2026-07-01T00:00:00");
     assert_eq!([row.local, row.instant.unwrap(), row.written.unwrap()], [time; 3]);
     assert_eq!(db.one(visit::all().select(visit::LOCAL.max())).await.unwrap(), Some(time));
     let again = Insert::new([visit::LOCAL.set(time), visit::WRITTEN.set(now())]);
@@ -376,7 +377,8 @@ async fn an_instant_fits_the_local_times_of_an_external_table_on_postgres() {
 async fn offsets_and_domains_on_postgres_mean_what_the_server_means() {
     needs!(Postgres);
     let database = postgres_server::servers()[0].database("zones").await;
-    let (url, time) = (&database.url, utc("2026-07-01T00:00:00"));
+    let url = &database.url;
+    let time = utc("2026-07-01T00:00:00");
     let domains = "CREATE DOMAIN wall AS timestamp; CREATE DOMAIN moment AS timestamptz";
     database.run(domains).await.unwrap();
     let db = connect(url, &[("DB_TIME_ZONE", "+05:30")]).await;
@@ -424,7 +426,7 @@ fn a_zone_is_declared_once() {
     let read = |url, zone| {
         options(&[("DATABASE_URL", url), ("DB_TIME_ZONE", zone)])
             .map(drop)
-            .map_err(|it| it.to_string())
+            .map_err(|error| error.to_string())
     };
     assert_eq!(read("mysql://h/s?loc=Asia%2FShanghai", "+08:00"), Ok(()));
     for url in ["mysql://h/s?loc=Local", "jdbc:mysql://h/s", "mysql://h/s?time_zone=LOCAL"] {

@@ -50,7 +50,8 @@ async fn the_zone_of_another_service_only_warns() {
 async fn rows_that_may_be_of_0_1_10_are_warned_of_until_that_is_settled() {
     let (urls, _guard) = servers().await;
     for (number, plain) in urls.iter().enumerate() {
-        let (db, url) = (connect(plain, &[]).await, format!("{plain}?TimeZone=Asia/Shanghai"));
+        let db = connect(plain, &[]).await;
+        let url = format!("{plain}?TimeZone=Asia/Shanghai");
         let service = &format!("desk{number}");
         // An earlier release records its version, but no zone.
         let downgrade = async || db.execute("DELETE FROM doudou_steps", ()).await.unwrap();

@@ -15,14 +15,18 @@ pub(super) fn assert_linear(size: usize, work: impl Fn(usize)) {
     if let Ok(size) = std::env::var(SIZE) {
         return work(size.parse().unwrap());
     }
-    let (small, large) = (instructions(size), instructions(4 * size));
+    let small = instructions(size);
+    let large = instructions(4 * size);
     assert!(small.len() > 500, "the profile has no function names");
     // Linear work grows 4 times and quadratic work 16 times.
     let grows = |(name, count): &(&String, &u64)| {
         **count > 5_000 && small.get(*name).is_some_and(|small| **count > 8 * small)
     };
-    let quadratic: Vec<_> =
-        large.iter().filter(grows).map(|(it, n)| format!("{it}: {} to {n}", small[it])).collect();
+    let quadratic: Vec<_> = large
+        .iter()
+        .filter(grows)
+        .map(|(name, n)| format!("{name}: {} to {n}", small[name]))
+        .collect();
     assert!(quadratic.is_empty(), "{quadratic:#?}");
 }
 
@@ -41,9 +45,10 @@ fn instructions(size: usize) -> BTreeMap<String, u64> {
         .current_dir(folder.path())
         .output()
         .expect("this test needs valgrind");
-    let [out, error] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+    let [out, error] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     assert!(output.status.success(), "{out}{error}");
-    let (mut counts, mut function) = (BTreeMap::new(), "");
+    let mut counts = BTreeMap::new();
+    let mut function = "";
     for line in std::fs::read_to_string(folder.path().join("profile")).unwrap().lines() {
         if let Some(name) = line.strip_prefix("fn=") {
             function = name;

@@ -49,7 +49,8 @@ fn no_function_of_the_schema_tool_grows_quadratically() {
             let (other, after) = declare(&scratch.path().join("after.rs"), after, size);
             doudou_ddl::compile(other);
             let plan = diff(&after, &before, &server(), &pruning()).unwrap();
-            let expected = plan.statements.iter().filter(|it| it.sql.starts_with(verb));
+            let expected =
+                plan.statements.iter().filter(|statement| statement.sql.starts_with(verb));
             assert!(expected.count() >= size, "{plan:#?}");
             plan_for_sqlite(&before, &after);
             edit_structs(&file, &before, &after);
@@ -102,7 +103,8 @@ async fn plan_for_sqlite(before: &Schema, after: &Schema) {
 
 /// Edits the structs of `before` to match `after`: in their one file, and in a file per table.
 fn edit_structs(file: &Path, before: &Schema, after: &Schema) {
-    let (server, folder) = (server(), file.with_file_name("folder"));
+    let server = server();
+    let folder = file.with_file_name("folder");
     write(&update(&folder, "", before, &server, false).unwrap()).unwrap();
     for (domain, overwrite) in [(file, false), (&folder, true)] {
         let edits = update_understood(domain, "", &before.tables, after, &server, overwrite);

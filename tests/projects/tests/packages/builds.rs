@@ -39,7 +39,7 @@ fn renamed_dependencies_and_crlf_change_nothing() {
         let check = clean(&package, &["clippy"]);
         assert!(check.ran_the_script());
         let files = written(&check.out_dir()).into_iter();
-        String::from_iter(files.map(|(path, _)| fs::read_to_string(path).unwrap()))
+        files.map(|(path, _)| fs::read_to_string(path).unwrap()).collect::<String>()
     };
     let expected = generated();
     assert!(expected.contains("findings.body(") && expected.contains("uniqueItems"));

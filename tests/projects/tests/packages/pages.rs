@@ -32,7 +32,7 @@ fn the_service_of_the_readme_responds_as_shown() {
     package.write("Cargo.toml", "[package]\nname = \"readme\"\nedition = \"2024\"\n[workspace]\n");
     let readme = write_files(&package, "README.md");
     for line in readme.lines().filter(|line| line.starts_with("cargo add ")) {
-        let mut words = Vec::from_iter(line.split(' ').skip(1));
+        let mut words: Vec<_> = line.split(' ').skip(1).collect();
         // Through git, cargo would compile all crates again.
         let path = root().join(words[3]);
         if words[1] == "--git" {
@@ -106,6 +106,6 @@ fn a_debug_build_of_a_program_compiles_neither_hyper_nor_the_tasks_of_the_server
         "server::worker",
     ];
     let again: Vec<_> =
-        names.iter().filter(|name| shared.iter().any(|it| name.contains(it))).collect();
+        names.iter().filter(|name| shared.iter().any(|module| name.contains(module))).collect();
     assert!(again.is_empty(), "{again:#?}");
 }

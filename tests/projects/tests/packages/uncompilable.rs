@@ -55,7 +55,9 @@ fn rustc_adds_no_errors_in_the_generated_code() {
         package.write("src/svc.rs", &service(parameters, items));
         let check = package.check();
         let text = check.rendered();
-        let is_cause = |it: &&&serde_json::Value| !it.to_string().contains("can't generate `Shop`");
+        let is_cause = |diagnostic: &&&serde_json::Value| {
+            !diagnostic.to_string().contains("can't generate `Shop`")
+        };
         assert!(
             check.found().iter().filter(is_cause).count() == 1 && text.contains(expected),
             "{text}"
@@ -87,7 +89,7 @@ fn code_that_may_compile_is_accepted() {
             .builder()
             .mock(true)
             .try_compile("svc.rs")
-            .unwrap_or_else(|it| panic!("{items}: {it}"));
+            .unwrap_or_else(|error| panic!("{items}: {error}"));
     }
     for (parameters, items) in [(CUSTOM, ""), ("a: A", IN_CONTEXT)] {
         let package = Package::with("accepted", &service(parameters, items));

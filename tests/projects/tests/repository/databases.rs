@@ -35,7 +35,8 @@ const SHARED_WITH_SQLITE: [&str; 4] = ["describe", "lower", "model", "sql"];
 
 /// Returns the folders of the databases that an identifier names.
 fn named(identifier: &str) -> impl Iterator<Item = &'static str> {
-    let (mut snake, mut previous) = (String::new(), '_');
+    let mut snake = String::new();
+    let mut previous = '_';
     for letter in identifier.chars() {
         snake.extend((letter.is_uppercase() && previous.is_lowercase()).then_some('_'));
         snake.extend(letter.to_lowercase());
@@ -43,18 +44,18 @@ fn named(identifier: &str) -> impl Iterator<Item = &'static str> {
     }
     let has_pg = snake.split('_').any(|word| word == "pg");
     let letters = snake.replace('_', "");
-    let long = NAMES.iter().filter(move |it| letters.contains(it.0)).map(|it| it.1);
+    let long = NAMES.iter().filter(move |alias| letters.contains(alias.0)).map(|alias| alias.1);
     long.chain(has_pg.then_some("postgres"))
 }
 
 /// Lists the modules that name another database than that of their folder, with the names.
 fn violations(sources: &Sources, selectors: &[&str]) -> Vec<String> {
     let mut found = Vec::new();
-    for (module, tokens) in code(sources).iter().filter(|it| !selectors.contains(it.0)) {
-        let home = module.split('/').find(|folder| NAMES.iter().any(|it| it.1 == *folder));
+    for (module, tokens) in code(sources).iter().filter(|file| !selectors.contains(file.0)) {
+        let home = module.split('/').find(|folder| NAMES.iter().any(|alias| alias.1 == *folder));
         let is_foreign = |name: &&str| named(name).any(|folder| Some(folder) != home);
         let is_shared = |at: usize| {
-            let is_listed = |path: &Vec<_>| matches!(path[..], ["mysql", it, ..] if SHARED_WITH_SQLITE.contains(&it));
+            let is_listed = |path: &Vec<_>| matches!(path[..], ["mysql", module, ..] if SHARED_WITH_SQLITE.contains(&module));
             home == Some("sqlite") && paths(&tokens[at..]).iter().all(is_listed)
         };
         let mut names: BTreeSet<_> = module.split('/').filter(is_foreign).collect();
@@ -64,7 +65,10 @@ fn violations(sources: &Sources, selectors: &[&str]) -> Vec<String> {
             }
         }
         if !names.is_empty() {
-            found.push(format!("{module} names {}", Vec::from_iter(names).join(", ")));
+            found.push(format!(
+                "{module} names {}",
+                names.into_iter().collect::<Vec<_>>().join(", ")
+            ));
         }
     }
     found
@@ -72,9 +76,14 @@ fn violations(sources: &Sources, selectors: &[&str]) -> Vec<String> {
 
 #[test]
 fn a_database_is_named_only_in_its_folder_and_where_it_is_selected() {
-    let (crates, mut found) = (crates(), Vec::new());
+    let crates = crates();
+    let mut found = Vec::new();
     for (name, selectors) in SELECTORS {
-        found.extend(violations(&crates[name], selectors).iter().map(|it| format!("{name}: {it}")));
+        found.extend(
+            violations(&crates[name], selectors)
+                .iter()
+                .map(|violation| format!("{name}: {violation}")),
+        );
     }
     assert!(found.is_empty(), "move this into the database's folder: {found:#?}");
 }

@@ -35,7 +35,8 @@ fn a_service_links_its_drivers_and_no_generator() {
         let linked = linked(features);
         let optional =
             ["doudou-build", "doudou-ddl", "sqlx-mysql", "sqlx-postgres", "sqlx-sqlite", "syn"];
-        let found = optional.into_iter().filter(|name| linked.iter().any(|it| it.0 == *name));
+        let found =
+            optional.into_iter().filter(|name| linked.iter().any(|package| package.0 == *name));
         assert_eq!(found.collect::<Vec<_>>(), expected, "{features}");
         let has_planner = linked.iter().any(|(_, features)| features.contains("mysql-diff"));
         assert_eq!(has_planner, expected.contains(&"sqlx-mysql"), "{features}");

@@ -38,7 +38,7 @@ fn documents(source: &str, fragment: &str) -> bool {
 #[test]
 fn no_link_needs_the_crates_to_be_published() {
     let pages = files(root(), "md").into_iter();
-    let pages = Vec::from_iter(pages.filter(|page| read(page).contains("docs.rs/doudou")));
+    let pages: Vec<_> = pages.filter(|page| read(page).contains("docs.rs/doudou")).collect();
     assert!(pages.is_empty(), "link to the source instead: {pages:#?}");
 }
 
@@ -50,9 +50,12 @@ fn links_lead_to_existing_files_and_headings() {
             let (file, heading) = link.split_once('#').unwrap_or((&link, ""));
             let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
             let is_heading = |line: &str| line.starts_with('#') && anchor(line) == heading;
-            let has_anchor = || match is_of_api(&link) {
-                true => documents(&read(&target), heading),
-                false => heading.is_empty() || read(&target).lines().any(is_heading),
+            let has_anchor = || {
+                if is_of_api(&link) {
+                    documents(&read(&target), heading)
+                } else {
+                    heading.is_empty() || read(&target).lines().any(is_heading)
+                }
             };
             if !target.exists() || !has_anchor() {
                 broken.push(format!("{}: {link}", page.display()));
@@ -93,13 +96,14 @@ fn the_index_and_the_summary_list_every_page() {
 #[test]
 fn both_readmes_have_the_same_code_and_links() {
     let readmes = ["README.md", "README_zh.md"].map(read);
-    let [english, chinese] = readmes.each_ref().map(|it| it.split("```").skip(1).step_by(2));
-    assert_eq!(Vec::from_iter(english), Vec::from_iter(chinese));
+    let [english, chinese] =
+        readmes.each_ref().map(|readme| readme.split("```").skip(1).step_by(2));
+    assert_eq!(english.into_iter().collect::<Vec<_>>(), chinese.into_iter().collect::<Vec<_>>());
     let in_english = |link: &String| link.replace("_zh.md", ".md");
     let [english, chinese] = ["README.md", "README_zh.md"].map(links);
     assert_eq!(
-        Vec::from_iter(english.iter().map(in_english)),
-        Vec::from_iter(chinese.iter().map(in_english))
+        english.iter().map(in_english).collect::<Vec<_>>(),
+        chinese.iter().map(in_english).collect::<Vec<_>>()
     );
 }
 
@@ -111,7 +115,11 @@ fn the_chinese_pages_have_the_code_of_the_english_ones() {
     for name in tutorial.into_iter().chain(guides) {
         let pages = ["", "_zh"].map(|suffix| read(format!("docs/{name}{suffix}.md")));
         let [english, chinese] = pages.each_ref().map(|page| page.split("```").skip(1).step_by(2));
-        assert_eq!(Vec::from_iter(english), Vec::from_iter(chinese), "{name}");
+        assert_eq!(
+            english.into_iter().collect::<Vec<_>>(),
+            chinese.into_iter().collect::<Vec<_>>(),
+            "{name}"
+        );
     }
 }
 
@@ -124,7 +132,9 @@ fn literals(folder: &str, select: impl Fn(&str) -> bool) -> BTreeSet<String> {
             let code = read(&file);
             let code = code.split("#[cfg(test)]\nmod tests {").next().unwrap();
             let lines = code.lines().filter(|line| !line.trim_start().starts_with("//"));
-            found.extend(lines.flat_map(|it| it.split('"').skip(1).step_by(2)).map(str::to_owned));
+            found.extend(
+                lines.flat_map(|line| line.split('"').skip(1).step_by(2)).map(str::to_owned),
+            );
         }
     }
     found
@@ -150,8 +160,8 @@ fn the_reference_lists_exactly_the_metrics_of_the_code() {
         "quota_",
         "response_",
     ];
-    let mut names = literals("doudou-rt", |it| {
-        ["metrics", "failures", "buckets"].iter().any(|name| it.contains(name))
+    let mut names = literals("doudou-rt", |path| {
+        ["metrics", "failures", "buckets"].iter().any(|name| path.contains(name))
     });
     names.retain(|name| prefixes.iter().any(|prefix| name.starts_with(prefix)));
     assert_eq!(names, listed("docs/reference/metrics.md"));
@@ -160,7 +170,9 @@ fn the_reference_lists_exactly_the_metrics_of_the_code() {
 #[test]
 fn the_reference_lists_every_setting_of_the_database() {
     let mut names = literals("doudou-ddl/connect/src", |_| true);
-    names.retain(|it| (it.starts_with("DB_") || it == "DATABASE_URL") && !it.contains([' ', ':']));
+    names.retain(|name| {
+        (name.starts_with("DB_") || name == "DATABASE_URL") && !name.contains([' ', ':'])
+    });
     let listed = listed("docs/reference/settings.md");
     let missing: Vec<_> = names.difference(&listed).collect();
     assert!(!names.is_empty() && missing.is_empty(), "{missing:?}");
@@ -168,8 +180,9 @@ fn the_reference_lists_every_setting_of_the_database() {
 
 #[test]
 fn the_changelog_begins_with_the_version_of_the_crates() {
-    let (manifest, changelog) = (read("Cargo.toml"), read("CHANGELOG.md"));
-    let numbered = changelog.lines().find_map(|it| it.strip_prefix("## ")?.split_once(" - "));
+    let manifest = read("Cargo.toml");
+    let changelog = read("CHANGELOG.md");
+    let numbered = changelog.lines().find_map(|line| line.strip_prefix("## ")?.split_once(" - "));
     assert!(manifest.contains(&format!("\nversion = \"{}\"\n", numbered.unwrap().0)));
 }
 
@@ -185,8 +198,9 @@ fn the_minimum_rust_version_is_the_same_everywhere() {
 #[test]
 fn the_paths_in_the_architecture_exist() {
     let prose: String = read("ARCHITECTURE.md").split("```").step_by(2).collect();
-    let is_path =
-        |it: &&str| it.starts_with("tests/") || it.starts_with("doudou-") && it.contains('/');
+    let is_path = |text: &&str| {
+        text.starts_with("tests/") || text.starts_with("doudou-") && text.contains('/')
+    };
     let paths = prose.split('`').skip(1).step_by(2).filter(is_path);
     let missing: Vec<_> = paths.filter(|path| !root().join(path).exists()).collect();
     assert!(missing.is_empty(), "{missing:?}");

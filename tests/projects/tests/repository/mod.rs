@@ -27,9 +27,11 @@ fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
-        if path.is_dir() && ![".git", "target", "templates"].iter().any(|it| path.ends_with(it)) {
+        if path.is_dir()
+            && ![".git", "target", "templates"].iter().any(|folder| path.ends_with(folder))
+        {
             found.extend(files(&path, extension));
-        } else if path.extension().is_some_and(|it| it == extension) {
+        } else if path.extension().is_some_and(|actual| actual == extension) {
             found.push(path);
         }
     }

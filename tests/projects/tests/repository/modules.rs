@@ -31,7 +31,7 @@ fn uses<'s>(mut tokens: &[&'s str], module: &[&'s str]) -> Vec<Vec<&'s str>> {
             ["pub", "(", "in", ..] => length = 4,
             ["crate", "::", path @ ..] => found.extend(paths(path)),
             ["super", "::", ..] => {
-                let levels = tokens.chunks(2).take_while(|it| *it == ["super", "::"]).count();
+                let levels = tokens.chunks(2).take_while(|pair| *pair == ["super", "::"]).count();
                 length = 2 * levels;
                 let base = &module[..module.len().saturating_sub(levels)];
                 found.extend(paths(&tokens[length..]).iter().map(|path| [base, path].concat()));
@@ -53,7 +53,7 @@ fn reexports<'s>(mut tokens: &[&'s str], is_root: bool) -> Vec<(&'s str, &'s str
             ["mod", name, "{", ..] => {
                 length = item_length(tokens);
                 let inner = reexports(&tokens[3..length], is_root);
-                found.extend(inner.iter().map(|it| (*name, it.1)));
+                found.extend(inner.iter().map(|reexport| (*name, reexport.1)));
             }
             // A module for generated code may repeat the whole root.
             ["use", "crate", "::", "*", ..] => {}
@@ -87,8 +87,8 @@ fn violations(order: &str, parent: &[&str], sources: &Sources) -> Vec<String> {
     }
     let code = code(sources);
     let Some(tokens) = code.get(&*parent.join("/")) else { return vec!["no such module".into()] };
-    let declarations = tokens.windows(3).filter(|it| matches!(it, ["mod", _, ";"]));
-    let children: BTreeSet<_> = declarations.map(|it| it[1]).collect();
+    let declarations = tokens.windows(3).filter(|window| matches!(window, ["mod", _, ";"]));
+    let children: BTreeSet<_> = declarations.map(|declaration| declaration[1]).collect();
     let missing = children.iter().filter(|name| !floors.contains_key(*name));
     let unknown = floors.keys().filter(|name| !children.contains(*name));
     let mut found: Vec<_> = missing.map(|name| format!("`{name}` is not in the order")).collect();
@@ -110,7 +110,8 @@ fn violations(order: &str, parent: &[&str], sources: &Sources) -> Vec<String> {
         let names: BTreeSet<_> = uses(tokens, &module).iter().filter_map(name_in_parent).collect();
         for (&used, &(other, _)) in &floors {
             let is_allowed = used == *child || other > floor || (other == floor && is_vocabulary);
-            let names_it = |it: &&&str| [used, "*"].contains(it) || of_parent.contains(&(it, used));
+            let names_it =
+                |name: &&&str| [used, "*"].contains(name) || of_parent.contains(&(name, used));
             if !is_allowed && let Some(name) = names.iter().find(names_it) {
                 found.push(format!("{file} uses `{used}` (as `{name}`)"));
             }
@@ -121,7 +122,8 @@ fn violations(order: &str, parent: &[&str], sources: &Sources) -> Vec<String> {
 
 /// Checks crates against the blocks of a page. Each crate needs one.
 fn check(page: &str, crates: &BTreeMap<String, Sources>) -> Vec<String> {
-    let blocks = page.split("```text\n").filter_map(|it| it.split("```").next()?.split_once(TITLE));
+    let blocks =
+        page.split("```text\n").filter_map(|block| block.split("```").next()?.split_once(TITLE));
     let orders: BTreeMap<_, _> = blocks.collect();
     let missing = crates.keys().filter(|name| !orders.contains_key(name.as_str()));
     let mut found: Vec<_> = missing.map(|name| format!("no block `{name}{TITLE}`")).collect();
@@ -131,7 +133,7 @@ fn check(page: &str, crates: &BTreeMap<String, Sources>) -> Vec<String> {
             Some(sources) => violations(order, &path[1..], sources),
             None => vec!["no such crate".into()],
         };
-        found.extend(violations.iter().map(|it| format!("{title}: {it}")));
+        found.extend(violations.iter().map(|violation| format!("{title}: {violation}")));
     }
     found
 }

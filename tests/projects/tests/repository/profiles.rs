@@ -10,7 +10,10 @@ fn only_the_default_profile_depends_on_the_kind_of_build() {
     let mut found = Vec::new();
     for (name, sources) in crates() {
         for (module, tokens) in code(&sources) {
-            if tokens.windows(4).any(|it| it[0] == "debug_assertions" && it[3] != "inline") {
+            if tokens
+                .windows(4)
+                .any(|window| window[0] == "debug_assertions" && window[3] != "inline")
+            {
                 found.push(format!("{name} {module}"));
             }
         }

@@ -35,13 +35,15 @@ fn sources(folder: &Path) -> Sources {
 
 /// Returns the tokens of each module, without the items and modules that only tests compile.
 pub(crate) fn code(sources: &Sources) -> BTreeMap<&str, Vec<&str>> {
-    let (mut modules, mut test_modules) = (BTreeMap::new(), Vec::new());
+    let mut modules = BTreeMap::new();
+    let mut test_modules = Vec::new();
     // Parents sort before their children, so test modules are known before they are reached.
     for (path, source) in sources {
-        if test_modules.iter().any(|it| Path::new(path).starts_with(it)) {
+        if test_modules.iter().any(|module| Path::new(path).starts_with(module)) {
             continue;
         }
-        let (tokens, mut kept) = (tokenize(source), Vec::new());
+        let tokens = tokenize(source);
+        let mut kept = Vec::new();
         let mut rest = &tokens[..];
         while !rest.is_empty() {
             if let ["#", "[", "cfg", "(", "test", ..]
@@ -66,7 +68,8 @@ pub(crate) fn code(sources: &Sources) -> BTreeMap<&str, Vec<&str>> {
 pub(crate) fn paths<'s>(tokens: &[&'s str]) -> Vec<Vec<&'s str>> {
     match tokens {
         ["{", group @ ..] => {
-            let (mut found, mut rest) = (Vec::new(), group);
+            let mut found = Vec::new();
+            let mut rest = group;
             while rest[0] != "}" {
                 if rest[0] != "," {
                     found.extend(paths(rest));
@@ -128,7 +131,7 @@ pub(crate) fn item_length(tokens: &[&str]) -> usize {
     for (at, &token) in tokens.iter().enumerate() {
         match (token, depth) {
             ("}", 1) | (";", 0) => return at + 1,
-            (",", 0) if !tokens[..at].iter().any(|it| ["fn", "impl"].contains(it)) => {
+            (",", 0) if !tokens[..at].iter().any(|token| ["fn", "impl"].contains(token)) => {
                 return at + 1;
             }
             ("}" | ")" | "]", 0) => return at,

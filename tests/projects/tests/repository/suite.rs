@@ -12,7 +12,7 @@ fn shell(folder: &Path, line: &str) -> (bool, String) {
     let mut shell = Command::new("sh");
     shell.args(["-c", &format!("exec 2>&1; {line}")]).env("ROOT", root()).current_dir(folder);
     let output = shell.env_remove("DOUDOU_DATABASES").output().unwrap();
-    let words = Vec::from_iter(str::from_utf8(&output.stdout).unwrap().split_whitespace());
+    let words: Vec<_> = str::from_utf8(&output.stdout).unwrap().split_whitespace().collect();
     (output.status.success(), words.join(" "))
 }
 
@@ -52,7 +52,8 @@ fn changed_paths_select_their_parts() {
 /// A misspelt part would be left out silently.
 #[test]
 fn the_table_of_changes_has_existing_paths_and_parts() {
-    let (script, (_, all)) = (read("tests/suite/changed.sh"), shell(root(), "tests/run --list"));
+    let script = read("tests/suite/changed.sh");
+    let (_, all) = shell(root(), "tests/run --list");
     for row in script.split("CONCERNS='\n").nth(1).unwrap().split("\n'").next().unwrap().lines() {
         let (patterns, parts) = row.split_once(':').unwrap();
         let (exist, listing) = shell(root(), &format!("ls -d {patterns}"));

@@ -73,7 +73,7 @@ fn compare(
         let mut methods = declared.model.methods.iter();
         methods.any(|method| method.is_exposed() && method.name.to_upper_camel_case() == rpc.name())
     };
-    let mut rpcs = Vec::from_iter(old.methods());
+    let mut rpcs: Vec<_> = old.methods().collect();
     let Some(new) = served.iter().find(|new| new.full_name() == old.full_name()) else {
         let change = format!("the gRPC service `{}` was removed or renamed", old.full_name());
         return vec![(change, rpcs.iter().any(is_public))];

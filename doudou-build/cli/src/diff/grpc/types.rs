@@ -176,7 +176,7 @@ fn removal(was: &Member, [old, new]: [&Definition; 2], direction: Direction) -> 
 fn spelled(field: &FieldDescriptor) -> String {
     let name = match field.kind() {
         Kind::Message(entry) if field.is_map() => {
-            let parts = Vec::from_iter(entry.fields().map(|part| spelled(&part)));
+            let parts: Vec<_> = entry.fields().map(|part| spelled(&part)).collect();
             return format!("map<{}>", parts.join(", "));
         }
         kind => format!("{kind:?}"),

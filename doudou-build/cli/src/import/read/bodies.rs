@@ -52,7 +52,7 @@ impl Content<'_> {
             several => format!("media_type = {several:?}"),
         };
         let arguments: Vec<_> =
-            [kind, &media_types].into_iter().filter(|it| !it.is_empty()).collect();
+            [kind, &media_types].into_iter().filter(|argument| !argument.is_empty()).collect();
         Place::Whole(if arguments.is_empty() {
             "body".into()
         } else {
@@ -65,7 +65,8 @@ impl Content<'_> {
         let first = &self.media_types[0];
         let is_open =
             self.media_types.len() > 1 || first.contains('*') || first.starts_with("multipart/");
-        let is_declared = fields.iter().any(|it| it.wire.eq_ignore_ascii_case("content-type"));
+        let is_declared =
+            fields.iter().any(|field| field.wire.eq_ignore_ascii_case("content-type"));
         (is_open && !is_declared && first != JSON).then(|| Field {
             required: false,
             ..Field::new("content-type", Place::Text("header", None), Type::plain(STRING))
@@ -98,9 +99,10 @@ impl<'a> Reader<'a> {
                 continue;
             }
             let parameters = written.split(';').skip(1).map(str::trim);
-            let parameters = parameters
-                .filter(|it| it.contains('=') && !it.to_lowercase().starts_with("charset"));
-            let parameters = parameters.flat_map(|it| ["; ", it]).collect();
+            let parameters = parameters.filter(|parameter| {
+                parameter.contains('=') && !parameter.to_lowercase().starts_with("charset")
+            });
+            let parameters = parameters.flat_map(|parameter| ["; ", parameter]).collect();
             let mut merged = self.merger.of(&node["schema"]);
             // OpenAPI 3.2 describes each item of a stream, and for events their framing.
             if let Some(item) = node.get("itemSchema") {
@@ -142,21 +144,23 @@ impl<'a> Reader<'a> {
             });
         }
         // Beside a file, a JSON string is only a placeholder for its contents.
-        if all.iter().any(|it| it.merged.is_binary()) {
-            let strings = all.iter_mut().filter(|it| it.merged.kind() == "string");
-            strings.for_each(|it| it.encoding = Encoding::Bytes);
+        if all.iter().any(|content| content.merged.is_binary()) {
+            let strings = all.iter_mut().filter(|content| content.merged.kind() == "string");
+            strings.for_each(|content| content.encoding = Encoding::Bytes);
         }
-        let has_files = all.iter().any(|it| {
-            it.encoding == Encoding::Multipart
-                && property_names(&it.merged).iter().any(|name| self.upload(it, name).is_some())
+        let has_files = all.iter().any(|content| {
+            content.encoding == Encoding::Multipart
+                && property_names(&content.merged)
+                    .iter()
+                    .any(|name| self.upload(content, name).is_some())
         });
-        all.sort_by_key(|it| {
+        all.sort_by_key(|content| {
             // Without a file, a urlencoded form is the simpler one.
-            let is_plain = it.encoding == Encoding::Multipart && !has_files;
+            let is_plain = content.encoding == Encoding::Multipart && !has_files;
             (
-                if is_plain { Encoding::Form } else { it.encoding },
+                if is_plain { Encoding::Form } else { content.encoding },
                 is_plain,
-                it.media_types != [JSON],
+                content.media_types != [JSON],
             )
         });
         let mut all = all.into_iter();
@@ -222,10 +226,14 @@ impl<'a> Reader<'a> {
         let [one, other] = [json, form].map(|content| {
             let mut keywords = (*content.merged.keywords).clone();
             let is_kept = |name: &str| files.iter().all(|file| file.wire != name);
-            let properties = members(&content.merged["properties"]).filter(|it| is_kept(it.0));
-            let required = items(&content.merged["required"]).iter().filter(|it| is_kept(text(it)));
-            keywords
-                .insert("properties".into(), properties.map(|it| (it.0, it.1.clone())).collect());
+            let properties =
+                members(&content.merged["properties"]).filter(|property| is_kept(property.0));
+            let required =
+                items(&content.merged["required"]).iter().filter(|name| is_kept(text(name)));
+            keywords.insert(
+                "properties".into(),
+                properties.map(|property| (property.0, property.1.clone())).collect(),
+            );
             keywords.insert("required".into(), required.cloned().collect());
             keywords.remove("type");
             keywords
@@ -278,16 +286,16 @@ impl<'a> Reader<'a> {
     }
 
     fn form(&mut self, content: &Content<'_>, is_required: bool, method: &mut Method, site: &Site) {
-        let (is_multipart, start) =
-            (content.encoding == Encoding::Multipart, method.parameters.len());
+        let is_multipart = content.encoding == Encoding::Multipart;
+        let start = method.parameters.len();
         let mut has_files = false;
         let others = &content.merged["additionalProperties"];
         if others.is_object() || *others == true || content.merged.has("patternProperties") {
             self.note(site, "left out: the fields of a form that have no fixed name");
         }
         for name in property_names(&content.merged) {
-            let (schema, required) =
-                (&content.merged["properties"][name], is_required && content.merged.requires(name));
+            let schema = &content.merged["properties"][name];
+            let required = is_required && content.merged.requires(name);
             let merged = self.merger.of(schema);
             if merged["readOnly"] == true {
                 continue;
@@ -304,8 +312,9 @@ impl<'a> Reader<'a> {
                 && !self.is_scalar(&value, 0);
             has_files |= upload.is_some();
             let options = &content.node["encoding"][name];
-            if let Some(declared) =
-                options["contentType"].as_str().filter(|it| is_json && !it.contains("json"))
+            if let Some(declared) = options["contentType"]
+                .as_str()
+                .filter(|content_type| is_json && !content_type.contains("json"))
             {
                 self.note(&site.member(name), format!("a part is JSON instead of `{declared}`"));
             }
@@ -315,8 +324,8 @@ impl<'a> Reader<'a> {
             if let Some(ty) =
                 upload.or_else(|| is_json.then(|| self.merged_type(&merged, &site.member(name))))
             {
-                let (docs, place) =
-                    (text(&merged["description"]).to_owned(), Place::Text("form", None));
+                let docs = text(&merged["description"]).to_owned();
+                let place = Place::Text("form", None);
                 let ty = Type { nullable: !required && is_json, ..ty };
                 method.parameters.push(Field { required, docs, ..Field::new(name, place, ty) });
             } else if is_multipart && merged.kind() == "array" && options["explode"] == false {
@@ -334,7 +343,9 @@ impl<'a> Reader<'a> {
         }
         let is_grouped = self.is_service() && self.group_form(content, start, method, site);
         if is_multipart && !is_grouped && !(has_files && is_required) {
-            method.parameters[start..].iter_mut().for_each(|it| it.place = Place::Part);
+            method.parameters[start..]
+                .iter_mut()
+                .for_each(|parameter| parameter.place = Place::Part);
         }
     }
 
@@ -354,13 +365,13 @@ impl<'a> Reader<'a> {
         let fields = &method.parameters[start..];
         // Only a struct can have two media types, and only parameters are read from a query string.
         if content.media_types.len() == 1
-            && fields.iter().filter(|it| is_value(it)).count() < GROUP_FROM
+            && fields.iter().filter(|field| is_value(field)).count() < GROUP_FROM
             || content.node[ALSO_IN_QUERY] == true
-            || fields.iter().any(|it| it.place != Place::Text("form", None))
+            || fields.iter().any(|field| field.place != Place::Text("form", None))
         {
             return false;
         }
-        let fields = method.parameters.extract_if(start.., |it| is_value(it));
+        let fields = method.parameters.extract_if(start.., |parameter| is_value(parameter));
         let fields = fields.map(|field| Field { place: Place::QueryField, ..field }).collect();
         let (id, _) = self.declare(format!("form of {}", site.origin), &site.part("Form"));
         self.api.types[id].set_fields(Kind::Struct { closed: false }, fields);
@@ -382,20 +393,26 @@ impl<'a> Reader<'a> {
         // From OpenAPI 3.1 on, a part without a type is binary.
         let is_untyped_raw =
             is_raw || declared.is_empty() && !text(&self.document["openapi"]).starts_with("3.0");
-        let is_file = |it: &Merged| match it.kind() {
-            "any" => is_untyped_raw && !it.has(PROBLEMS),
+        let is_file = |schema: &Merged| match schema.kind() {
+            "any" => is_untyped_raw && !schema.has(PROBLEMS),
             kind => {
-                it.is_binary()
+                schema.is_binary()
                     || kind == "file"
-                    || kind == "string" && is_raw && it.keywords.len() == 1
+                    || kind == "string" && is_raw && schema.keywords.len() == 1
             }
         };
         let merged = self.merger.of(form.merged["properties"].get(name)?);
         let variants = match merged.kind() {
-            "union" => self.alternatives(&merged).into_iter().map(|it| it.merged).collect(),
+            "union" => self
+                .alternatives(&merged)
+                .into_iter()
+                .map(|alternative| alternative.merged)
+                .collect(),
             _ => vec![merged],
         };
-        if variants.iter().any(|it| it.kind() == "array" && is_file(&self.merger.of(&it["items"])))
+        if variants
+            .iter()
+            .any(|variant| variant.kind() == "array" && is_file(&self.merger.of(&variant["items"])))
         {
             return Some(Base::List(Type::plain(UPLOAD).into()).into());
         }
@@ -412,8 +429,10 @@ fn is_unlabelled_json(json: &Content<'_>, other: &Content<'_>, name: &str) -> bo
 }
 
 fn has_default_styles(form: &Content<'_>) -> bool {
-    let mut all = members(&form.node["encoding"]).map(|it| it.1);
-    all.all(|it| it["explode"] != false && (it["style"].is_null() || it["style"] == "form"))
+    let mut all = members(&form.node["encoding"]).map(|member| member.1);
+    all.all(|encoding| {
+        encoding["explode"] != false && (encoding["style"].is_null() || encoding["style"] == "form")
+    })
 }
 
 fn has_same_fields(one: &Content<'_>, other: &Content<'_>) -> bool {

@@ -15,7 +15,8 @@ pub(super) struct OneWay<'a> {
 
 impl<'a> OneWay<'a> {
     pub(super) fn new(document: &'a Value) -> Self {
-        let (mut all, mut roots) = (BTreeSet::new(), Vec::new());
+        let mut all = BTreeSet::new();
+        let mut roots = Vec::new();
         let mut users: HashMap<&str, Vec<&str>> = HashMap::new();
         scan(document, document, &mut all);
         for reference in all {
@@ -40,7 +41,7 @@ impl<'a> OneWay<'a> {
 fn scan<'a>(document: &Value, value: &'a Value, references: &mut BTreeSet<&'a str>) -> bool {
     references.extend(value["$ref"].as_str());
     let mut found = requires_one_way(document, value);
-    for part in members(value).map(|it| it.1).chain(items(value)) {
+    for part in members(value).map(|member| member.1).chain(items(value)) {
         found |= scan(document, part, references);
     }
     found

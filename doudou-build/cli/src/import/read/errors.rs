@@ -17,35 +17,43 @@ impl Reader<'_> {
         let ty = &mut self.api.types[id];
         // `errors::merge` renames a shared enum, but clients keep this name as an alias.
         if !is_new {
-            let join =
-                |part: fn(&Variant) -> &str| Vec::from_iter(variants.iter().map(part)).join("Or");
+            let join = |part: fn(&Variant) -> &str| {
+                variants.iter().map(part).collect::<Vec<_>>().join("Or")
+            };
             ty.name = match variants.len() {
-                ..=3 => join(|it| it.name.trim_end_matches("Error")) + "Error",
+                ..=3 => join(|variant| variant.name.trim_end_matches("Error")) + "Error",
                 _ => format!(
                     "Error{}",
-                    join(|it| if it.wire == "default" { "Other" } else { &it.wire })
+                    join(|variant| if variant.wire == "default" { "Other" } else { &variant.wire })
                 ),
             };
         }
-        (ty.kind, ty.variants) = (Kind::Errors, variants);
+        ty.kind = Kind::Errors;
+        ty.variants = variants;
         id
     }
 
     pub(super) fn share_errors(&mut self) {
-        let errors = Vec::from_iter(self.api.methods.iter().filter_map(|it| it.error));
+        let errors: Vec<_> = self.api.methods.iter().filter_map(|method| method.error).collect();
         if let Some((id, 2..)) = most_frequent(errors.iter()) {
             let ty = &mut self.api.types[*id];
-            (ty.name, ty.second_name) = ("ApiError".into(), Some("CommonError".into()));
+            ty.name = "ApiError".into();
+            ty.second_name = Some("CommonError".into());
         }
-        let bodies =
-            errors.iter().flat_map(|id| self.api.types[*id].fields()).filter(|it| it.is_body());
-        let mut bodies = Vec::from_iter(bodies.filter_map(|it| match it.ty.base {
-            Base::Named(id) => Some(id),
-            _ => None,
-        }));
+        let bodies = errors
+            .iter()
+            .flat_map(|id| self.api.types[*id].fields())
+            .filter(|field| field.is_body());
+        let mut bodies: Vec<_> = bodies
+            .filter_map(|body| match body.ty.base {
+                Base::Named(id) => Some(id),
+                _ => None,
+            })
+            .collect();
         bodies.sort_unstable();
         for uses in bodies.chunk_by(PartialEq::eq) {
-            let (is_service, ty) = (self.is_service(), &mut self.api.types[uses[0]]);
+            let is_service = self.is_service();
+            let ty = &mut self.api.types[uses[0]];
             // A body that is written inline has the name of its first operation.
             if uses.len() > 1 && ty.priority == 0 {
                 ty.name = "ErrorBody".to_owned();
@@ -68,13 +76,16 @@ impl Reader<'_> {
     /// Marks the responses that the runtime can send too, and whose body isn't the `common` one.
     fn mark_own_rejections(&mut self, errors: &[usize], common: Option<&str>) {
         let unused = if self.api.rejects_with_422() { "" } else { "422" };
-        for method in
-            self.api.methods.iter().filter(|it| !unused.is_empty() && !it.parameters.is_empty())
+        for method in self
+            .api
+            .methods
+            .iter()
+            .filter(|method| !unused.is_empty() && !method.parameters.is_empty())
         {
             let variants = method.error.iter().flat_map(|id| &self.api.types[*id].variants);
             let first = RUNTIME_STATUSES
                 .iter()
-                .find(|status| variants.clone().any(|it| it.wire == **status));
+                .find(|status| variants.clone().any(|variant| variant.wire == **status));
             if first == Some(&unused) {
                 self.api.notes.add(
                     &method.origin,
@@ -85,7 +96,10 @@ impl Reader<'_> {
         for id in errors {
             for variant in &mut self.api.types[*id].variants {
                 let status = &*variant.wire;
-                let is_sent = RUNTIME_STATUSES.iter().chain(&RARE_STATUSES).any(|it| *it == status);
+                let is_sent = RUNTIME_STATUSES
+                    .iter()
+                    .chain(&RARE_STATUSES)
+                    .any(|candidate| *candidate == status);
                 // Any JSON value includes the common body.
                 let differs = |body: &Field| Some(&*key(body)) != common && !body.ty.is(ANY);
                 variant.from_problem = is_sent && variant.body().is_some_and(differs);
@@ -98,18 +112,19 @@ impl Reader<'_> {
         let types = &self.api.types;
         let rejection = |id: usize| {
             let body = |status| {
-                let variant = types[id].variants.iter().find(|it| it.wire == status)?;
+                let variant = types[id].variants.iter().find(|variant| variant.wire == status)?;
                 variant.body()
             };
             RUNTIME_STATUSES.into_iter().find_map(|status| Some((status, body(status)?)))
         };
-        let all = Vec::from_iter(errors.iter().filter_map(|id| rejection(*id)));
+        let all: Vec<_> = errors.iter().filter_map(|id| rejection(*id)).collect();
         let is_exact = |status: &str| RUNTIME_STATUSES[..3].contains(&status);
-        let has_exact = all.iter().any(|it| is_exact(it.0));
-        let candidates = all.iter().filter(|it| is_exact(it.0) || !has_exact);
-        let (common, _) = most_frequent(candidates.map(|it| key(it.1)))?;
+        let has_exact = all.iter().any(|rejection| is_exact(rejection.0));
+        let candidates = all.iter().filter(|rejection| is_exact(rejection.0) || !has_exact);
+        let (common, _) = most_frequent(candidates.map(|rejection| key(rejection.1)))?;
         let (origin, body) = self.api.methods.iter().find_map(|method| {
-            let (_, body) = rejection(method.error?).filter(|it| key(it.1) == common)?;
+            let (_, body) =
+                rejection(method.error?).filter(|rejection| key(rejection.1) == common)?;
             Some((method.origin.clone(), body.clone()))
         })?;
         self.api.error_format = Some(match body.ty.base {

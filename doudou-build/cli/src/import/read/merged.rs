@@ -84,7 +84,7 @@ impl Merged {
     }
 
     pub(super) fn requires(&self, name: &str) -> bool {
-        items(&self["required"]).iter().any(|it| it == name)
+        items(&self["required"]).iter().any(|required| required == name)
     }
 
     /// Returns the JSON type, `union` or `any`. A missing type follows from the other keywords.
@@ -104,7 +104,9 @@ impl Merged {
     }
 
     pub(super) fn is_binary(&self) -> bool {
-        let is_media = self["contentMediaType"].as_str().is_some_and(|it| !it.contains("json"));
+        let is_media = self["contentMediaType"]
+            .as_str()
+            .is_some_and(|media_type| !media_type.contains("json"));
         self["format"] == "binary"
             || self["contentEncoding"] == "binary"
             || is_media && !self.has("contentEncoding")
@@ -115,12 +117,13 @@ impl Merged {
         self.null = self.null.into_iter().chain(other.null).min();
         self.annotations.extend(other.annotations);
         if self.keywords.is_empty() {
-            (self.keywords, self.reference) = (other.keywords, other.reference);
+            self.keywords = other.keywords;
+            self.reference = other.reference;
             return;
         }
         for (name, new) in &*other.keywords {
             let joined =
-                self.keywords.get(name).map_or(Some(new.clone()), |it| both(name, it, new));
+                self.keywords.get(name).map_or(Some(new.clone()), |old| both(name, old, new));
             let (name, joined) = match joined {
                 Some(joined) => (&**name, joined),
                 None => (PROBLEMS, json!([format!("only the first of several `{name}` applies")])),
@@ -149,25 +152,28 @@ pub(super) fn all_of(one: &Value, other: &Value) -> Value {
 
 /// Combines two values of a keyword. Returns `None` if one value can't express both.
 fn both(keyword: &str, old: &Value, new: &Value) -> Option<Value> {
-    let (olds, news) = (items(old), items(new));
+    let olds = items(old);
+    let news = items(new);
     Some(match keyword {
         _ if old == new => new.clone(),
         "type" if *new == json!(["number"]) && olds.contains(&json!("integer")) => {
             json!(["integer"])
         }
         "type" | "enum" => {
-            let shared: Vec<_> = olds.iter().filter(|it| news.contains(it)).collect();
+            let shared: Vec<_> = olds.iter().filter(|value| news.contains(value)).collect();
             if shared.is_empty() { new.clone() } else { json!(shared) }
         }
         "required" | PROBLEMS => {
-            olds.iter().chain(news.iter().filter(|it| !olds.contains(it))).cloned().collect()
+            olds.iter().chain(news.iter().filter(|value| !olds.contains(value))).cloned().collect()
         }
         "properties" => {
             let mut joined = old.as_object()?.clone();
             for (name, new) in members(new) {
                 let other = old.get(name).filter(|old| *old != new);
-                joined
-                    .insert(name.clone(), other.map_or_else(|| new.clone(), |it| all_of(it, new)));
+                joined.insert(
+                    name.clone(),
+                    other.map_or_else(|| new.clone(), |old| all_of(old, new)),
+                );
             }
             joined.into()
         }
@@ -207,12 +213,13 @@ impl<'a> Merger<'a> {
         // OpenAPI 3.0 ignores the siblings of a reference. Those that only add meaning are kept.
         if schema["$ref"].is_string()
             && text(&self.document["openapi"]).starts_with("3.0")
-            && members(schema).any(|it| is_ignored(it.0))
+            && members(schema).any(|member| is_ignored(member.0))
         {
-            let kept = members(schema).filter(|it| !is_ignored(it.0));
+            let kept = members(schema).filter(|member| !is_ignored(member.0));
             return self.of(&kept.map(|(name, value)| (name, value.clone())).collect());
         }
-        let mut merged = schema["$ref"].as_str().map(|it| self.referenced(it)).unwrap_or_default();
+        let mut merged =
+            schema["$ref"].as_str().map(|reference| self.referenced(reference)).unwrap_or_default();
         for part in items(&schema["allOf"]) {
             merged.merge(self.of(part));
         }
@@ -220,7 +227,7 @@ impl<'a> Merger<'a> {
         let mut nullable = own.null == Some(true);
         for keyword in ["oneOf", "anyOf"] {
             let (nulls, variants): (Vec<_>, Vec<_>) =
-                items(&schema[keyword]).iter().partition(|it| is_null(it));
+                items(&schema[keyword]).iter().partition(|variant| is_null(variant));
             nullable |= !nulls.is_empty();
             match variants[..] {
                 [] => {}
@@ -256,7 +263,7 @@ impl<'a> Merger<'a> {
         self.depth -= 1;
         // A subtype inherits its parent's list of subtypes, which includes itself.
         if target["allOf"].is_array() {
-            if items(&merged["oneOf"]).iter().any(|it| it["$ref"] == reference) {
+            if items(&merged["oneOf"]).iter().any(|variant| variant["$ref"] == reference) {
                 merged.edit().remove("oneOf");
                 merged.edit().remove(INCLUSIVE);
                 merged.reference = None;
@@ -275,17 +282,18 @@ impl<'a> Merger<'a> {
 /// Merges a schema without its `$ref`, `allOf`, `anyOf` and `oneOf`.
 fn own(schema: &Value) -> Merged {
     let pick = |lists: &[&[&str]]| -> Map<String, Value> {
-        let picked = members(schema).filter(|it| lists.iter().any(|list| list.contains(&&**it.0)));
+        let picked =
+            members(schema).filter(|member| lists.iter().any(|list| list.contains(&&**member.0)));
         picked.map(|(name, value)| (name.clone(), value.clone())).collect()
     };
     let mut keywords = pick(&[CONSTRAINTS, UNCHECKED, &[INCLUSIVE, LABELS, PROBLEMS]]);
     let mut set = |name: &str, value: Value| keywords.insert(name.to_owned(), value);
     let listed = schema.get("const").map_or(items(&schema["enum"]), std::slice::from_ref);
-    let values: Vec<_> = listed.iter().filter(|it| !it.is_null()).collect();
+    let values: Vec<_> = listed.iter().filter(|value| !value.is_null()).collect();
     let mut types: Vec<&str> = match &schema["type"] {
         Value::String(name) => vec![name],
         // YAML reads an unquoted `null` as a value.
-        Value::Array(names) => names.iter().map(|it| it.as_str().unwrap_or("null")).collect(),
+        Value::Array(names) => names.iter().map(|name| name.as_str().unwrap_or("null")).collect(),
         _ => listed.iter().map(type_of).collect(),
     };
     types.sort_unstable();
@@ -294,12 +302,14 @@ fn own(schema: &Value) -> Merged {
         types.contains(&"null") || schema["nullable"] == true || schema["x-nullable"] == true;
     let null = (nullable || !types.is_empty()).then_some(nullable);
     if !types.is_empty() {
-        set("type", types.into_iter().filter(|it| *it != "null").collect());
+        set("type", types.into_iter().filter(|ty| *ty != "null").collect());
     }
     if !listed.is_empty() {
         set("enum", json!(values));
     }
-    if let Some(names) = ["x-enum-varnames", "x-enumNames"].iter().find_map(|it| schema.get(it)) {
+    if let Some(names) =
+        ["x-enum-varnames", "x-enumNames"].iter().find_map(|keyword| schema.get(keyword))
+    {
         let named = listed.iter().zip(items(names));
         set(
             LABELS,
@@ -327,9 +337,11 @@ fn own(schema: &Value) -> Merged {
 
 /// Merges a union. Its variants that only list values become one enum.
 fn union(variants: &[&Value], is_inclusive: bool) -> Merged {
-    let (listed, mut others): (Vec<&Value>, Vec<&Value>) =
-        variants.iter().partition(|it| it.get("const").is_some() || it["enum"].is_array());
-    let (mut values, mut labels) = (Vec::new(), Map::new());
+    let (listed, mut others): (Vec<&Value>, Vec<&Value>) = variants
+        .iter()
+        .partition(|variant| variant.get("const").is_some() || variant["enum"].is_array());
+    let mut values = Vec::new();
+    let mut labels = Map::new();
     for variant in listed.into_iter().map(own) {
         if let [only] = items(&variant["enum"]) {
             labels.insert(spelled(only), variant.annotations.clone().into());
@@ -350,7 +362,7 @@ fn union(variants: &[&Value], is_inclusive: bool) -> Merged {
 
 fn is_null(schema: &Value) -> bool {
     schema["type"] == "null"
-        || ["type", "const"].iter().any(|it| schema.get(it).is_some_and(Value::is_null))
+        || ["type", "const"].iter().any(|keyword| schema.get(keyword).is_some_and(Value::is_null))
         || items(&schema["enum"]) == [Value::Null]
         // The spelling of schemars for OpenAPI 3.0.
         || *schema == json!({"nullable": true})

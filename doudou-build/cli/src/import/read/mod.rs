@@ -124,7 +124,8 @@ impl<'a> Reader<'a> {
         let next = self.api.types.len();
         let id = *self.known.entry(key).or_insert(next);
         if id == next {
-            let (name, origin) = (site.name.clone(), site.origin.clone());
+            let name = site.name.clone();
+            let origin = site.origin.clone();
             self.api.types.push(Definition { name, origin, ..Definition::default() });
         }
         (id, id == next)
@@ -133,7 +134,8 @@ impl<'a> Reader<'a> {
 
 /// Joins the texts that are neither empty nor repeated.
 fn paragraphs<'t>(texts: impl IntoIterator<Item = &'t str>) -> String {
-    let mut texts: Vec<_> = texts.into_iter().map(str::trim).filter(|it| !it.is_empty()).collect();
+    let mut texts: Vec<_> =
+        texts.into_iter().map(str::trim).filter(|text| !text.is_empty()).collect();
     texts.dedup();
     texts.join("\n\n")
 }

@@ -11,11 +11,14 @@ use crate::import::model::{Field, Kind, Place, Variant};
 
 impl Reader<'_> {
     pub(super) fn object(&mut self, merged: &Merged, site: &Site) -> (Kind, Vec<Variant>) {
-        let schema =
-            merged.reference.as_ref().map_or_else(|| merged.schema(), |it| json!({ "$ref": it }));
+        let schema = merged
+            .reference
+            .as_ref()
+            .map_or_else(|| merged.schema(), |reference| json!({ "$ref": reference }));
         let is_one_way = self.one_way.applies_to(&schema);
         let rest = &merged["additionalProperties"];
-        let (mut fields, mut closed) = (Vec::new(), *rest == false);
+        let mut fields = Vec::new();
+        let mut closed = *rest == false;
         // The values of a parent type are mostly those of its subtypes, which have more properties.
         let mut is_open = rest.is_object() || *rest == true || merged.has("patternProperties");
         if merged.has("discriminator") {
@@ -39,7 +42,7 @@ impl Reader<'_> {
             if let [Value::Bool(only)] = items(&property["enum"]) {
                 field.constant = (field.required && !field.ty.nullable).then_some(*only);
             }
-            let title = Some(text(&schema["title"])).filter(|it| it.len() > 2 * name.len());
+            let title = Some(text(&schema["title"])).filter(|title| title.len() > 2 * name.len());
             let inherited =
                 property["description"].as_str().filter(|_| property.reference.is_none());
             let docs = schema["description"].as_str().or(inherited).or(title).unwrap_or_default();
@@ -96,7 +99,9 @@ impl Reader<'_> {
 /// Lists the required properties in the document's order, and then the others.
 pub(super) fn property_names(merged: &Merged) -> Vec<&str> {
     let required = items(&merged["required"]).iter().filter_map(Value::as_str);
-    let allowed = members(&merged["properties"]).filter(|it| *it.1 != false).map(|it| &**it.0);
+    let allowed = members(&merged["properties"])
+        .filter(|property| *property.1 != false)
+        .map(|property| &**property.0);
     let mut seen = BTreeSet::new();
     required.chain(allowed).filter(|name| seen.insert(*name)).collect()
 }

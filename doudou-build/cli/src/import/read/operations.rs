@@ -22,17 +22,20 @@ pub(super) struct Operation<'a> {
 
 impl<'a> Reader<'a> {
     pub(super) fn operations(&mut self) {
-        for (path, item) in members(&self.document["paths"]).filter(|it| !it.0.starts_with("x-")) {
+        for (path, item) in
+            members(&self.document["paths"]).filter(|member| !member.0.starts_with("x-"))
+        {
             let site = Site::new(String::new(), path, true);
             let Some(item) = self.resolve(item, &site) else { continue };
-            let others = members(&item["additionalOperations"]).map(|it| &**it.0);
+            let others = members(&item["additionalOperations"]).map(|member| &**member.0);
             let unknown = members(item).filter(|(name, node)| {
                 *name == "query" || !VERBS.contains(&name.as_str()) && node["responses"].is_object()
             });
-            for verb in others.chain(unknown.map(|it| &**it.0)) {
-                let note = match VERBS.contains(&&*verb.to_lowercase()) {
-                    true => "operation left out: write its HTTP method in lower case",
-                    false => "operation left out: a service can't declare this HTTP method",
+            for verb in others.chain(unknown.map(|member| &**member.0)) {
+                let note = if VERBS.contains(&&*verb.to_lowercase()) {
+                    "operation left out: write its HTTP method in lower case"
+                } else {
+                    "operation left out: a service can't declare this HTTP method"
                 };
                 self.api.notes.add(&format!("{} {path}", verb.to_uppercase()), note);
             }
@@ -52,7 +55,7 @@ impl<'a> Reader<'a> {
             }
         }
         for (name, _) in
-            ["webhooks", "x-webhooks"].iter().flat_map(|it| members(&self.document[it]))
+            ["webhooks", "x-webhooks"].iter().flat_map(|key| members(&self.document[key]))
         {
             self.api.notes.add(name, "webhook left out");
         }
@@ -66,8 +69,10 @@ impl<'a> Reader<'a> {
         if ["options", "trace"].contains(verb) {
             return Err("a service can't declare OPTIONS or TRACE");
         }
-        let statuses = || members(&node["responses"]).map(|it| it.0);
-        if statuses().any(|it| it == "101") && !statuses().any(|it| it.starts_with('2')) {
+        let statuses = || members(&node["responses"]).map(|response| response.0);
+        if statuses().any(|status| status == "101")
+            && !statuses().any(|status| status.starts_with('2'))
+        {
             return Err("it upgrades the connection");
         }
         let docs = paragraphs([text(&node["summary"]), text(&node["description"])]);
@@ -79,7 +84,7 @@ impl<'a> Reader<'a> {
         if !self.unwrap_result(operation, &mut method) {
             self.responses(operation, &mut method);
         }
-        let tags = items(&node["tags"]).iter().map(text).filter(|it| !it.trim().is_empty());
+        let tags = items(&node["tags"]).iter().map(text).filter(|tag| !tag.trim().is_empty());
         tags.clone().next().unwrap_or_default().clone_into(&mut method.tag);
         method.attributes.extend(tags.map(|tag| format!("tag({tag:?})")));
         if node["deprecated"] == true {
@@ -88,8 +93,8 @@ impl<'a> Reader<'a> {
         if members(&node["callbacks"]).next().is_some() {
             self.note(site, "callbacks left out");
         }
-        let server = [node, item].into_iter().find_map(|it| it["servers"][0].get("url"));
-        if let Some(url) = server.filter(|it| **it != self.document["servers"][0]["url"]) {
+        let server = [node, item].into_iter().find_map(|owner| owner["servers"][0].get("url"));
+        if let Some(url) = server.filter(|url| **url != self.document["servers"][0]["url"]) {
             self.note(site, format!("uses the common base URL instead of {url}"));
         }
         Ok(method)
@@ -103,5 +108,5 @@ pub(in crate::import) fn method_name(id: &str, verb: &str, path: &str) -> String
     }
     // FastAPI appends the route to the function's name.
     let route = format!("{}_{verb}", path.replace(|c: char| !c.is_alphanumeric(), "_"));
-    snake(id.strip_suffix(&route).filter(|it| !it.is_empty()).unwrap_or(id))
+    snake(id.strip_suffix(&route).filter(|stem| !stem.is_empty()).unwrap_or(id))
 }

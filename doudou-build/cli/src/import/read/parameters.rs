@@ -16,7 +16,7 @@ const MAX_DEPTH: usize = 4;
 
 /// Returns the value of `in`.
 pub(super) fn location(parameter: &Value) -> Option<&'static str> {
-    ["path", "query", "header", "cookie"].into_iter().find(|it| parameter["in"] == *it)
+    ["path", "query", "header", "cookie"].into_iter().find(|location| parameter["in"] == *location)
 }
 
 /// A value to send as text.
@@ -50,11 +50,15 @@ impl<'p> Parameter<'p> {
 impl<'a> Reader<'a> {
     /// Adds the parameters of an operation, and returns its path for the route attribute.
     pub(super) fn parameters(&mut self, operation: &Operation<'a>, method: &mut Method) -> String {
-        let (site, mut seen) = (&operation.site, BTreeSet::new());
-        let listed = [operation.node, operation.item].map(|it| items(&it["parameters"]));
-        let mut all: Vec<_> =
-            listed.into_iter().flatten().filter_map(|it| self.resolve(it, site)).collect();
-        all.retain(|it| match (location(it), text(&it["name"])) {
+        let site = &operation.site;
+        let mut seen = BTreeSet::new();
+        let listed = [operation.node, operation.item].map(|owner| items(&owner["parameters"]));
+        let mut all: Vec<_> = listed
+            .into_iter()
+            .flatten()
+            .filter_map(|parameter| self.resolve(parameter, site))
+            .collect();
+        all.retain(|parameter| match (location(parameter), text(&parameter["name"])) {
             (place @ Some("header"), name) => seen.insert((place, name.to_lowercase())),
             (place, name) => seen.insert((place, name.to_owned())),
         });
@@ -62,12 +66,14 @@ impl<'a> Reader<'a> {
         // A fragment only makes the document's key unique.
         let template = operation.path.split('#').next().unwrap_or_default();
         let mut path = format!("/{}", template.trim_start_matches('/'));
-        for written in template.split('{').skip(1).filter_map(|it| Some(it.split_once('}')?.0)) {
+        for written in template.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0))
+        {
             // Some frameworks write `{+name}`, `{name*}` or `{name:regex}`.
             let name =
                 written.split([':', '=']).next().unwrap_or_default().trim_matches(['+', '*']);
-            let is_it =
-                |it: &&Value| it["in"] == "path" && [name, written].contains(&text(&it["name"]));
+            let is_it = |parameter: &&Value| {
+                parameter["in"] == "path" && [name, written].contains(&text(&parameter["name"]))
+            };
             let node = all.iter().position(is_it).map_or(&Value::Null, |index| all.remove(index));
             let is_rest = node["x-multi-segment"] == true
                 || written.trim_matches(['+', '*']) != written && !written.contains(':');
@@ -76,12 +82,12 @@ impl<'a> Reader<'a> {
             path = path.replace(&format!("{{{written}}}"), &format!("{{{star}{name}}}"));
             method.parameters.extend(self.text_fields(Parameter::new(&name, "path", node), site));
         }
-        all.sort_by_key(|it| it["required"] != true);
+        all.sort_by_key(|parameter| parameter["required"] != true);
         for node in all {
             let name = text(&node["name"]);
             let is_header =
                 |wanted: &str| node["in"] == "header" && name.eq_ignore_ascii_case(wanted);
-            match location(node).filter(|it| *it != "path") {
+            match location(node).filter(|place| *place != "path") {
                 // OpenAPI ignores these parameters. A body says its type by itself.
                 Some(_) if is_header("content-type") => {}
                 Some(place) if is_header("accept") || is_header("authorization") => {
@@ -111,8 +117,9 @@ impl<'a> Reader<'a> {
     fn merge_repeated(&mut self, method: &mut Method, site: &Site) {
         let is_query = |field: &Field| matches!(field.place, Place::Text("query", _));
         for field in std::mem::take(&mut method.parameters) {
-            let is_same =
-                |it: &&mut Field| is_query(it) && is_query(&field) && it.wire == field.wire;
+            let is_same = |existing: &&mut Field| {
+                is_query(existing) && is_query(&field) && existing.wire == field.wire
+            };
             let Some(first) = method.parameters.iter_mut().find(is_same) else {
                 method.parameters.push(field);
                 continue;
@@ -123,7 +130,9 @@ impl<'a> Reader<'a> {
                 if first.ty.is_list() || field.ty.is_list() {
                     text = Base::List(text.into()).into();
                 }
-                (first.ty, first.default, first.example) = (text, None, None);
+                first.ty = text;
+                first.default = None;
+                first.example = None;
                 self.note(
                     &site.member(&field.wire),
                     "unparsed text, because the name has two types",
@@ -135,29 +144,36 @@ impl<'a> Reader<'a> {
     /// Returns the field for a parameter, or one field for each property of an object.
     pub(super) fn text_fields(&mut self, parameter: Parameter<'_>, site: &Site) -> Vec<Field> {
         let Parameter { name, place, required, options, .. } = parameter;
-        let (mut merged, site) = (self.merger.of(parameter.schema), &site.member(name));
+        let mut merged = self.merger.of(parameter.schema);
+        let site = &site.member(name);
         let docs =
             options["description"].as_str().unwrap_or(text(&merged["description"])).to_owned();
         if merged.kind() == "union" && !self.is_scalar(&merged, 0) {
-            let mut variants = self.alternatives(&merged).into_iter().map(|it| it.merged);
+            let mut variants =
+                self.alternatives(&merged).into_iter().map(|alternative| alternative.merged);
             if let Some(mut variant) =
-                variants.find(|it| it.kind() == "array" || it.has("properties"))
+                variants.find(|variant| variant.kind() == "array" || variant.has("properties"))
             {
                 // One value is a list with one item.
                 let item = self.merger.of(&variant["items"]).keywords;
                 let mut others = self.alternatives(&merged);
-                others.retain(|it| ![&item, &variant.keywords].contains(&&it.merged.keywords));
+                others
+                    .retain(|other| ![&item, &variant.keywords].contains(&&other.merged.keywords));
                 if variant.kind() == "array"
                     && !others.is_empty()
-                    && others.iter().all(|it| self.is_scalar(&it.merged, 0))
+                    && others.iter().all(|other| self.is_scalar(&other.merged, 0))
                 {
                     self.unchecked(
                         site,
                         "the type of the items, where a single value may have another",
                     );
-                    let all =
-                        others.iter().map(|it| it.merged.schema()).chain([(*item).clone().into()]);
-                    variant.edit().insert("items".into(), json!({ "anyOf": Vec::from_iter(all) }));
+                    let all = others
+                        .iter()
+                        .map(|other| other.merged.schema())
+                        .chain([(*item).clone().into()]);
+                    variant
+                        .edit()
+                        .insert("items".into(), json!({ "anyOf": all.collect::<Vec<_>>() }));
                     variant.reference = None;
                 } else if !others.is_empty() {
                     self.note(site, "a parameter with several types takes only its list or object");
@@ -198,7 +214,8 @@ impl<'a> Reader<'a> {
             && !matches!(parameter.separator(), Some(' ' | '|'))
         {
             self.note(site, format!("one unparsed text instead of a list in the style `{style}`"));
-            (merged, is_list) = (self.merger.of(&json!({"type": "string"})), false);
+            merged = self.merger.of(&json!({"type": "string"}));
+            is_list = false;
         }
         if options["allowEmptyValue"] == true
             && self.is_service()
@@ -211,7 +228,8 @@ impl<'a> Reader<'a> {
         let mut field = self.field(&wire, place, &merged, site);
         let deprecation = if options["deprecated"] == true { "Deprecated." } else { "" };
         field.docs = paragraphs([&docs, deprecation, &field.docs]);
-        (field.required, field.ty.nullable) = (required, false);
+        field.required = required;
+        field.ty.nullable = false;
         if let Base::List(item) = &mut field.ty.base {
             item.nullable = false;
         }
@@ -237,8 +255,8 @@ impl<'a> Reader<'a> {
             } else {
                 key.to_owned()
             };
-            let (schema, required) =
-                (&merged["properties"][key], object.required && merged.requires(key));
+            let schema = &merged["properties"][key];
+            let required = object.required && merged.requires(key);
             fields.extend(
                 self.text_fields(Parameter { name, schema, required, options, ..object }, &site),
             );
@@ -248,9 +266,10 @@ impl<'a> Reader<'a> {
 
     pub(super) fn is_scalar(&mut self, merged: &Merged, depth: usize) -> bool {
         match merged.kind() {
-            "union" if depth < MAX_DEPTH => {
-                self.alternatives(merged).iter().all(|it| self.is_scalar(&it.merged, depth + 1))
-            }
+            "union" if depth < MAX_DEPTH => self
+                .alternatives(merged)
+                .iter()
+                .all(|alternative| self.is_scalar(&alternative.merged, depth + 1)),
             kind => ["boolean", "integer", "number", "string"].contains(&kind),
         }
     }
@@ -265,10 +284,10 @@ impl<'a> Reader<'a> {
                 .is_some_and(|id| matches!(self.api.types[id].kind, Kind::Untagged { .. }));
             field.place == Place::Text("query", None) && !is_union
         };
-        if method.parameters.iter().filter(|it| fits(it)).count() < GROUP_FROM {
+        if method.parameters.iter().filter(|parameter| fits(parameter)).count() < GROUP_FROM {
             return;
         }
-        let grouped = method.parameters.extract_if(.., |it| fits(it));
+        let grouped = method.parameters.extract_if(.., |parameter| fits(parameter));
         let fields = grouped.map(|field| Field { place: Place::QueryField, ..field }).collect();
         let (id, _) = self.declare(site.origin.clone(), &site.part("Query"));
         self.api.types[id].set_fields(Kind::Struct { closed: false }, fields);

@@ -14,7 +14,9 @@ pub(super) fn literal(pattern: &str) -> Option<String> {
 }
 
 fn translate(pattern: &str) -> Option<String> {
-    let (mut out, mut chars, mut in_class) = (String::new(), pattern.chars(), false);
+    let mut out = String::new();
+    let mut chars = pattern.chars();
+    let mut in_class = false;
     while let Some(c) = chars.next() {
         match c {
             '\\' => match chars.next()? {

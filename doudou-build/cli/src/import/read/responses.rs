@@ -22,8 +22,10 @@ fn status_name(status: &str) -> Option<String> {
         "5XX" => "Server".to_owned(),
         "default" => "Other".to_owned(),
         _ => {
-            let code =
-                status.parse::<StatusCode>().ok().filter(|it| (200..600).contains(&it.as_u16()))?;
+            let code = status
+                .parse::<StatusCode>()
+                .ok()
+                .filter(|code| (200..600).contains(&code.as_u16()))?;
             code.canonical_reason().map_or_else(|| format!("Status{status}"), pascal)
         }
     })
@@ -31,9 +33,11 @@ fn status_name(status: &str) -> Option<String> {
 
 impl<'a> Reader<'a> {
     pub(super) fn responses(&mut self, operation: &Operation<'a>, method: &mut Method) {
-        let (site, all) = (&operation.site, &operation.node["responses"]);
-        let (mut successes, mut errors) = (Vec::new(), Vec::new());
-        for (status, node) in members(all).filter(|it| !it.0.starts_with("x-")) {
+        let site = &operation.site;
+        let all = &operation.node["responses"];
+        let mut successes = Vec::new();
+        let mut errors = Vec::new();
+        for (status, node) in members(all).filter(|member| !member.0.starts_with("x-")) {
             let status = status.replace('x', "X");
             match status_name(&status) {
                 None => self.note(site, format!("response left out: the status `{status}`")),
@@ -50,17 +54,23 @@ impl<'a> Reader<'a> {
         let mut variants: Vec<Variant> = Vec::new();
         for (status, node) in &successes {
             // A download answers range and conditional requests by itself.
-            let has_download =
-                variants.iter().flat_map(|it| &it.fields).any(|it| it.ty.is(DOWNLOAD));
+            let has_download = variants
+                .iter()
+                .flat_map(|variant| &variant.fields)
+                .any(|field| field.ty.is(DOWNLOAD));
             if !(has_download && ["206", "304"].contains(&&**status)) {
                 let content = &resolve(self.document, node).unwrap_or(node)["content"];
-                let offers =
-                    |part: &str| members(content).any(|it| it.0.to_lowercase().contains(part));
+                let offers = |part: &str| {
+                    members(content).any(|member| member.0.to_lowercase().contains(part))
+                };
                 if offers(EVENTS) && offers("json") {
                     let is_main = variants.is_empty();
-                    variants
-                        .push(self.response(status, node, operation, is_main, |it| it != EVENTS));
-                    let events = self.response(status, node, operation, false, |it| it == EVENTS);
+                    variants.push(self.response(status, node, operation, is_main, |media_type| {
+                        media_type != EVENTS
+                    }));
+                    let events = self.response(status, node, operation, false, |media_type| {
+                        media_type == EVENTS
+                    });
                     variants.push(Variant { name: "Events".to_owned(), ..events });
                 } else {
                     variants.push(self.response(
@@ -76,8 +86,9 @@ impl<'a> Reader<'a> {
         variants.extend(self.other_success(&variants));
         self.result(variants, method, &site.part("Reply"));
         if !errors.is_empty() {
-            let variants =
-                errors.iter().map(|it| self.response(&it.0, it.1, operation, false, |_| true));
+            let variants = errors
+                .iter()
+                .map(|error| self.response(&error.0, error.1, operation, false, |_| true));
             let variants = variants.collect();
             method.error = Some(self.errors(variants, site));
         }
@@ -85,12 +96,12 @@ impl<'a> Reader<'a> {
 
     /// Returns the variant of a client's result for the statuses that a newer server may send.
     fn other_success(&self, variants: &[Variant]) -> Option<Variant> {
-        let mut fields = variants.iter().flat_map(|it| &it.fields);
+        let mut fields = variants.iter().flat_map(|variant| &variant.fields);
         let is_wanted = !self.is_service()
             && variants.len() > 1
-            && variants.iter().any(|it| it.wire.starts_with('2'))
-            && !variants.iter().any(|it| it.wire == "2XX")
-            && !fields.any(|it| it.ty.is(DOWNLOAD));
+            && variants.iter().any(|variant| variant.wire.starts_with('2'))
+            && !variants.iter().any(|variant| variant.wire == "2XX")
+            && !fields.any(|field| field.ty.is(DOWNLOAD));
         // The media type goes into `accept`, where a range would invite other formats.
         let body = Place::Whole(format!("body(bytes, media_type = {JSON:?})"));
         is_wanted.then(|| Variant {
@@ -116,16 +127,17 @@ impl<'a> Reader<'a> {
                 wire == "200" && fields.iter().any(Field::is_body)
             };
             method.attributes.extend((!is_default).then(|| format!("status({wire})")));
-            if fields.iter().all(|it| it.place == Place::Whole("body".into())) {
-                method.output = fields.first().map(|it| it.ty.clone());
+            if fields.iter().all(|field| field.place == Place::Whole("body".into())) {
+                method.output = fields.first().map(|field| field.ty.clone());
                 return;
             }
             kind = Kind::Reply;
         }
         let (id, _) = self.declare(format!("result of {}", site.origin), site);
         let ty = &mut self.api.types[id];
-        (ty.kind, ty.variants, ty.docs) =
-            (kind, variants, format!("The response of `{}`.", site.origin));
+        ty.kind = kind;
+        ty.variants = variants;
+        ty.docs = format!("The response of `{}`.", site.origin);
         method.output = Some(Base::Named(id).into());
     }
 
@@ -165,7 +177,7 @@ impl<'a> Reader<'a> {
             }
         }
         let is_redirect = ["301", "302", "303", "307", "308"].contains(&status);
-        if is_redirect && !fields.iter().any(|it| it.wire.eq_ignore_ascii_case("location")) {
+        if is_redirect && !fields.iter().any(|field| field.wire.eq_ignore_ascii_case("location")) {
             let location = Field::new("location", Place::Text("header", None), Type::plain(STRING));
             fields.push(Field { required: false, ..location });
         }
@@ -204,7 +216,9 @@ impl<'a> Reader<'a> {
     ) {
         // Swagger 2 gives errors the media types of the download that failed.
         let is_json = |name: &String| {
-            !["xml", "yaml", "html", "cbor", "proto", "msgpack"].iter().any(|it| name.contains(it))
+            !["xml", "yaml", "html", "cbor", "proto", "msgpack"]
+                .iter()
+                .any(|format| name.contains(format))
         };
         if is_error
             && content.encoding != Encoding::Json
@@ -215,10 +229,12 @@ impl<'a> Reader<'a> {
                 site,
                 format!("an error object is JSON instead of `{}`", content.media_types[0]),
             );
-            (content.encoding, content.media_types) = (Encoding::Json, vec![JSON.to_owned()]);
+            content.encoding = Encoding::Json;
+            content.media_types = vec![JSON.to_owned()];
         }
         if content.media_types.len() > 1 {
-            (content.encoding, content.media_types) = (Encoding::Bytes, vec!["*/*".to_owned()]);
+            content.encoding = Encoding::Bytes;
+            content.media_types = vec!["*/*".to_owned()];
         }
         // Some documents describe the framing of an event, others only its data.
         let is_event = content.media_types == [EVENTS]
@@ -234,9 +250,10 @@ impl<'a> Reader<'a> {
                     !self.is_service() && matches!(item.base, Base::List(_) | Base::Map(_));
                 inner = item;
             }
-            match is_event {
-                true => (content.place("", EVENTS), Base::Events(ty.into()).into()),
-                false => (content.place("", JSON), ty),
+            if is_event {
+                (content.place("", EVENTS), Base::Events(ty.into()).into())
+            } else {
+                (content.place("", JSON), ty)
             }
         } else {
             self.note_unparsed(&content, site);

@@ -35,8 +35,9 @@ impl Reader<'_> {
         match merged.kind() {
             "boolean" => Type::plain("bool"),
             "integer" => {
-                let exceeds =
-                    |end: &str| merged[end].as_f64().is_some_and(|it| it.abs() > u64::MAX as f64);
+                let exceeds = |end: &str| {
+                    merged[end].as_f64().is_some_and(|bound| bound.abs() > u64::MAX as f64)
+                };
                 if exceeds("minimum") || exceeds("maximum") {
                     self.note(site, "an integer has 64 bits, although its bounds allow more");
                 }
@@ -72,7 +73,7 @@ impl Reader<'_> {
     }
 
     fn string(&mut self, merged: &Merged, site: &Site) -> Type {
-        let mut rules = Vec::from_iter(length(merged, "Length"));
+        let mut rules: Vec<_> = length(merged, "Length").into_iter().collect();
         if let Some(name) = formatted(merged) {
             if !rules.is_empty() || merged.has("pattern") {
                 self.unchecked(site, "the length and the pattern of a formatted string");
@@ -124,9 +125,9 @@ fn float(merged: &Merged, is_single: bool) -> Type {
                 bound => bound.next_up(),
             };
         let tightest = bounds(merged, end).into_iter().map(inclusive).reduce(f64::max);
-        tightest.map(|it| it * sign).filter(|it| it.abs() < limit)
+        tightest.map(|bound| bound * sign).filter(|bound| bound.abs() < limit)
     });
-    Type { rules: Vec::from_iter(rule("range(", ends)), ..Type::plain(name) }
+    Type { rules: rule("range(", ends).into_iter().collect(), ..Type::plain(name) }
 }
 
 /// Returns the type of a string whose format has one.
@@ -139,7 +140,7 @@ pub(super) fn formatted(merged: &Merged) -> Option<&'static str> {
     };
     let bare = |format: &str| format.replace(['-', '_'], "").to_lowercase();
     let find = |table: &[(&str, &'static str)], name: &str| {
-        table.iter().find(|it| bare(it.0) == name).map(|it| it.1)
+        table.iter().find(|entry| bare(entry.0) == name).map(|entry| entry.1)
     };
     let name = bare(format);
     let name = find(&FORMAT_ALIASES, &name).map_or(name, bare);
@@ -165,20 +166,22 @@ fn integer(merged: &Merged) -> Type {
     let tightest = |end, sign: i8| {
         let inclusive = |(bound, exclusive): (&Value, bool)| {
             let float = bound.as_f64().unwrap_or_default().clamp(-1e30, 1e30) * f64::from(sign);
-            let exact = bound.as_number().and_then(|it| Some(it.as_i128()? * i128::from(sign)));
+            let exact =
+                bound.as_number().and_then(|number| Some(number.as_i128()? * i128::from(sign)));
             exact.unwrap_or(float.ceil() as i128) + i128::from(exclusive && float.fract() == 0.0)
         };
-        bounds(merged, end).into_iter().map(inclusive).max().map(|it| it * i128::from(sign))
+        bounds(merged, end).into_iter().map(inclusive).max().map(|bound| bound * i128::from(sign))
     };
-    let (min, max) = (tightest("Minimum", 1), tightest("Maximum", -1));
+    let min = tightest("Minimum", 1);
+    let max = tightest("Maximum", -1);
     let format = if merged["x-go-type"] == "uint64" { "uint64" } else { text(&merged["format"]) };
     let format = format.replace('-', "");
-    let by_range = INTEGERS.iter().find(|it| (Some(it.2), Some(it.3)) == (min, max));
-    let found = by_range.or_else(|| INTEGERS.iter().find(|it| it.0 == format));
+    let by_range = INTEGERS.iter().find(|integer| (Some(integer.2), Some(integer.3)) == (min, max));
+    let found = by_range.or_else(|| INTEGERS.iter().find(|integer| integer.0 == format));
     let (_, name, least, most) = *found.unwrap_or(&INTEGERS[usize::from(min >= Some(0))]);
     let min = min.filter(|min| (least + 1..=most).contains(min));
     let max = max.filter(|max| (least..most).contains(max));
-    Type { rules: Vec::from_iter(rule("range(", [min, max])), ..Type::plain(name) }
+    Type { rules: rule("range(", [min, max]).into_iter().collect(), ..Type::plain(name) }
 }
 
 /// Returns the rule for the keywords that end in `Length`, `Items` or `Properties`.

@@ -14,15 +14,18 @@ use crate::output;
 
 impl Reader<'_> {
     pub(super) fn security(&mut self, operation: &Operation<'_>, method: &mut Method) {
-        let (document, site) = (self.document, &operation.site);
+        let document = self.document;
+        let site = &operation.site;
         let alternatives = items(operation.node.get("security").unwrap_or(&document["security"]));
         for requirement in alternatives {
             let declared =
                 |name: &String| resolve(document, &document["components"]["securitySchemes"][name]);
-            let mut schemes: Vec<_> =
-                members(requirement).map(|it| declared(it.0).unwrap_or(&Value::Null)).collect();
-            schemes.sort_by_key(|it| it["type"] == "apiKey");
-            let first = schemes.first().map_or("none".to_owned(), |it| self.scheme(it, site));
+            let mut schemes: Vec<_> = members(requirement)
+                .map(|member| declared(member.0).unwrap_or(&Value::Null))
+                .collect();
+            schemes.sort_by_key(|scheme| scheme["type"] == "apiKey");
+            let first =
+                schemes.first().map_or("none".to_owned(), |scheme| self.scheme(scheme, site));
             if !method.security.contains(&first) {
                 method.security.push(first);
             }
@@ -34,13 +37,17 @@ impl Reader<'_> {
                     Place::Text(place, None),
                     Type::plain(STRING),
                 );
-                if !method.parameters.iter().any(|it| it.wire.eq_ignore_ascii_case(&key.wire)) {
+                if !method
+                    .parameters
+                    .iter()
+                    .any(|parameter| parameter.wire.eq_ignore_ascii_case(&key.wire))
+                {
                     method.parameters.push(Field { required: alternatives.len() == 1, ..key });
                 }
             }
         }
         self.scopes(operation, alternatives, method);
-        method.security.sort_by_key(|it| it != "none");
+        method.security.sort_by_key(|scheme| scheme != "none");
         if method.security == ["none"] {
             method.security.clear();
         }
@@ -48,19 +55,23 @@ impl Reader<'_> {
             items(&operation.node["x-roles"])
                 .iter()
                 .filter_map(Value::as_str)
-                .map(|it| format!("{it:?}")),
+                .map(|role| format!("{role:?}")),
         );
-        if !roles.is_empty() && method.security.first().is_some_and(|it| it != "none") {
+        if !roles.is_empty() && method.security.first().is_some_and(|scheme| scheme != "none") {
             method.attributes.push(format!("roles({roles})"));
         }
     }
 
     /// Requires the scopes that all alternatives share. `#[scopes]` can't express the others.
     fn scopes(&mut self, operation: &Operation<'_>, alternatives: &[Value], method: &mut Method) {
-        let lists = Vec::from_iter(alternatives.iter().map(|requirement| {
-            let lists = members(requirement).flat_map(|it| [it.1, &operation.node["x-scopes"]]);
-            BTreeSet::from_iter(lists.flat_map(items).map(text))
-        }));
+        let lists: Vec<_> = alternatives
+            .iter()
+            .map(|requirement| {
+                let lists =
+                    members(requirement).flat_map(|member| [member.1, &operation.node["x-scopes"]]);
+                lists.flat_map(items).map(text).collect::<BTreeSet<_>>()
+            })
+            .collect();
         let mut shared = lists.first().cloned().unwrap_or_default();
         shared.retain(|scope| is_scope(scope) && lists.iter().all(|list| list.contains(scope)));
         if !shared.is_empty() {

@@ -84,7 +84,7 @@ impl Reader<'_> {
 
     pub(super) fn note_unchecked(&mut self, merged: &Merged, site: &Site) {
         items(&merged[PROBLEMS]).iter().for_each(|problem| self.note(site, text(problem)));
-        for keyword in UNCHECKED.iter().filter(|it| merged.has(it)) {
+        for keyword in UNCHECKED.iter().filter(|keyword| merged.has(keyword)) {
             self.unchecked(site, &format!("`{keyword}`"));
         }
     }
@@ -106,7 +106,8 @@ impl Reader<'_> {
 
     fn list(&mut self, merged: &Merged, site: &Site) -> Type {
         let mut tuple = [items(&merged["prefixItems"]), items(&merged["items"])].concat();
-        let (mut bounds, mut schema) = (merged.clone(), merged["items"].clone());
+        let mut bounds = merged.clone();
+        let mut schema = merged["items"].clone();
         if schema == false {
             bounds.edit().entry("maxItems").or_insert(tuple.len().into());
         }
@@ -124,7 +125,7 @@ impl Reader<'_> {
         if item.declared().is_some() {
             item = self.without_rules(item, &inner);
         }
-        let mut rules = Vec::from_iter(super::scalars::length(&bounds, "Items"));
+        let mut rules: Vec<_> = super::scalars::length(&bounds, "Items").into_iter().collect();
         rules.extend(
             (merged["uniqueItems"] == true).then(|| "custom(doudou_rt::unique)".to_owned()),
         );
@@ -144,32 +145,35 @@ impl Reader<'_> {
 
     /// Returns the map for the members of an object that aren't among its properties.
     pub(super) fn map(&mut self, merged: &Merged, site: &Site) -> Type {
-        let rest =
-            Some(&merged["additionalProperties"]).filter(|it| it.is_object() || **it == true);
+        let rest = Some(&merged["additionalProperties"])
+            .filter(|schema| schema.is_object() || **schema == true);
         let schemas: Vec<_> =
-            members(&merged["patternProperties"]).map(|it| it.1).chain(rest).collect();
+            members(&merged["patternProperties"]).map(|member| member.1).chain(rest).collect();
         let site = site.part("Value");
         let value = self.schema_type(&json!({ "anyOf": schemas }), &site);
-        let rules = Vec::from_iter(super::scalars::length(merged, "Properties"));
+        let rules: Vec<_> = super::scalars::length(merged, "Properties").into_iter().collect();
         Type { rules, ..Base::Map(self.without_rules(value, &site).into()).into() }
     }
 
     /// Declares a struct or enum. `tag` is the property that was removed from the schema, if any.
     pub(super) fn named(&mut self, merged: &Merged, site: &Site, tag: &str) -> Type {
-        let schema =
-            merged.reference.as_ref().map_or_else(|| merged.schema(), |it| json!({ "$ref": it }));
+        let schema = merged
+            .reference
+            .as_ref()
+            .map_or_else(|| merged.schema(), |reference| json!({ "$ref": reference }));
         let is_input = site.in_request && self.one_way.applies_to(&schema);
         let (id, is_new) = self.declare(format!("{} {is_input} {tag} {schema}", site.last), site);
         if is_new {
-            let (ty, mut site) = (&mut self.api.types[id], site.clone());
+            let ty = &mut self.api.types[id];
+            let mut site = site.clone();
             if let Some(reference) = &merged.reference {
                 let declared = self.merger.of(&schema);
                 // go-swagger and grpc-gateway put the first sentence into the title.
-                let title = Some(text(&declared["title"])).filter(|it| pascal(it) != ty.name);
+                let title = Some(text(&declared["title"])).filter(|title| pascal(title) != ty.name);
                 ty.docs = paragraphs(title.into_iter().chain([text(&declared["description"])]));
                 ty.priority = 1 + u8::from(!is_input) + 2 * u8::from(tag.is_empty());
                 let longer = unqualified(&reference_name(reference), 2);
-                ty.second_name = Some(longer).filter(|it| *it != ty.name);
+                ty.second_name = Some(longer).filter(|name| *name != ty.name);
                 site.depth = 0;
             }
             if is_input || !tag.is_empty() {
@@ -195,7 +199,8 @@ impl Reader<'_> {
                 "string" => (Kind::Strings, values(&merged)),
                 _ => (Kind::Numbers, values(&merged)),
             };
-            (self.api.types[id].kind, self.api.types[id].variants) = (kind, variants);
+            self.api.types[id].kind = kind;
+            self.api.types[id].variants = variants;
         }
     }
 }
@@ -208,16 +213,20 @@ pub(super) fn is_struct(merged: &Merged) -> bool {
 
 /// Returns the items of an array that has a fixed length, and not the same schema in all positions.
 fn tuple(merged: &Merged) -> Option<&[Value]> {
-    let listed =
-        ["prefixItems", "x-prefixItems", "items"].iter().find_map(|it| merged[it].as_array())?;
+    let listed = ["prefixItems", "x-prefixItems", "items"]
+        .iter()
+        .find_map(|keyword| merged[keyword].as_array())?;
     let has_end = merged["maxItems"] == listed.len() || merged["items"] == false;
-    (merged["minItems"] == listed.len() && has_end && listed.iter().any(|it| *it != listed[0]))
-        .then_some(listed)
+    (merged["minItems"] == listed.len()
+        && has_end
+        && listed.iter().any(|schema| *schema != listed[0]))
+    .then_some(listed)
 }
 
 fn values(merged: &Merged) -> Vec<Variant> {
     let mut seen = BTreeSet::new();
-    let distinct = items(&merged["enum"]).iter().map(spelled).filter(|it| seen.insert(it.clone()));
+    let distinct =
+        items(&merged["enum"]).iter().map(spelled).filter(|value| seen.insert(value.clone()));
     let variant = |wire: String| {
         let label = &merged[LABELS][&wire];
         let name = label["title"].as_str().unwrap_or(&wire).to_owned();

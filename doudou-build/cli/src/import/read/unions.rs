@@ -28,18 +28,24 @@ impl Reader<'_> {
         let Some(listed) = shared.edit().remove("oneOf") else {
             let of_type = |name: &Value| {
                 let mut schema = shared.schema();
-                let fits = |it: &&Value| name == type_of(it) || name == "number" && it.is_number();
+                let fits = |value: &&Value| {
+                    name == type_of(value) || name == "number" && value.is_number()
+                };
                 schema["enum"] = items(&union["enum"]).iter().filter(fits).cloned().collect();
                 schema["type"] = name.clone();
                 Alternative { merged: self.merger.of(&schema), listed: String::new() }
             };
             let all = items(&union["type"]).iter().map(of_type);
-            return all.filter(|it| it.merged.has("enum") == union.has("enum")).collect();
+            return all
+                .filter(|alternative| alternative.merged.has("enum") == union.has("enum"))
+                .collect();
         };
-        let (shared, mut seen) = (shared.schema(), BTreeSet::new());
-        let distinct = items(&listed).iter().filter(|it| seen.insert(it.to_string()));
+        let shared = shared.schema();
+        let mut seen = BTreeSet::new();
+        let distinct = items(&listed).iter().filter(|schema| seen.insert(schema.to_string()));
         let alternative = |schema: &Value| {
-            let (mut shared, own) = (shared.clone(), self.merger.of(schema));
+            let mut shared = shared.clone();
+            let own = self.merger.of(schema);
             if own.has("type") {
                 shared["type"] = Value::Null;
             }
@@ -69,10 +75,11 @@ impl Reader<'_> {
             return simple;
         }
         let variants = self.distinct_alternatives(merged, site);
-        if merged.null.is_none() && variants.iter().any(|it| it.merged.null == Some(true)) {
+        if merged.null.is_none() && variants.iter().any(|variant| variant.merged.null == Some(true))
+        {
             simple.null = Some(true);
         }
-        let any = variants.iter().find(|it| it.merged.kind() == "any");
+        let any = variants.iter().find(|variant| variant.merged.kind() == "any");
         let only = variants.first().filter(|_| variants.len() == 1 && !merged.has("discriminator"));
         if let Some(variant) = any.or(only) {
             simple.keywords = variant.merged.keywords.clone();
@@ -85,30 +92,35 @@ impl Reader<'_> {
         let mut variants = self.alternatives(union);
         for kind in ["string", "integer", "number"] {
             // Beside any text, a formatted type would only change the spelling of some values.
-            let takes_all =
-                variants.iter().any(|it| it.merged.kind() == kind && it.merged.keywords.len() == 1);
+            let takes_all = variants
+                .iter()
+                .any(|variant| variant.merged.kind() == kind && variant.merged.keywords.len() == 1);
             let is_plain = |Alternative { merged, .. }: &Alternative| {
                 merged.kind() == kind
                     && !merged.has("enum")
                     && (takes_all || scalars::formatted(merged).is_none())
             };
-            let plain: Vec<_> =
-                variants.iter().filter(|it| is_plain(it)).map(|it| &it.merged).collect();
+            let plain: Vec<_> = variants
+                .iter()
+                .filter(|variant| is_plain(variant))
+                .map(|variant| &variant.merged)
+                .collect();
             if plain.len() < 2 {
                 continue;
             }
-            let patterns: Option<Vec<_>> = plain.iter().map(|it| it["pattern"].as_str()).collect();
-            let is_exact = plain.iter().any(|it| it.keywords.len() == 1)
-                || patterns.is_some() && plain.iter().all(|it| it.keywords.len() == 2);
+            let patterns: Option<Vec<_>> =
+                plain.iter().map(|schema| schema["pattern"].as_str()).collect();
+            let is_exact = plain.iter().any(|schema| schema.keywords.len() == 1)
+                || patterns.is_some() && plain.iter().all(|schema| schema.keywords.len() == 2);
             if !is_exact {
                 self.unchecked(site, "the constraints of variants that have the same type");
             }
             if patterns.is_some() && self.is_service() {
                 self.note(site, "one string with a combined pattern instead of several variants");
             }
-            let nullable = plain.iter().any(|it| it.null == Some(true));
-            let schema = json!({"type": kind, "nullable": nullable, "pattern": patterns.map(|it| it.join("|"))});
-            variants.retain(|it| !is_plain(it));
+            let nullable = plain.iter().any(|schema| schema.null == Some(true));
+            let schema = json!({"type": kind, "nullable": nullable, "pattern": patterns.map(|patterns| patterns.join("|"))});
+            variants.retain(|variant| !is_plain(variant));
             variants.push(Alternative { merged: self.merger.of(&schema), listed: String::new() });
         }
         variants
@@ -117,17 +129,19 @@ impl Reader<'_> {
     pub(super) fn union(&mut self, union: &Merged, site: &Site) -> (Kind, Vec<Variant>) {
         let variants = self.distinct_alternatives(union, site);
         let declared = union["discriminator"]["propertyName"].as_str();
-        let shared = variants.first().map(|it| property_names(&it.merged)).unwrap_or_default();
+        let shared =
+            variants.first().map(|variant| property_names(&variant.merged)).unwrap_or_default();
         for tag in declared.into_iter().chain(shared) {
             let values: Option<Vec<_>> =
-                variants.iter().map(|it| self.tags(union, it, tag)).collect();
+                variants.iter().map(|variant| self.tags(union, variant, tag)).collect();
             let mut seen = BTreeSet::new();
             if let Some(values) =
-                values.filter(|all| all.concat().into_iter().all(|it| seen.insert(it)))
+                values.filter(|all| all.concat().into_iter().all(|value| seen.insert(value)))
             {
                 let pairs = variants.iter().zip(&values);
-                let pairs =
-                    pairs.flat_map(|(it, all)| all.iter().map(move |value| (&it.merged, value)));
+                let pairs = pairs.flat_map(|(variant, all)| {
+                    all.iter().map(move |value| (&variant.merged, value))
+                });
                 let variants = pairs.map(|(merged, value)| self.tagged(merged, tag, value, site));
                 return (Kind::Tagged(tag.to_owned()), variants.collect());
             }
@@ -149,15 +163,18 @@ impl Reader<'_> {
         let name = reference_name(&variant.listed);
         let mapped = self.mapped_tags(union, &variant.listed);
         let is_implicit = !name.is_empty() && (own.is_empty() || own.contains(&name));
-        let choices = [mapped, Vec::from_iter(is_implicit.then_some(name)), own];
+        let choices = [mapped, is_implicit.then_some(name).into_iter().collect::<Vec<_>>(), own];
         choices.into_iter().find(|values| !values.is_empty())
     }
 
     /// Returns the values that a discriminator maps to a reference, however it spells the target.
     fn mapped_tags(&self, union: &Merged, listed: &str) -> Vec<String> {
-        let full = |target: &str| match target.contains(['#', '/']) {
-            true => target.to_owned(),
-            false => format!("#/components/schemas/{target}"),
+        let full = |target: &str| {
+            if target.contains(['#', '/']) {
+                target.to_owned()
+            } else {
+                format!("#/components/schemas/{target}")
+            }
         };
         let end = |reference: &str| resolve(self.document, find(self.document, reference)?).ok();
         let is_same = |target: &str| target == listed;
@@ -167,18 +184,26 @@ impl Reader<'_> {
         };
         let values = |fits: &dyn Fn(&str) -> bool| {
             let mapping = members(&union["discriminator"]["mapping"]);
-            Vec::from_iter(mapping.filter(|it| fits(&full(text(it.1)))).map(|it| it.0.clone()))
+            mapping
+                .filter(|entry| fits(&full(text(entry.1))))
+                .map(|entry| entry.0.clone())
+                .collect::<Vec<_>>()
         };
-        Some(values(&is_same)).filter(|it| !it.is_empty()).unwrap_or_else(|| values(&has_same_end))
+        Some(values(&is_same))
+            .filter(|tags| !tags.is_empty())
+            .unwrap_or_else(|| values(&has_same_end))
     }
 
     fn tagged(&mut self, merged: &Merged, tag: &str, value: &str, site: &Site) -> Variant {
-        let (mut rest, site) = (merged.clone(), site.member(value));
+        let mut rest = merged.clone();
+        let site = site.member(value);
         self.note_unchecked(merged, &site.of(merged));
-        let properties = members(&merged["properties"]).filter(|it| it.0 != tag);
-        let required = items(&merged["required"]).iter().filter(|it| *it != tag);
-        rest.edit()
-            .insert("properties".into(), properties.map(|it| (it.0, it.1.clone())).collect());
+        let properties = members(&merged["properties"]).filter(|property| property.0 != tag);
+        let required = items(&merged["required"]).iter().filter(|name| *name != tag);
+        rest.edit().insert(
+            "properties".into(),
+            properties.map(|property| (property.0, property.1.clone())).collect(),
+        );
         rest.edit().insert("required".into(), required.cloned().collect());
         rest.edit().remove("discriminator");
         let is_inline = merged.reference.is_none() || property_names(&rest).is_empty();
@@ -219,7 +244,8 @@ impl Reader<'_> {
         let mut found = Vec::new();
         for variant in &variants {
             let name = self.variant_name(variant);
-            let (merged, inner) = (&variant.merged, site.member(&name));
+            let merged = &variant.merged;
+            let inner = site.member(&name);
             let ty = self.merged_type(merged, &inner);
             let mut ty = self.without_rules(ty, &inner);
             ty.nullable = false;
@@ -231,9 +257,12 @@ impl Reader<'_> {
     }
 
     fn variant_name(&mut self, Alternative { merged, listed }: &Alternative) -> String {
-        let title = merged["title"].as_str().filter(|it| it.len() <= 40);
-        let reference = Some(listed).filter(|it| !it.is_empty()).or(merged.reference.as_ref());
-        if let Some(name) = reference.map(|it| type_name(it)).or(title.map(str::to_owned)) {
+        let title = merged["title"].as_str().filter(|title| title.len() <= 40);
+        let reference =
+            Some(listed).filter(|reference| !reference.is_empty()).or(merged.reference.as_ref());
+        if let Some(name) =
+            reference.map(|reference| type_name(reference)).or(title.map(str::to_owned))
+        {
             return name;
         }
         match merged.kind() {
@@ -243,9 +272,9 @@ impl Reader<'_> {
             }
             "array" => {
                 let item = self.merger.of(&merged["items"]).reference;
-                item.map(|it| type_name(&it)).unwrap_or_default() + "List"
+                item.map(|reference| type_name(&reference)).unwrap_or_default() + "List"
             }
-            "object" => property_names(merged).first().map_or("Map", |it| it).to_owned(),
+            "object" => property_names(merged).first().map_or("Map", |name| name).to_owned(),
             kind => kind.to_owned(),
         }
     }

@@ -58,6 +58,8 @@ impl Writer<'_> {
         let types = &self.api.types;
         let is_new = |id: &usize| !types[*id].exists;
         let roots = self.api.methods.iter().flat_map(Method::types).filter(is_new);
-        reachable(roots, |id| types[id].fields().filter_map(|it| it.ty.declared()).filter(is_new))
+        reachable(roots, |id| {
+            types[id].fields().filter_map(|field| field.ty.declared()).filter(is_new)
+        })
     }
 }

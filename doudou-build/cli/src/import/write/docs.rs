@@ -8,7 +8,8 @@ pub(super) fn lines(description: &str) -> Vec<String> {
             || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
     };
     let text = description.replace('\t', "    ").replace(is_forbidden, " ");
-    let (mut lines, mut in_block) = (Vec::<String>::new(), false);
+    let mut lines = Vec::<String>::new();
+    let mut in_block = false;
     for line in text.trim().lines() {
         let trimmed = line.trim_start();
         let is_fence = (trimmed.starts_with("```") || trimmed.starts_with("~~~"))
@@ -16,7 +17,7 @@ pub(super) fn lines(description: &str) -> Vec<String> {
         if is_fence {
             in_block = !in_block;
             // The empty line ends an HTML block, which would swallow the fence.
-            if in_block && lines.last().is_some_and(|it| !it.is_empty()) {
+            if in_block && lines.last().is_some_and(|line| !line.is_empty()) {
                 lines.push(String::new());
             }
             lines.push(if in_block { "```text" } else { "```" }.to_owned());
@@ -36,7 +37,7 @@ fn prose(line: &str) -> String {
     }
     // These HTML blocks continue after an empty line.
     let starts = ["<!", "<?", "<pre", "<script", "<style", "<textarea"];
-    if starts.iter().any(|it| text.to_lowercase().starts_with(it)) {
+    if starts.iter().any(|start| text.to_lowercase().starts_with(start)) {
         text.insert(0, '\\');
     }
     let indent = line.len() - line.trim_start().len();

@@ -39,8 +39,8 @@ impl Writer<'_> {
     /// Returns the declared types that are made from problems.
     pub(in crate::import) fn converted(&self) -> BTreeSet<usize> {
         let variants = self.usage.used.iter().flat_map(|id| &self.api.types[*id].variants);
-        let bodies = variants.filter(|it| it.from_problem).filter_map(Variant::body);
-        bodies.filter_map(|it| it.ty.declared()).chain(self.api.error_format).collect()
+        let bodies = variants.filter(|variant| variant.from_problem).filter_map(Variant::body);
+        bodies.filter_map(|body| body.ty.declared()).chain(self.api.error_format).collect()
     }
 
     /// Lists the `From<Problem>` implementations.
@@ -51,25 +51,28 @@ impl Writer<'_> {
     /// Returns the `From<Problem>` implementation of a type, or `None` if it can't be filled.
     pub(in crate::import) fn conversion(&self, id: usize) -> Option<String> {
         // If no name suggests a message, the first field that can hold one gets it.
-        let parts = |id: usize| self.api.types[id].fields().filter_map(|it| it.ty.declared());
+        let parts = |id: usize| self.api.types[id].fields().filter_map(|field| field.ty.declared());
         let fields = reachable([id], parts).into_iter().flat_map(|id| self.api.types[id].fields());
         let fill = |chosen| {
             Filler { writer: self, chosen, in_violation: false }.declared_value(id, "message", 0)
         };
-        let mut values = ["message"].into_iter().chain(fields.map(|it| &*it.name)).filter_map(fill);
-        let value = values.find(|it| it.contains(MESSAGE)).or_else(|| fill("message"))?;
-        let message = match value.contains(MESSAGE) {
-            true => "let message = problem.detail.as_deref().unwrap_or(&problem.title);",
-            false => "let _ = &problem;",
+        let mut values =
+            ["message"].into_iter().chain(fields.map(|field| &*field.name)).filter_map(fill);
+        let value = values.find(|value| value.contains(MESSAGE)).or_else(|| fill("message"))?;
+        let message = if value.contains(MESSAGE) {
+            "let message = problem.detail.as_deref().unwrap_or(&problem.title);"
+        } else {
+            "let _ = &problem;"
         };
         let violations = if value.contains(EACH) {
             "\n        let violations = problem.violations();"
         } else {
             ""
         };
-        let docs = match self.api.error_format == Some(id) {
-            true => "such as an invalid parameter or an unknown route",
-            false => "in the variants with `#[from_problem]`",
+        let docs = if self.api.error_format == Some(id) {
+            "such as an invalid parameter or an unknown route"
+        } else {
+            "in the variants with `#[from_problem]`"
         };
         Some(format!(
             "\n/// The body of the runtime's own errors, {docs}.\n\
@@ -103,8 +106,9 @@ impl Filler<'_> {
         let value = |field: &Field, name: &str| self.field_value(field, id, name, depth + 1);
         match ty.kind {
             Kind::Struct { .. } => {
-                let fields =
-                    ty.fields().map(|it| Some(format!("{}: {}", it.name, value(it, &it.name)?)));
+                let fields = ty
+                    .fields()
+                    .map(|field| Some(format!("{}: {}", field.name, value(field, &field.name)?)));
                 Some(format!(
                     "{} {{ {} }}",
                     ty.name,
@@ -115,15 +119,23 @@ impl Filler<'_> {
                 Some(format!("{}({})", ty.name, value(ty.fields().next()?, name)?))
             }
             Kind::Untagged { .. } => {
-                let variants = ty.variants.iter().filter_map(|it| {
-                    Some(format!("{}::{}({})", ty.name, it.name, value(it.fields.first()?, name)?))
+                let variants = ty.variants.iter().filter_map(|variant| {
+                    Some(format!(
+                        "{}::{}({})",
+                        ty.name,
+                        variant.name,
+                        value(variant.fields.first()?, name)?
+                    ))
                 });
-                variants.min_by_key(|it| (!it.contains(MESSAGE), !is_informative(it)))
+                variants.min_by_key(|expression| {
+                    (!expression.contains(MESSAGE), !is_informative(expression))
+                })
             }
             Kind::Strings => {
                 let find = |names: &[&str]| {
-                    let fits = |it: &&Variant| {
-                        ty.variants.len() == 1 || names.iter().any(|name| it.name.starts_with(name))
+                    let fits = |variant: &&Variant| {
+                        ty.variants.len() == 1
+                            || names.iter().any(|name| variant.name.starts_with(name))
                     };
                     Some(format!("{}::{}", ty.name, ty.variants.iter().find(fits)?.name))
                 };
@@ -149,8 +161,8 @@ impl Filler<'_> {
             }
             ("Option", value) => Some(
                 value
-                    .filter(|it| is_informative(it))
-                    .map_or("None".into(), |it| format!("Some({it})")),
+                    .filter(|value| is_informative(value))
+                    .map_or("None".into(), |value| format!("Some({value})")),
             ),
             _ => Some("doudou_rt::Maybe::Absent".to_owned()),
         }
@@ -163,21 +175,23 @@ impl Filler<'_> {
     fn value(&self, ty: &Type, name: &str, depth: usize) -> Option<String> {
         let single = self.single_value(ty, name, depth)?;
         let Some(all) = self.violations(ty, name, depth) else { return Some(single) };
-        Some(match single.contains(MESSAGE) {
-            true => format!("if violations.is_empty() {{ {single} }} else {{ {all} }}"),
-            false => all,
+        Some(if single.contains(MESSAGE) {
+            format!("if violations.is_empty() {{ {single} }} else {{ {all} }}")
+        } else {
+            all
         })
     }
 
     /// Returns a list or map with an item for each violation, if the name and the type suit that.
     fn violations(&self, ty: &Type, name: &str, depth: usize) -> Option<String> {
         let (Base::List(item) | Base::Map(item)) = &ty.base else { return None };
-        let is_named = self.is_message(name) || VIOLATIONS.iter().any(|it| name.ends_with(it));
+        let is_named =
+            self.is_message(name) || VIOLATIONS.iter().any(|suffix| name.ends_with(suffix));
         if !is_named || name == "extra" || item.nullable || self.in_violation {
             return None;
         }
         let item = Self { in_violation: true, ..*self }.value(item, "message", depth);
-        let item = match item.filter(|it| it.contains(DETAIL))? {
+        let item = match item.filter(|item| item.contains(DETAIL))? {
             item if !ty.is_list() => format!("({FIELD}, {item})"),
             item if item.contains(FIELD) => item,
             item => item.replace(DETAIL, "format!(\"{field}: {detail}\")"),
@@ -197,9 +211,10 @@ impl Filler<'_> {
             (Base::Named(id), _) => return self.declared_value(*id, name, depth),
             (Base::Plain(ANY), _) if is_message => return Some(format!("{message}.into()")),
             (Base::Map(item), _) if is_message && !item.nullable && name != "extra" => {
-                let member = self.single_value(item, name, depth).filter(|it| it.contains(message));
-                return Some(member.map_or("Default::default()".into(), |it| {
-                    format!("[(\"message\".to_owned(), {it})].into()")
+                let member =
+                    self.single_value(item, name, depth).filter(|value| value.contains(message));
+                return Some(member.map_or("Default::default()".into(), |member| {
+                    format!("[(\"message\".to_owned(), {member})].into()")
                 }));
             }
             (Base::List(item), _) if is_message && !item.nullable => {

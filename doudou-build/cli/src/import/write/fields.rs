@@ -104,7 +104,7 @@ impl Writer<'_> {
         // The generator checks a default against the rules only on a parameter.
         let default = field.default.as_ref();
         self.expression(
-            default.filter(|it| owner.is_none() || satisfies(it, &field.ty))?,
+            default.filter(|default| owner.is_none() || satisfies(default, &field.ty))?,
             &field.ty,
         )
     }
@@ -113,9 +113,10 @@ impl Writer<'_> {
         match (&ty.base, value) {
             (Base::Plain("bool"), Value::Bool(value)) => Some(value.to_string()),
             (Base::Plain(STRING), Value::String(text)) => Some(format!("{text:?}.to_owned()")),
-            (Base::Plain("f32" | "f64"), _) => {
-                value.as_f64().filter(|it| it.abs() < 1e38).map(|it| format!("{it:?}"))
-            }
+            (Base::Plain("f32" | "f64"), _) => value
+                .as_f64()
+                .filter(|number| number.abs() < 1e38)
+                .map(|number| format!("{number:?}")),
             (Base::Plain(name), Value::Number(number)) => {
                 let bits: u32 = name.strip_prefix(['i', 'u'])?.parse().ok()?;
                 let start = if name.starts_with('i') { -1_i128 << (bits - 1) } else { 0 };
@@ -125,8 +126,8 @@ impl Writer<'_> {
             }
             (Base::Named(id), _) => {
                 let ty = Some(&self.api.types[*id])
-                    .filter(|it| matches!(it.kind, Kind::Strings | Kind::Numbers))?;
-                let variant = ty.variants.iter().find(|it| it.wire == spelled(value))?;
+                    .filter(|declared| matches!(declared.kind, Kind::Strings | Kind::Numbers))?;
+                let variant = ty.variants.iter().find(|variant| variant.wire == spelled(value))?;
                 Some(format!("{}::{}", ty.name, variant.name))
             }
             _ => None,
@@ -146,7 +147,7 @@ impl Writer<'_> {
         let mut written =
             Written { ty: self.base(&field.ty), docs: field.docs.clone(), ..Written::default() };
         for outer in
-            [if field.boxed { "Box" } else { "" }, wrapper].iter().filter(|it| !it.is_empty())
+            [if field.boxed { "Box" } else { "" }, wrapper].iter().filter(|outer| !outer.is_empty())
         {
             written.ty = format!("{outer}<{}>", written.ty);
         }
@@ -240,10 +241,15 @@ impl Writer<'_> {
             (has_rules(owner) && has_rules(field.ty.declared())).then(|| "dive".to_owned()),
         );
         attributes.extend(attribute("garde", &rules));
-        let fits =
-            |it: &&Value| self.expression(it, &field.ty).is_some() && satisfies(it, &field.ty);
+        let fits = |example: &&Value| {
+            self.expression(example, &field.ty).is_some() && satisfies(example, &field.ty)
+        };
         attributes.extend(
-            field.example.as_ref().filter(fits).map(|it| format!("example({})", literal(it))),
+            field
+                .example
+                .as_ref()
+                .filter(fits)
+                .map(|example| format!("example({})", literal(example))),
         );
     }
 }
@@ -280,10 +286,11 @@ fn with_format(format: &str, field: &Field, wrapper: &str) -> String {
 fn location(field: &Field, place: &str, separator: Option<char>) -> Option<String> {
     let name = renamed(field, "");
     let is_derived = field.wire == name
-        && name.split('_').all(|it| !it.is_empty())
+        && name.split('_').all(|word| !word.is_empty())
         && (place != "header" || !name.contains('_'));
-    let mut arguments = Vec::from_iter((!is_derived).then(|| format!("{:?}", field.wire)));
-    arguments.extend(separator.map(|it| format!("separator = \"{it}\"")));
+    let mut arguments: Vec<_> =
+        (!is_derived).then(|| format!("{:?}", field.wire)).into_iter().collect();
+    arguments.extend(separator.map(|separator| format!("separator = \"{separator}\"")));
     attribute(place, &arguments).or_else(|| (place != "path").then(|| place.to_owned()))
 }
 

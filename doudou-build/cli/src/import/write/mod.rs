@@ -32,7 +32,7 @@ pub(super) struct Source {
 
 impl Source {
     pub(super) fn part_at(&self, offset: usize) -> Option<Part> {
-        self.parts[..self.parts.partition_point(|it| it.0 <= offset)].last().map(|it| it.1)
+        self.parts[..self.parts.partition_point(|part| part.0 <= offset)].last().map(|part| part.1)
     }
 
     fn start(&mut self, part: Part) {
@@ -45,8 +45,10 @@ impl Source {
 
     /// Writes a doc comment and attributes.
     fn head(&mut self, depth: usize, docs: &str, attributes: &[String]) {
-        docs::lines(docs).iter().for_each(|it| self.line(depth, format!("/// {it}").trim_end()));
-        attributes.iter().for_each(|it| self.line(depth, format!("#[{it}]")));
+        docs::lines(docs)
+            .iter()
+            .for_each(|line| self.line(depth, format!("/// {line}").trim_end()));
+        attributes.iter().for_each(|attribute| self.line(depth, format!("#[{attribute}]")));
     }
 
     /// Puts a title and imports before the code. An import is written if the code has its pattern.

@@ -7,13 +7,14 @@ use crate::import::modules::Modules;
 
 impl Writer<'_> {
     pub(in crate::import) fn service(&self) -> Source {
-        let (mut source, api) = (Source::default(), self.api);
+        let mut source = Source::default();
+        let api = self.api;
         let common =
-            most_frequent(api.methods.iter().map(|it| &*it.security)).unwrap_or_default().0;
+            most_frequent(api.methods.iter().map(|method| &*method.security)).unwrap_or_default().0;
         source.line(0, "");
         source.head(0, &api.docs, &["doudou_rt::service".to_owned()]);
         if let Some(index) =
-            api.methods.iter().position(|it| it.security == common && !common.is_empty())
+            api.methods.iter().position(|method| method.security == common && !common.is_empty())
         {
             source.start(Part::Method(index));
             source.head(0, "", &[security(common)]);
@@ -58,7 +59,7 @@ impl Writer<'_> {
             source.start(Part::Parameter(index, position));
             source.head(2, &written.docs, &[]);
             let attributes: String =
-                written.attributes.iter().flat_map(|it| ["#[", it, "] "]).collect();
+                written.attributes.iter().flat_map(|attribute| ["#[", attribute, "] "]).collect();
             source.line(2, format!("{attributes}{}: {},", parameter.name, written.ty));
         }
         source.start(Part::Method(index));
@@ -73,8 +74,9 @@ impl Writer<'_> {
         app: &str,
         modules: &Modules,
     ) -> Vec<(String, String)> {
-        let (mut source, mut files, mut declarations) =
-            (Source::default(), Vec::new(), String::new());
+        let mut source = Source::default();
+        let mut files = Vec::new();
+        let mut declarations = String::new();
         source.line(0, format!("\n/// The state that all requests share.\n{app}\n"));
         source.line(0, format!("impl crate::svc::{} for App {{", self.api.name));
         for (index, method) in self.api.methods.iter().enumerate() {
@@ -96,7 +98,7 @@ impl Writer<'_> {
         let mut source = Source::default();
         for method in methods.iter().map(|index| &self.api.methods[*index]) {
             let mut app = "app".to_owned();
-            while method.parameters.iter().any(|it| it.name == app) {
+            while method.parameters.iter().any(|parameter| parameter.name == app) {
                 app.push('_');
             }
             source.line(0, "");
@@ -113,7 +115,7 @@ impl Writer<'_> {
         let uses_types =
             methods.iter().any(|index| self.api.methods[*index].types().next().is_some());
         let mut imports = self.imports();
-        imports.retain(|it| uses_types || it.1 != "crate::types::*");
+        imports.retain(|import| uses_types || import.1 != "crate::types::*");
         imports
     }
 
@@ -127,18 +129,24 @@ impl Writer<'_> {
         module: Option<&str>,
         source: &mut Source,
     ) {
-        let own = method.parameters.iter().map(|it| (&*it.name, self.field(it, None, "", "").ty));
+        let own = method
+            .parameters
+            .iter()
+            .map(|parameter| (&*parameter.name, self.field(parameter, None, "", "").ty));
         let context = self.context(method).map(|ty| ("context", ty.to_owned()));
-        let all = Vec::from_iter(context.into_iter().chain(own));
+        let all: Vec<_> = context.into_iter().chain(own).collect();
         let declared: String = all.iter().flat_map(|(name, ty)| [", ", name, ": ", ty]).collect();
-        let (name, depth) = (&method.name, usize::from(app.is_none()));
+        let name = &method.name;
+        let depth = usize::from(app.is_none());
         source.line(
             depth,
             format!("{keywords} {name}({receiver}{declared}) -> {} {{", self.result(method)),
         );
-        let names = Vec::from_iter(
-            app.or(module.map(|_| "self")).into_iter().chain(all.iter().map(|it| it.0)),
-        );
+        let names: Vec<_> = app
+            .or(module.map(|_| "self"))
+            .into_iter()
+            .chain(all.iter().map(|parameter| parameter.0))
+            .collect();
         match (module, &names[..]) {
             (Some(module), _) => {
                 source.line(depth + 1, format!("{module}::{name}({}).await", names.join(", ")));
@@ -167,8 +175,10 @@ impl Writer<'_> {
     /// Returns a method's doc comment. That of a client also lists the parameters.
     fn method_docs(&self, method: &Method) -> String {
         let mut docs = method.docs.clone() + "\n";
-        for parameter in
-            method.parameters.iter().filter(|it| !self.is_service() && !is_grouped(method, it))
+        for parameter in method
+            .parameters
+            .iter()
+            .filter(|parameter| !self.is_service() && !is_grouped(method, parameter))
         {
             let text = self.field(parameter, None, "", "").docs.replace('\n', " ");
             docs.extend((!text.is_empty()).then(|| format!("\n- `{}`: {text}", parameter.name)));
@@ -182,7 +192,7 @@ impl Writer<'_> {
     }
 
     fn result(&self, method: &Method) -> String {
-        let output = method.output.as_ref().map_or("()".to_owned(), |it| self.rust(it));
+        let output = method.output.as_ref().map_or("()".to_owned(), |output| self.rust(output));
         let error = method.error.map(|id| format!(", {}", self.api.types[id].name));
         format!("Result<{output}{}>", error.unwrap_or_default())
     }

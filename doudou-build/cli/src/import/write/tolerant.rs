@@ -13,7 +13,7 @@ impl Writer<'_> {
             _ => false,
         };
         let mut name = (self.is_tolerant && is_open).then(|| "Unknown".to_owned())?;
-        while ty.variants.iter().any(|it| it.name == name) {
+        while ty.variants.iter().any(|variant| variant.name == name) {
             name += "Value";
         }
         Some(name)
@@ -56,7 +56,11 @@ fn containers(ty: &Type) -> Option<String> {
 /// Writes the variant for unknown values, the end of the enum, and its implementations of serde.
 pub(super) fn finish_enum(ty: &Definition, unknown: &str, source: &mut Source) {
     let list = |item: &dyn Fn(&str, &str) -> String| {
-        Vec::from_iter(ty.variants.iter().map(|it| item(&it.name, &it.wire))).join(", ")
+        ty.variants
+            .iter()
+            .map(|variant| item(&variant.name, &variant.wire))
+            .collect::<Vec<_>>()
+            .join(", ")
     };
     let (value, form, arguments) = match &ty.kind {
         Kind::Strings => ("String", "values", list(&|name, wire| format!("{name} = {wire:?}"))),

@@ -27,8 +27,9 @@ impl Writer<'_> {
     /// Returns the files of the types by their paths: `types.rs`, and one for each module that has
     /// types of its own.
     pub(in crate::import) fn type_files(&self, modules: &Modules) -> Vec<(String, String)> {
-        let (mut shared, mut files, mut declarations) =
-            (self.usage.used.clone(), Vec::new(), String::new());
+        let mut shared = self.usage.used.clone();
+        let mut files = Vec::new();
+        let mut declarations = String::new();
         for (module, own) in modules.types(self.api) {
             let title = format!("The types that only the operations of `{module}` use.");
             files.push((format!("src/types/{module}.rs"), self.module_types(&title, &own)));
@@ -43,13 +44,15 @@ impl Writer<'_> {
     /// Returns the file with a module's own types.
     pub(super) fn module_types(&self, title: &str, own: &BTreeSet<usize>) -> String {
         let mut parts = own.iter().flat_map(|id| self.api.types[*id].fields());
-        let uses_shared = parts.any(|it| it.ty.declared().is_some_and(|id| !own.contains(&id)));
-        let imports = Vec::from_iter(uses_shared.then_some(("pub", "super::*")));
+        let uses_shared =
+            parts.any(|field| field.ty.declared().is_some_and(|id| !own.contains(&id)));
+        let imports: Vec<_> = uses_shared.then_some(("pub", "super::*")).into_iter().collect();
         self.some_types(own, title, &imports).text
     }
 
     fn some_types(&self, ids: &BTreeSet<usize>, title: &str, more: &[(&str, &str)]) -> Source {
-        let (mut source, mut ids) = (Source::default(), Vec::from_iter(ids));
+        let mut source = Source::default();
+        let mut ids: Vec<_> = ids.iter().collect();
         ids.sort_by_key(|id| &self.api.types[**id].name);
         ids.into_iter().for_each(|id| self.definition(*id, &mut source));
         let mut imports = [IMPORTS, more].concat();
@@ -76,7 +79,11 @@ impl Writer<'_> {
         let rule = if is_listed { "" } else { rename_rule(ty) };
         let write = |variant: &Variant| {
             let (name, rule) = if is_struct { ("", rule) } else { (&*variant.name, "") };
-            Vec::from_iter(variant.fields.iter().map(|it| self.field(it, Some(id), name, rule)))
+            variant
+                .fields
+                .iter()
+                .map(|field| self.field(field, Some(id), name, rule))
+                .collect::<Vec<_>>()
         };
         let written: Vec<_> = variants.iter().map(write).collect();
         source.head(0, &ty.docs, &self.attributes(id, rule, &written));
@@ -114,7 +121,11 @@ impl Writer<'_> {
         for alias in ty.aliases.iter().filter(|_| self.is_tolerant) {
             source.line(0, format!("#[doc(hidden)]\npub type {alias} = {name};"));
         }
-        written.iter().flatten().flat_map(|it| &it.function).for_each(|it| source.line(0, it));
+        written
+            .iter()
+            .flatten()
+            .flat_map(|field| &field.function)
+            .for_each(|function| source.line(0, function));
     }
 
     /// Writes the fields of a struct at depth 0, or of a variant at depth 1.
@@ -129,12 +140,12 @@ impl Writer<'_> {
         let fields = &self.api.types[id].variants[variant].fields;
         let (visibility, after_tuple, after_braces) =
             if depth == 0 { ("pub ", ";", "") } else { ("", ",", ",") };
-        if fields.first().is_some_and(|it| it.name.is_empty()) {
+        if fields.first().is_some_and(|field| field.name.is_empty()) {
             source.text.extend([&"    ".repeat(depth), head, "("]);
             for (index, Written { ty, attributes, .. }) in written.iter().enumerate() {
                 source.text.extend((index > 0).then_some(", "));
                 source.start(Part::Field(id, variant, index));
-                source.text.extend(attributes.iter().flat_map(|it| ["#[", it, "] "]));
+                source.text.extend(attributes.iter().flat_map(|attribute| ["#[", attribute, "] "]));
                 source.text.extend([visibility, ty]);
             }
             return source.line(0, format!("){after_tuple}"));
@@ -149,7 +160,8 @@ impl Writer<'_> {
     }
 
     fn attributes(&self, id: usize, rule: &str, written: &[Vec<Written>]) -> Vec<String> {
-        let (ty, written) = (&self.api.types[id], written.iter().flatten());
+        let ty = &self.api.types[id];
+        let written = written.iter().flatten();
         let has_default = ty.fields().zip(written.clone()).all(|(field, written)| {
             written.function.is_none()
                 && self.has_default(field, Some(id))
@@ -171,13 +183,15 @@ impl Writer<'_> {
             }
             _ => "Debug, Clone, PartialEq, Serialize, Deserialize",
         }];
-        let mut own = written.flat_map(|it| &it.attributes);
+        let mut own = written.flat_map(|field| &field.attributes);
         derives.extend(
-            own.any(|it| it.starts_with("schema") || it.starts_with("example"))
-                .then_some("doudou_rt::Schema"),
+            own.any(|attribute| {
+                attribute.starts_with("schema") || attribute.starts_with("example")
+            })
+            .then_some("doudou_rt::Schema"),
         );
-        let mut serde =
-            Vec::from_iter((!rule.is_empty()).then(|| format!("rename_all = {rule:?}")));
+        let mut serde: Vec<_> =
+            (!rule.is_empty()).then(|| format!("rename_all = {rule:?}")).into_iter().collect();
         let mut others = Vec::new();
         match &ty.kind {
             Kind::Struct { closed: true } if self.is_service() => {
@@ -187,7 +201,8 @@ impl Writer<'_> {
             Kind::Tagged(tag) => serde.push(format!("tag = {tag:?}")),
             Kind::Untagged { .. } => serde.push("untagged".into()),
             Kind::Numbers if !is_open => {
-                let is_small = ty.variants.iter().all(|it| it.wire.parse::<i32>().is_ok());
+                let is_small =
+                    ty.variants.iter().all(|variant| variant.wire.parse::<i32>().is_ok());
                 others.push(if is_small { "repr(i32)" } else { "repr(i64)" });
             }
             _ => {}
@@ -213,14 +228,16 @@ impl Writer<'_> {
 fn rename_rule(ty: &Definition) -> &'static str {
     let best = match ty.kind {
         // serde's rules change only ASCII letters, and `camelCase` panics on others.
-        Kind::Struct { .. } if ty.fields().all(|it| it.name.is_ascii()) => {
-            ["", "camelCase", "PascalCase"]
-                .into_iter()
-                .min_by_key(|rule| ty.fields().filter(|it| renamed(it, rule) != it.wire).count())
+        Kind::Struct { .. } if ty.fields().all(|field| field.name.is_ascii()) => {
+            ["", "camelCase", "PascalCase"].into_iter().min_by_key(|rule| {
+                ty.fields().filter(|field| renamed(field, rule) != field.wire).count()
+            })
         }
-        Kind::Strings | Kind::Tagged(_) => ["", "snake_case", "SCREAMING_SNAKE_CASE"]
-            .into_iter()
-            .min_by_key(|rule| ty.variants.iter().filter(|it| needs_rename(it, rule)).count()),
+        Kind::Strings | Kind::Tagged(_) => {
+            ["", "snake_case", "SCREAMING_SNAKE_CASE"].into_iter().min_by_key(|rule| {
+                ty.variants.iter().filter(|variant| needs_rename(variant, rule)).count()
+            })
+        }
         _ => None,
     };
     best.unwrap_or_default()
@@ -253,7 +270,7 @@ fn variant_attributes(kind: &Kind, variant: &Variant, rule: &str) -> Vec<String>
             } else {
                 "status {status}".to_owned()
             };
-            match variant.fields.iter().find(|it| it.is_body()) {
+            match variant.fields.iter().find(|field| field.is_body()) {
                 Some(Field { name, ty, .. }) if ty.is(BYTES) => {
                     let name = if name.is_empty() { "0" } else { name };
                     vec![

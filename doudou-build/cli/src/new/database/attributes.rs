@@ -40,7 +40,8 @@ pub(super) fn serde(
     };
     let lacks = |path: &&str| {
         let name = path.trim_start_matches("serde::");
-        !implements(name) && !attributes.iter().any(|it| mentions(it.to_token_stream(), name))
+        !implements(name)
+            && !attributes.iter().any(|attribute| mentions(attribute.to_token_stream(), name))
     };
     let traits = ["Debug", "serde::Serialize", "serde::Deserialize"];
     let missing = output::list(traits.into_iter().filter(lacks));

@@ -30,8 +30,8 @@ impl Choice {
 
 /// Returns the value that some choices give a column. A choice for its table wins.
 pub(super) fn value(choices: &[Choice], table: &Table, column: &Column) -> Option<Mark> {
-    let own = choices.iter().filter(|it| it.value.is_some() && it.names(table, column));
-    own.min_by_key(|it| it.table.is_none())?.value
+    let own = choices.iter().filter(|choice| choice.value.is_some() && choice.names(table, column));
+    own.min_by_key(|choice| choice.table.is_none())?.value
 }
 
 impl Conventions {
@@ -39,9 +39,12 @@ impl Conventions {
     pub(super) fn check(&self, tables: &[Table]) -> Result<()> {
         for (option, choices) in [("deleted", &self.deleted), ("live", &self.live)] {
             for choice in choices {
-                let fits = |table: &Table| match choice.is_none() {
-                    true => choice.is_for(table),
-                    false => table.columns.iter().any(|column| choice.names(table, column)),
+                let fits = |table: &Table| {
+                    if choice.is_none() {
+                        choice.is_for(table)
+                    } else {
+                        table.columns.iter().any(|column| choice.names(table, column))
+                    }
                 };
                 if !tables.iter().any(fits) {
                     let place = choice.text.split('=').next().unwrap_or_default();
@@ -55,9 +58,10 @@ impl Conventions {
 
     /// Returns the items of `--deleted` for a table: its own, or else those for all tables.
     pub(super) fn deleted_in(&self, table: &Table) -> Vec<&Choice> {
-        let mut choices = Vec::from_iter(self.deleted.iter().filter(|it| it.is_for(table)));
-        let has_own = choices.iter().any(|it| it.table.is_some());
-        choices.retain(|it| it.table.is_some() == has_own);
+        let mut choices: Vec<_> =
+            self.deleted.iter().filter(|choice| choice.is_for(table)).collect();
+        let has_own = choices.iter().any(|choice| choice.table.is_some());
+        choices.retain(|choice| choice.table.is_some() == has_own);
         choices
     }
 
@@ -81,8 +85,9 @@ impl Conventions {
             };
             let choice =
                 choice.map_err(|help| failure!("`{key}` in Cargo.toml has `{text}`").help(help))?;
-            let replaces =
-                |it: &Choice| it.table == choice.table && same_name(&it.column, &choice.column);
+            let replaces = |existing: &Choice| {
+                existing.table == choice.table && same_name(&existing.column, &choice.column)
+            };
             if !choices.iter().any(replaces) {
                 choices.push(choice);
             }
@@ -94,7 +99,7 @@ impl Conventions {
     /// value as TOML.
     pub(super) fn settings(&self) -> Vec<(&'static str, String)> {
         let list = |choices: &[Choice]| {
-            let items = output::list(choices.iter().map(|it| quoted(&it.text)));
+            let items = output::list(choices.iter().map(|choice| quoted(&choice.text)));
             (!choices.is_empty()).then(|| format!("[{items}]"))
         };
         let values = [

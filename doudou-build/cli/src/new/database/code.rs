@@ -31,8 +31,9 @@ const EXTERN_TYPES: &[(&str, &str)] = &[
 
 /// Returns the crates that some code uses, each with its entry for Cargo.toml.
 pub(super) fn crates(code: &str) -> Vec<(&'static str, String)> {
-    let uses_clock =
-        ["Utc::now()", "Local::now()", ", local_time)"].iter().any(|it| code.contains(it));
+    let uses_clock = ["Utc::now()", "Local::now()", ", local_time)"]
+        .iter()
+        .any(|snippet| code.contains(snippet));
     let entry = |&(name, entry): &(&'static str, &str)| match name {
         "chrono" if uses_clock => Some((name, entry.replace('[', "[\"clock\", "))),
         _ => [" ", "<"]
@@ -45,8 +46,9 @@ pub(super) fn crates(code: &str) -> Vec<(&'static str, String)> {
 
 /// Returns the calls that declare the unknown column types, except those that `script` has.
 pub(super) fn externs(resources: &[Resource], script: &str) -> String {
-    let has_type =
-        |ty: &str| resources.iter().flat_map(|it| &it.fields).any(|field| field.ty.contains(ty));
+    let has_type = |ty: &str| {
+        resources.iter().flat_map(|resource| &resource.fields).any(|field| field.ty.contains(ty))
+    };
     EXTERN_TYPES
         .iter()
         .filter(|(ty, _)| has_type(ty) && !script.contains(ty))
@@ -67,7 +69,7 @@ pub(super) fn requests(resource: &Resource, dao: &str) -> String {
 pub(super) fn service(resources: &[Resource], names: &Names) -> Files {
     // `Page<Tag>` has the schema name `PageTag`, and so would the struct of a table `page_tag`.
     let mut page = "Page".to_owned();
-    while resources.iter().any(|it| it.ident().starts_with(&page)) {
+    while resources.iter().any(|resource| resource.ident().starts_with(&page)) {
         page += "Of";
     }
     let shared = [
@@ -81,8 +83,9 @@ pub(super) fn service(resources: &[Resource], names: &Names) -> Files {
         ("page", "page"),
         ("svc", "crate::svc"),
     ];
-    let all =
-        |template| String::from_iter(resources.iter().map(|it| for_table(template, it, &shared)));
+    let all = |template| {
+        resources.iter().map(|resource| for_table(template, resource, &shared)).collect::<String>()
+    };
     let declarations = all(template!("tables/declarations.rs.in")).replace(" crate::svc::", " ");
     let imported =
         |code: String| code.replace("crate::domain::", "domain::").replace("crate::svc::", "svc::");
@@ -105,9 +108,9 @@ pub(super) fn service(resources: &[Resource], names: &Names) -> Files {
         ("src/@module@.rs", template!("tables/app.rs.in")),
         ("tests/api.rs", template!("tables/tests.rs.in")),
     ];
-    let modules = resources
-        .iter()
-        .map(|it| (format!("src/svc/{}.rs", it.module), requests(it, "crate::dao")));
+    let modules = resources.iter().map(|resource| {
+        (format!("src/svc/{}.rs", resource.module), requests(resource, "crate::dao"))
+    });
     modules.chain(files.map(|(path, text)| (fill(path, &values), fill(text, &values)))).collect()
 }
 
@@ -120,16 +123,18 @@ pub(super) fn for_table(template: &str, resource: &Resource, shared: &[(&str, &s
         text.extend(conditions.split(' ').all(|part| resource.has(part)).then_some(lines));
     }
     let searchable =
-        || resource.fields.iter().filter(|it| it.searchable && it.role != Role::Deleted);
+        || resource.fields.iter().filter(|field| field.searchable && field.role != Role::Deleted);
     let stamp = |field: &Field| Some(format!("{}.set({})", field.constant(), field.now.as_ref()?));
     // The later of two values for a column wins, so a caller can override a default.
     let initial = resource.fields.iter().filter_map(|field| match field.role {
         Role::Ordinary if !field.column.defaults_to_now() => None,
         _ => stamp(field),
     });
-    let touched =
-        resource.fields.iter().filter(|it| it.role == Role::Updated || it.column.is_touched());
-    let inserted = resource.insertable().map(|it| it.assignment(it.in_insert()));
+    let touched = resource
+        .fields
+        .iter()
+        .filter(|field| field.role == Role::Updated || field.column.is_touched());
+    let inserted = resource.insertable().map(|field| field.assignment(field.in_insert()));
 
     // Numbered names avoid keys that aren't valid in a route, or that collide with the body.
     let key = resource.key.iter().zip(1..).map(|(field, number)| {
@@ -137,27 +142,25 @@ pub(super) fn for_table(template: &str, resource: &Resource, shared: &[(&str, &s
         if is_plain && field.ident != "row" { field.ident.clone() } else { format!("key{number}") }
     });
     let key: Vec<String> = key.collect();
-    let of_row = |it: &Field| match it.column.ty {
-        Type::Text | Type::Native => format!("row.{}.clone()", it.access),
-        _ if it.is_binary() => format!("row.{}.clone().into()", it.access),
-        _ => format!("row.{}", it.access),
+    let of_row = |field: &Field| match field.column.ty {
+        Type::Text | Type::Native => format!("row.{}.clone()", field.access),
+        _ if field.is_binary() => format!("row.{}.clone().into()", field.access),
+        _ => format!("row.{}", field.access),
     };
-    let values = list(
-        key.iter()
-            .zip(&resource.key)
-            .map(|(name, it)| format!("{name}{}", if it.is_binary() { ".to_vec()" } else { "" })),
-    );
+    let values = list(key.iter().zip(&resource.key).map(|(name, field)| {
+        format!("{name}{}", if field.is_binary() { ".to_vec()" } else { "" })
+    }));
     let filter_field =
-        |it: &Field| format!("    pub {}: Option<{}>,\n", it.ident, it.parameter_type());
-    let filter = |it: &Field| {
-        let borrow = if it.is_binary() { ".as_deref()" } else { "" };
-        format!(".and({}.eq_some(self.{}{borrow}))", it.constant(), it.ident)
+        |field: &Field| format!("    pub {}: Option<{}>,\n", field.ident, field.parameter_type());
+    let filter = |field: &Field| {
+        let borrow = if field.is_binary() { ".as_deref()" } else { "" };
+        format!(".and({}.eq_some(self.{}{borrow}))", field.constant(), field.ident)
     };
-    let assignment = |it: &Field| it.assignment(it.in_update());
-    let update_field = |it: &Field| {
+    let assignment = |field: &Field| field.assignment(field.in_update());
+    let update_field = |field: &Field| {
         const STAYS: &str = "    /// If this is omitted, the stored value stays.\n";
-        let docs = if it.in_update().may_be_omitted() { STAYS } else { "" };
-        format!("{docs}{}", it.declaration(it.in_update()))
+        let docs = if field.in_update().may_be_omitted() { STAYS } else { "" };
+        format!("{docs}{}", field.declaration(field.in_update()))
     };
     fill(
         &fill(&text, shared),
@@ -168,11 +171,19 @@ pub(super) fn for_table(template: &str, resource: &Resource, shared: &[(&str, &s
             ("Row", resource.ident()),
             (
                 "rename",
-                &String::from_iter(resource.case.iter().map(|it| format!(", rename_all = {it:?}"))),
+                &resource
+                    .case
+                    .iter()
+                    .map(|case| format!(", rename_all = {case:?}"))
+                    .collect::<String>(),
             ),
             (
                 "sample",
-                &list(resource.insertable().map(|it| format!("{}: Default::default()", it.ident))),
+                &list(
+                    resource
+                        .insertable()
+                        .map(|field| format!("{}: Default::default()", field.ident)),
+                ),
             ),
             ("path", &key.iter().map(|name| format!("/{{{name}}}")).collect::<String>()),
             (
@@ -180,25 +191,29 @@ pub(super) fn for_table(template: &str, resource: &Resource, shared: &[(&str, &s
                 &list(
                     key.iter()
                         .zip(&resource.key)
-                        .map(|(name, it)| format!("{name}: {}", it.parameter_type())),
+                        .map(|(name, field)| format!("{name}: {}", field.parameter_type())),
                 ),
             ),
             ("key", &if key.len() == 1 { values } else { format!("({values})") }),
             ("key_of_row", &list(resource.key.iter().map(of_row))),
             ("filter_fields", &searchable().map(filter_field).collect::<String>()),
             ("filters", &searchable().map(filter).collect::<String>()),
-            ("order_names", &list(searchable().map(|it| format!("`{}`", resource.order_name(it))))),
+            (
+                "order_names",
+                &list(searchable().map(|field| format!("`{}`", resource.order_name(field)))),
+            ),
             (
                 "orders",
-                &list(
-                    searchable().map(|it| {
-                        format!("({:?}, {}.asc())", resource.order_name(it), it.constant())
-                    }),
-                ),
+                &list(searchable().map(|field| {
+                    format!("({:?}, {}.asc())", resource.order_name(field), field.constant())
+                })),
             ),
             (
                 "new_fields",
-                &resource.insertable().map(|it| it.declaration(it.in_insert())).collect::<String>(),
+                &resource
+                    .insertable()
+                    .map(|field| field.declaration(field.in_insert()))
+                    .collect::<String>(),
             ),
             ("inserts", &list(initial.chain(inserted))),
             ("update_fields", &resource.changeable().map(update_field).collect::<String>()),

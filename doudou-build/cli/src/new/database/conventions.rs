@@ -37,7 +37,7 @@ const LOCAL_NOW: &str = "chrono::Local::now().naive_local()";
 /// Whether a name has one of `stems`, and otherwise only words of `others`.
 pub(super) fn is_named(column: &Column, stems: &[&str], others: &[&str]) -> bool {
     let name = column.name.to_snake_case();
-    let rest = Vec::from_iter(name.split('_').filter(|word| !others.contains(word)));
+    let rest: Vec<_> = name.split('_').filter(|word| !others.contains(word)).collect();
     matches!(rest[..], [stem] if stems.contains(&stem))
 }
 
@@ -54,7 +54,7 @@ pub(super) fn place(table: &Table, column: &Column) -> String {
 pub(super) fn shared_prefix(names: &[&str]) -> Option<String> {
     let prefix = format!("{}_", names.first()?.split_once('_')?.0);
     let has_it = |name: &&str| {
-        name.strip_prefix(&prefix).is_some_and(|it| it.starts_with(char::is_alphabetic))
+        name.strip_prefix(&prefix).is_some_and(|rest| rest.starts_with(char::is_alphabetic))
     };
     let is_usual = ["t_", "tb_", "tbl_"].contains(&&*prefix);
     ((names.len() > 1 || is_usual) && names.iter().all(has_it)).then_some(prefix)
@@ -133,7 +133,7 @@ impl Recogniser {
     pub(super) fn sample(&mut self, table: &Table, column: &Column) -> Vec<Sampled> {
         let key =
             copied_key(table, column).filter(|_| !column.is_text()).map(|at| &table.columns[at]);
-        let found = self.source.as_mut().map(|it| it.sample(table, column, key));
+        let found = self.source.as_mut().map(|source| source.sample(table, column, key));
         let found = found.transpose().inspect_err(|failure| output::warning(&failure.message));
         found.ok().flatten().unwrap_or_default()
     }
@@ -142,9 +142,10 @@ impl Recogniser {
     pub(super) fn note_tenants(&mut self, table: &Table) {
         let is_own_key = |column: &Column| table.key_columns().eq([&*column.name]);
         // A bare `company` is usually a name in an address.
-        let refers =
-            |it: &Column| is_named(it, ORGANISATION, ID) && !is_named(it, ORGANISATION, &[]);
-        for column in table.columns.iter().filter(|it| !is_own_key(it)) {
+        let refers = |column: &Column| {
+            is_named(column, ORGANISATION, ID) && !is_named(column, ORGANISATION, &[])
+        };
+        for column in table.columns.iter().filter(|column| !is_own_key(column)) {
             if is_named(column, TENANT, ID) || refers(column) {
                 let tables = self.tenants.entry(column.name.clone()).or_default();
                 tables.push(format!("`{}`", table.name));
@@ -235,8 +236,8 @@ impl Recogniser {
             Type::Text | Type::Int { bits: 32.., .. } => {}
             _ => return None,
         }
-        let values = self.sample(table, column).into_iter().filter_map(|it| it.value);
-        let values = Vec::from_iter(values.filter(|value| value != "0"));
+        let values = self.sample(table, column).into_iter().filter_map(|sampled| sampled.value);
+        let values: Vec<_> = values.filter(|value| value != "0").collect();
         // `updated` alone may be a counter or a flag.
         if values.is_empty() && is_named(column, &[CREATED, UPDATED].concat(), &[]) {
             None

@@ -80,7 +80,7 @@ fn external_tables(tables: &[&String]) -> String {
     format!(
         "# Another program migrates these tables, so no sync changes them. To take one over, remove it.\n\
          external-tables = [\n{}]\n",
-        String::from_iter(names)
+        names.collect::<String>()
     )
 }
 
@@ -88,26 +88,29 @@ fn external_tables(tables: &[&String]) -> String {
 fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Result<Application> {
     let (mut source, url, zone_setting) = source::open(url, arguments.conventions.local_time)?;
     let Described { mut tables, omitted, approximate } = source.describe("", Mapping::Wide)?;
-    let mut left_out: Vec<_> = omitted.into_iter().map(|it| (it.table, it.reason)).collect();
+    let mut left_out: Vec<_> =
+        omitted.into_iter().map(|omitted| (omitted.table, omitted.reason)).collect();
     let all: Vec<String> = tables.iter().map(name).collect();
-    let known: Vec<&String> = all.iter().chain(left_out.iter().map(|it| &it.0)).collect();
+    let known: Vec<&String> = all.iter().chain(left_out.iter().map(|omitted| &omitted.0)).collect();
     output::line(format_args!("Found {}", output::count(known.len(), "table")));
     let mut metadata = external_tables(&known);
-    let bookkeeping = tables.iter().filter(|it| is_bookkeeping(it)).map(|it| quoted(&name(it)));
-    let bookkeeping = Vec::from_iter(bookkeeping).join(", ");
+    let bookkeeping =
+        tables.iter().filter(|table| is_bookkeeping(table)).map(|table| quoted(&name(table)));
+    let bookkeeping = bookkeeping.collect::<Vec<_>>().join(", ");
     metadata
         .extend((!bookkeeping.is_empty()).then(|| format!("ignore-tables = [{bookkeeping}]\n")));
     let mut options = arguments.conventions.clone();
     let prefix = omitted_prefix(options.prefix.clone(), &tables);
-    options.prefix = options.prefix.or(Some(prefix.clone()).filter(|it| !it.is_empty()));
+    options.prefix = options.prefix.or(Some(prefix.clone()).filter(|prefix| !prefix.is_empty()));
     let chosen = arguments.tables.iter().map(|name| find_table(&known, name, &prefix));
     let chosen = chosen.collect::<Result<Vec<_>>>()?;
     let mut wanted = chosen.clone();
     if chosen.is_empty() {
         for table in &tables {
-            match is_bookkeeping(table) {
-                true => left_out.push((name(table), BOOKKEEPING.to_owned())),
-                false => wanted.push(name(table)),
+            if is_bookkeeping(table) {
+                left_out.push((name(table), BOOKKEEPING.to_owned()));
+            } else {
+                wanted.push(name(table));
             }
         }
     }
@@ -116,7 +119,8 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
     let is_approximate = tables.iter().any(|table| approximate.contains(&table.name));
     let mut difference = is_approximate.then_some("only approximate the SQLite tables");
     let columns = tables.iter_mut().flat_map(|Table { columns, primary_key, .. }| {
-        let is_key = |name: &str| primary_key.iter().flat_map(Index::columns).any(|it| it == name);
+        let is_key =
+            |name: &str| primary_key.iter().flat_map(Index::columns).any(|column| column == name);
         columns.iter_mut().filter(move |column| !is_key(&column.name))
     });
     for column in columns {
@@ -193,7 +197,7 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
         settings += CHECK_TABLES;
         sync_statement(names)
     };
-    let crates = code::crates(&String::from_iter(files.values().map(String::as_str)));
+    let crates = code::crates(&files.values().map(String::as_str).collect::<String>());
     features.extend(crates.iter().map(|(name, _)| *name).filter(|name| *name == "bigdecimal"));
     let dependencies = crates.iter().map(|(name, entry)| format!("{name} = {entry}\n")).collect();
     files.insert(".env.local".into(), format!("DATABASE_URL={}\n", quoted_url(&url)));
@@ -216,8 +220,8 @@ fn with_optional_dates(tables: &[Table], optional: &BTreeSet<(TableName, String)
 
 /// Returns the table prefix that structs and routes omit, and reports it.
 fn omitted_prefix(given: Option<String>, tables: &[Table]) -> String {
-    let names = tables.iter().filter(|it| !is_bookkeeping(it)).map(|table| &*table.name);
-    let prefix = given.or_else(|| shared_prefix(&Vec::from_iter(names))).unwrap_or_default();
+    let names = tables.iter().filter(|table| !is_bookkeeping(table)).map(|table| &*table.name);
+    let prefix = given.or_else(|| shared_prefix(&names.collect::<Vec<_>>())).unwrap_or_default();
     if !prefix.is_empty() {
         output::line(format_args!(
             "Table prefix `{prefix}`: structs and routes omit it; it needs no DB_PREFIX or `--pre`"
@@ -252,7 +256,7 @@ fn annotate(
                     if column.nullable || has_zero_dates { format!("Option<{ty}>") } else { ty };
                 let mut field =
                     Field::new(written.ident.to_token_stream().to_string(), &ty, column, table);
-                if let Some(marker) = markers.iter().find(|it| it.at == fields.len()) {
+                if let Some(marker) = markers.iter().find(|marker| marker.at == fields.len()) {
                     field.role = if marker.is_deleted { Role::Deleted } else { Role::Ordinary };
                     field.is_set_on_delete = true;
                     marker.report(table);
@@ -276,10 +280,13 @@ fn name(table: &Table) -> String {
 /// Returns a table's name as the database spells it. `name` may lack the `prefix`.
 fn find_table(known: &[&String], name: &str, prefix: &str) -> Result<String> {
     let name = name.trim();
-    let find = |name: &str| match Vec::from_iter(known.iter().filter(|it| same_name(it, name)))[..]
+    let find = |name: &str| match known
+        .iter()
+        .filter(|candidate| same_name(candidate, name))
+        .collect::<Vec<_>>()[..]
     {
         [only] => Some((*only).clone()),
-        _ => known.iter().any(|it| *it == name).then(|| name.to_owned()),
+        _ => known.iter().any(|candidate| *candidate == name).then(|| name.to_owned()),
     };
     find(name).or_else(|| find(&format!("{prefix}{name}"))).ok_or_else(|| {
         failure!("the database has no table `{name}`")
@@ -290,12 +297,16 @@ fn find_table(known: &[&String], name: &str, prefix: &str) -> Result<String> {
 /// Removes all tables but the wanted ones, their parents and the targets of their foreign keys.
 fn keep_with_references(tables: &mut Vec<Table>, wanted: &[String]) {
     let by_name: HashMap<_, _> = tables.iter().map(|table| (name(table), table)).collect();
-    let (mut kept, mut pending) = (BTreeSet::new(), wanted.to_vec());
+    let mut kept = BTreeSet::new();
+    let mut pending = wanted.to_vec();
     while let Some(name) = pending.pop() {
         if let Some(table) = by_name.get(&name)
             && kept.insert(name)
         {
-            let parents = table.inherits.iter().chain(table.partition_of.iter().map(|it| &it.0));
+            let parents = table
+                .inherits
+                .iter()
+                .chain(table.partition_of.iter().map(|partition| &partition.0));
             let referenced = table.foreign_keys.iter().map(|key| &key.parent);
             pending.extend(parents.chain(referenced).map(ToString::to_string));
         }

@@ -26,7 +26,7 @@ pub(super) fn is_date(column: &Column) -> bool {
 /// Whether MySQL fills a column with `0000-00-00`, which no date type can hold.
 pub(super) fn defaults_to_zero_date(column: &Column) -> bool {
     is_date(column)
-        && matches!(&column.default, Some(DefaultValue::Sql(it)) if it.starts_with("'0000-00-00"))
+        && matches!(&column.default, Some(DefaultValue::Sql(sql)) if sql.starts_with("'0000-00-00"))
 }
 
 /// Whether a name suggests a secret. Short words count only alone, unlike in `boarding_pass`.
@@ -108,7 +108,7 @@ impl Resource {
         let primary =
             table.primary_key.as_ref().ok_or_else(|| failure!("it has no primary key"))?;
         let key = primary.columns().map(|name| {
-            let field = fields.iter().find(|it| it.column.name == name && it.scalar);
+            let field = fields.iter().find(|field| field.column.name == name && field.scalar);
             field
                 .cloned()
                 .ok_or_else(|| failure!("the type of its key `{name}` doesn't fit in a path"))
@@ -149,15 +149,15 @@ impl Resource {
     /// Returns the fields that an insert can set.
     pub(super) fn insertable(&self) -> impl Iterator<Item = &Field> {
         let given =
-            self.fields.iter().filter(|it| matches!(it.role, Role::Ordinary | Role::Tenant));
-        given.filter(|it| it.column.auto.is_none() && it.column.generated.is_none())
+            self.fields.iter().filter(|field| matches!(field.role, Role::Ordinary | Role::Tenant));
+        given.filter(|field| field.column.auto.is_none() && field.column.generated.is_none())
     }
 
     /// Returns the fields that an update sets.
     pub(super) fn changeable(&self) -> impl Iterator<Item = &Field> {
         let is_key = |field: &Field| self.key.iter().any(|key| key.ident == field.ident);
         let ordinary = self.insertable().filter(|field| field.role == Role::Ordinary);
-        ordinary.filter(move |it| !is_key(it) && it.column.on_update.is_none())
+        ordinary.filter(move |field| !is_key(field) && field.column.on_update.is_none())
     }
 }
 
@@ -186,7 +186,7 @@ impl Field {
                 && index.method.as_deref().is_none_or(|method| ["btree", "hash"].contains(&method))
         };
         let mut columns = table.keys().filter(is_ordered).flat_map(Index::columns);
-        let indexed = columns.any(|it| it == column.name);
+        let indexed = columns.any(|name| name == column.name);
         // A page token can't tell a zero date from null.
         let is_ambiguous = column.nullable && has_zero_dates;
         // `#[serde(skip)]` needs a type with a default value, and callers need a row's key.
@@ -287,7 +287,8 @@ impl Field {
                 format!("doudou_rt::Maybe<{}>", self.parameter_type()),
             ),
         };
-        let mut lines = String::from_iter(attributes.iter().map(|it| format!("    #[{it}]\n")));
+        let mut lines: String =
+            attributes.iter().map(|attribute| format!("    #[{attribute}]\n")).collect();
         if self.is_binary() && presence != Presence::Maybe {
             lines += &format!("    {}\n", base64_attribute(presence != Presence::Required));
         }

@@ -74,7 +74,7 @@ fn names_time(column: &Column) -> bool {
 
 /// Whether a unique index has the column, so that deleted rows need different values or NULL.
 fn is_in_unique_index(table: &Table, column: &Column) -> bool {
-    let mut unique = table.indexes.iter().filter(|it| it.kind == IndexKind::Unique);
+    let mut unique = table.indexes.iter().filter(|index| index.kind == IndexKind::Unique);
     unique.any(|index| index.columns().any(|own| own == column.name))
 }
 
@@ -84,7 +84,7 @@ fn is(sampled: &Sampled, mark: Mark) -> bool {
 }
 
 fn count(rows: &[Sampled], test: impl Fn(&Sampled) -> bool) -> u64 {
-    rows.iter().filter(|it| test(it)).map(|it| it.rows).sum()
+    rows.iter().filter(|sampled| test(sampled)).map(|sampled| sampled.rows).sum()
 }
 
 /// Whether the ORM takes a sampled value for that of a live row.
@@ -94,10 +94,12 @@ fn is_live(sampled: &Sampled, live: Mark) -> bool {
 
 /// Returns the value of live rows, if the default or the rows of a flag show it.
 fn shown_live(table: &Table, column: &Column, rows: &[Sampled]) -> Option<Mark> {
-    let [nulls, zeros, ones] = [Mark::Null, ZERO, ONE].map(|mark| count(rows, |it| is(it, mark)));
+    let [nulls, zeros, ones] =
+        [Mark::Null, ZERO, ONE].map(|mark| count(rows, |sampled| is(sampled, mark)));
     // Such an index ignores rows with NULL, so they aren't the live ones.
     let is_unique = is_in_unique_index(table, column);
-    let has_words = rows.iter().flat_map(|it| &it.value).any(|it| it.parse::<i128>().is_err());
+    let has_words =
+        rows.iter().flat_map(|sampled| &sampled.value).any(|value| value.parse::<i128>().is_err());
     match Mark::default_of(column) {
         Some(ZERO) if nulls <= zeros || is_unique => Some(ZERO),
         Some(ONE) if zeros <= ones => Some(ONE),
@@ -113,16 +115,16 @@ impl Recogniser {
     /// chooses, and those with a usual name.
     pub(super) fn candidates(&self, table: &Table) -> [Vec<usize>; 2] {
         let choices = self.options.deleted_in(table);
-        let is_chosen = |column: &Column| choices.iter().any(|it| it.names(table, column));
+        let is_chosen = |column: &Column| choices.iter().any(|choice| choice.names(table, column));
         let is_usual = |column: &Column| {
-            choices.iter().all(|it| !it.is_none())
+            choices.iter().all(|choice| !choice.is_none())
                 && (is_named(column, DELETED, &[TIME, FLAG].concat())
                     || choices::value(&self.options.live, table, column).is_some())
         };
         let positions = |test: &dyn Fn(&Column) -> bool| {
             (0..table.columns.len()).filter(|at| test(&table.columns[*at])).collect()
         };
-        [positions(&is_chosen), positions(&|it| is_usual(it) && !is_chosen(it))]
+        [positions(&is_chosen), positions(&|column| is_usual(column) && !is_chosen(column))]
     }
 
     /// Returns the attributes of a table's soft delete, beginning with the column that decides.
@@ -155,10 +157,11 @@ impl Recogniser {
         let mut markers = vec![Marker::deleted(table, at, written, live)];
         if let Some(time) = time {
             let times = self.sample(table, &table.columns[time]);
-            let dated = count(&times, |it| !is_live(it, Mark::Null) && !is_placeholder(it));
+            let dated =
+                count(&times, |sampled| !is_live(sampled, Mark::Null) && !is_placeholder(sampled));
             // The other program may decide by the time alone.
             if chosen.is_empty()
-                && (written.is_time() || dated > count(&rows, |it| !is_live(it, live)))
+                && (written.is_time() || dated > count(&rows, |sampled| !is_live(sampled, live)))
             {
                 return Err(ambiguous());
             }
@@ -167,13 +170,14 @@ impl Recogniser {
         for (at, column) in table.columns.iter().enumerate() {
             if is_named(column, UPDATED, TIME) && !column.is_touched() {
                 let form = self.time_form(table, column);
-                markers
-                    .extend(form.and_then(TimeForm::mark).map(|it| Marker::set_on_delete(at, it)));
+                markers.extend(
+                    form.and_then(TimeForm::mark).map(|mark| Marker::set_on_delete(at, mark)),
+                );
             }
         }
-        let lacks_zone = |it: &Marker| {
-            it.written == Mark::Time && table.columns[it.at].is_text()
-                || deletes_without_zone(table, it.at)
+        let lacks_zone = |marker: &Marker| {
+            marker.written == Mark::Time && table.columns[marker.at].is_text()
+                || deletes_without_zone(table, marker.at)
         };
         if markers.iter().any(lacks_zone) && self.is_local() {
             markers[0].items += ", local_time";
@@ -192,7 +196,8 @@ impl Recogniser {
         let column = &table.columns[at];
         let stated = choices::value(&self.options.deleted, table, column);
         let written = stated.or_else(|| self.time_form(table, column)?.mark())?;
-        let [nulls, zeros] = [Mark::Null, ZERO].map(|mark| count(rows, |it| is(it, mark)));
+        let [nulls, zeros] =
+            [Mark::Null, ZERO].map(|mark| count(rows, |sampled| is(sampled, mark)));
         let starts_null = column.nullable && !column.has_default() && nulls >= zeros;
         let live = choices::value(&self.options.live, table, column).unwrap_or(if starts_null {
             Mark::Null
@@ -207,7 +212,8 @@ impl Recogniser {
 
     /// Returns the values of a column in deleted rows and in live ones.
     fn marks(&mut self, table: &Table, column: &Column, rows: &[Sampled]) -> Result<(Mark, Mark)> {
-        let (own, option) = (&column.name, format!("{}.{}", name(table), column.name));
+        let own = &column.name;
+        let option = format!("{}.{}", name(table), column.name);
         let refused = |reason: &str| {
             let none = format!("--deleted {}.none", name(table));
             failure!(
@@ -221,16 +227,17 @@ impl Recogniser {
             return Err(refused("it is a key, or the database writes it"));
         }
         let stated = choices::value(&self.options.deleted, table, column);
-        let values = || rows.iter().flat_map(|it| &it.value);
+        let values = || rows.iter().flat_map(|sampled| &sampled.value);
         let is_text_time = column.ty == Type::Text
             && (names_time(column) || values().next().is_some())
             && values().all(|value| is_date_and_time(value));
         let is_time = is_text_time || matches!(column.ty, Type::DateTime | Type::Instant);
-        if stated.map_or(is_time, |it| it == Mark::Time) {
+        if stated.map_or(is_time, |mark| mark == Mark::Time) {
             let fits = Mark::Time.check(Mark::Null, column).is_ok();
-            return match fits && !rows.iter().any(is_placeholder) {
-                true => Ok((Mark::Time, Mark::Null)),
-                false => Err(refused("the ORM needs NULL in its live rows")),
+            return if fits && !rows.iter().any(is_placeholder) {
+                Ok((Mark::Time, Mark::Null))
+            } else {
+                Err(refused("the ORM needs NULL in its live rows"))
             };
         }
         let live = choices::value(&self.options.live, table, column)
@@ -248,10 +255,14 @@ impl Recogniser {
             return Err(refused("it can't hold the table's key"));
         }
         let written = stated.or_else(|| self.written(table, column, rows, live));
-        let written = written.filter(|it| it.check(live, column).is_ok()).unwrap_or(opposite);
+        let written = written.filter(|mark| mark.check(live, column).is_ok()).unwrap_or(opposite);
         let place = place(table, column);
-        let (hidden, all) = (count(rows, |it| !is_live(it, live)), count(rows, |_| true));
-        if live != Mark::Null && written != Mark::Null && rows.iter().any(|it| is(it, Mark::Null)) {
+        let hidden = count(rows, |sampled| !is_live(sampled, live));
+        let all = count(rows, |_| true);
+        if live != Mark::Null
+            && written != Mark::Null
+            && rows.iter().any(|sampled| is(sampled, Mark::Null))
+        {
             output::warning(format!(
                 "rows with NULL in {place} count as deleted, as in GORM and MyBatis-Plus; if they \
                  are live, pass `--live {option}=null`"
@@ -274,9 +285,10 @@ impl Recogniser {
         live: Mark,
     ) -> Option<Mark> {
         let place = place(table, column);
-        let deleted = rows.iter().filter(|it| !is_live(it, live));
-        let deleted =
-            Vec::from_iter(deleted.filter_map(|it| Some((it.value.as_deref()?, it.is_copy))));
+        let deleted = rows.iter().filter(|sampled| !is_live(sampled, live));
+        let deleted: Vec<_> = deleted
+            .filter_map(|sampled| Some((sampled.value.as_deref()?, sampled.is_copy)))
+            .collect();
         let is_unique = is_in_unique_index(table, column);
         let is_wide = matches!(column.ty, Type::Int { bits: 32.., .. });
         let holds_id = is_wide && live != ONE && copied_key(table, column).is_some();
@@ -288,10 +300,13 @@ impl Recogniser {
                 return Some(Mark::Number(digit));
             }
             _ if has_ids => return Some(Mark::Id),
-            _ if is_wide && let Some(unit) = deleted.iter().find_map(|it| unit(it.0)) => {
+            _ if is_wide && let Some(unit) = deleted.iter().find_map(|sampled| unit(sampled.0)) => {
                 return Some(unit);
             }
-            [] if is_unique && rows.iter().any(|it| is(it, Mark::Null)) && live != Mark::Null => {
+            [] if is_unique
+                && rows.iter().any(|sampled| is(sampled, Mark::Null))
+                && live != Mark::Null =>
+            {
                 return Some(Mark::Null);
             }
             [] if is_wide && names_time(column) => return self.time_form(table, column)?.mark(),
@@ -318,6 +333,6 @@ impl Recogniser {
 
 /// Whether a time is one of those that programs store instead of NULL, such as `0001-01-01`.
 fn is_placeholder(time: &Sampled) -> bool {
-    let time = time.value.as_deref().filter(|it| it.contains(':'));
-    time.is_some_and(|it| !("1971".."9000").contains(&it))
+    let time = time.value.as_deref().filter(|value| value.contains(':'));
+    time.is_some_and(|time| !("1971".."9000").contains(&time))
 }

@@ -80,7 +80,7 @@ pub(super) fn without_local(url: &str, has_setting: bool) -> String {
         }
         _ => Some(parameter.to_owned()),
     });
-    match &*Vec::from_iter(kept).join("&") {
+    match &*kept.collect::<Vec<_>>().join("&") {
         "" => address.to_owned(),
         kept => format!("{address}?{kept}"),
     }

@@ -44,8 +44,12 @@ pub(in crate::production) fn build(
         let mut arguments = dockerfile.arguments(workspace, service)?;
         let folder = folder.clone().filter(|_| dockerfile.takes("WORKSPACE"));
         arguments.extend(folder.map(|folder| ("WORKSPACE", folder)));
-        options.extend(arguments.iter().map(|(name, it)| ("--build-arg", format!("{name}={it}"))));
-        options.extend(checkout_context(dockerfile, service)?.map(|it| ("--build-context", it)));
+        options.extend(
+            arguments.iter().map(|(name, value)| ("--build-arg", format!("{name}={value}"))),
+        );
+        options.extend(
+            checkout_context(dockerfile, service)?.map(|context| ("--build-context", context)),
+        );
 
         let words = options.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]);
         let words: Vec<String> =
@@ -61,14 +65,16 @@ pub(in crate::production) fn build(
 /// Adds new members and dependencies to Cargo.lock, because the image is built with `--locked`.
 /// Locked versions stay.
 pub(in crate::production) fn update_lock_file(workspace: &Workspace) -> Result<()> {
-    let modified = |path: PathBuf| path.metadata().and_then(|it| it.modified()).ok();
+    let modified = |path: PathBuf| path.metadata().and_then(|metadata| metadata.modified()).ok();
     let locked = modified(workspace.root.join("Cargo.lock"));
     let cargo = CargoFiles::read(workspace)?;
     let outside = outside::find(workspace, &cargo)?;
     // After a merge or a checkout, the times say little.
-    let is_locked = |name: &String| cargo.locked().any(|it| it.name == name);
+    let is_locked = |name: &String| cargo.locked().any(|package| package.name == name);
     let is_complete = workspace.packages.iter().all(|member| {
-        cargo.locked().any(|it| it.name == member.name && it.version == member.version)
+        cargo
+            .locked()
+            .any(|package| package.name == member.name && package.version == member.version)
             && member.dependencies.iter().all(|dependency| is_locked(&dependency.name))
     });
     let members = workspace.packages.iter().map(Package::folder).chain([&*workspace.root]);

@@ -55,7 +55,8 @@ impl CargoFiles {
 
     /// Lists the Debian packages that the build needs, separated by spaces.
     pub(super) fn system_packages(&self) -> String {
-        let needed = PACKAGES.iter().filter(|(name, _)| self.locked().any(|it| it.name == *name));
+        let needed =
+            PACKAGES.iter().filter(|(name, _)| self.locked().any(|package| package.name == *name));
         let code = self.config.raw().lines().filter_map(|line| line.split('#').next());
         let words: BTreeSet<&str> =
             code.flat_map(|line| line.split(|c: char| !c.is_ascii_alphanumeric())).collect();
@@ -67,7 +68,7 @@ impl CargoFiles {
 /// Returns the `.cargo` folders outside the workspace that apply to it, the nearest first.
 pub(super) fn outer_folders(workspace: &Workspace) -> Vec<PathBuf> {
     let mut folders: Vec<_> =
-        workspace.root.ancestors().skip(1).map(|it| it.join(".cargo")).collect();
+        workspace.root.ancestors().skip(1).map(|folder| folder.join(".cargo")).collect();
     let home = env::var_os("CARGO_HOME").map(PathBuf::from);
     let home = home.or_else(|| Some(env::home_dir()?.join(".cargo")));
     folders.extend(home.filter(|home| !folders.contains(home)));
@@ -76,7 +77,7 @@ pub(super) fn outer_folders(workspace: &Workspace) -> Vec<PathBuf> {
 
 /// Returns the configuration file in a `.cargo` folder. Cargo prefers the older name.
 pub(super) fn config_path(folder: &Path) -> PathBuf {
-    Some(folder.join("config")).filter(|it| it.is_file()).unwrap_or(folder.join("config.toml"))
+    Some(folder.join("config")).filter(|path| path.is_file()).unwrap_or(folder.join("config.toml"))
 }
 
 /// Parses a file that need not exist.

@@ -48,7 +48,8 @@ pub(in crate::production) struct Dockerfile {
 impl Dockerfile {
     pub(in crate::production) fn of(workspace: &Workspace, service: &Service<'_>) -> Result<Self> {
         let package = service.package;
-        let candidates = [package.folder(), &workspace.root].map(|it| it.join("Dockerfile"));
+        let candidates =
+            [package.folder(), &workspace.root].map(|folder| folder.join("Dockerfile"));
         let path = candidates.iter().find(|path| path.is_file()).ok_or_else(|| {
             failure!("{} has no Dockerfile", package.name).help("run `doudou new .` in its folder")
         })?;
@@ -57,7 +58,8 @@ impl Dockerfile {
             && *path != candidates[0]
             && workspace.services().count() > 1
         {
-            let (path, name) = (files::shown(path), &package.name);
+            let path = files::shown(path);
+            let name = &package.name;
             return Err(failure!("{path} would build the same image for all services").help(
                 format!("select the binary with `ARG SERVICE`, or give {name} its own Dockerfile"),
             ));

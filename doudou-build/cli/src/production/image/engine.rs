@@ -55,7 +55,7 @@ impl Engine {
             failure.help(format!("if access was denied: {login}"))
         })?;
         let is_hash =
-            |hash: &str| hash.len() == 64 && hash.bytes().all(|it| it.is_ascii_hexdigit());
+            |hash: &str| hash.len() == 64 && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
         let mut words = report.split_whitespace();
         Ok(words.find(|word| word.strip_prefix("sha256:").is_some_and(is_hash)).map(str::to_owned))
     }
@@ -74,7 +74,7 @@ fn last_digest_line(command: &mut Command) -> Result<(bool, String)> {
     let child = command.stdout(Stdio::piped()).spawn();
     let mut child = child.map_err(|error| tools::not_started(command, &error))?;
     let mut found = String::new();
-    let lines = child.stdout.take().into_iter().flat_map(|it| BufReader::new(it).lines());
+    let lines = child.stdout.take().into_iter().flat_map(|stdout| BufReader::new(stdout).lines());
     for line in lines.map_while(Result::ok) {
         output::line(&line);
         if line.contains("digest: ") {

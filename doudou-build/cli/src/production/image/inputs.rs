@@ -32,7 +32,8 @@ impl Inputs {
         let outside = outside::find(workspace, &cargo)?;
         let root = workspace.root.to_string_lossy();
         let root = portable_path(&root, &root);
-        let manifests = workspace.packages.iter().map(|it| fs::read_to_string(&it.manifest_path));
+        let manifests =
+            workspace.packages.iter().map(|package| fs::read_to_string(&package.manifest_path));
         let shared = [&cargo.manifest, &cargo.config].map(|file| file.raw().to_owned());
         let has_own_path = manifests.flatten().chain(shared).any(|text| text.contains(&root));
         let in_image = outside::in_image(&workspace.root).to_string_lossy().replace('\\', "/");

@@ -22,8 +22,9 @@ pub(super) struct Outside {
 pub(super) fn find(workspace: &Workspace, cargo: &CargoFiles) -> Result<Outside> {
     let paths = |package: &Package, with_tests: bool| -> Vec<PathBuf> {
         let dependencies = package.dependencies.iter();
-        let used = dependencies.filter(|it| with_tests || it.kind.as_deref() != Some("dev"));
-        used.filter_map(|it| it.path.clone()).collect()
+        let used = dependencies
+            .filter(|dependency| with_tests || dependency.kind.as_deref() != Some("dev"));
+        used.filter_map(|dependency| dependency.path.clone()).collect()
     };
     let mut pending: Vec<PathBuf> = Vec::new();
     for member in &workspace.packages {
@@ -38,7 +39,8 @@ pub(super) fn find(workspace: &Workspace, cargo: &CargoFiles) -> Result<Outside>
         }
     }
 
-    let (mut outside, mut seen) = (Outside::default(), BTreeSet::new());
+    let mut outside = Outside::default();
+    let mut seen = BTreeSet::new();
     let mut others: Vec<Workspace> = Vec::new();
     while let Some(folder) = pending.pop() {
         if !seen.insert(folder.clone()) {
@@ -88,11 +90,13 @@ impl Outside {
 
     /// Copies the packages, and the files at their roots, to their full paths below `destination`.
     pub(super) fn copy(&self, workspace: &Workspace, destination: &Path) -> Result<()> {
-        let is_nested = |it: &PathBuf| it.ancestors().skip(1).any(|up| self.packages.contains(up));
-        let packages = self.packages.iter().filter(|it| !is_nested(it)).map(|it| (it, true));
-        let roots = self.roots.difference(&self.packages).filter(|it| !is_nested(it));
-        for (folder, with_folders) in packages.chain(roots.map(|it| (it, false))) {
-            let mut skipped = Vec::from_iter(workspace.root.canonicalize());
+        let is_nested =
+            |folder: &PathBuf| folder.ancestors().skip(1).any(|up| self.packages.contains(up));
+        let packages =
+            self.packages.iter().filter(|folder| !is_nested(folder)).map(|folder| (folder, true));
+        let roots = self.roots.difference(&self.packages).filter(|root| !is_nested(root));
+        for (folder, with_folders) in packages.chain(roots.map(|root| (root, false))) {
+            let mut skipped: Vec<_> = workspace.root.canonicalize().into_iter().collect();
             copy_folder(folder, &destination.join(in_image(folder)), with_folders, &mut skipped)
                 .context(format_args!("can't copy {} for the image", folder.display()))?;
         }
@@ -115,7 +119,7 @@ fn copy_folder(
     skipped.push(real);
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
-        let (path, name) = entry.map(|it| (it.path(), it.file_name()))?;
+        let (path, name) = entry.map(|entry| (entry.path(), entry.file_name()))?;
         // Hidden files include `.env`, `.git` and cargo's credentials.
         if name.to_string_lossy().starts_with('.')
             || name == "node_modules"

@@ -22,7 +22,7 @@ const FOLDER: &str = "doudou-vendor";
 pub(super) fn sources(cargo: &CargoFiles) -> BTreeSet<&str> {
     let replaced = entries(cargo.config.get("source")).filter_map(|(_, source)| url_of(source));
     let left: Vec<&str> = replaced.chain(["", CRATES_IO]).collect();
-    cargo.locked().map(|it| url(it.source)).filter(|url| !left.contains(url)).collect()
+    cargo.locked().map(|package| url(package.source)).filter(|url| !left.contains(url)).collect()
 }
 
 /// Returns the URL in a source id, in a form that can be compared.
@@ -40,8 +40,12 @@ fn url_of(source: &Item) -> Option<&str> {
 /// Writes the crates below `destination`, and a configuration that makes cargo use them. Cargo reads
 /// `/.cargo/config.toml` in addition to the project's file.
 pub(super) fn copy(workspace: &Workspace, cargo: &CargoFiles, destination: &Path) -> Result<()> {
-    let (sources, mut config) = (sources(cargo), String::new());
-    if cargo.locked().any(|it| !it.source.starts_with("git+") && !is_public(it.source)) {
+    let sources = sources(cargo);
+    let mut config = String::new();
+    if cargo
+        .locked()
+        .any(|package| !package.source.starts_with("git+") && !is_public(package.source))
+    {
         for (name, index) in registries(workspace)? {
             config += &format!("[registries.{}]\nindex = {}\n", quoted(&name), quoted(&index));
         }
@@ -64,7 +68,7 @@ pub(super) fn copy(workspace: &Workspace, cargo: &CargoFiles, destination: &Path
         }
         config += &format!("[source.{FOLDER}]\ndirectory = \"{FOLDER}\"\n");
         // The builder downloads the others, and only those of its own platform.
-        for other in cargo.locked().filter(|it| !it.source.is_empty()) {
+        for other in cargo.locked().filter(|package| !package.source.is_empty()) {
             let copy = folder.join(format!("{}-{}", other.name, other.version));
             if !sources.contains(url(other.source)) && copy.exists() {
                 fs::remove_dir_all(&copy)
@@ -88,9 +92,12 @@ fn registries(workspace: &Workspace) -> Result<BTreeMap<String, String>> {
     let mut registries = BTreeMap::new();
     for (name, index) in env::vars_os() {
         let name = name.to_string_lossy();
-        let name = name.strip_prefix("CARGO_REGISTRIES_").and_then(|it| it.strip_suffix("_INDEX"));
-        for name in
-            name.map(str::to_lowercase).iter().flat_map(|it| [it.clone(), it.replace('_', "-")])
+        let name =
+            name.strip_prefix("CARGO_REGISTRIES_").and_then(|rest| rest.strip_suffix("_INDEX"));
+        for name in name
+            .map(str::to_lowercase)
+            .iter()
+            .flat_map(|name| [name.clone(), name.replace('_', "-")])
         {
             registries.insert(name, index.to_string_lossy().into_owned());
         }

@@ -26,14 +26,20 @@ pub(super) fn with(
     let Some(path) = &options.k8sfile else {
         let workspace = Workspace::load()?;
         let system = System::of_scope(&workspace, scope)?;
-        let kind = |it: &Service<'_>| if options.stateful { Kind::StatefulSet } else { it.kind() };
+        let kind = |service: &Service<'_>| {
+            if options.stateful { Kind::StatefulSet } else { service.kind() }
+        };
         let services: Vec<_> = system.chosen().map(|service| (service, kind(service))).collect();
         return work(Choice::Services(&system, &services));
     };
-    let (workspace, absolute) = (Workspace::load(), files::absolute(path)?);
+    let workspace = Workspace::load();
+    let absolute = files::absolute(path)?;
     if let Ok(workspace) = &workspace {
-        let mut manifests = workspace.services().flat_map(|it| Kind::ALL.map(|kind| (it, kind)));
-        if let Some((package, kind)) = manifests.find(|(it, kind)| kind.path(it) == absolute) {
+        let mut manifests =
+            workspace.services().flat_map(|package| Kind::ALL.map(|kind| (package, kind)));
+        if let Some((package, kind)) =
+            manifests.find(|(package, kind)| kind.path(package) == absolute)
+        {
             let profile = scope.profile.as_deref();
             let system = System::read(workspace, Some(package), profile, PRODUCTION)?;
             let services: Vec<_> = system.chosen().map(|service| (service, kind)).collect();
@@ -46,6 +52,6 @@ pub(super) fn with(
     let workspace = workspace?;
     let package = workspace.select(&scope.selection).ok();
     let system = System::read(&workspace, package, scope.profile.as_deref(), PRODUCTION)?;
-    let kubectl = system.chosen().next().map(|it| Kubectl::new(&it.settings.destination));
+    let kubectl = system.chosen().next().map(|service| Kubectl::new(&service.settings.destination));
     work(Choice::File(path, kubectl.unwrap_or_default()))
 }

@@ -51,7 +51,8 @@ fn apply_services<'a>(
     keys: Identities<'_, '_>,
     wait: &dyn Fn(Vec<Rollout>) -> Result<()>,
 ) -> Result<()> {
-    let (mut releases, mut others) = (Vec::new(), Vec::new());
+    let mut releases = Vec::new();
+    let mut others = Vec::new();
     let table = crate::production::routes::table(system)?;
     for &(service, kind) in services {
         let Some(manifest) = Manifest::read(service, kind, &system.profile)? else {
@@ -65,7 +66,8 @@ fn apply_services<'a>(
             others.push((kind.path(service.package), Kubectl::new(&service.settings.destination)));
             continue;
         };
-        let (place, profile) = (manifest.own_kubectl().describe(), &system.profile);
+        let place = manifest.own_kubectl().describe();
+        let profile = &system.profile;
         output::bold(format_args!("Deploying {} to {place}, profile {profile}", service.name));
         database::announce(service.package, &service.settings)?;
         switch::check(&table, service, kind, &manifest)?;
@@ -120,8 +122,9 @@ fn command(choice: &ManifestChoice) -> String {
 /// Applies a manifest without settings and secrets.
 fn apply_file(path: &Path, kubectl: &Kubectl) -> Result<Vec<Rollout>> {
     let mut documents = documents::read(path)?;
-    let first = documents.iter().find(|it| workload::has_rollout(it));
-    let place = first.map_or_else(|| kubectl.describe(), |it| kubectl.of(it).describe());
+    let first = documents.iter().find(|document| workload::has_rollout(document));
+    let place =
+        first.map_or_else(|| kubectl.describe(), |document| kubectl.of(document).describe());
     output::bold(format_args!("Deploying to {place}"));
     let ids: Vec<String> = documents.iter().map(documents::id).collect();
     workload::follow_cluster(kubectl, &mut documents, |live, workload| {

@@ -32,9 +32,11 @@ pub(super) fn read(path: &Path) -> Result<Vec<Value>> {
     let print = ["annotate", "--local", "-f", &name, "-o", "json", "doudou/none-"];
     let printed = Kubectl::default().capture(&print)?;
     let printed = Deserializer::from_str(&printed).into_iter().collect::<Result<Vec<Value>, _>>();
-    let documents = printed.ok().filter(|it| !it.is_empty()).unwrap_or(documents).into_iter();
-    let items =
-        documents.flat_map(|it| it["items"].as_array().cloned().unwrap_or_else(|| vec![it]));
+    let documents =
+        printed.ok().filter(|documents| !documents.is_empty()).unwrap_or(documents).into_iter();
+    let items = documents.flat_map(|document| {
+        document["items"].as_array().cloned().unwrap_or_else(|| vec![document])
+    });
     Ok(items.filter(Value::is_object).collect())
 }
 

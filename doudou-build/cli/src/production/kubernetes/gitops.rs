@@ -45,7 +45,9 @@ pub(in crate::production) fn write<'a>(
     table: &Table,
     service: &Service<'a>,
 ) -> Result<()> {
-    let (path, kind, name) = (path(system, service), service.kind(), &service.name);
+    let path = path(system, service);
+    let kind = service.kind();
+    let name = &service.name;
     if path.exists() && !is_used(system, service) {
         return Err(failure!("{} exists, and this command didn't write it", files::shown(&path))
             .help("move it to another name"));

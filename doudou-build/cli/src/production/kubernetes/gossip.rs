@@ -32,7 +32,7 @@ pub(super) fn ensure_key(kubectl: &Kubectl) -> Result<String> {
 /// `doudou run --all`.
 pub(super) fn warn<'a>(system: &System<'a>, deployed: &[(&Service<'a>, Kind)]) -> Result<()> {
     let kind = |service: &Service<'_>| {
-        let chosen = deployed.iter().find(|(it, _)| it.name == service.name);
+        let chosen = deployed.iter().find(|(other, _)| other.name == service.name);
         chosen.map_or_else(|| service.kind(), |(_, kind)| *kind)
     };
     let mut seen = BTreeSet::new();
@@ -55,8 +55,9 @@ pub(super) fn warn<'a>(system: &System<'a>, deployed: &[(&Service<'a>, Kind)]) -
             warn_of_cluster(&nodes)?;
         }
     }
-    let nodes = system.services.iter().filter(|it| kind(it) == Kind::StatefulSet);
-    if let Some(groups) = groups(nodes.map(|it| (&it.settings.config.mem_cluster, &*it.name))) {
+    let nodes = system.services.iter().filter(|service| kind(service) == Kind::StatefulSet);
+    if let Some(groups) = groups(nodes.map(|node| (&node.settings.config.mem_cluster, &*node.name)))
+    {
         output::note(format_args!("GDD_MEM_CLUSTER keeps these services apart: {groups}"));
     }
     Ok(())
@@ -67,12 +68,13 @@ pub(super) fn warn_of_lost_key<'a>(
     system: &System<'a>,
     deployed: &[(&Service<'a>, Kind)],
 ) -> Result<()> {
-    let Some((service, _)) = deployed.iter().find(|it| it.1 == Kind::StatefulSet) else {
+    let Some((service, _)) = deployed.iter().find(|deployed| deployed.1 == Kind::StatefulSet)
+    else {
         return Ok(());
     };
-    let (mut others, kubectl) =
-        (system.cluster(service), Kubectl::new(&service.settings.destination));
-    others.retain(|other| deployed.iter().all(|it| it.0.name != other.name));
+    let mut others = system.cluster(service);
+    let kubectl = Kubectl::new(&service.settings.destination);
+    others.retain(|other| deployed.iter().all(|deployed| deployed.0.name != other.name));
     if others.is_empty() || !Secret::read(&kubectl, GOSSIP_SECRET)?.is_missing() {
         return Ok(());
     }
@@ -104,7 +106,8 @@ fn warn_of_cluster(nodes: &[&Service<'_>]) -> Result<()> {
     for node in nodes {
         keys.extend(key(node)?.map(|key| (key, &*node.name)));
     }
-    let plain = output::list(keys.iter().filter(|(key, _)| *key == Key::None).map(|it| it.1));
+    let plain =
+        output::list(keys.iter().filter(|(key, _)| *key == Key::None).map(|node_key| node_key.1));
     if !plain.is_empty() {
         output::warning(format_args!(
             "the gossip of {plain} is not encrypted: put `{{ secretRef: {{ name: {GOSSIP_SECRET} }} }}` \

@@ -97,7 +97,8 @@ impl History {
         })?;
         let images =
             stored(IMAGES).unwrap_or_default().split_whitespace().map(Into::into).collect();
-        let (kubectl, service) = (kubectl.clone(), service.to_owned());
+        let kubectl = kubectl.clone();
+        let service = service.to_owned();
         let mut history = Self {
             kubectl,
             service,
@@ -112,7 +113,9 @@ impl History {
         let failed = history.records.last().filter(|last| !last.ready);
         let ready = live.all().find(|live| {
             workload::is_rolled_out(live)
-                && failed.is_none_or(|it| workload::images(&it.workload) != workload::images(live))
+                && failed.is_none_or(|record| {
+                    workload::images(&record.workload) != workload::images(live)
+                })
         });
         let running = ready.or(history.good().map(|good| &good.workload)).or(live.all().next());
         history.running_image =
@@ -150,7 +153,8 @@ impl History {
         let before = self.previous().and_then(|position| self.records[position].secret());
         if let Some(copy) = copy.filter(|copy| Some(&**copy) != before) {
             let read = |name: &str| Secret::read(&self.kubectl, name);
-            let (own, before) = (read(&self.service)?, before.map(read).transpose()?);
+            let own = read(&self.service)?;
+            let before = before.map(read).transpose()?;
             self.unpublished = own.with_changes(before.as_ref(), &read(&copy)?);
         }
         Ok(())
@@ -304,7 +308,8 @@ impl History {
     fn collect_garbage(&self) {
         let selector = format!("{SERVICE}={}", self.service);
         let lists = ["configmaps", "secrets"].map(|kind| self.kubectl.list(kind, &selector));
-        let (mut unused, recorded) = (lists.concat(), json!(self.records).to_string());
+        let mut unused = lists.concat();
+        let recorded = json!(self.records).to_string();
         let prefixes = [".", "-settings-"].map(|part| format!("{}{part}", self.service));
         unused.retain(|object| {
             let is_generated = prefixes.iter().any(|prefix| name(object).starts_with(prefix));

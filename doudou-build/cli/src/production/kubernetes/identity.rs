@@ -138,7 +138,9 @@ impl<'s, 'a> Holder<'s, 'a> {
             return Ok(());
         }
         let [before, after] = lists.each_ref().map(|list| {
-            BTreeSet::from_iter(list.split(',').filter_map(|entry| Some(entry.split_once(':')?.0)))
+            list.split(',')
+                .filter_map(|entry| Some(entry.split_once(':')?.0))
+                .collect::<BTreeSet<_>>()
         });
         for gone in before.difference(&after) {
             output::warning(format_args!(

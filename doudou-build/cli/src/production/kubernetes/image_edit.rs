@@ -40,15 +40,18 @@ pub(super) fn replace_image(file: &mut TextFile, name: &str, image: &str) -> Res
     let containers = containers(&file.text).context(format_args!("{path} is not valid YAML"))?;
     let main: Vec<&Container> = containers.iter().filter(|container| !container.is_init).collect();
     let rules: [&dyn Fn(&Container) -> bool; 4] = [
-        &|it| repository(&it.image.text) == repository(image),
-        &|it| it.name.as_ref().is_some_and(|own| own.text == name),
-        &|it| repository(&it.image.text).rsplit('/').next() == Some(name),
+        &|container| repository(&container.image.text) == repository(image),
+        &|container| container.name.as_ref().is_some_and(|own| own.text == name),
+        &|container| repository(&container.image.text).rsplit('/').next() == Some(name),
         &|_| main.len() == 1,
     ];
-    let own = rules.iter().find_map(|rule| main.iter().find(|it| rule(it))).ok_or_else(|| {
-        failure!("can't tell which container in {path} runs {name}")
-            .help(format!("name it `{name}`"))
-    })?;
+    let own = rules
+        .iter()
+        .find_map(|rule| main.iter().find(|container| rule(container)))
+        .ok_or_else(|| {
+            failure!("can't tell which container in {path} runs {name}")
+                .help(format!("name it `{name}`"))
+        })?;
     let mut ranges = BTreeMap::new();
     for Container { image: old, .. } in &containers {
         if repository(&old.text) == repository(&own.image.text) {
@@ -71,7 +74,8 @@ fn repository(image: &str) -> &str {
 
 /// Returns the byte offset of a scalar's value, which follows its anchor, tag and quote.
 fn offset(text: &str, scalar: &Scalar) -> Option<usize> {
-    let (start, end) = (scalar.start.index as usize, scalar.end.index as usize);
+    let start = scalar.start.index as usize;
+    let end = scalar.end.index as usize;
     let written = text.get(start..end.min(text.len()))?.trim_end().trim_end_matches(['"', '\'']);
     let value = Some(scalar.text.trim()).filter(|value| !value.is_empty())?;
     let before = written.trim_end().strip_suffix(value)?;
@@ -80,7 +84,8 @@ fn offset(text: &str, scalar: &Scalar) -> Option<usize> {
 }
 
 fn containers(text: &str) -> Result<Vec<Container>, String> {
-    let (mut containers, mut anchors) = (Vec::new(), HashMap::new());
+    let mut containers = Vec::new();
+    let mut anchors = HashMap::new();
     let mut open: Vec<Collection> = Vec::new();
     for event in yaml_events(text)? {
         let child = match event.data {
@@ -120,6 +125,6 @@ impl Collection {
 
     fn get(&self, key: &str) -> Option<Rc<Scalar>> {
         let mut pairs = self.children.chunks_exact(2);
-        pairs.find(|pair| pair[0].as_ref().is_some_and(|it| it.text == key))?[1].clone()
+        pairs.find(|pair| pair[0].as_ref().is_some_and(|scalar| scalar.text == key))?[1].clone()
     }
 }

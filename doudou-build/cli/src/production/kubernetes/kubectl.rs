@@ -65,7 +65,8 @@ impl Kubectl {
         };
         let view = ["config", "view", "--minify", "-o", "jsonpath={..namespace}"];
         let namespace = self.namespace.clone().or_else(|| self.capture(&view).ok());
-        let namespace = namespace.as_deref().filter(|it| !it.is_empty()).unwrap_or("default");
+        let namespace =
+            namespace.as_deref().filter(|namespace| !namespace.is_empty()).unwrap_or("default");
         format!("context {context}, namespace {namespace}")
     }
 
@@ -82,7 +83,8 @@ impl Kubectl {
 
     /// Formats a command line for the user.
     pub(super) fn advice(&self, arguments: &str) -> String {
-        let flags: String = self.flags().map(|it| format!(" {}", tools::shell_word(&it))).collect();
+        let flags: String =
+            self.flags().map(|flag| format!(" {}", tools::shell_word(&flag))).collect();
         format!("kubectl {arguments}{flags}")
     }
 
@@ -92,16 +94,18 @@ impl Kubectl {
 
     /// Shows a command line and runs it on the terminal.
     pub(super) fn run(&self, arguments: &[&str]) -> Result<()> {
-        match tools::show_and_run(&mut self.command(arguments))? {
-            true => Ok(()),
-            false => Err(failure!("`kubectl {}` failed; its message is above", arguments[0])),
+        if tools::show_and_run(&mut self.command(arguments))? {
+            Ok(())
+        } else {
+            Err(failure!("`kubectl {}` failed; its message is above", arguments[0]))
         }
     }
 
     pub(super) fn get(&self, kind: &str, name: &str) -> Result<Lookup> {
         match self.capture(&["get", kind, name, "-o", "json"]) {
             Ok(json) => {
-                let object = json.parse().ok().filter(|it: &Value| it["metadata"]["name"] == name);
+                let object =
+                    json.parse().ok().filter(|object: &Value| object["metadata"]["name"] == name);
                 Ok(object.map_or(Lookup::Unknown, Lookup::Found))
             }
             Err(failure) if is_refusal(&failure, "NotFound") => Ok(Lookup::Missing),

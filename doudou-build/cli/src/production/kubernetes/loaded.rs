@@ -35,7 +35,8 @@ impl Manifest {
     /// Reads a manifest as if the cluster were empty.
     pub(super) fn offline(service: &Service<'_>, kind: Kind) -> Result<Option<Self>> {
         let path = kind.path(service.package);
-        let (file, documents) = (files::shown(&path), documents::read(&path)?);
+        let file = files::shown(&path);
+        let documents = documents::read(&path)?;
         let Some(position) = workload::position(&documents, &service.name) else { return Ok(None) };
         let kubectl = Kubectl::new(&service.settings.destination);
         let own = kubectl.of(&documents[position]);

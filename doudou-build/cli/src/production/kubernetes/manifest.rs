@@ -36,7 +36,8 @@ impl Edit {
                 output::line(format_args!("Created {}", files::shown(&path)));
             }
             Self::Update(file) => {
-                let (path, before) = (file.path.clone(), file.text.clone());
+                let path = file.path.clone();
+                let before = file.text.clone();
                 file.save()?;
                 let is_changed = TextFile::read(&path)?.text != before;
                 let verb = if is_changed { "Updated" } else { "No change in" };
@@ -55,8 +56,8 @@ pub(in crate::production) fn plan<'a>(
     image: &str,
 ) -> Result<Vec<Edit>> {
     let plan = |kind: Kind| {
-        let (path, settings) =
-            (kind.path(service.package), config_map(system, table, service, kind));
+        let path = kind.path(service.package);
+        let settings = config_map(system, table, service, kind);
         if !path.exists() {
             return Ok(Edit::Create(path, render(table, service, kind, image, &settings)));
         }
@@ -102,7 +103,7 @@ pub(super) fn settings<'a>(system: &System<'a>, service: &Service<'a>, kind: Kin
 pub(super) fn fixed(service: &Service<'_>, kind: Kind) -> Vec<(&'static str, String)> {
     let mut variables = vec![
         ("GDD_PORT", service.port().to_string()),
-        ("GDD_MANAGE_PORT", service.manage_port().map(|it| it.to_string()).unwrap_or_default()),
+        ("GDD_MANAGE_PORT", service.manage_port().map(|port| port.to_string()).unwrap_or_default()),
         ("GDD_ROUTE_ROOT_PATH", service.settings.config.route_root_path.as_str().to_owned()),
     ];
     if kind == Kind::StatefulSet {
@@ -137,8 +138,9 @@ pub(super) fn render(
     let keywords = ["y", "n", "yes", "no", "on", "off", "true", "false", "null"];
     let name = &service.name;
     let name = if keywords.contains(&&**name) { quoted(name) } else { name.clone() };
-    let (port, manage_port, gossip) =
-        (service.port(), service.manage_port(), service.gossip_port());
+    let port = service.port();
+    let manage_port = service.manage_port();
+    let gossip = service.gossip_port();
 
     let mut ports = vec![format!("name: http, containerPort: {port}")];
     ports.extend(manage_port.map(|port| format!("name: manage, containerPort: {port}")));

@@ -30,18 +30,19 @@ fn may_name_client(service: &Service<'_>, library: &str) -> bool {
 pub(super) fn callees_first<T>(mut rest: Vec<(&Service<'_>, T)>) -> Vec<Vec<T>> {
     let mut groups = Vec::new();
     while !rest.is_empty() {
-        let waiting: Vec<_> = rest.iter().map(|it| it.0).collect();
-        let is_free = |it: &mut (&Service<'_>, T)| !waiting.iter().any(|other| calls(it.0, other));
+        let waiting: Vec<_> = rest.iter().map(|entry| entry.0).collect();
+        let is_free =
+            |entry: &mut (&Service<'_>, T)| !waiting.iter().any(|other| calls(entry.0, other));
         let mut group: Vec<_> = rest.extract_if(.., is_free).collect();
         if group.is_empty() {
             output::note(format_args!(
                 "{} are rolled out together, because they call each other. If one needs a new \
                  method or field of another, deploy that one first, with -p",
-                output::list(waiting.iter().map(|it| &it.name))
+                output::list(waiting.iter().map(|service| &service.name))
             ));
             group.append(&mut rest);
         }
-        groups.push(group.into_iter().map(|it| it.1).collect());
+        groups.push(group.into_iter().map(|entry| entry.1).collect());
     }
     groups
 }

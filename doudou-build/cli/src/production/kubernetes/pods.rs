@@ -40,7 +40,8 @@ pub(super) struct Problem {
 /// Returns the gravest problem among the pods of a workload's latest revision.
 pub(super) fn diagnose(kubectl: &Kubectl, workload: &Value) -> Option<Problem> {
     let labels = workload["spec"]["selector"]["matchLabels"].as_object()?;
-    let labels: Vec<_> = labels.iter().map(|(key, it)| format!("{key}={}", text(it))).collect();
+    let labels: Vec<_> =
+        labels.iter().map(|(key, value)| format!("{key}={}", text(value))).collect();
     let selector = labels.join(",");
     let kind = text(&workload["kind"]).to_lowercase();
     // The pods of the release that is being replaced may well be crashing.
@@ -52,7 +53,7 @@ pub(super) fn diagnose(kubectl: &Kubectl, workload: &Value) -> Option<Problem> {
     let mut pods = kubectl.list("pods", &selector);
     pods.retain(|pod| {
         pod["metadata"]["deletionTimestamp"].is_null()
-            && revision.as_ref().is_none_or(|(key, it)| pod["metadata"]["labels"][key] == *it)
+            && revision.as_ref().is_none_or(|(key, value)| pod["metadata"]["labels"][key] == *value)
     });
     pods.sort_by_key(|pod| text(&pod["metadata"]["creationTimestamp"]).to_owned());
     let problems = pods.iter().filter_map(|pod| problem(kubectl, pod));
@@ -110,7 +111,8 @@ fn revision(kubectl: &Kubectl, live: &Value, selector: &str) -> Option<(&'static
             Some(("pod-template-generation", generation.into()))
         }
         _ => {
-            let (number, key) = ("deployment.kubernetes.io/revision", "pod-template-hash");
+            let number = "deployment.kubernetes.io/revision";
+            let key = "pod-template-hash";
             let sets = kubectl.list("replicasets", selector);
             let latest =
                 sets.iter().find(|set| annotation(set, number) == annotation(live, number))?;
@@ -120,7 +122,8 @@ fn revision(kubectl: &Kubectl, live: &Value, selector: &str) -> Option<(&'static
 }
 
 fn problem(kubectl: &Kubectl, pod: &Value) -> Option<Problem> {
-    let (name, status) = (name(pod), &pod["status"]);
+    let name = name(pod);
+    let status = &pod["status"];
     let problem = |reason: &str, help: String, is_lasting| {
         let failure = failure!("pod {name} is not ready: {}", reason.trim_end()).help(help);
         let outlook = if is_lasting { Outlook::Lasting } else { Outlook::Open };
@@ -131,7 +134,8 @@ fn problem(kubectl: &Kubectl, pod: &Value) -> Option<Problem> {
     let mut containers =
         items(&status["initContainerStatuses"]).chain(items(&status["containerStatuses"]));
     let Some(container) = containers.find(|container| container["ready"] != true) else {
-        let unmet = items(&status["conditions"]).find(|it| it["status"] == "False")?;
+        let unmet =
+            items(&status["conditions"]).find(|condition| condition["status"] == "False")?;
         return Some(problem(&reason(unmet), describe, false));
     };
     let state = &container["state"];
@@ -140,25 +144,30 @@ fn problem(kubectl: &Kubectl, pod: &Value) -> Option<Problem> {
     let is_lasting = LASTING.contains(&text(&state["waiting"]["reason"]))
         || state.get("terminated").is_some() && container["restartCount"].as_u64() >= Some(2);
     if let Some(end) = state.get("terminated").or(container["lastState"].get("terminated")) {
-        let (code, cause, message) =
-            (&end["exitCode"], text(&end["reason"]), text(&end["message"]));
-        let help = match message.contains("exec format error") {
-            true => "the image is for another CPU: push it again with --platform".to_owned(),
-            false => kubectl.advice(&format!("{logs} --previous")),
+        let code = &end["exitCode"];
+        let cause = text(&end["reason"]);
+        let message = text(&end["message"]);
+        let help = if message.contains("exec format error") {
+            "the image is for another CPU: push it again with --platform".to_owned()
+        } else {
+            kubectl.advice(&format!("{logs} --previous"))
         };
         let reason = format!("it exited with code {code} ({cause})\n{message}");
         return Some(problem(&reason, help, is_lasting));
     }
     let Some(reason) = state.get("waiting").map(reason) else {
-        let reason = match container["started"] == false {
-            true => "it is still starting, as while it changes tables; --timeout waits longer",
-            false => "it runs, but its readiness probe fails",
+        let reason = if container["started"] == false {
+            "it is still starting, as while it changes tables; --timeout waits longer"
+        } else {
+            "it runs, but its readiness probe fails"
         };
         return Some(problem(reason, kubectl.advice(&logs), false));
     };
-    let secret = reason.strip_prefix("secret \"").and_then(|it| it.strip_suffix("\" not found"));
-    let create = secret
-        .map(|it| kubectl.advice(&format!("create secret generic {it} --from-literal NAME=VALUE")));
+    let secret =
+        reason.strip_prefix("secret \"").and_then(|rest| rest.strip_suffix("\" not found"));
+    let create = secret.map(|name| {
+        kubectl.advice(&format!("create secret generic {name} --from-literal NAME=VALUE"))
+    });
     Some(Problem {
         lacks_secret: secret.is_some(),
         ..problem(&reason, create.unwrap_or(describe), is_lasting)

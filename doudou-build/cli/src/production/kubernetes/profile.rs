@@ -32,11 +32,13 @@ pub(super) fn adapt<'a>(
     manifest: &mut Manifest,
     routes: &[Value],
 ) -> Result<Adapted> {
-    let (plain, has_generated) = (service.settings_name(), !service.has_plain_manifest(kind));
+    let plain = service.settings_name();
+    let has_generated = !service.has_plain_manifest(kind);
     // A manifest of an earlier release has its defaults in `env`, and gets only the profile.
-    let variables = match has_generated {
-        true => manifest::settings(system, service, kind),
-        false => settings::values(&service.settings.public).collect(),
+    let variables = if has_generated {
+        manifest::settings(system, service, kind)
+    } else {
+        settings::values(&service.settings.public).collect()
     };
     let settings = (!variables.is_empty())
         .then(|| config_map(service, &variables, manifest.own_kubectl().namespace()));
@@ -59,7 +61,8 @@ pub(super) fn adapt<'a>(
         manifest.position += 1;
     }
 
-    let (file, workload) = (&manifest.file, &mut manifest.documents[manifest.position]);
+    let file = &manifest.file;
+    let workload = &mut manifest.documents[manifest.position];
     let grace = ["spec", "template", "spec", "terminationGracePeriodSeconds"];
     let written = grace.iter().fold(&*workload, |value, key| &value[key]).as_u64();
     if has_generated && written.is_some_and(|seconds| seconds < service.termination_seconds()) {
@@ -109,8 +112,8 @@ fn refer_to(container: &mut Value, config_map: &str) {
 fn add_seeds<'a>(system: &System<'a>, service: &Service<'a>, container: &mut Value) {
     let mut variables =
         container.get_mut("env").and_then(Value::as_array_mut).into_iter().flatten();
-    if let Some(seeds) =
-        variables.find(|it| it["name"] == "GDD_MEM_SEED" && it["value"].is_string())
+    if let Some(seeds) = variables
+        .find(|variable| variable["name"] == "GDD_MEM_SEED" && variable["value"].is_string())
         && text(&seeds["value"]).contains(&format!("{}{NODES}", service.name))
     {
         seeds["value"] = system.seeds(service, NODES, text(&seeds["value"])).into();

@@ -49,7 +49,8 @@ impl Release {
         let is_provided = |document: &Value| {
             text(&document["kind"]).ends_with("Secret") && name(document) == service.name
         };
-        let (uses_gossip_key, mut secret) = (reads(GOSSIP_SECRET), None);
+        let uses_gossip_key = reads(GOSSIP_SECRET);
+        let mut secret = None;
         if reads(&service.name) && !manifest.documents.iter().any(is_provided) {
             let mut own = Secret::read(&kubectl, &service.name)?;
             if let Some(unpublished) = &history.unpublished {
@@ -59,12 +60,14 @@ impl Release {
             check_secret(service, &own, &container, &variables)?;
             secret = Some(own);
         } else if let Some(entry) = service.settings.secret.values().next() {
-            let (file, source) = (&manifest.file, files::shown(&entry.file));
+            let file = &manifest.file;
+            let source = files::shown(&entry.file);
             output::warning(format_args!(
                 "{file} has its own secrets, so those of {source} are unused"
             ));
         }
-        let (service, versions) = (service.name.clone(), Vec::new());
+        let service = service.name.clone();
+        let versions = Vec::new();
         Ok(Self { manifest, service, secret, uses_gossip_key, versions, settings, routes, history })
     }
 
@@ -115,7 +118,7 @@ impl Release {
         for document in &mut self.manifest.documents {
             let read =
                 self.versions.iter().filter(|(name, _)| template::reads_secret(document, name));
-            let versions = Vec::from_iter(read.map(|(_, version)| &**version)).join(",");
+            let versions = read.map(|(_, version)| &**version).collect::<Vec<_>>().join(",");
             if !versions.is_empty() {
                 template::annotate(document, secret::VERSIONS, &versions);
             }
@@ -165,8 +168,9 @@ impl Release {
     }
 
     fn record(&self, at: i64) -> Record {
-        let (all, workload) = (self.manifest.documents.iter(), self.manifest.workload());
-        let public = Vec::from_iter(all.clone().filter(|document| document["kind"] != "Secret"));
+        let all = self.manifest.documents.iter();
+        let workload = self.manifest.workload();
+        let public: Vec<_> = all.clone().filter(|document| document["kind"] != "Secret").collect();
         // A job would run again.
         let others = all.filter(|&document| {
             !documents::may_hold_data(document)

@@ -49,16 +49,21 @@ pub(in crate::production) fn rollback(arguments: &Rollback) -> Result<()> {
             .help("check out an earlier manifest and settings, and run `doudou deploy`"));
     }
 
-    let is_staying = |other: &&Service<'_>| services.iter().all(|it| it.0.name != other.name);
-    for caller in system.services.iter().filter(|it| !arguments.scope.all && is_staying(it)) {
-        for (callee, ..) in services.iter().filter(|it| order::calls(caller, it.0)) {
-            let (caller, callee) = (&caller.name, &callee.name);
+    let is_staying =
+        |other: &&Service<'_>| services.iter().all(|rollback| rollback.0.name != other.name);
+    for caller in
+        system.services.iter().filter(|service| !arguments.scope.all && is_staying(service))
+    {
+        for (callee, ..) in services.iter().filter(|rollback| order::calls(caller, rollback.0)) {
+            let caller = &caller.name;
+            let callee = &callee.name;
             output::warning(format_args!(
                 "{caller} calls {callee}, and may need its newer version; if so, roll {caller} back too"
             ));
         }
     }
-    let groups = order::callees_first(services.into_iter().map(|it| (it.0, it)).collect());
+    let groups =
+        order::callees_first(services.into_iter().map(|rollback| (rollback.0, rollback)).collect());
     for group in groups.into_iter().rev() {
         let mut rollouts = Vec::new();
         for (service, manifest, history) in group {
@@ -81,7 +86,8 @@ fn apply_previous(
         output::note(format_args!("{name} has no earlier release, and stays as it is"));
         return Ok(Vec::new());
     };
-    let (kubectl, own) = (&manifest.kubectl, history.kubectl.clone());
+    let kubectl = &manifest.kubectl;
+    let own = history.kubectl.clone();
     output::bold(format_args!("Rolling {name} back in {}", own.describe()));
     bypass_unreadable_secret(name, &mut history, position)?;
     let mut record = history.records[position].clone();
@@ -91,7 +97,7 @@ fn apply_previous(
     let live = Live::read(&own, &record.workload)?;
     set(&mut record.workload, &["metadata", "annotations", workload::PROFILE], own_profile);
     let documents = record.settings.iter().chain(record.others()).chain([&record.workload]);
-    let mut documents = Vec::from_iter(documents.cloned());
+    let mut documents: Vec<_> = documents.cloned().collect();
 
     // This notices another command. The latest record stays until the rollback is applied, so that
     // a refused rollback can be repeated.
@@ -110,8 +116,8 @@ fn apply_previous(
             workload::remove(&kubectl.of(added), added)?;
         }
     } else {
-        let others = manifest.documents.iter().filter(|it| *it != manifest.workload());
-        for id in others.filter(is_further).filter(|it| it["kind"] != "Job").map(id) {
+        let others = manifest.documents.iter().filter(|document| *document != manifest.workload());
+        for id in others.filter(is_further).filter(|document| document["kind"] != "Job").map(id) {
             output::warning(format_args!("{id} has no earlier record, and stays as it is"));
         }
     }

@@ -67,7 +67,8 @@ impl Rollout {
         service: Option<(Live, History)>,
     ) -> Vec<Self> {
         let service = service.map(Rc::new);
-        let awaits_secret = documents.iter().any(|it| text(&it["kind"]).ends_with("Secret"));
+        let awaits_secret =
+            documents.iter().any(|document| text(&document["kind"]).ends_with("Secret"));
         let workloads = documents.iter().filter(|document| workload::has_rollout(document));
         let rollout = |workload: &Value| Self {
             kubectl: kubectl.of(workload),
@@ -124,7 +125,7 @@ pub(super) fn wait(rollouts: Vec<Rollout>, timeout: &str, way_back: Option<&str>
                     let failed = watches.remove(index);
                     if !watches.is_empty() {
                         let others =
-                            output::list(watches.iter().map(|it| id(&it.rollout.workload)));
+                            output::list(watches.iter().map(|watch| id(&watch.rollout.workload)));
                         output::note(format_args!("applied, but not awaited: {others}"));
                     }
                     return Err(failed.rollout.explain(failure, way_back));
@@ -165,7 +166,8 @@ impl Watch {
 
     /// Fails at a problem that won't pass, and reports one that persists.
     fn endure(&mut self, problem: pods::Problem) -> Result<()> {
-        let (now, outlook) = (self.inspected, problem.outlook);
+        let now = self.inspected;
+        let outlook = problem.outlook;
         let new = Ongoing { outlook, since: now, retried: now + PATIENCE, is_reported: false };
         self.problem.take_if(|old| (old.outlook == Outlook::Open) != (outlook == Outlook::Open));
         let ongoing = self.problem.get_or_insert(new);

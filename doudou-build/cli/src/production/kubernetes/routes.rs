@@ -51,7 +51,7 @@ pub(in crate::production) fn objects(
             failure!("the routes of {} need a Gateway and a host name", service.name).help(SETTINGS)
         })?;
     let is_valid = gateway.split('/').all(is_dns_name);
-    let mut parent = match Vec::from_iter(gateway.split('/'))[..] {
+    let mut parent = match gateway.split('/').collect::<Vec<_>>()[..] {
         [name] if is_valid => json!({"name": name}),
         [namespace, name] if is_valid => json!({"namespace": namespace, "name": name}),
         [namespace, name, listener] if is_valid => {
@@ -172,9 +172,9 @@ pub(super) fn exist(kubectl: &Kubectl, service: &str) -> bool {
 /// Removes each live route that `next` doesn't have.
 pub(super) fn withdraw(kubectl: &Kubectl, service: &str, next: &[Value]) -> Result<()> {
     let rules = next.iter().flat_map(|object| items(&object["spec"]["rules"]));
-    let kept = Vec::from_iter(rules.flat_map(|rule| items(&rule["matches"])));
+    let kept: Vec<_> = rules.flat_map(|rule| items(&rule["matches"])).collect();
     for object in live(kubectl, service)? {
-        let mut rules = Vec::from_iter(items(&object["spec"]["rules"]).cloned());
+        let mut rules: Vec<_> = items(&object["spec"]["rules"]).cloned().collect();
         // A rule without conditions would match every request.
         rules.retain_mut(|rule| {
             rule["matches"] = items(&rule["matches"])

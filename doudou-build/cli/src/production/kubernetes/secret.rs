@@ -68,7 +68,8 @@ impl Secret {
         merged.extend(settings::values(entries));
         let name = &self.name;
         if self.live.as_found().is_some() && !self.is_managed() {
-            let differing = entries.keys().filter(|it| merged.get(*it) != self.values.get(*it));
+            let differing =
+                entries.keys().filter(|name| merged.get(*name) != self.values.get(*name));
             let differing = output::list(differing);
             if !differing.is_empty() {
                 let adopt = format!("label --overwrite secret {name} {MANAGER}=doudou");
@@ -81,7 +82,7 @@ impl Secret {
             return Ok(());
         }
         settings.check_secret()?;
-        let kept = output::list(merged.keys().filter(|it| !entries.contains_key(*it)));
+        let kept = output::list(merged.keys().filter(|name| !entries.contains_key(*name)));
         if !kept.is_empty() && !entries.is_empty() {
             output::note(format_args!(
                 "the secret `{name}` keeps {kept}, which your files lack; an empty value removes a name"
@@ -98,7 +99,8 @@ impl Secret {
         for name in after.values.keys().chain(before.into_iter().flat_map(Variables::keys)) {
             if before.is_none_or(|before| before.get(name) == self.values.get(name)) {
                 self.values.remove(name);
-                self.values.extend(after.values.get(name).map(|it| (name.clone(), it.clone())));
+                self.values
+                    .extend(after.values.get(name).map(|value| (name.clone(), value.clone())));
             }
         }
         (self.is_managed() && after.is_managed()).then_some(self)
@@ -138,7 +140,8 @@ impl Secret {
 
     /// Gives the secret `name` the values of one of its copies, unless another tool manages it.
     pub(super) fn restore(kubectl: &Kubectl, name: &str, copy: &str) -> Result<()> {
-        let (mut secret, copy) = (Self::read(kubectl, name)?, Self::read(kubectl, copy)?);
+        let mut secret = Self::read(kubectl, name)?;
+        let copy = Self::read(kubectl, copy)?;
         if copy.is_missing() {
             return Err(failure!("the secret {} of this release has been deleted", copy.name)
                 .help(
@@ -166,7 +169,8 @@ impl Secret {
 
     /// Creates or changes the secret if that is needed. Returns its version.
     pub(super) fn save(&self, kubectl: &Kubectl) -> Result<String> {
-        let (name, values) = (&self.name, &self.values);
+        let name = &self.name;
+        let values = &self.values;
         let Lookup::Found(live) = &self.live else {
             return match kubectl.save(&new(name, self.data(values))) {
                 Ok(version) => {
@@ -177,7 +181,7 @@ impl Secret {
                     if self.is_unknown()
                         && ["Forbidden", "AlreadyExists"]
                             .iter()
-                            .any(|it| is_refusal(&failure, it)) =>
+                            .any(|reason| is_refusal(&failure, reason)) =>
                 {
                     output::note(format_args!(
                         "this account can't read or change the secret {name}"
@@ -194,8 +198,8 @@ impl Secret {
         let mut object = live.clone();
         object["data"] = self.data(values).into();
         let version = kubectl.save(&object)?;
-        let names = values.keys().chain(stored.keys().filter(|it| !values.contains_key(*it)));
-        let names = output::list(names.filter(|it| values.get(*it) != stored.get(*it)));
+        let names = values.keys().chain(stored.keys().filter(|name| !values.contains_key(*name)));
+        let names = output::list(names.filter(|name| values.get(*name) != stored.get(*name)));
         output::line(format_args!("Changed {names} in the secret {name}"));
         Ok(version)
     }

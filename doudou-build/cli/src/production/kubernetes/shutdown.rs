@@ -59,7 +59,7 @@ fn plan(choice: Choice<'_, '_>, is_all: bool) -> Result<Vec<Deletion>> {
 }
 
 fn confirm(deletions: &[Deletion]) -> Result<()> {
-    let descriptions: Vec<&str> = deletions.iter().map(|it| &*it.description).collect();
+    let descriptions: Vec<&str> = deletions.iter().map(|deletion| &*deletion.description).collect();
     output::diagnostic(format!("Delete {}? [y/N]", descriptions.join(",\nand ")));
     let mut answer = String::new();
     io::stdin().read_line(&mut answer).context("can't read the answer")?;

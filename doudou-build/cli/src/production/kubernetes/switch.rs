@@ -38,7 +38,8 @@ pub(super) fn check(
             && target["name"] == name(running)
             && new.documents.iter().all(|document| id(document) != id(&scaler))
         {
-            let (scaler, kind) = (id(&scaler), text(&new.workload()["kind"]));
+            let scaler = id(&scaler);
+            let kind = text(&new.workload()["kind"]);
             output::warning(format_args!("{scaler} loses its target; change its kind to {kind}"));
         }
     }
@@ -69,7 +70,8 @@ pub(super) fn check_edits(
         [&unedited(kind), &fields(service, &new.documents)],
     );
     if !lost.is_empty() {
-        let (old, new) = (files::shown(&path), &new.file);
+        let old = files::shown(&path);
+        let new = &new.file;
         let more = if lost.len() > SHOWN { "\n  and more" } else { "" };
         let lost = lost[..lost.len().min(SHOWN)].join("\n  ");
         return Err(failure!("{new} would replace {old}, but lacks its edits:\n  {lost}{more}")
@@ -84,9 +86,10 @@ pub(super) fn check_edits(
 
 /// Returns the paths of the lost edits. Each pair has a manifest without and with its edits.
 fn lost_edits([old_base, old]: [&Fields; 2], [new_base, new]: [&Fields; 2]) -> Vec<String> {
-    let paths = BTreeSet::from_iter(old.keys().chain(old_base.keys()));
+    let paths: BTreeSet<_> = old.keys().chain(old_base.keys()).collect();
     let is_lost = |path: &&String| {
-        let (before, after) = (old.get(*path), new.get(*path));
+        let before = old.get(*path);
+        let after = new.get(*path);
         let is_version = before.is_none() && ADDED_LATER.iter().any(|part| path.contains(part));
         before != old_base.get(*path)
             && after != before

@@ -23,7 +23,7 @@ fn of(document: &mut Value) -> Option<&mut Value> {
 
 /// Calls `visit` with each key of a document's pod template, at any depth, and its value.
 fn walk(document: &mut Value, visit: &mut dyn FnMut(&str, &mut Value)) {
-    let mut pending = Vec::from_iter(of(document));
+    let mut pending: Vec<_> = of(document).into_iter().collect();
     while let Some(value) = pending.pop() {
         match value {
             Value::Array(items) => pending.extend(items),

@@ -44,7 +44,8 @@ pub(super) fn check_secret(
         && secret.is_missing()
         && !file.exists()
     {
-        let (name, file) = (&service.name, files::shown(file));
+        let name = &service.name;
+        let file = files::shown(file);
         return Err(failure!(
             "{name} has no database: neither {file} nor the secret `{name}` exists"
         )
@@ -63,7 +64,8 @@ pub(super) fn check_secret(
         if !service.settings.secret.contains_key(name)
             && secret.values.get(name).is_some_and(|value| *value != entry.value)
         {
-            let (place, secret) = (settings::location(entry), &secret.name);
+            let place = settings::location(entry);
+            let secret = &secret.name;
             output::warning(format_args!("{place}: the secret `{secret}` overrides {name}"));
         }
     }
@@ -98,7 +100,8 @@ pub(super) fn warn_of_hidden(
     for (name, entry) in secret.iter().chain(public).chain(inherited) {
         let Some(variable) = written(container, name) else { continue };
         // The manifest has the parsed form of a committed value.
-        let parsed = fixed.iter().find(|it| it.0 == name).filter(|_| !secret.contains_key(name));
+        let parsed =
+            fixed.iter().find(|variable| variable.0 == name).filter(|_| !secret.contains_key(name));
         let wanted = parsed.map_or(&entry.value, |(_, value)| value);
         if variable.get("valueFrom").is_some()
             || text(&variable["value"]).replace("$$", "$") != *wanted

@@ -38,7 +38,8 @@ pub(super) fn is_scalable(document: &Value) -> bool {
 
 /// Returns the position of a service's workload: the one with its name, or else the first.
 pub(super) fn position(documents: &[Value], service: &str) -> Option<usize> {
-    let named = documents.iter().position(|it| is_scalable(it) && name(it) == service);
+    let named =
+        documents.iter().position(|document| is_scalable(document) && name(document) == service);
     named.or_else(|| documents.iter().position(is_scalable))
 }
 
@@ -63,7 +64,8 @@ pub(super) fn is_same_image(one: &str, other: &str) -> bool {
 /// Like [`last_applied`], with the images of a finished `kubectl set image`.
 pub(super) fn in_effect(live: &Value) -> Option<Value> {
     let mut applied = last_applied(live)?;
-    let sources = |workload| Vec::from_iter(containers(workload).map(|it| &it["envFrom"]));
+    let sources =
+        |workload| containers(workload).map(|container| &container["envFrom"]).collect::<Vec<_>>();
     // `kubectl rollout undo` changes the sources too.
     if is_rolled_out(live) && sources(&applied) == sources(live) {
         let own = applied.pointer_mut("/spec/template/spec/containers")?.as_array_mut()?;
@@ -86,7 +88,8 @@ pub(super) fn is_observed(live: &Value) -> bool {
 /// Whether a workload has pods, and all are current and ready.
 pub(super) fn is_rolled_out(live: &Value) -> bool {
     let counts = ["replicas", "updatedReplicas", "readyReplicas"];
-    is_observed(live) && counts.iter().all(|it| live["status"][it] == live["spec"]["replicas"])
+    is_observed(live)
+        && counts.iter().all(|count| live["status"][count] == live["spec"]["replicas"])
 }
 
 /// Adjusts the workloads among some documents to their present state. Call this just before they
@@ -146,7 +149,7 @@ impl Live {
                 live.same = found;
             } else {
                 live.other =
-                    found.filter(|it| it["spec"]["selector"] == workload["spec"]["selector"]);
+                    found.filter(|other| other["spec"]["selector"] == workload["spec"]["selector"]);
             }
         }
         Ok(live)
@@ -159,7 +162,8 @@ impl Live {
     /// Refuses to touch the workload of another profile.
     pub(super) fn check_profile(&self, kubectl: &Kubectl, profile: &str) -> Result<()> {
         for live in self.all() {
-            let (id, owner) = (id(live), annotation(live, PROFILE).unwrap_or(PRODUCTION));
+            let id = id(live);
+            let owner = annotation(live, PROFILE).unwrap_or(PRODUCTION);
             if owner != profile {
                 let adopt =
                     kubectl.advice(&format!("annotate --overwrite {id} {PROFILE}={profile}"));
@@ -185,7 +189,7 @@ impl Live {
             None => last_applied(live)?["spec"]["replicas"].as_u64(),
         });
         let is_edited = self.same.is_some() && declared.is_some() && declared != before;
-        let number = declared.map(|it| it.to_string()).unwrap_or_default();
+        let number = declared.map(|replicas| replicas.to_string()).unwrap_or_default();
         set(workload, &["metadata", "annotations", REPLICAS], number);
         if !is_edited {
             self.copy_scale(workload);

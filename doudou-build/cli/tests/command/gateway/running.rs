@@ -193,7 +193,7 @@ fn start_nginx(folder: &Folder) -> Running {
 /// Checks `routes` with shorter times, before two servers that never answer.
 fn nginx_repeats_no_slow_request(folder: &Folder, routes: impl Fn([u16; 2]) -> String, port: u16) {
     let silent = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let routes = routes(silent.each_ref().map(|it| it.local_addr().unwrap().port()));
+    let routes = routes(silent.each_ref().map(|listener| listener.local_addr().unwrap().port()));
     let text = folder.run(0, &format!("{routes} nginx --listen 127.0.0.1:{port}"));
     let text =
         text.replace(" 1h;", " 2s;").replace(" 30s;", " 1s;").replace("(?:GET", "(?:DELETE|GET");
@@ -201,7 +201,9 @@ fn nginx_repeats_no_slow_request(folder: &Folder, routes: impl Fn([u16; 2]) -> S
     let mut nginx = start_nginx(folder);
     wait_until(|| TcpStream::connect(("127.0.0.1", port)).is_ok());
     assert_has(&call(port, "DELETE /people/me", ""), &["504 Gateway"]);
-    let is_called = |it: &&TcpListener| it.set_nonblocking(true).and_then(|()| it.accept()).is_ok();
+    let is_called = |listener: &&TcpListener| {
+        listener.set_nonblocking(true).and_then(|()| listener.accept()).is_ok()
+    };
     assert_eq!(silent.iter().filter(is_called).count(), 1);
     nginx.stop(Signal::TERM);
 }
@@ -269,7 +271,7 @@ fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
         );
         proxies.push((traefik, folder.start(&line)));
     }
-    let ports = Vec::from_iter(proxies.iter().map(|(port, _)| *port));
+    let ports: Vec<_> = proxies.iter().map(|(port, _)| *port).collect();
     for &port in &ports {
         wait_until(|| process(port).is_ok());
         only_public_routes_answer(port);
@@ -281,7 +283,7 @@ fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
         wait_until(|| {
             let answers = answers.lock().unwrap();
             let good = answers.iter().filter(|answer| matches!(answer, (_, Ok(_))));
-            BTreeSet::from_iter(good).len() == count * ports.len()
+            good.collect::<BTreeSet<_>>().len() == count * ports.len()
         });
     };
     thread::scope(|scope| {
@@ -309,6 +311,6 @@ fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
     });
     replicas.iter_mut().for_each(|(_, running)| running.signal(Signal::KILL));
     let answers = answers.lock().unwrap();
-    let lost = Vec::from_iter(answers.iter().filter(|(_, answer)| answer.is_err()));
+    let lost: Vec<_> = answers.iter().filter(|(_, answer)| answer.is_err()).collect();
     assert!(lost.is_empty(), "of {} requests, with nginx at {nginx}: {lost:#?}", answers.len());
 }

@@ -38,13 +38,10 @@ fn a_public_route_may_not_reach_a_private_one() {
         ("get /a/{x}.json", "get /a/b.csv", false),
     ] {
         declare(&folder, "people", &[&format!("#[expose]{public}"), private]);
-        match conflicts {
-            true => folder.expect(
-                2,
-                "doudou routes",
-                &[" people/src/svc.rs:2:", " people/src/svc.rs:3:"],
-            ),
-            false => assert!(!folder.run(0, "doudou routes").contains("m1"), "{public}"),
+        if conflicts {
+            folder.expect(2, "doudou routes", &[" people/src/svc.rs:2:", " people/src/svc.rs:3:"]);
+        } else {
+            assert!(!folder.run(0, "doudou routes").contains("m1"), "{public}");
         }
     }
     for path in ["/{page}", "/{user}/config", "/{*path}", "/go-{x}/{y}"] {

@@ -58,7 +58,7 @@ impl Model {
     fn source(&self, spell: fn(&Member) -> String) -> String {
         let member = |member: &Member| {
             let aliases = member.aliases.iter().map(|alias| format!("#[serde(alias = {alias:?})]"));
-            format!("{} {},", String::from_iter(aliases), spell(member))
+            format!("{} {},", aliases.collect::<String>(), spell(member))
         };
         self.live().map(member).collect()
     }

@@ -30,10 +30,16 @@ fn project(methods: &str, types: &str) -> Folder {
 
 /// Writes the trait. Each line of `types` without a derive gets serde's.
 fn declare(folder: &Folder, methods: &str, types: &str) {
-    let types = String::from_iter(types.lines().map(|line| match line.contains("derive") {
-        true => format!("{line}\n"),
-        false => format!("#[derive(serde::Serialize, serde::Deserialize)] {line}\n"),
-    }));
+    let types: String = types
+        .lines()
+        .map(|line| {
+            if line.contains("derive") {
+                format!("{line}\n")
+            } else {
+                format!("#[derive(serde::Serialize, serde::Deserialize)] {line}\n")
+            }
+        })
+        .collect();
     let service = format!("#[doudou_rt::service] pub trait Shop {{\n{methods}\n}}");
     folder.write(SOURCE, &format!("use doudou_rt::Result;\n{service}\n{types}"));
 }

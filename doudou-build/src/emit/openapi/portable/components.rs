@@ -55,7 +55,8 @@ impl Components {
     pub(super) fn free_name(&self, name: &str) -> String {
         let mut name = component_key(name);
         name.retain(|c| c.is_ascii_alphanumeric() || c == '_');
-        let (mut free, mut number) = (name.clone(), 1);
+        let mut free = name.clone();
+        let mut number = 1;
         while self.is_taken(&free) {
             number += 1;
             free = format!("{name}{number}");
@@ -86,7 +87,9 @@ impl Components {
 
     /// Returns the JSON types of a schema's values. `any` stands for a schema without a type.
     pub(super) fn json_types<'a>(&'a self, schema: &'a Node) -> BTreeSet<&'a str> {
-        let (mut types, mut seen, mut pending) = (BTreeSet::new(), BTreeSet::new(), vec![schema]);
+        let mut types = BTreeSet::new();
+        let mut seen = BTreeSet::new();
+        let mut pending = vec![schema];
         while let Some(schema) = pending.pop() {
             let schema = self.resolve(schema);
             if !seen.insert(std::ptr::from_ref(schema)) {

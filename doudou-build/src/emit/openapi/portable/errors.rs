@@ -15,7 +15,9 @@ const LAYER_STATUSES: [&str; 8] = ["404", "405", "412", "414", "416", "429", "43
 pub(super) fn rewrite(service: &Service, components: &mut Components, document: &mut Node) {
     let mut owners = HashMap::new();
     for error in &service.errors {
-        owners.extend(error.variants.iter().map(|it| (component_key(&it.schema), &error.name)));
+        owners.extend(
+            error.variants.iter().map(|variant| (component_key(&variant.schema), &error.name)),
+        );
     }
     let mut named: HashMap<(String, String), Node> = HashMap::new();
     tree::each_operation(document, |operation| {
@@ -25,7 +27,7 @@ pub(super) fn rewrite(service: &Service, components: &mut Components, document: 
             let Some(owner) = first.target().and_then(|name| owners.get(name)) else { continue };
             // A variant with a body of its own may use this media type too.
             let is_problem = |name: &str| name == "Problem" || owners.contains_key(name);
-            if !schema.variants().iter().all(|it| it.target().is_some_and(is_problem)) {
+            if !schema.variants().iter().all(|variant| variant.target().is_some_and(is_problem)) {
                 continue;
             }
             let known = named.entry((status.clone(), schema.to_text())).or_insert_with(|| {
@@ -57,7 +59,8 @@ fn problem_schema(response: &mut Node) -> Option<&mut Node> {
 fn merged(components: &Components, schema: &Node) -> Node {
     let variants =
         if schema.has("$ref") { std::slice::from_ref(schema) } else { schema.variants() };
-    let own = variants.iter().filter_map(|it| components.resolve(it).items_of("allOf").get(1));
+    let own =
+        variants.iter().filter_map(|variant| components.resolve(variant).items_of("allOf").get(1));
     let mut objects = Objects::new(components);
     let mut own = Object::any_of(components, own.map(|part| objects.read(part)).collect());
     own.required.clear();

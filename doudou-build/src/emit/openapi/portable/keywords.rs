@@ -99,7 +99,9 @@ fn remove_bounds(schema: &mut Node, minimum: impl Into<Node>, maximum: impl Into
 fn remove_null_properties(schema: &mut Node) {
     let required = schema.items_of("required").to_vec();
     if let Some(Node::Object(properties)) = schema.get_mut("properties") {
-        properties.retain(|(name, it)| !it.is_null_schema() || required.contains(&name.into()));
+        properties.retain(|(name, property)| {
+            !property.is_null_schema() || required.contains(&name.into())
+        });
     }
 }
 

@@ -25,12 +25,14 @@ impl Object {
         let required = variants.first().map(|first| first.required.clone()).unwrap_or_default();
         let mut merged = Self { required, has_union: true, ..Self::default() };
         let mut properties: Vec<(String, Vec<Node>)> = Vec::new();
-        let (mut positions, mut maps) = (BTreeMap::new(), Vec::new());
+        let mut positions = BTreeMap::new();
+        let mut maps = Vec::new();
         for variant in variants {
             merged.required.retain(|name| variant.required.contains(name));
             if variant.is_map() {
                 merged.rest = Some(object());
-                let own: BTreeSet<_> = variant.properties.iter().map(|it| it.0.clone()).collect();
+                let own: BTreeSet<_> =
+                    variant.properties.iter().map(|property| property.0.clone()).collect();
                 maps.extend(variant.rest.map(|values| (own, values)));
             }
             for (name, schema) in variant.properties {
@@ -185,8 +187,9 @@ pub(super) fn common(components: &Components, schemas: &[Node]) -> Node {
     if others.iter().all(|other| bare(other) == bare(first)) {
         return first.clone();
     }
-    let kinds: BTreeSet<&str> = schemas.iter().flat_map(|it| components.json_types(it)).collect();
-    let mut merged = match Vec::from_iter(kinds)[..] {
+    let kinds: BTreeSet<&str> =
+        schemas.iter().flat_map(|schema| components.json_types(schema)).collect();
+    let mut merged = match kinds.into_iter().collect::<Vec<_>>()[..] {
         ["array"] => object().with("type", "array").with("items", object()),
         ["integer"] => object().with("type", "integer").with("format", "int64"),
         ["number"] => object().with("type", "number").with("format", "double"),

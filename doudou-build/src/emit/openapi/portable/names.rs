@@ -39,8 +39,12 @@ pub(super) fn avoid_collisions(components: &mut Components, document: &mut Node)
         // Go has a constant for each value of an enum, and ogen a type for the tag of a union.
         let values = schema.items_of("enum").iter().filter_map(Node::string);
         let suffixes = values.chain(schema.variants().first().map(|_| "Type"));
-        reserved
-            .extend(suffixes.map(folded).filter(|it| !it.is_empty()).map(|it| folded(name) + &it));
+        reserved.extend(
+            suffixes
+                .map(folded)
+                .filter(|suffix| !suffix.is_empty())
+                .map(|suffix| folded(name) + &suffix),
+        );
     });
     components.each_component(|components, name, schema| {
         if reserved.contains(&folded(name)) && !schema.has("$ref") {
@@ -60,8 +64,9 @@ fn name_constants(components: &mut Components, document: &mut Node, mut taken: B
         let values = schema.listed_values().iter().filter_map(Node::string);
         let is_taken = |value: &str| taken.contains(&folded(value));
         if values.clone().any(is_taken) {
-            let names =
-                values.map(|it| if is_taken(it) { format!("{it}Value").into() } else { it.into() });
+            let names = values.map(|value| {
+                if is_taken(value) { format!("{value}Value").into() } else { value.into() }
+            });
             schema.set("x-enumNames", Node::list(names));
         }
     });

@@ -46,7 +46,9 @@ fn content(components: &Components, body: &mut Node, bytes: &str) {
     }
     if let Some(any) = content.get("*/*").or_else(|| content.get("application/*")).cloned()
         && !content.has(BYTES)
-        && any.get("schema").is_some_and(|it| it.has("format") || it.has("contentMediaType"))
+        && any
+            .get("schema")
+            .is_some_and(|schema| schema.has("format") || schema.has("contentMediaType"))
     {
         content.set(bytes, any);
     }
@@ -107,7 +109,8 @@ fn scalar_union(components: &Components, schema: &mut Node) -> bool {
     if kinds.len() < 2 || !kinds.contains("string") || kinds.contains("null") {
         return false;
     }
-    let (exact, text) = (schema.clone(), object().with("type", "string"));
+    let exact = schema.clone();
+    let text = object().with("type", "string");
     match schema.get_mut("items") {
         Some(items) => *items = text,
         None => *schema = text.merged(schema.extract_annotations()),

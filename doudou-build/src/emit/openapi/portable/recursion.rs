@@ -13,7 +13,9 @@ type Graph = BTreeMap<String, BTreeSet<String>>;
 /// Hides the references of a union to itself, as in `Filter = string | Filter[]`. Python and
 /// TypeScript generators resolve a cycle only if it passes through an object.
 pub(super) fn hide_self_references(name: &str, schema: &mut Node) {
-    for variant in schema.items_of_mut("anyOf").iter_mut().filter(|it| !it.has("properties")) {
+    for variant in
+        schema.items_of_mut("anyOf").iter_mut().filter(|variant| !variant.has("properties"))
+    {
         tree::each_subschema(variant, &mut |part| {
             if part.target() == Some(name) {
                 simplify(part, object());
@@ -27,7 +29,9 @@ pub(super) fn hide_self_references(name: &str, schema: &mut Node) {
 /// It does so in the order of the type names, and refuses a struct that requires a type whose cycle
 /// is still intact. Where that would happen, the recursive types get names that sort first.
 pub(super) fn prepare_for_ogen(components: &mut Components, is_3_1: bool) {
-    let (mut all, mut required, mut optional) = (Graph::new(), Graph::new(), Graph::new());
+    let mut all = Graph::new();
+    let mut required = Graph::new();
+    let mut optional = Graph::new();
     components.each_component(|_, name, schema| {
         all.insert(name.to_owned(), held(schema));
         let listed = required_names(schema);
@@ -41,7 +45,8 @@ pub(super) fn prepare_for_ogen(components: &mut Components, is_3_1: bool) {
     let before_cycles = leading_to_cycles(&all);
     let in_cycles = &before_cycles & &leading_to_cycles(&reversed(&all));
     components.each_component(|components, _, schema| {
-        let (listed, mut optional) = (required_names(schema), BTreeSet::new());
+        let listed = required_names(schema);
+        let mut optional = BTreeSet::new();
         for (name, property) in schema.members_of_mut("properties") {
             let [value, null] = property.items_of("anyOf") else { continue };
             if !null.is_null_schema()
@@ -51,9 +56,10 @@ pub(super) fn prepare_for_ogen(components: &mut Components, is_3_1: bool) {
                 continue;
             }
             // Here ogen recognises `null` only in `type`. Otherwise it needs an optional field.
-            match is_3_1 && components.json_types(value) == ["object"].into() {
-                true => property.set("type", Node::list(["object".into(), "null".into()])),
-                false => optional.extend([name.clone()]),
+            if is_3_1 && components.json_types(value) == ["object"].into() {
+                property.set("type", Node::list(["object".into(), "null".into()]));
+            } else {
+                optional.extend([name.clone()]);
             }
         }
         if let Some(Node::List(required)) = schema.get_mut("required") {

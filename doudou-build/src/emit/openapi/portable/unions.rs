@@ -45,7 +45,13 @@ fn response_bodies(components: &mut Components, objects: &mut Objects<'_>, docum
         for (status, response) in operation.members_of_mut("responses") {
             let bodies = response.members_of_mut("content").iter_mut();
             for schema in bodies.filter_map(|(_, body)| body.get_mut("schema")) {
-                if schema.items_of("anyOf").iter().filter(|it| !it.is_null_schema()).count() < 2 {
+                if schema
+                    .items_of("anyOf")
+                    .iter()
+                    .filter(|variant| !variant.is_null_schema())
+                    .count()
+                    < 2
+                {
                     continue;
                 }
                 let known = named.entry(schema.to_text()).or_insert_with(|| {
@@ -71,7 +77,7 @@ fn external(
     let is_union = schema.has("oneOf");
     let members = if is_union { schema.variants().to_vec() } else { vec![schema.clone()] };
     let (objects, texts): (Vec<_>, Vec<_>) =
-        members.into_iter().partition(|it| it.has("properties"));
+        members.into_iter().partition(|member| member.has("properties"));
     if objects.is_empty() {
         return;
     }
@@ -157,7 +163,8 @@ fn untagged(components: &mut Components, objects: &mut Objects<'_>, name: &str, 
 
 /// Returns the members of `anyOf`. A union of several JSON types is replaced with its own members.
 fn flat_variants(objects: &mut Objects<'_>, schema: &Node) -> Vec<Node> {
-    let (mut flat, mut seen) = (Vec::new(), BTreeSet::new());
+    let mut flat = Vec::new();
+    let mut seen = BTreeSet::new();
     let mut pending: Vec<&Node> = schema.items_of("anyOf").iter().rev().collect();
     while let Some(variant) = pending.pop() {
         let union = objects.components.resolve(variant);

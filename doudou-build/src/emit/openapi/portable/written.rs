@@ -56,10 +56,10 @@ fn with_partial_examples(service: &Service) -> BTreeSet<TypeId> {
 fn is_complete(service: &Service, ty: &Type, example: &Value) -> bool {
     match (ty.without_option(), example) {
         (Type::List(item, _), Value::Array(all)) => {
-            all.iter().all(|it| is_complete(service, item, it))
+            all.iter().all(|value| is_complete(service, item, value))
         }
         (Type::Map(_, item), Value::Object(all)) => {
-            all.values().all(|it| is_complete(service, item, it))
+            all.values().all(|value| is_complete(service, item, value))
         }
         (Type::Named(id), Value::Array(_) | Value::Object(_)) => {
             match &service.type_def(*id).kind {
@@ -67,7 +67,9 @@ fn is_complete(service: &Service, ty: &Type, example: &Value) -> bool {
                 TypeKind::Struct(fields) => fields.fields.iter().all(|field| {
                     let value =
                         if field.flatten { Some(example) } else { example.get(&field.wire) };
-                    value.map_or(!field.always_written, |it| is_complete(service, &field.ty.ty, it))
+                    value.map_or(!field.always_written, |value| {
+                        is_complete(service, &field.ty.ty, value)
+                    })
                 }),
                 _ => false,
             }

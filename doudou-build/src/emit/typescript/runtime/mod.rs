@@ -55,5 +55,7 @@ fn name(declaration: &str) -> &str {
 /// Returns the words outside of comments.
 fn words(code: &str) -> impl Iterator<Item = &str> {
     let lines = code.lines().filter(|line| !line.trim_start().starts_with(['/', '*']));
-    lines.flat_map(|line| line.split(|c: char| !c.is_alphanumeric())).filter(|it| !it.is_empty())
+    lines
+        .flat_map(|line| line.split(|c: char| !c.is_alphanumeric()))
+        .filter(|word| !word.is_empty())
 }

@@ -118,7 +118,9 @@ impl Mark {
     fn of(item: &Item) -> Option<Self> {
         let Value::Assigned(tokens) = &item.value else { return None };
         match (syntax::text(item.place.module, tokens), &tokens[..]) {
-            (Some(word), _) => word.value.parse().ok().filter(|it| !matches!(it, Self::Number(_))),
+            (Some(word), _) => {
+                word.value.parse().ok().filter(|mark| !matches!(mark, Self::Number(_)))
+            }
             (_, [null]) if null.to_string() == "null" => Some(Self::Null),
             _ => item.number(&mut Vec::new()).map(Self::Number),
         }
@@ -131,13 +133,13 @@ impl FromStr for Mark {
 
     fn from_str(text: &str) -> Result<Self, &'static str> {
         let word = WORDS.iter().find(|(word, _)| word.eq_ignore_ascii_case(text));
-        word.map_or_else(|| text.parse().map(Self::Number).or(Err(VALUES)), |it| Ok(it.1))
+        word.map_or_else(|| text.parse().map(Self::Number).or(Err(VALUES)), |entry| Ok(entry.1))
     }
 }
 
 impl fmt::Display for Mark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self, WORDS.iter().find(|it| it.1 == *self).map_or("", |it| it.0)) {
+        match (self, WORDS.iter().find(|entry| entry.1 == *self).map_or("", |entry| entry.0)) {
             (Self::Number(number), _) => number.fmt(f),
             (Self::Null, word) => f.write_str(word),
             (_, word) => write!(f, "{word:?}"),
@@ -157,7 +159,7 @@ pub(crate) struct Marking {
 }
 
 fn has_sql_type(column: &Column, word: &str) -> bool {
-    column.sql_type.as_ref().is_some_and(|it| it.to_lowercase().contains(word))
+    column.sql_type.as_ref().is_some_and(|sql_type| sql_type.to_lowercase().contains(word))
 }
 
 fn is_time(column: &Column) -> bool {
@@ -173,7 +175,8 @@ fn starts_null(column: &Column) -> bool {
 /// Returns the position of the key that `deleted = "id"` copies into a column, if the table has one.
 #[must_use]
 pub fn copied_key(table: &Table, marker: &Column) -> Option<usize> {
-    let is_key = |it: &Column| !it.is_tenant && table.key_columns().any(|key| key == it.name);
+    let is_key =
+        |column: &Column| !column.is_tenant && table.key_columns().any(|key| key == column.name);
     let mut keys = table.columns.iter().enumerate().filter(|(_, column)| is_key(column));
     let (at, key) = keys.next().filter(|_| keys.next().is_none())?;
     matches!((&key.ty, &marker.ty), (Type::Int { .. }, Type::Int { .. }) | (Type::Text, Type::Text))
@@ -186,18 +189,20 @@ fn deleted(item: &Item, live: Option<&Item>, column: &Column) -> Result<Marking,
     let is_flag = column.ty == Type::Bool
         || has_sql_type(column, "bool")
         || has_sql_type(column, "tinyint(1)");
-    let written = match is_plain {
-        false => Mark::of(item).ok_or(VALUES)?,
-        true if live.is_some() => return Err("state both values, as in `deleted = 0, live = 1`"),
-        true if is_time(column) && starts_null(column) => Mark::Time,
-        true if is_flag && !column.nullable => Mark::Number(1),
-        true => {
-            return Err(
-                "use a `bool`, or an `Option<DateTime<Utc>>` without `default` and `on_update`; \
-                 for an integer that is 0 in live rows, write `deleted = 1`, and add \
-                 `live = null` if they have NULL",
-            );
-        }
+    let written = if !is_plain {
+        Mark::of(item).ok_or(VALUES)?
+    } else if live.is_some() {
+        return Err("state both values, as in `deleted = 0, live = 1`");
+    } else if is_time(column) && starts_null(column) {
+        Mark::Time
+    } else if is_flag && !column.nullable {
+        Mark::Number(1)
+    } else {
+        return Err(
+            "use a `bool`, or an `Option<DateTime<Utc>>` without `default` and `on_update`; \
+             for an integer that is 0 in live rows, write `deleted = 1`, and add \
+             `live = null` if they have NULL",
+        );
     };
     let live = live.map_or(Some(written.usual_live()), Mark::of).ok_or(LIVE_VALUES)?;
     if !is_plain {
@@ -210,7 +215,7 @@ fn set_on_delete(item: &Item, column: &Column) -> Result<Marking, &'static str> 
     let written =
         if matches!(item.value, Value::Nothing) { Some(Mark::Time) } else { Mark::of(item) };
     let written = written
-        .filter(|it| it.is_time())
+        .filter(|mark| mark.is_time())
         .ok_or("write `set_on_delete` alone, or with \"seconds\", \"millis\" or \"nanos\"")?;
     written.check_type(column)?;
     Ok(Marking { written, live: None, is_plain: false, place: item.place })

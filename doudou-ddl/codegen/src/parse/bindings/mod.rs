@@ -117,7 +117,8 @@ pub fn read(domain: &Path) -> Result<Bindings, ParseError> {
 
     let mut binder = Binder { reader, values: BTreeMap::new(), columns: HashSet::new() };
     let mut tables: Vec<TableBinding> = Vec::new();
-    let (mut modules, mut names) = (HashSet::new(), HashSet::new());
+    let mut modules = HashSet::new();
+    let mut names = HashSet::new();
     for ((id, _), draft) in structs.iter().zip(drafts) {
         let syn::Item::Struct(item) = &*binder.reader.modules.item(*id) else { continue };
         let span = SourceSpan::new(id.0, item.ident.span());
@@ -133,7 +134,8 @@ pub fn read(domain: &Path) -> Result<Bindings, ParseError> {
         let Some(layout) = binder.layout(&[*id], "", &[], &mut fields) else { continue };
         binder.check_markings(&draft.table, &fields);
         let public = matches!(item.vis, Visibility::Public(_));
-        let (docs, derives) = (docs(&item.attrs), derives(&item.attrs));
+        let docs = docs(&item.attrs);
+        let derives = derives(&item.attrs);
         tables.push(TableBinding {
             table: draft.table,
             module,
@@ -240,8 +242,8 @@ impl Binder {
                 Some(Member::Embed(inner, _)) => {
                     let own = structure.columns().map(|(_, column)| column);
                     let shadowed: Vec<&str> = shadowed.iter().copied().chain(own).collect();
-                    let (chain, access) =
-                        ([chain, &[*inner]].concat(), format!("{access}{ident}."));
+                    let chain = [chain, &[*inner]].concat();
+                    let access = format!("{access}{ident}.");
                     let inner = self.layout(&chain, &access, &shadowed, columns);
                     inner.map_or(Source::Default, Source::Embedded)
                 }
@@ -250,7 +252,7 @@ impl Binder {
                 {
                     let marking = self.marking(&items, member);
                     let local_time =
-                        item("local_time").filter(|it| it.flag(&mut self.reader.problems));
+                        item("local_time").filter(|item| item.flag(&mut self.reader.problems));
                     let constant = ident_text(ident).to_uppercase();
                     // Two fields for one column have been reported already.
                     let is_new_column = self.columns.insert(member.column.name.to_lowercase());
@@ -261,9 +263,10 @@ impl Binder {
                             "rename one field; `#[dd(name = \"…\")]` keeps its column",
                         );
                     }
-                    let (ty, conversion) = match member.is_refused() {
-                        true => (String::new(), Conversion::None),
-                        false => self.field_type(id.0, field),
+                    let (ty, conversion) = if member.is_refused() {
+                        (String::new(), Conversion::None)
+                    } else {
+                        self.field_type(id.0, field)
                     };
                     columns.push(FieldBinding {
                         ident: ident.to_string(),

@@ -92,7 +92,8 @@ impl Binder {
         if let Some(last) = path.segments.last()
             && let PathArguments::AngleBracketed(arguments) = &last.arguments
         {
-            let stored = stored && ["Option", "Box", "Vec"].iter().any(|it| last.ident == it);
+            let stored =
+                stored && ["Option", "Box", "Vec"].iter().any(|wrapper| last.ident == wrapper);
             let arguments = arguments.args.iter().map(|argument| match argument {
                 GenericArgument::Type(ty) => self.spell(module, ty, stored),
                 other => self.source(module, other.span()),

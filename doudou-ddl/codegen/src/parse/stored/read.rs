@@ -201,7 +201,7 @@ impl Shapes {
 
     fn fields(&mut self, module: ModuleId, fields: &Fields, outer: &[Attribute]) -> Shape {
         if !matches!(fields, Fields::Named(_)) || has_any(outer, &["transparent"]) {
-            let types = Vec::from_iter(fields.iter().map(|field| &field.ty));
+            let types: Vec<_> = fields.iter().map(|field| &field.ty).collect();
             return if let [only] = types[..] {
                 self.shape(module, only)
             } else {

@@ -127,8 +127,11 @@ fn auto_increment(draft: &Draft<'_>, found: &mut Vec<Finding>) {
         let is_misplaced =
             found.len() > before || column.default.is_some() || column.generated.is_some();
         // Engines other than InnoDB also allow `AUTO_INCREMENT` on a later column of an index.
-        let innodb =
-            table.options.engine.as_deref().is_none_or(|it| it.eq_ignore_ascii_case("innodb"));
+        let innodb = table
+            .options
+            .engine
+            .as_deref()
+            .is_none_or(|engine| engine.eq_ignore_ascii_case("innodb"));
         let is_key = table.primary_key.iter().chain(&table.indexes).any(|index| {
             let mut columns = index.columns().take(if innodb { 1 } else { usize::MAX });
             columns.any(|column| same_name(column, name))

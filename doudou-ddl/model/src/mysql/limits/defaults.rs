@@ -77,16 +77,18 @@ fn misfit(column: &Column, value: &DefaultValue, place: Place) -> Option<Finding
             _ => None,
         },
         ColumnType::Enum(members) => match value {
-            DefaultValue::Literal(text) if !members.iter().any(|it| same_name(it, text)) => {
+            DefaultValue::Literal(text)
+                if !members.iter().any(|member| same_name(member, text)) =>
+            {
                 refuse(format!("`{text}` is not a member of `{name}`"), &listed(members))
             }
             _ => None,
         },
         ColumnType::Set(members) => match value {
             DefaultValue::Literal(text) => {
-                let mut declared = text.split(',').filter(|it| !it.is_empty());
-                let stranger =
-                    declared.find(|it| !members.iter().any(|member| same_name(member, it)))?;
+                let mut declared = text.split(',').filter(|member| !member.is_empty());
+                let stranger = declared
+                    .find(|candidate| !members.iter().any(|member| same_name(member, candidate)))?;
                 refuse(format!("`{stranger}` is not a member of `{name}`"), &listed(members))
             }
             _ => None,
@@ -205,7 +207,8 @@ fn is_date_time(text: &str) -> bool {
         [year, month, day] => is_date(*year, *month, *day),
         [year, month, day, time @ ..] if time.len() <= 4 => {
             let most = [23, 59, 59, 999_999];
-            is_date(*year, *month, *day) && time.iter().zip(most).all(|(it, most)| *it <= most)
+            is_date(*year, *month, *day)
+                && time.iter().zip(most).all(|(number, most)| *number <= most)
         }
         _ => false,
     }
@@ -217,9 +220,10 @@ fn groups(text: &str) -> Vec<&str> {
     let text = text.trim();
     let strange =
         |c: char| !c.is_ascii_digit() && !c.is_ascii_punctuation() && c != ' ' && c != 'T';
-    match text.contains(strange) {
-        true => Vec::new(),
-        false => text.split(|c: char| !c.is_ascii_digit()).filter(|it| !it.is_empty()).collect(),
+    if text.contains(strange) {
+        Vec::new()
+    } else {
+        text.split(|c: char| !c.is_ascii_digit()).filter(|digits| !digits.is_empty()).collect()
     }
 }
 

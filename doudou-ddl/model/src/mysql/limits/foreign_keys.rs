@@ -11,10 +11,11 @@ pub(super) fn check(drafts: &[Draft<'_>], found: &mut Vec<Finding>) {
     // A name that two structs declare maps to `None`: the referenced struct is unknown.
     let mut tables: HashMap<&str, Option<&Draft<'_>>> = HashMap::new();
     for draft in drafts {
-        tables.entry(&draft.table.name).and_modify(|it| *it = None).or_insert(Some(draft));
+        tables.entry(&draft.table.name).and_modify(|known| *known = None).or_insert(Some(draft));
     }
     // A mistake in a referenced column is reported once, not for each key that refers to it.
-    let (mut checked_types, mut checked_keys) = (HashSet::new(), HashSet::new());
+    let mut checked_types = HashSet::new();
+    let mut checked_keys = HashSet::new();
     for draft in drafts {
         for (key, place) in draft.foreign_keys() {
             set_null(draft, key, place, found);

@@ -33,12 +33,16 @@ struct Draft<'a> {
 
 impl Draft<'_> {
     fn columns(&self) -> impl Iterator<Item = (&Column, Place)> {
-        self.table.columns.iter().enumerate().map(|(at, it)| (it, self.place.of(Part::Column(at))))
+        self.table
+            .columns
+            .iter()
+            .enumerate()
+            .map(|(at, column)| (column, self.place.of(Part::Column(at))))
     }
 
     /// Returns the primary key and the indexes, each with its declaration and that one's position.
     fn keys(&self) -> impl Iterator<Item = (&Index, (usize, &declared::Index))> {
-        let declared = self.declared.keys().enumerate().filter(|(_, it)| lower::is_held(it));
+        let declared = self.declared.keys().enumerate().filter(|(_, index)| lower::is_held(index));
         self.table.primary_key.iter().chain(&self.table.indexes).zip(declared)
     }
 
@@ -50,7 +54,8 @@ impl Draft<'_> {
 
 /// Checks each table and the relations between tables.
 pub(crate) fn check(declared: &[declared::Table], rules: Rules) -> Vec<Finding> {
-    let (mut drafts, mut found) = (Vec::new(), Vec::new());
+    let mut drafts = Vec::new();
+    let mut found = Vec::new();
     for (at, (declared, (table, unread))) in declared.iter().zip(lower::all(declared)).enumerate() {
         if !declared.is_view {
             drafts.push(Draft { declared, table, place: Place::table(at), rules });

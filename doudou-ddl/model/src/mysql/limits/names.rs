@@ -47,7 +47,9 @@ pub(super) fn within(draft: &Draft<'_>, found: &mut Vec<Finding>) {
     for (column, place) in draft.columns() {
         legal("column", &column.name, place, found);
     }
-    for (index, (at, declared)) in draft.keys().filter(|(it, _)| it.kind != IndexKind::Primary) {
+    for (index, (at, declared)) in
+        draft.keys().filter(|(index, _)| index.kind != IndexKind::Primary)
+    {
         let place = draft.place.of(Part::Index(at)).at("name");
         if declared.is_named {
             legal("index", &index.name, place, found);

@@ -14,7 +14,8 @@ const COLUMNS: usize = 4096;
 
 pub(super) fn check(draft: &Draft<'_>, found: &mut Vec<Finding>) {
     let table = &draft.table;
-    let innodb = table.options.engine.as_deref().is_none_or(|it| it.eq_ignore_ascii_case("innodb"));
+    let innodb =
+        table.options.engine.as_deref().is_none_or(|engine| engine.eq_ignore_ascii_case("innodb"));
     let most = if innodb { INNODB_COLUMNS } else { COLUMNS };
     if table.columns.len() > most {
         found.push(
@@ -81,7 +82,8 @@ pub(super) fn key_bytes(draft: &Draft<'_>, column: &Column, prefix: Option<u32>)
         ColumnType::Integer { kind, .. } => u64::from(kind.bits() / 8),
         ColumnType::Decimal { precision, scale, .. } => {
             let digits = |digits: u8| {
-                let (words, rest) = (u64::from(digits / 9), usize::from(digits % 9));
+                let words = u64::from(digits / 9);
+                let rest = usize::from(digits % 9);
                 words * 4 + [0, 1, 1, 2, 2, 3, 3, 4, 4].get(rest).copied().unwrap_or(4)
             };
             digits(precision.saturating_sub(*scale)) + digits(*scale)

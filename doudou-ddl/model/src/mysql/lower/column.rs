@@ -71,13 +71,16 @@ pub(super) fn column(
         _ => default.clone(),
     });
     let default = default.as_ref().and_then(|default| match default {
-        declared::DefaultValue::Bool(it) => Some(DefaultValue::Literal(u8::from(*it).to_string())),
+        declared::DefaultValue::Bool(flag) => {
+            Some(DefaultValue::Literal(u8::from(*flag).to_string()))
+        }
         declared::DefaultValue::Number(number) => Some(DefaultValue::Literal(number.clone())),
         declared::DefaultValue::Sql(sql) => fragments::default(fragment(sql, "default"), found)?,
     });
-    let generated = declared.generated.as_ref().and_then(|it| {
-        let expression = fragments::expression(fragment(&it.expression, "generated"), found)?;
-        Some(Generated { expression, stored: it.stored })
+    let generated = declared.generated.as_ref().and_then(|generated| {
+        let expression =
+            fragments::expression(fragment(&generated.expression, "generated"), found)?;
+        Some(Generated { expression, stored: generated.stored })
     });
     let on_update = declared.on_update.as_ref();
     let mut column = Column {
@@ -170,11 +173,16 @@ fn follow_precision(column: &mut Column, declared: &declared::Column) {
 /// attribute already sets is an error.
 fn add_extra(column: &mut Column, sql: Fragment<'_>, found: &mut Vec<Finding>) -> Option<String> {
     let (extra, condition) = fragments::extra(sql, column, found)?;
-    let mut comment = Some(std::mem::take(&mut column.comment)).filter(|it| !it.is_empty());
+    let mut comment =
+        Some(std::mem::take(&mut column.comment)).filter(|comment| !comment.is_empty());
     let mut options = Merger { place: sql.place, found };
     options.merge("default", &mut column.default, extra.default);
     options.merge("on_update", &mut column.on_update, extra.on_update);
-    options.merge("comment", &mut comment, Some(extra.comment).filter(|it| !it.is_empty()));
+    options.merge(
+        "comment",
+        &mut comment,
+        Some(extra.comment).filter(|comment| !comment.is_empty()),
+    );
     options.merge("charset", &mut column.charset, extra.charset);
     options.merge("collation", &mut column.collation, extra.collation);
     options.merge("generated", &mut column.generated, extra.generated);

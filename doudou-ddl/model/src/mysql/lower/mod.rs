@@ -49,7 +49,7 @@ pub fn type_of(table: &declared::Table, column: &declared::Column) -> super::mod
 
 /// Returns each table with what could not be converted.
 pub(crate) fn all(declared: &[declared::Table]) -> Vec<(Table, Vec<Finding>)> {
-    parallel::map(&Vec::from_iter(declared.iter().enumerate()), |(at, declared)| {
+    parallel::map(&declared.iter().enumerate().collect::<Vec<_>>(), |(at, declared)| {
         let mut found = Vec::new();
         (table(declared, Place::table(*at), &mut found), found)
     })
@@ -73,8 +73,9 @@ fn table(declared: &declared::Table, place: Place, found: &mut Vec<Finding>) -> 
         ..Table::default()
     };
     let checks = declared.checks.iter().enumerate();
-    let checks = checks.filter_map(|(at, it)| keys::check(it, place.of(Part::Check(at)), found));
-    let (mut of_fields, of_struct): (Vec<_>, _) = checks.partition(|it| it.column.is_some());
+    let checks =
+        checks.filter_map(|(at, check)| keys::check(check, place.of(Part::Check(at)), found));
+    let (mut of_fields, of_struct): (Vec<_>, _) = checks.partition(|check| check.column.is_some());
     table.checks = of_struct;
     let mapping = if declared.has_wide_columns { Mapping::Wide } else { Mapping::Narrow };
     for (at, field) in declared.columns.iter().enumerate() {

@@ -114,10 +114,10 @@ impl Table {
     pub fn has_generated_key(&self, server: &Server) -> bool {
         server.mysql(8, 0, 30)
             && self.primary_key.as_ref().is_some_and(|key| key.columns().eq([GENERATED_KEY]))
-            && self.column(GENERATED_KEY).is_some_and(|it| {
-                it.invisible
-                    && it.auto_increment
-                    && it.ty == ColumnType::integer(IntegerKind::Big, true)
+            && self.column(GENERATED_KEY).is_some_and(|column| {
+                column.invisible
+                    && column.auto_increment
+                    && column.ty == ColumnType::integer(IntegerKind::Big, true)
             })
     }
 

@@ -37,8 +37,10 @@ impl ForeignKey {
     /// Whether the name has one of the three generated forms. The owner may have been renamed since.
     #[doc(hidden)]
     pub fn has_generated_name(&self) -> bool {
-        let (name, default) = (self.name.to_lowercase(), self.default_name().to_lowercase());
-        let is_hash = |end: &str| end.len() == 8 && end.bytes().all(|it| it.is_ascii_hexdigit());
+        let name = self.name.to_lowercase();
+        let default = self.default_name().to_lowercase();
+        let is_hash =
+            |end: &str| end.len() == 8 && end.bytes().all(|byte| byte.is_ascii_hexdigit());
         name.starts_with("fk_")
             && (name.ends_with(&default["fk".len()..])
                 || name.rsplit('_').next().is_some_and(is_hash))

@@ -109,10 +109,7 @@ impl IntegerKind {
     #[must_use]
     pub fn range(self, unsigned: bool) -> (i128, i128) {
         let bits = self.bits();
-        match unsigned {
-            true => (0, (1 << bits) - 1),
-            false => (-(1 << (bits - 1)), (1 << (bits - 1)) - 1),
-        }
+        if unsigned { (0, (1 << bits) - 1) } else { (-(1 << (bits - 1)), (1 << (bits - 1)) - 1) }
     }
 }
 

@@ -55,7 +55,8 @@ pub fn effective_collation(
     if charset.is_none() && collation.is_none() {
         return inherited.to_owned();
     }
-    let (mut charset, mut collation) = (charset.map(str::to_owned), collation.map(str::to_owned));
+    let mut charset = charset.map(str::to_owned);
+    let mut collation = collation.map(str::to_owned);
     let inherited = Text { charset: &charset_of(inherited, server), collation: inherited };
     normalise(&mut charset, &mut collation, inherited, server);
     collation.unwrap_or_else(|| format!("{}_general_ci", charset.unwrap_or_default()))

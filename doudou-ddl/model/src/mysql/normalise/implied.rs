@@ -54,14 +54,17 @@ impl<'a> Defaults<'a> {
     pub fn for_new<'s>(&'s self, implied: &'s str) -> &'s str {
         if holds_all_characters(implied) {
             let uses = self.uses(implied);
-            let better = self.successor(implied).filter(|it| uses == 0 || self.uses(it) > uses);
+            let better = self
+                .successor(implied)
+                .filter(|successor| uses == 0 || self.uses(successor) > uses);
             return better.unwrap_or(implied);
         }
         if !implied.ends_with("_ci") {
             return BINARY;
         }
-        let used = GENERAL.into_iter().filter(|it| self.uses(it) > 0);
-        used.max_by_key(|it| self.uses(it)).unwrap_or_else(|| self.for_new(&self.utf8mb4))
+        let used = GENERAL.into_iter().filter(|collation| self.uses(collation) > 0);
+        used.max_by_key(|collation| self.uses(collation))
+            .unwrap_or_else(|| self.for_new(&self.utf8mb4))
     }
 
     /// Whether existing text keeps its collation: it is the implied one, or one that

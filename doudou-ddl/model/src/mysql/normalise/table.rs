@@ -49,7 +49,8 @@ fn canonical_partitioning(clause: &str) -> String {
 /// Converts comments to utf8mb3, in which the servers store them.
 fn normalise_comments(table: &mut Table) {
     let columns = table.columns.iter_mut().map(|column| &mut column.comment);
-    let indexes = table.primary_key.iter_mut().chain(&mut table.indexes).map(|it| &mut it.comment);
+    let indexes =
+        table.primary_key.iter_mut().chain(&mut table.indexes).map(|index| &mut index.comment);
     for comment in columns.chain(indexes).chain([&mut table.options.comment]) {
         if !comment.is_ascii() {
             *comment = as_utf8mb3(comment);
@@ -81,10 +82,10 @@ fn fold_json(table: &mut Table, server: &Server) {
         let is_text = column.ty == ColumnType::Text(Size::Long) && binary;
         let is_json = column.ty == ColumnType::Json;
         let checked = is_json_valid(&check.expression, name);
-        match checked {
-            true if is_text => column.ty = ColumnType::Json,
-            false if is_json => column::as_text(column),
-            _ => {}
+        if checked && is_text {
+            column.ty = ColumnType::Json;
+        } else if !checked && is_json {
+            column::as_text(column);
         }
         !(checked && (is_text || is_json))
     });

@@ -21,7 +21,9 @@ pub(super) fn datetime(text: &str, digits: u8, server: &Server) -> Option<String
     let (time, fraction) = time.split_once('.').unwrap_or((&time, ""));
     let mut parts = time.split(':').filter(|part| !part.is_empty());
     let mut next = || parts.next().map_or(Some(0), whole);
-    let (hour, minute, second) = (next()?, next()?, next()?);
+    let hour = next()?;
+    let minute = next()?;
+    let second = next()?;
     let fraction = padded(fraction, digits, server)?;
     let done = parts.next().is_none();
     done.then(|| format!("{date} {hour:02}:{minute:02}:{second:02}{fraction}"))
@@ -72,7 +74,8 @@ fn split_datetime(text: &str) -> Option<(String, String)> {
 
 fn ymd(year: &str, month: &str, day: &str) -> Option<String> {
     let year = full_year(whole(year)?, year.len());
-    let (month, day) = (whole(month)?, whole(day)?);
+    let month = whole(month)?;
+    let day = whole(day)?;
     (month <= 12 && day <= 31).then(|| format!("{year:04}-{month:02}-{day:02}"))
 }
 

@@ -211,8 +211,9 @@ pub fn partitioning_problems(table: &Table, server: &Server) -> Vec<String> {
             index.name
         )),
         IndexKind::Primary | IndexKind::Unique => {
-            let missing =
-                columns.iter().find(|name| !index.columns().any(|it| same_name(it, name)))?;
+            let missing = columns
+                .iter()
+                .find(|name| !index.columns().any(|column| same_name(column, name)))?;
             Some(format!(
                 "unique key `{}` must include the partitioning column `{missing}`",
                 index.name

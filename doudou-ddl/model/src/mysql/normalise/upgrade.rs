@@ -27,11 +27,15 @@ pub fn keep_former_collations<'a>(
     };
     let of_table = former(&declared.options.charset, &declared.options.collation);
     if of_table.is_none()
-        && declared.columns.iter().all(|it| former(&it.charset, &it.collation).is_none())
+        && declared
+            .columns
+            .iter()
+            .all(|column| former(&column.charset, &column.collation).is_none())
     {
         return Cow::Borrowed(declared);
     }
-    let (mut table, actual) = (declared.clone(), canonical(actual, server));
+    let mut table = declared.clone();
+    let actual = canonical(actual, server);
     if of_table.is_some() && of_table == actual.options.collation {
         table.options.collation = of_table;
     }

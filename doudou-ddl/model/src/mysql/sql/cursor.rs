@@ -84,17 +84,11 @@ impl<'a> Cursor<'a> {
     }
 
     pub(super) fn expect_word(&mut self, word: &str) -> Result<(), SqlError> {
-        match self.word(word) {
-            true => Ok(()),
-            false => Err(self.error(format!("expected {word}"))),
-        }
+        if self.word(word) { Ok(()) } else { Err(self.error(format!("expected {word}"))) }
     }
 
     pub(super) fn expect_symbol(&mut self, symbol: &str) -> Result<(), SqlError> {
-        match self.symbol(symbol) {
-            true => Ok(()),
-            false => Err(self.error(format!("expected `{symbol}`"))),
-        }
+        if self.symbol(symbol) { Ok(()) } else { Err(self.error(format!("expected `{symbol}`"))) }
     }
 
     /// Consumes an identifier, with or without backticks.

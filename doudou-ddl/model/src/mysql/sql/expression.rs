@@ -71,7 +71,7 @@ fn needless_brackets(tokens: &[Spanned<'_>]) -> Vec<bool> {
             }
             Token::Symbol(")") => {
                 let Some((opening, comma)) = open.pop() else { continue };
-                let before = opening.checked_sub(1).and_then(|it| tokens.get(it));
+                let before = opening.checked_sub(1).and_then(|previous| tokens.get(previous));
                 let behind = tokens.get(at + 1);
                 let doubled = is_symbol(before, "(") && is_symbol(behind, ")") && !comma;
                 // Calls, lists and partition bounds need their parentheses.
@@ -79,8 +79,8 @@ fn needless_brackets(tokens: &[Spanned<'_>]) -> Vec<bool> {
                     && is_operator(before)
                     && !is_word(tokens.get(opening + 1), "maxvalue");
                 if doubled || sole {
-                    for it in [opening, at] {
-                        if let Some(flag) = needless.get_mut(it) {
+                    for position in [opening, at] {
+                        if let Some(flag) = needless.get_mut(position) {
                             *flag = true;
                         }
                     }
@@ -94,7 +94,7 @@ fn needless_brackets(tokens: &[Spanned<'_>]) -> Vec<bool> {
 
 /// Whether the token is a name, string or parenthesis, which can't merge with a preceding operator.
 fn is_operand(next: Option<&Spanned<'_>>) -> bool {
-    match next.map(|it| &it.token) {
+    match next.map(|spanned| &spanned.token) {
         Some(Token::Name(_) | Token::Text(_) | Token::Symbol("(" | "-")) => true,
         Some(Token::Word(word)) => !word.starts_with(|c: char| c.is_ascii_digit()),
         _ => false,
@@ -103,29 +103,29 @@ fn is_operand(next: Option<&Spanned<'_>>) -> bool {
 
 fn is_number(next: Option<&Spanned<'_>>) -> bool {
     matches!(
-        next.map(|it| &it.token),
+        next.map(|spanned| &spanned.token),
         Some(Token::Number(_) | Token::Hex(_) | Token::Bits(_) | Token::Word(_))
     )
 }
 
 /// Whether a value may follow this token without parentheses.
 fn is_operator(before: Option<&Spanned<'_>>) -> bool {
-    match before.map(|it| &it.token) {
+    match before.map(|spanned| &spanned.token) {
         None => true,
         Some(Token::Symbol(symbol)) => !matches!(*symbol, ")" | "."),
         Some(Token::Word(word)) => {
-            ["and", "or", "xor", "not"].iter().any(|it| it.eq_ignore_ascii_case(word))
+            ["and", "or", "xor", "not"].iter().any(|keyword| keyword.eq_ignore_ascii_case(word))
         }
         Some(_) => false,
     }
 }
 
 fn is_word(spanned: Option<&Spanned<'_>>, word: &str) -> bool {
-    matches!(spanned, Some(Spanned { token: Token::Word(it), .. }) if it.eq_ignore_ascii_case(word))
+    matches!(spanned, Some(Spanned { token: Token::Word(found), .. }) if found.eq_ignore_ascii_case(word))
 }
 
 fn is_symbol(spanned: Option<&Spanned<'_>>, symbol: &str) -> bool {
-    matches!(spanned, Some(Spanned { token: Token::Symbol(it), .. }) if *it == symbol)
+    matches!(spanned, Some(Spanned { token: Token::Symbol(found), .. }) if *found == symbol)
 }
 
 /// The meaning of unquoted words within a pair of parentheses.
@@ -268,7 +268,7 @@ impl Printer<'_> {
         at: usize,
     ) -> usize {
         let equals = usize::from(is_symbol(tokens.get(at + 1), "="));
-        let before = at.checked_sub(1).and_then(|it| tokens.get(it));
+        let before = at.checked_sub(1).and_then(|previous| tokens.get(previous));
         let named = is_word(before, "partition") || is_word(before, "subpartition");
         if named && lower != "by" {
             self.value(&identifier(word));
@@ -384,7 +384,7 @@ impl Printer<'_> {
 
 /// Whether a word is the prefix of a literal: `date '2024-01-31'`, `_binary 'a'`.
 fn is_prefix(word: &str, next: Option<&Spanned<'_>>) -> bool {
-    match next.map(|it| &it.token) {
+    match next.map(|spanned| &spanned.token) {
         Some(Token::Text(_)) => matches!(word, "date" | "time" | "timestamp" | "_binary"),
         Some(Token::Hex(_) | Token::Bits(_)) => word.starts_with('_'),
         _ => false,
@@ -399,10 +399,11 @@ fn is_plain(name: &str) -> bool {
 
 /// Concatenates adjacent string literals and returns the result with their count.
 fn texts(tokens: &[Spanned<'_>], at: usize) -> (String, usize) {
-    let texts = tokens.get(at..).unwrap_or_default().iter().map_while(|it| match &it.token {
-        Token::Text(text) => Some(&**text),
-        _ => None,
-    });
+    let texts =
+        tokens.get(at..).unwrap_or_default().iter().map_while(|spanned| match &spanned.token {
+            Token::Text(text) => Some(&**text),
+            _ => None,
+        });
     let texts: Vec<_> = texts.collect();
     (texts.concat(), texts.len())
 }

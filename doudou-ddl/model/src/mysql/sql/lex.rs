@@ -53,7 +53,7 @@ pub fn tokens(text: &str) -> Result<Vec<Spanned<'_>>, SqlError> {
 
 /// Counts the pairs of parentheses that enclose all tokens.
 pub(super) fn brackets_around(tokens: &[Spanned<'_>]) -> usize {
-    let leading = tokens.iter().take_while(|it| it.token == Token::Symbol("(")).count();
+    let leading = tokens.iter().take_while(|spanned| spanned.token == Token::Symbol("(")).count();
     let mut around = vec![false; leading];
     let mut open = Vec::new();
     for (at, spanned) in tokens.iter().enumerate() {
@@ -107,9 +107,10 @@ impl<'a> Lexer<'a> {
                 _ => return Ok(true),
             }
         }
-        match self.versioned {
-            true => Err(self.error("a versioned comment isn't closed", self.at)),
-            false => Ok(false),
+        if self.versioned {
+            Err(self.error("a versioned comment isn't closed", self.at))
+        } else {
+            Ok(false)
         }
     }
 

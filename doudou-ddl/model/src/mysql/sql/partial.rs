@@ -19,7 +19,8 @@ pub fn condition_column(index: &Index, server: &Server) -> Option<String> {
 
 /// Returns the definition of the [`condition_column`].
 pub fn condition_definition(index: &Index, server: &Server) -> Option<String> {
-    let (name, condition) = (identifier(&condition_column(index, server)?), index.condition()?);
+    let name = identifier(&condition_column(index, server)?);
+    let condition = index.condition()?;
     Some(format!(
         "{name} tinyint GENERATED ALWAYS AS (CASE WHEN {condition} THEN 1 END) VIRTUAL INVISIBLE"
     ))
@@ -30,7 +31,10 @@ pub(super) fn fold_conditions(table: &mut Table) {
     for index in &mut table.indexes {
         let name = column_name(index);
         let Some(last) = index.parts.last_mut() else { continue };
-        let column = table.columns.iter().position(|it| it.name == name && it.generated.is_some());
+        let column = table
+            .columns
+            .iter()
+            .position(|column| column.name == name && column.generated.is_some());
         if let Some(at) = column.filter(|_| last.key == IndexKey::Column(name))
             && let Some(generated) = table.columns.remove(at).generated
         {

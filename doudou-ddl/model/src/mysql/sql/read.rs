@@ -64,12 +64,13 @@ fn foreign_key_line(line: &str) -> Option<String> {
     let (columns, rest) = rest.split_once("`) REFERENCES `")?;
     let (table, rest) = rest.split_once("` (`")?;
     let (references, rest) = rest.split_once("`)")?;
-    let doubled = |name: &str| match name.replace("``", "").contains('`') {
-        true => name.replace('`', "``"),
-        false => name.to_owned(),
+    let doubled = |name: &str| {
+        if name.replace("``", "").contains('`') { name.replace('`', "``") } else { name.to_owned() }
     };
     let all = |names: &str| names.split("`, `").map(doubled).collect::<Vec<_>>().join("`, `");
-    let (name, columns, references) = (doubled(name), all(columns), all(references));
+    let name = doubled(name);
+    let columns = all(columns);
+    let references = all(references);
     Some(format!(
         "  CONSTRAINT `{name}{FOREIGN_KEY}{columns}`) REFERENCES `{table}` (`{references}`){rest}"
     ))
@@ -98,10 +99,7 @@ fn element(cursor: &mut Cursor<'_>, table: &mut Table) -> Result<(), SqlError> {
             return Ok(());
         }
     }
-    let name = match cursor.word("constraint") {
-        true => Some(cursor.name()?),
-        false => None,
-    };
+    let name = if cursor.word("constraint") { Some(cursor.name()?) } else { None };
     if cursor.word("check") {
         table.checks.push(check(cursor, name)?);
         return Ok(());
@@ -174,7 +172,9 @@ fn default_text<'a>(cursor: &mut Cursor<'a>) -> Result<&'a str, SqlError> {
         cursor.skip_group()?;
         let ends = match cursor.peek() {
             None | Some(Token::Symbol("," | ")")) => true,
-            Some(Token::Word(word)) => FOLLOWING.iter().any(|it| it.eq_ignore_ascii_case(word)),
+            Some(Token::Word(word)) => {
+                FOLLOWING.iter().any(|keyword| keyword.eq_ignore_ascii_case(word))
+            }
             Some(_) => false,
         };
         if ends {
@@ -238,12 +238,11 @@ fn index(cursor: &mut Cursor<'_>, kind: IndexKind) -> Result<Index, SqlError> {
 }
 
 fn index_part(cursor: &mut Cursor<'_>) -> Result<IndexPart, SqlError> {
-    let (key, prefix) = match cursor.is_symbol("(") {
-        true => {
-            let expression = without_brackets(cursor.brackets()?).to_owned();
-            (IndexKey::Expression(expression), None)
-        }
-        false => (IndexKey::Column(cursor.name()?), cursor.length()?),
+    let (key, prefix) = if cursor.is_symbol("(") {
+        let expression = without_brackets(cursor.brackets()?).to_owned();
+        (IndexKey::Expression(expression), None)
+    } else {
+        (IndexKey::Column(cursor.name()?), cursor.length()?)
     };
     let descending = cursor.word("desc");
     if !descending {
@@ -256,12 +255,11 @@ fn foreign_key(cursor: &mut Cursor<'_>, name: String) -> Result<ForeignKey, SqlE
     let columns = names(cursor)?;
     cursor.expect_word("references")?;
     let first = cursor.name()?;
-    let (database, table) = match cursor.symbol(".") {
-        true => (Some(first), cursor.name()?),
-        false => (None, first),
-    };
+    let (database, table) =
+        if cursor.symbol(".") { (Some(first), cursor.name()?) } else { (None, first) };
     let references = names(cursor)?;
-    let (mut on_delete, mut on_update) = (None, None);
+    let mut on_delete = None;
+    let mut on_update = None;
     loop {
         if cursor.words(&["on", "delete"]) {
             on_delete = Some(action(cursor)?);

@@ -27,7 +27,10 @@ const LONGEST: u32 = 1_000_000;
 ///
 /// It depends on their names, so that each version finds its index while they change.
 pub fn words_name<'a>(columns: impl Iterator<Item = &'a str>) -> String {
-    format!("doudou_search_{:08x}", hash([&*Vec::from_iter(columns).join(",").to_lowercase()]))
+    format!(
+        "doudou_search_{:08x}",
+        hash([&*columns.into_iter().collect::<Vec<_>>().join(",").to_lowercase()])
+    )
 }
 
 /// Returns the SQL that turns a text to lower case as the index does.
@@ -51,7 +54,7 @@ pub fn words_definition(index: &Index, server: &Server) -> Option<String> {
     let name = identifier(&words_column(index, server)?);
     // The server refuses a bare `char` column, because `sql_mode` decides on its padding.
     let trimmed = |column| format!("rtrim({})", identifier(column));
-    let columns = Vec::from_iter(index.columns().map(trimmed)).join(", ");
+    let columns = index.columns().map(trimmed).collect::<Vec<_>>().join(", ");
     let text = folded(&format!("concat_ws(' ', {columns})"));
     let word = format!(r"((?:{LETTER}){{1,{PIECE}}}|[\xC2-\xF4][\x80-\xBF]+)|[\x00-\x7F]");
     let word = super::string(&word);
@@ -70,13 +73,17 @@ pub(super) fn fold_words(table: &mut Table) {
     for index in table.indexes.iter_mut().filter(|index| index.kind == IndexKind::Fulltext) {
         let [part] = &*index.parts else { continue };
         let is_indexed = |name: &str| part.key == IndexKey::Column(name.to_owned());
-        let Some(at) = table.columns.iter().position(|it| is_indexed(&it.name)) else { continue };
+        let Some(at) = table.columns.iter().position(|column| is_indexed(&column.name)) else {
+            continue;
+        };
         let Some(generated) = &table.columns[at].generated else { continue };
         let names = tokens(&generated.expression).into_iter().flatten();
-        let sources = Vec::from_iter(names.filter_map(|spanned| match spanned.token {
-            Token::Name(name) => Some(name.into_owned()),
-            _ => None,
-        }));
+        let sources: Vec<_> = names
+            .filter_map(|spanned| match spanned.token {
+                Token::Name(name) => Some(name.into_owned()),
+                _ => None,
+            })
+            .collect();
         // The expression lists the columns twice.
         let sources = || sources[..sources.len() / 2].iter().map(String::as_str);
         if table.columns[at].name == words_name(sources()) {

@@ -113,7 +113,7 @@ fn random_strings_identifiers_and_enums_round_trip() {
 fn a_canonical_expression_stays_and_keeps_its_strings() {
     let strings = |text: &str| -> Option<String> {
         let all = tokens(text).ok()?;
-        let texts = all.iter().filter_map(|it| match &it.token {
+        let texts = all.iter().filter_map(|spanned| match &spanned.token {
             Token::Text(text) => Some(&**text),
             _ => None,
         });

@@ -15,10 +15,7 @@ impl FromStr for ColumnType {
     fn from_str(text: &str) -> Result<Self, SqlError> {
         let mut cursor = Cursor::new(text)?;
         let ty = column_type(&mut cursor)?;
-        match cursor.is_done() {
-            true => Ok(ty),
-            false => Err(cursor.error("expected the end of the type")),
-        }
+        if cursor.is_done() { Ok(ty) } else { Err(cursor.error("expected the end of the type")) }
     }
 }
 
@@ -93,12 +90,14 @@ pub(super) fn column_type(cursor: &mut Cursor<'_>) -> Result<ColumnType, SqlErro
 
 /// Consumes `SIGNED`, `UNSIGNED` and `ZEROFILL` in any order. Returns `(unsigned, zerofill)`.
 fn sign(cursor: &mut Cursor<'_>) -> (bool, bool) {
-    let (mut unsigned, mut zerofill) = (false, false);
+    let mut unsigned = false;
+    let mut zerofill = false;
     loop {
         if cursor.word("unsigned") {
             unsigned = true;
         } else if cursor.word("zerofill") {
-            (unsigned, zerofill) = (true, true);
+            unsigned = true;
+            zerofill = true;
         } else if !cursor.word("signed") {
             return (unsigned, zerofill);
         }
@@ -117,10 +116,7 @@ fn two_lengths(cursor: &mut Cursor<'_>) -> Result<Option<(u8, Option<u8>)>, SqlE
         return Ok(None);
     }
     let first = cursor.number()?;
-    let second = match cursor.symbol(",") {
-        true => Some(cursor.number()?),
-        false => None,
-    };
+    let second = if cursor.symbol(",") { Some(cursor.number()?) } else { None };
     cursor.expect_symbol(")")?;
     Ok(Some((first, second)))
 }

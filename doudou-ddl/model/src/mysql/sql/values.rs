@@ -66,10 +66,8 @@ fn plain(cursor: &mut Cursor<'_>) -> Result<Option<DefaultValue>, SqlError> {
             Some(DefaultValue::Bytes(bytes))
         }
         Some(Token::Bits(digits)) => {
-            let number = match digits.is_empty() {
-                true => Some(0),
-                false => u64::from_str_radix(digits, 2).ok(),
-            };
+            let number =
+                if digits.is_empty() { Some(0) } else { u64::from_str_radix(digits, 2).ok() };
             cursor.skip();
             number.map(DefaultValue::Bits)
         }

@@ -305,21 +305,27 @@ pub fn options(options: &TableOptions) -> String {
 #[must_use]
 pub fn create_table(table: &Table, foreign_keys: bool, server: &Server) -> String {
     let of_column = |check: &&Check| server.is_mariadb() && check.column.is_some();
-    let columns = table.columns.iter().map(|it| {
-        let own = |check: &&Check| check.column.as_ref().is_some_and(|name| *name == it.name);
+    let columns = table.columns.iter().map(|declared| {
+        let own = |check: &&Check| check.column.as_ref().is_some_and(|name| *name == declared.name);
         let check = table.checks.iter().filter(of_column).find(own);
-        let inherited = it.charset.is_none() && it.collation.is_some();
-        match inherited && it.collation == table.options.collation {
+        let inherited = declared.charset.is_none() && declared.collation.is_some();
+        if inherited && declared.collation == table.options.collation {
             // Repeating the table's collation would make it explicit on the column.
-            true => column(&Column { collation: None, ..it.clone() }, check, server),
-            false => column(it, check, server),
+            column(&Column { collation: None, ..declared.clone() }, check, server)
+        } else {
+            column(declared, check, server)
         }
     });
-    let hidden = |it| condition_definition(it, server).or_else(|| words_definition(it, server));
+    let hidden =
+        |index| condition_definition(index, server).or_else(|| words_definition(index, server));
     let columns = columns.chain(table.indexes.iter().filter_map(hidden));
-    let indexes = table.primary_key.iter().chain(&table.indexes).map(|it| index(it, server));
+    let indexes = table.primary_key.iter().chain(&table.indexes).map(|key| index(key, server));
     let keys = table.foreign_keys.iter().filter(|_| foreign_keys).map(foreign_key);
-    let checks = table.checks.iter().filter(|it| !of_column(it)).map(|it| check(it, server));
+    let checks = table
+        .checks
+        .iter()
+        .filter(|check| !of_column(check))
+        .map(|constraint| check(constraint, server));
     let lines: Vec<_> = columns.chain(indexes).chain(keys).chain(checks).collect();
     let mut sql = format!("(\n  {}\n)", lines.join(",\n  "));
     let options = options(&table.options);

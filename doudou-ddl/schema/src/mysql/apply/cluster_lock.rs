@@ -65,7 +65,8 @@ pub(crate) async fn take(
     wait: Duration,
 ) -> Result<Lease, Error> {
     let holder = format!("{node} {}", connection.session.id);
-    let (own, neighbour) = (string(&holder), string(&format!("{node} %")));
+    let own = string(&holder);
+    let neighbour = string(&format!("{node} %"));
     let attempt = format!(
         "UPDATE {LOCKS} SET behind = behind + 1, beat = {NOW} \
          WHERE name = 'sync' AND ABS({NOW} - beat) >= 1000; \
@@ -96,7 +97,8 @@ pub(crate) async fn take(
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Error::LockUnavailable(error.to_string()))?;
-    let (options, (stop, stopped)) = (connection.target.clone(), oneshot::channel());
+    let options = connection.target.clone();
+    let (stop, stopped) = oneshot::channel();
     let thread = std::thread::spawn(move || runtime.block_on(renew(options, own, stopped)));
     Ok(Lease { holder: Arc::new(holder), renewal: Some((stop, thread)) })
 }

@@ -34,7 +34,7 @@ impl KeyChecks {
             let mut changes = statement.changes.iter();
             changes.any(|change| change.sign() == sign && change.object() == object)
         };
-        let mut keys = Vec::from_iter(added_keys(statement, new).cloned());
+        let mut keys: Vec<_> = added_keys(statement, new).cloned().collect();
         if keys.is_empty() {
             // While they check keys, the servers refuse to copy such a column.
             let becomes_required = |name: &String| {
@@ -66,10 +66,12 @@ impl KeyChecks {
         keys.retain(|key| {
             !(has_held(key) || key.database.is_none() && key.columns.iter().any(is_null))
         });
-        match keys.is_empty() {
-            true => Self::Needless,
-            false if is_locked || !is_counted => Self::On,
-            false => Self::Afterwards(keys),
+        if keys.is_empty() {
+            Self::Needless
+        } else if is_locked || !is_counted {
+            Self::On
+        } else {
+            Self::Afterwards(keys)
         }
     }
 }
@@ -90,7 +92,7 @@ fn sets_required_null(key: &ForeignKey, old: &Table) -> bool {
 /// Returns the quoted name of the table that a key references.
 pub(crate) fn parent(key: &ForeignKey) -> String {
     let parts = key.database.iter().chain([&key.table]).map(|part| identifier(part));
-    Vec::from_iter(parts).join(".")
+    parts.collect::<Vec<_>>().join(".")
 }
 
 /// Drops the new keys again unless all rows satisfy them.
@@ -142,7 +144,7 @@ pub(crate) fn validation(server: &Server, table: &str, keys: &[ForeignKey]) -> S
 /// Returns the statement that drops the keys of the quoted table.
 fn undo(table: &str, keys: &[ForeignKey]) -> String {
     let drops = keys.iter().map(|key| format!("DROP FOREIGN KEY {}", identifier(&key.name)));
-    format!("ALTER TABLE {table} {}", Vec::from_iter(drops).join(", "))
+    format!("ALTER TABLE {table} {}", drops.collect::<Vec<_>>().join(", "))
 }
 
 /// MariaDB adds a key without waiting for the open transactions that have deleted parent rows.
@@ -170,9 +172,10 @@ async fn has_orphans(
 /// Returns a query that has a row if one in the quoted table lacks its parent, which it reads with
 /// the clause `lock`.
 fn orphans(table: &str, key: &ForeignKey, lock: &str) -> String {
-    let own = Vec::from_iter(key.columns.iter().map(|name| format!("c.{}", identifier(name))));
+    let own: Vec<_> = key.columns.iter().map(|name| format!("c.{}", identifier(name))).collect();
     let pairs = key.references.iter().zip(&own);
-    let equal = Vec::from_iter(pairs.map(|(name, own)| format!("p.{} = {own}", identifier(name))));
+    let equal: Vec<_> =
+        pairs.map(|(name, own)| format!("p.{} = {own}", identifier(name))).collect();
     format!(
         "SELECT 1 FROM {table} AS c WHERE {} IS NOT NULL \
          AND NOT EXISTS (SELECT 1 FROM {} AS p WHERE {}{lock}) LIMIT 1",

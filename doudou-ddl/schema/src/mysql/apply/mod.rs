@@ -226,9 +226,10 @@ async fn restore_keys(
     }
     for (table, name) in missing {
         let key = Object::ForeignKey(&*name);
-        let state = match restored.contains(&(table.clone(), name.clone())) {
-            true => "was added again",
-            false => "is missing until a sync succeeds",
+        let state = if restored.contains(&(table.clone(), name.clone())) {
+            "was added again"
+        } else {
+            "is missing until a sync succeeds"
         };
         failed.message += &format!("; the {key} of `{table}` {state}");
     }

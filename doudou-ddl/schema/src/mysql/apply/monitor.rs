@@ -20,12 +20,13 @@ pub(super) struct Monitor {
 impl Monitor {
     pub(crate) fn new(connection: &Connection) -> Self {
         let id = connection.session.id;
-        let query = match connection.server().is_mariadb() {
-            true => format!(
+        let query = if connection.server().is_mariadb() {
+            format!(
                 "SELECT IF(max_stage > 1, CONCAT(state, ', stage ', stage, ' of ', max_stage), \
                  state), progress / 100 FROM information_schema.processlist WHERE id = {id}"
-            ),
-            false => format!(
+            )
+        } else {
+            format!(
                 "SELECT SUBSTRING_INDEX(event_name, '/', -1), work_completed / work_estimated \
                  FROM performance_schema.events_stages_current \
                  JOIN performance_schema.threads USING (thread_id) WHERE processlist_id = {id} \
@@ -33,7 +34,7 @@ impl Monitor {
                  performance_schema.setup_consumers', NULL FROM DUAL WHERE NOT EXISTS (SELECT 1 \
                  FROM performance_schema.setup_consumers \
                  WHERE name = 'events_stages_current' AND enabled = 'YES')"
-            ),
+            )
         };
         Self { options: connection.target.clone(), query, batcher: None }
     }
@@ -69,9 +70,9 @@ impl Monitor {
         // Taken out, so that a cancelled poll closes the connection instead of leaving unread results.
         let mut batcher = match self.batcher.take() {
             Some(batcher) => batcher,
-            None => {
-                Batcher::open(&self.options, &mut Vec::new()).await.map_err(|it| it.to_string())?
-            }
+            None => Batcher::open(&self.options, &mut Vec::new())
+                .await
+                .map_err(|error| error.to_string())?,
         };
         let answer = batcher.query(self.query.clone()).await;
         if let Some(error) = &answer.error {

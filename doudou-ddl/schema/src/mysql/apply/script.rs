@@ -111,11 +111,12 @@ fn with_counted_loss(connection: &Connection, statement: &Statement, shown: &str
          SET sql_mode = IF(@doudou_counted, '{}', '{UNCOUNTED}');\
          {shown}SET sql_mode = '{STRICT}';\n",
         statement.setting.clone().unwrap_or_else(|| connection.restore_zone()),
-        String::from_iter(conditions),
+        conditions.collect::<String>(),
         loose_mode()
     );
-    match connection.steps.is_locked(statement) {
-        true => guarded,
-        false => format!("\n{};{guarded}UNLOCK TABLES;\n", lock_for_loss(statement, &table.new)),
+    if connection.steps.is_locked(statement) {
+        guarded
+    } else {
+        format!("\n{};{guarded}UNLOCK TABLES;\n", lock_for_loss(statement, &table.new))
     }
 }

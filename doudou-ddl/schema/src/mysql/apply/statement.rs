@@ -32,8 +32,8 @@ pub(crate) async fn run(
     if connection.steps.of(statement).is_some_and(|step| step.cost.is_wrapped) {
         return wrapper::run(connection, statement).await;
     }
-    let mut resets =
-        Vec::from_iter(statement.setting.as_deref().map(|_| connection.restore_zone()));
+    let mut resets: Vec<_> =
+        statement.setting.as_deref().map(|_| connection.restore_zone()).into_iter().collect();
     if statement.is_update() {
         execute(connection, "SET @doudou_backfill = 1".to_owned()).await?;
     }
@@ -247,9 +247,10 @@ async fn alter(
     let has_work = connection.steps.of(statement).is_some_and(|step| {
         step.method != Method::Definition && step.cost.lock != Some(TableLock::AccessExclusive)
     });
-    match has_work && is_large(connection, statement).await {
-        true => connection.query_patiently(&statement.table, sql).await.error,
-        false => connection.query_yielding(sql).await.error,
+    if has_work && is_large(connection, statement).await {
+        connection.query_patiently(&statement.table, sql).await.error
+    } else {
+        connection.query_yielding(sql).await.error
     }
 }
 

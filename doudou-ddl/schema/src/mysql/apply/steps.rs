@@ -59,10 +59,13 @@ impl Steps {
     /// `changed` are the declared tables that the plan creates or changes.
     pub(crate) fn new(plan: &Plan, changed: &[Table], actual: &Schema, server: &Server) -> Self {
         let existing = actual.matcher(server);
-        let tables = Tables::from_iter(changed.iter().map(|table| {
-            let old = existing(table).map(|old| canonical(old, server));
-            (server.table_key(&table.name), (old, canonical(table, server)))
-        }));
+        let tables = changed
+            .iter()
+            .map(|table| {
+                let old = existing(table).map(|old| canonical(old, server));
+                (server.table_key(&table.name), (old, canonical(table, server)))
+            })
+            .collect::<Tables>();
         let gap = gap(plan, &tables);
         let mut locked = BTreeSet::new();
         let mut by_sql = HashMap::new();
@@ -108,7 +111,8 @@ impl Steps {
             }
         }
         let altered = tables.into_iter().filter_map(|(name, (old, new))| {
-            let (statements, stored) = (alters.remove(&name)?, existing(&new)?.clone());
+            let statements = alters.remove(&name)?;
+            let stored = existing(&new)?.clone();
             let key_columns = key_columns.remove(&stored.name).unwrap_or_default();
             Some((name, Arc::new(Altered { old: old?, new, stored, key_columns, statements })))
         });
@@ -151,9 +155,10 @@ impl Step {
         server: &Server,
         has_copied: bool,
     ) {
-        let method = match is_lossy(statement) {
-            true => Method::Copy,
-            false => Method::of(&statement.changes, [old, new], server),
+        let method = if is_lossy(statement) {
+            Method::Copy
+        } else {
+            Method::of(&statement.changes, [old, new], server)
         };
         let adds_keys = added_keys(statement, new).next().is_some();
         if !adds_keys || method != Method::Copy && !(self.is_locked && has_copied) {
@@ -208,7 +213,7 @@ fn widens_integer(change: &Change, tables: [&Table; 2]) -> bool {
 
 /// Returns the statement that keeps other sessions away from the quoted tables.
 pub(super) fn lock_tables(names: BTreeSet<String>) -> String {
-    format!("LOCK TABLES {} WRITE", Vec::from_iter(names).join(" WRITE, "))
+    format!("LOCK TABLES {} WRITE", names.into_iter().collect::<Vec<_>>().join(" WRITE, "))
 }
 
 /// Returns the name of each foreign key that a statement changes, and whether it drops that key.

@@ -160,8 +160,9 @@ impl ConnectOptions {
     pub fn parse_url(url: &str) -> Result<(Self, Vec<String>), Error> {
         let (options, mut ignored) = inner::ConnectOptions::parse_url(url)?;
         // This form has no field for a zone.
-        ignored
-            .extend(options.time_zone().filter(|it| !it.is_utc()).map(|_| "timezone".to_owned()));
+        ignored.extend(
+            options.time_zone().filter(|zone| !zone.is_utc()).map(|_| "timezone".to_owned()),
+        );
         Ok(((&options).into(), ignored))
     }
 }

@@ -18,7 +18,8 @@ pub(super) fn as_declared<'a>(
     }
     // A later entry replaces an earlier one, so the declared spelling wins.
     let tables = actual.tables.iter().chain(declared);
-    let names: HashMap<_, _> = tables.map(|it| (server.table_key(&it.name), &it.name)).collect();
+    let names: HashMap<_, _> =
+        tables.map(|table| (server.table_key(&table.name), &table.name)).collect();
     let declared: BTreeSet<&String> = declared.iter().map(|table| &table.name).collect();
     let respell = |name: &mut String| {
         if let Some(known) = names.get(&server.table_key(name)) {

@@ -15,15 +15,17 @@ pub(crate) fn table(table: &Table, server: &Server, mapping: Mapping) -> declare
     // Size checks assume 4 bytes per character unless the struct names a charset.
     let wide = server.charsets.widths.get(&server.charset).is_none_or(|width| *width == 4);
     let inherited = meant.collation.as_deref() == Some(&*server.collation);
-    let (charset, collation) = match inherited && wide && !replaces_default_collation(server) {
-        true => (None, None),
-        false => charset(meant.charset.as_deref(), meant.collation.as_deref(), server),
+    let (charset, collation) = if inherited && wide && !replaces_default_collation(server) {
+        (None, None)
+    } else {
+        charset(meant.charset.as_deref(), meant.collation.as_deref(), server)
     };
-    let more: Vec<_> = table.options.more.iter().map(|(name, it)| format!("{name}={it}")).collect();
+    let more: Vec<_> =
+        table.options.more.iter().map(|(name, value)| format!("{name}={value}")).collect();
     let columns = table.columns.iter().zip(&canonical.columns);
-    let columns = columns.map(|(it, canonical)| declared::Column {
+    let columns = columns.map(|(actual, canonical)| declared::Column {
         nullable: canonical.nullable,
-        ..column(it, meant, server, mapping)
+        ..column(actual, meant, server, mapping)
     });
     let mut declared = declared::Table {
         name: table.name.clone(),
@@ -31,9 +33,9 @@ pub(crate) fn table(table: &Table, server: &Server, mapping: Mapping) -> declare
         columns: columns.collect(),
         primary_key: (table.primary_key.as_ref())
             .map(|key| declared::Index { is_named: false, ..index(key, table) }),
-        indexes: table.indexes.iter().map(|it| index(it, table)).collect(),
-        foreign_keys: table.foreign_keys.iter().map(|it| foreign_key(it, table)).collect(),
-        checks: table.checks.iter().map(|it| check(it, table)).collect(),
+        indexes: table.indexes.iter().map(|key| index(key, table)).collect(),
+        foreign_keys: table.foreign_keys.iter().map(|key| foreign_key(key, table)).collect(),
+        checks: table.checks.iter().map(|constraint| check(constraint, table)).collect(),
         partition_by: table.partitioning.as_deref().map(values::partition_by),
         engine: meant.engine.clone().filter(|engine| *engine != server.engine),
         charset,
@@ -80,11 +82,12 @@ fn column(
 ) -> declared::Column {
     let ty = types::rust_type(&column.ty);
     // MySQL shows a collation without a charset when the column inherits it from the table.
-    let (charset, collation) =
-        match column.charset.is_none() && column.collation == of_table.collation {
-            true => (None, None),
-            false => charset(column.charset.as_deref(), column.collation.as_deref(), server),
-        };
+    let (charset, collation) = if column.charset.is_none() && column.collation == of_table.collation
+    {
+        (None, None)
+    } else {
+        charset(column.charset.as_deref(), column.collation.as_deref(), server)
+    };
     declared::Column {
         name: column.name.clone(),
         sql_type: types::stated(&column.ty, &ty, mapping, server),
@@ -92,8 +95,10 @@ fn column(
         ty,
         on_update: column.on_update.map(values::current_timestamp),
         auto: column.auto_increment.then_some(Auto::ByDefault),
-        generated: (column.generated.clone())
-            .map(|it| declared::Generated { expression: it.expression, stored: it.stored }),
+        generated: (column.generated.clone()).map(|generated| declared::Generated {
+            expression: generated.expression,
+            stored: generated.stored,
+        }),
         comment: column.comment.clone(),
         charset,
         collation,
@@ -167,7 +172,8 @@ fn foreign_key(key: &ForeignKey, table: &Table) -> declared::ForeignKey {
 }
 
 fn check(check: &Check, table: &Table) -> declared::Check {
-    let column = check.column.as_deref().filter(|_| check.enforced).and_then(|it| table.column(it));
+    let column =
+        check.column.as_deref().filter(|_| check.enforced).and_then(|name| table.column(name));
     declared::Check {
         name: check.name.clone().filter(|_| column.is_none()),
         expression: check.expression.clone(),

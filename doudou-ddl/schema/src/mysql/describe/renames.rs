@@ -79,7 +79,7 @@ impl Renames<'_> {
             return;
         }
         let mut names = Vec::new();
-        let mut expressions = Vec::from_iter(&mut table.partitioning);
+        let mut expressions: Vec<_> = table.partitioning.iter_mut().collect();
         for column in &mut table.columns {
             names.push(&mut column.name);
             expressions.extend(column.generated.as_mut().map(|own| &mut own.expression));

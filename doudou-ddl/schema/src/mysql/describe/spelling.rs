@@ -23,7 +23,7 @@ pub(crate) struct Comparison<'a> {
 pub(crate) fn in_order_of(actual: &Table, declared: &declared::Table) -> declared::Table {
     let mut table = declared.clone();
     table.columns.sort_by_cached_key(|column| {
-        actual.columns.iter().position(|it| same_name(&it.name, &column.name))
+        actual.columns.iter().position(|existing| same_name(&existing.name, &column.name))
     });
     table
 }
@@ -40,20 +40,22 @@ impl Comparison<'_> {
         self.indexes(&mut table, fresh);
         self.foreign_keys(&mut table, fresh);
         let mapping = if fresh.has_wide_columns { Mapping::Wide } else { Mapping::Narrow };
-        table.columns = fresh.columns.iter().map(|it| self.column(it, mapping)).collect();
+        table.columns = fresh.columns.iter().map(|column| self.column(column, mapping)).collect();
         self.checks(&mut table, fresh);
         table
     }
 
     fn options(&self, table: &mut declared::Table, fresh: &declared::Table) {
-        let (meant, actual) = (&self.meant.options, &self.actual.options);
+        let meant = &self.meant.options;
+        let actual = &self.actual.options;
         // `options` can contain any of the others.
         let all = table.options.is_some() && meant != actual;
         if all || meant.engine != actual.engine {
             table.engine.clone_from(&fresh.engine);
         }
         if all || (&meant.charset, &meant.collation) != (&actual.charset, &actual.collation) {
-            (table.charset, table.collation) = (fresh.charset.clone(), fresh.collation.clone());
+            table.charset = fresh.charset.clone();
+            table.collation = fresh.collation.clone();
         }
         if all || meant.row_format != actual.row_format {
             table.row_format.clone_from(&fresh.row_format);
@@ -66,7 +68,7 @@ impl Comparison<'_> {
         }
         // Partitions are only compared if the struct declares them.
         let partitioning = self.actual.partitioning.as_deref().unwrap_or_default();
-        if self.meant.partitioning.as_deref().is_some_and(|it| it != partitioning) {
+        if self.meant.partitioning.as_deref().is_some_and(|meant| meant != partitioning) {
             table.partition_by.clone_from(&fresh.partition_by);
         }
     }
@@ -86,7 +88,8 @@ impl Comparison<'_> {
         }
         if meant.ty != actual.ty {
             column.ty = field_type(declared, meant, fresh);
-            (column.unsigned, column.zerofill) = (false, false);
+            column.unsigned = false;
+            column.zerofill = false;
             column.sql_type = match &column.ty {
                 ty if *ty == fresh.ty => fresh.sql_type.clone(),
                 Type::Enum { labels, .. } if has_only_grown(&declared.ty, labels) => None,
@@ -103,7 +106,8 @@ impl Comparison<'_> {
             column.nullable = fresh.nullable;
         }
         if all || (&meant.charset, &meant.collation) != (&actual.charset, &actual.collation) {
-            (column.charset, column.collation) = (fresh.charset.clone(), fresh.collation.clone());
+            column.charset = fresh.charset.clone();
+            column.collation = fresh.collation.clone();
         }
         if all || meant.default != actual.default {
             column.default.clone_from(&fresh.default);
@@ -121,7 +125,8 @@ impl Comparison<'_> {
             column.comment.clone_from(&fresh.comment);
         }
         if all || (meant.invisible, meant.srid) != (actual.invisible, actual.srid) {
-            (column.invisible, column.srid) = (fresh.invisible, fresh.srid);
+            column.invisible = fresh.invisible;
+            column.srid = fresh.srid;
         }
         column
     }
@@ -170,23 +175,27 @@ impl Comparison<'_> {
         let declared = self.declared.checks.iter().enumerate();
         let kept = declared.filter(|(at, check)| !self.is_wrong(*at, check));
         let lost_extra = |column: &String| {
-            let has_extra =
-                |it: &declared::Table| it.column(column).is_some_and(|it| it.extra.is_some());
+            let has_extra = |table: &declared::Table| {
+                table.column(column).is_some_and(|column| column.extra.is_some())
+            };
             has_extra(self.declared) && !has_extra(table)
         };
         // The checks of `extra` go with it.
         let mut meant: Vec<_> = self.meant.checks.iter().collect();
-        for check in
-            self.completed.checks.iter().filter(|it| it.column.as_ref().is_some_and(lost_extra))
+        for check in self
+            .completed
+            .checks
+            .iter()
+            .filter(|check| check.column.as_ref().is_some_and(lost_extra))
         {
             let sql = canonical_expression(&check.expression);
-            if !self.declared.checks.iter().any(|it| it.column == check.column) {
-                meant.retain(|it| it.expression != sql);
+            if !self.declared.checks.iter().any(|declared| declared.column == check.column) {
+                meant.retain(|other| other.expression != sql);
             }
         }
         let is_missing = |check: &&declared::Check| {
             let sql = canonical_expression(&check.expression);
-            let same_text = |it: &&Check| canonical_expression(&it.expression) == sql;
+            let same_text = |other: &&Check| canonical_expression(&other.expression) == sql;
             let mut actual = self.actual.checks.iter().filter(same_text);
             actual.any(|actual| {
                 (check.name.is_none() || check.name == actual.name)
@@ -202,19 +211,24 @@ impl Comparison<'_> {
         let sql = canonical_expression(&check.expression);
         let checks = || self.meant.checks.iter();
         let meant = checks()
-            .find(|it| check.name.is_some() && it.name == check.name)
-            .or_else(|| checks().find(|it| canonical_expression(&it.expression) == sql))
+            .find(|candidate| check.name.is_some() && candidate.name == check.name)
+            .or_else(|| {
+                checks().find(|candidate| canonical_expression(&candidate.expression) == sql)
+            })
             // The server has respelled the condition.
             .or_else(|| checks().nth(at).filter(|_| checks().len() == self.declared.checks.len()));
-        meant.is_some_and(|meant| !self.actual.checks.iter().any(|it| same_check(meant, it)))
+        meant.is_some_and(|meant| {
+            !self.actual.checks.iter().any(|existing| same_check(meant, existing))
+        })
     }
 
     /// Whether a check that the struct declares on a column is missing from the table.
     fn has_other_checks(&self, column: &str) -> bool {
         let mut checks =
-            self.completed.checks.iter().filter(|it| it.column.as_deref() == Some(column));
-        checks.any(|it| {
-            let check = declared::Check { expression: it.expression.clone(), ..Default::default() };
+            self.completed.checks.iter().filter(|check| check.column.as_deref() == Some(column));
+        checks.any(|completed| {
+            let check =
+                declared::Check { expression: completed.expression.clone(), ..Default::default() };
             self.is_wrong(usize::MAX, &check)
         })
     }
@@ -244,7 +258,7 @@ fn field_type(declared: &declared::Column, meant: &Column, fresh: &declared::Col
 /// Whether `labels` has all labels of an enum, in their order.
 fn has_only_grown(ty: &Type, labels: &[String]) -> bool {
     let mut rest = labels.iter();
-    matches!(ty, Type::Enum { labels: old, .. } if old.iter().all(|it| rest.any(|new| new == it)))
+    matches!(ty, Type::Enum { labels: old, .. } if old.iter().all(|label| rest.any(|new| new == label)))
 }
 
 /// Handles columns that share a Rust enum but no longer have the same members: each states its
@@ -255,14 +269,17 @@ pub(crate) fn share_enums(tables: &mut [declared::Table], declared: &[declared::
     for table in tables {
         let Some(old) = declared.get(&table.name) else { continue };
         for column in &mut table.columns {
-            if let Some(Type::Enum { name, labels }) = old.column(&column.name).map(|it| &it.ty)
+            if let Some(Type::Enum { name, labels }) =
+                old.column(&column.name).map(|column| &column.ty)
                 && matches!(&column.ty, Type::Enum { name: own, .. } if own == name)
             {
                 groups.entry((name, labels)).or_default().push(column);
             }
         }
     }
-    for columns in groups.into_values().filter(|it| it.iter().any(|column| column.ty != it[0].ty)) {
+    for columns in
+        groups.into_values().filter(|group| group.iter().any(|column| column.ty != group[0].ty))
+    {
         let mut all: Vec<String> = Vec::new();
         let mut lists = Vec::new();
         for declared::Column { ty, sql_type, .. } in columns {

@@ -45,13 +45,14 @@ pub fn describe(
     };
     let completed = complete(lowered, &actual, server, Changing::Structs).tables;
     let understood = by_name(structs.understood);
-    let positions: HashMap<_, _> = lowered.tables.iter().map(|it| &it.name).zip(0..).collect();
+    let positions: HashMap<_, _> =
+        lowered.tables.iter().map(|table| &table.name).zip(0..).collect();
     let describe = |table: &Table| {
         let Some(&at) = positions.get(&table.name) else {
             return table.name.starts_with(prefix).then(|| fresh(table));
         };
-        let (declared, completed): (&declared::Table, &Table) =
-            (&structs.declared[at], &completed[at]);
+        let declared: &declared::Table = &structs.declared[at];
+        let completed: &Table = &completed[at];
         let understood = understood.get(&*table.name).copied().unwrap_or(completed);
         if means_the_same(understood, table, server) {
             return Some(spelling::in_order_of(table, declared));
@@ -103,7 +104,8 @@ fn inheriting(understood: &Table, written: &Table, actual: &Table, server: &Serv
     if collation(understood) != collation(actual) {
         for (column, written) in table.columns.iter_mut().zip(&written.columns) {
             if written.charset.is_none() && written.collation.is_none() {
-                (column.charset, column.collation) = (None, None);
+                column.charset = None;
+                column.collation = None;
             }
         }
     }

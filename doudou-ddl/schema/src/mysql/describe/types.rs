@@ -66,10 +66,7 @@ pub(super) fn stated(
         },
         ty => ty.clone(),
     };
-    match canonical(&plain) == meant {
-        true => Some(plain.to_string()),
-        false => Some(ty.to_string()),
-    }
+    if canonical(&plain) == meant { Some(plain.to_string()) } else { Some(ty.to_string()) }
 }
 
 /// Returns the canonical form of a type, using a one-column table.

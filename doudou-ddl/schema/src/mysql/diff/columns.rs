@@ -28,7 +28,8 @@ pub(super) fn sequence(table: &Table, other: &Table) -> Vec<String> {
 
 /// Returns the smallest set of columns to move so that `actual` has the order of `desired`.
 pub(super) fn moved(desired: &Table, actual: &Table) -> Vec<String> {
-    let (order, was) = (sequence(desired, actual), sequence(actual, desired));
+    let order = sequence(desired, actual);
+    let was = sequence(actual, desired);
     let places: Vec<usize> =
         order.iter().filter_map(|name| was.iter().position(|other| other == name)).collect();
     let stay = longest_increasing(&places);
@@ -221,22 +222,25 @@ impl Changes<'_> {
                 (&desired.ty, &desired.default),
                 (ColumnType::Timestamp(_), Some(DefaultValue::CurrentTimestamp(_)))
             );
-        match desired.generated.is_some() || refers {
-            true => self.push(edit, Risk::MayFail, None, Some(rows)),
-            false if !gets_now && !conversion::reads_zero(self.pair, desired) => {
-                self.push(edit, Risk::MayFail, None, Some(Rows { what: Cause::NoValue, ..rows }));
-            }
-            false => self.changes.push(Change {
+        if desired.generated.is_some() || refers {
+            self.push(edit, Risk::MayFail, None, Some(rows));
+        } else if !gets_now && !conversion::reads_zero(self.pair, desired) {
+            self.push(edit, Risk::MayFail, None, Some(Rows { what: Cause::NoValue, ..rows }));
+        } else {
+            let invented = if gets_now {
+                Some("the current time".to_owned())
+            } else if desired.auto_increment {
+                Some("a new number".to_owned())
+            } else {
+                counts::zero_value(&desired.ty)
+            };
+            self.changes.push(Change {
                 risk: Risk::MayFail,
                 allow: Some(Allow::DataLoss),
                 at_stake: Some(self.pair.count(&rows)),
-                invented: match (gets_now, desired.auto_increment) {
-                    (true, _) => Some("the current time".to_owned()),
-                    (_, true) => Some("a new number".to_owned()),
-                    _ => counts::zero_value(&desired.ty),
-                },
+                invented,
                 ..Change::new(self.object, edit)
-            }),
+            });
         }
     }
 
@@ -245,7 +249,8 @@ impl Changes<'_> {
         let Some(srid) = desired else {
             return self.note(edit, Risk::Rebuild);
         };
-        let (condition, what) = (format!("ST_SRID({c}) <> {srid}"), "rows of another SRID".into());
+        let condition = format!("ST_SRID({c}) <> {srid}");
+        let what = "rows of another SRID".into();
         self.push(edit, Risk::MayFail, None, Some(Rows { condition, what }));
     }
 
@@ -307,7 +312,8 @@ pub(super) fn dropped(pair: &Pair<'_>, actual: &Column) -> Change {
     }
     let condition = format!("{} IS NOT NULL", identifier(pair.old_name(&actual.name)));
     let at_stake: AtStake = pair.count(&Rows { condition, what: "rows that hold a value".into() });
-    let (risk, allow) = (Risk::LosesData, Some(Allow::Drop));
+    let risk = Risk::LosesData;
+    let allow = Some(Allow::Drop);
     Change { risk, allow, at_stake: Some(at_stake), ..drop(actual.ty.to_string()) }
 }
 

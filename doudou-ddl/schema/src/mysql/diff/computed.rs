@@ -75,9 +75,10 @@ fn evaluated_expression<'a>(
         (Some(generated), _) => {
             let mut indexed =
                 pair.desired.indexes.iter().flat_map(crate::mysql::model::Index::columns);
-            let is_stored = generated.stored || indexed.any(|it| same_name(it, &desired.name));
-            let is_new = actual.is_none_or(|it| it.generated != desired.generated);
-            let is_retyped = actual.is_some_and(|it| it.ty != desired.ty);
+            let is_stored =
+                generated.stored || indexed.any(|column| same_name(column, &desired.name));
+            let is_new = actual.is_none_or(|column| column.generated != desired.generated);
+            let is_retyped = actual.is_some_and(|column| column.ty != desired.ty);
             let is_new = is_new || counts::affects_check(pair, &generated.expression);
             (is_retyped || is_new && (is_stored || !desired.nullable))
                 .then_some(&*generated.expression)
@@ -109,7 +110,10 @@ fn exceeds(value: &str, ty: &ColumnType) -> String {
         ColumnType::Enum(members) => {
             let positions = (1..=members.len()).map(|position| position.to_string());
             let valid = members.iter().cloned().chain(positions).map(|member| string(&member));
-            format!("CONVERT({value} USING utf8mb4) NOT IN ({})", Vec::from_iter(valid).join(", "))
+            format!(
+                "CONVERT({value} USING utf8mb4) NOT IN ({})",
+                valid.collect::<Vec<_>>().join(", ")
+            )
         }
         // Never true, but the count fails if the value can't be evaluated.
         _ => format!("LENGTH({}) < 0", rounded(value, ty)),

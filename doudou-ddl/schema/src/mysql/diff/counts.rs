@@ -161,10 +161,10 @@ impl<'a> Projection<'a> {
     /// is valid only in a select list.
     fn row_number(&mut self, name: &str) -> Option<String> {
         let Pair { desired, actual, server, .. } = self.pair;
-        let column = desired.column(name).filter(|it| it.auto_increment)?;
+        let column = desired.column(name).filter(|column| column.auto_increment)?;
         // An earlier counter would continue. MySQL 5.7 has no window functions.
         if actual.column(name).is_some()
-            || actual.columns.iter().any(|it| it.auto_increment)
+            || actual.columns.iter().any(|column| column.auto_increment)
             || !(server.is_mariadb() || server.mysql(8, 0, 2))
         {
             return None;

@@ -16,7 +16,8 @@ pub(super) struct Dropped<'a> {
 
 impl<'a> Dropped<'a> {
     pub(super) fn new(tables: Vec<&'a Table>) -> Self {
-        let (mut positions, mut children) = (HashMap::new(), HashMap::<_, BTreeSet<_>>::new());
+        let mut positions = HashMap::new();
+        let mut children = HashMap::<_, BTreeSet<_>>::new();
         for (at, table) in tables.iter().enumerate() {
             positions.insert(&*table.name, at);
             for key in table.foreign_keys.iter().filter(|key| key.table != table.name) {
@@ -82,10 +83,12 @@ mod tests {
                 let keys: String = keys.collect();
                 read_table(&format!("CREATE TABLE `{child}` (`a` int{keys})")).unwrap()
             });
-            let (mut edges, mut left) = (edges, BTreeSet::from([0, 1, 2]));
+            let mut edges = edges;
+            let mut left = BTreeSet::from([0, 1, 2]);
             for statement in Dropped::new(tables.iter().collect()).into_statements() {
                 let table: usize = statement.table.parse().unwrap();
-                let is_referenced = |it: usize| edges.iter().any(|&(a, b)| b == it && a != it);
+                let is_referenced =
+                    |parent: usize| edges.iter().any(|&(a, b)| b == parent && a != parent);
                 if statement.sql.starts_with("DROP TABLE") {
                     assert!(left.remove(&table) && !is_referenced(table), "{graph:b}");
                     edges.retain(|(child, _)| *child != table);

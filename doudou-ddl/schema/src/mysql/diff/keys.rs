@@ -27,7 +27,8 @@ pub(super) fn indexes(
             || index.parts.iter().any(is_renamed)
             || words_column(index, pair.server) != present_words(pair, index)
     };
-    let (new, old) = (&pair.desired.primary_key, &pair.actual.primary_key);
+    let new = &pair.desired.primary_key;
+    let old = &pair.actual.primary_key;
     let same = match (new, old) {
         (Some(new), Some(old)) => same_index(new, old),
         (None, None) => true,
@@ -116,7 +117,7 @@ pub(super) fn indexes(
         };
         let takes_words = |new: &Index| {
             words_column(new, pair.server)
-                .is_some_and(|it| Some(it) == words_column(old, pair.server))
+                .is_some_and(|column| Some(column) == words_column(old, pair.server))
         };
         if let Some(kept) = &mut kept
             && !pair.desired.indexes.iter().any(takes_words)
@@ -169,7 +170,8 @@ fn present_words(pair: &Pair<'_>, index: &Index) -> Option<String> {
 }
 
 fn rename(old: &Index, new: &Index) -> Clause {
-    let (from, to) = (identifier(&old.name), identifier(&new.name));
+    let from = identifier(&old.name);
+    let to = identifier(&new.name);
     Clause::new(Group::DropIndex, format!("RENAME INDEX {from} TO {to}")).quick()
 }
 
@@ -189,7 +191,7 @@ fn add(pair: &Pair<'_>, index: &Index) -> Clause {
     let written = declared.unwrap_or(index);
     let column =
         sql::condition_definition(written, pair.server).or(words_definition(written, pair.server));
-    let column = column.map(|it| format!("ADD COLUMN {it}, ")).unwrap_or_default();
+    let column = column.map(|definition| format!("ADD COLUMN {definition}, ")).unwrap_or_default();
     let sql = format!("{column}ADD {}", sql::index(written, pair.server));
     match index.kind {
         IndexKind::Fulltext => Clause::new(Group::AddFulltext, sql),
@@ -201,9 +203,10 @@ fn add(pair: &Pair<'_>, index: &Index) -> Clause {
 /// an earlier statement.
 fn add_again(pair: &Pair<'_>, new: &Index, old: &Index) -> Clause {
     let clause = add(pair, new);
-    match new.parser == old.parser {
-        true => clause,
-        false => Clause { group: Group::AddFulltextAgain, ..clause },
+    if new.parser == old.parser {
+        clause
+    } else {
+        Clause { group: Group::AddFulltextAgain, ..clause }
     }
 }
 
@@ -321,7 +324,10 @@ fn changed_check(pair: &Pair<'_>, new: &Check, old: &Check, recreated: &[String]
         }
         return drop_check(pair, old).into_iter().chain([add]).collect();
     }
-    let (true, Some(name)) = (new.enforced != old.enforced, &old.name) else { return Vec::new() };
+    if new.enforced == old.enforced {
+        return Vec::new();
+    }
+    let Some(name) = &old.name else { return Vec::new() };
     let not = if new.enforced { "" } else { "NOT " };
     let sql = format!("ALTER CHECK {} {not}ENFORCED", identifier(name));
     vec![Clause::new(Group::AddCheck, sql).with(check_change(pair, Edit::set, new))]

@@ -29,8 +29,8 @@ pub(super) fn renamed_value(pair: &Pair<'_>, from: &Column, to: &Column) -> Stri
 pub(super) fn statements(pair: &Pair<'_>) -> Vec<Statement> {
     let table = &pair.desired.name;
     let touched = pair.original.columns.iter().filter(|column| column.on_update.is_some());
-    let keep_times =
-        String::from_iter(touched.map(|column| format!(", {0} = {0}", identifier(&column.name))));
+    let keep_times: String =
+        touched.map(|column| format!(", {0} = {0}", identifier(&column.name))).collect();
     let mut statements = Vec::new();
     for desired in &pair.desired.columns {
         let Some(stored) = pair.original.column(pair.old_name(&desired.name)) else { continue };

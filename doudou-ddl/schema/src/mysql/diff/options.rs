@@ -25,7 +25,8 @@ const ADMINISTRATIVE: [&str; 7] = [
 
 /// Returns the clauses for differing options. Options that can't be changed are added to `kept`.
 pub(super) fn clauses(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<Clause> {
-    let (new, old) = (&pair.desired.options, &pair.actual.options);
+    let new = &pair.desired.options;
+    let old = &pair.actual.options;
     let mut clauses = Vec::new();
     let mut push = |sql: String, quick: bool, change: Change| {
         let clause = Clause::new(Group::Option, sql).with(change);
@@ -37,7 +38,8 @@ pub(super) fn clauses(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<Clause> {
         if !DURABLE_ENGINES.contains(&&**engine) {
             let what = format!("rows that {engine} may not keep").into();
             change.at_stake = Some(pair.count(&Rows { condition: "TRUE".to_owned(), what }));
-            (change.risk, change.allow) = (Risk::LosesData, Some(Allow::DataLoss));
+            change.risk = Risk::LosesData;
+            change.allow = Some(Allow::DataLoss);
         }
         push(format!("ENGINE={engine}"), false, change);
     }
@@ -67,12 +69,14 @@ pub(super) fn clauses(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<Clause> {
 
 /// Returns the assignments for the differing options of [`TableOptions::more`].
 fn assignments(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<String> {
-    let (new, old) = (&pair.desired.options, &pair.actual.options);
+    let new = &pair.desired.options;
+    let old = &pair.actual.options;
     let mut changed = Vec::new();
     for (name, value) in new.more.iter().filter(|option| !old.more.contains(option)) {
-        match name.ends_with(" DIRECTORY") {
-            true => kept.push(format!("{name} differs, but ALTER TABLE can't change it")),
-            false => changed.push(sql::option(name, value)),
+        if name.ends_with(" DIRECTORY") {
+            kept.push(format!("{name} differs, but ALTER TABLE can't change it"));
+        } else {
+            changed.push(sql::option(name, value));
         }
     }
     for (name, _) in old.more.iter().filter(|(name, _)| value(new, name).is_none()) {
@@ -84,7 +88,7 @@ fn assignments(pair: &Pair<'_>, kept: &mut Vec<String>) -> Vec<String> {
         match reset_value(name, pair.server.is_mariadb()) {
             Some(reset) => changed.push(sql::option(
                 name,
-                declared.filter(|it| !it.eq_ignore_ascii_case("DEFAULT")).unwrap_or(reset),
+                declared.filter(|value| !value.eq_ignore_ascii_case("DEFAULT")).unwrap_or(reset),
             )),
             None => kept.push(format!("{name} is not declared, but ALTER TABLE can't remove it")),
         }

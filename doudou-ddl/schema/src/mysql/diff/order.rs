@@ -88,7 +88,7 @@ pub(super) fn plan(
         // A generated key stays unless the struct has a primary key, an auto column or partitions.
         if desired.primary_key.is_none()
             && !desired.is_partitioned()
-            && !desired.columns.iter().any(|it| it.auto_increment)
+            && !desired.columns.iter().any(|column| column.auto_increment)
         {
             current.to_mut().remove_generated_key(server);
         }
@@ -96,9 +96,10 @@ pub(super) fn plan(
             Err(conflict) => conflicts.push(conflict),
             Ok((renames, done)) => {
                 plan.kept.extend(done);
-                let actual = match renames.is_empty() {
-                    true => current,
-                    false => Cow::Owned(renames::renamed(current.into_owned(), &renames)),
+                let actual = if renames.is_empty() {
+                    current
+                } else {
+                    Cow::Owned(renames::renamed(current.into_owned(), &renames))
                 };
                 let mut pair =
                     Pair { declared, desired, actual, original, renames, server, options };
@@ -130,8 +131,9 @@ pub(super) fn plan(
     let is_managed = |at: usize| server.has_prefix(&existing[at].name, &options.prefix);
     let pruned = paired.prune(is_managed, options, &mut plan.kept, conflicts);
     let pruned: BTreeSet<&str> = pruned.into_iter().map(|at| &*existing[at].name).collect();
-    let dropped =
-        Dropped::new(outside.iter().copied().filter(|it| pruned.contains(&*it.name)).collect());
+    let dropped = Dropped::new(
+        outside.iter().copied().filter(|table| pruned.contains(&*table.name)).collect(),
+    );
     conflicts.extend(external_conflicts(&tables, &outside, &dropped));
     let mut moves = key_moves(&tables);
 
@@ -211,7 +213,9 @@ fn waits_for_its_table(entry: &TablePlan<'_>, key: &ForeignKey) -> bool {
     let mut indexes = pair.actual.primary_key.iter().chain(&pair.actual.indexes);
     let leads = |index: &Index| {
         let mut columns = index.columns();
-        key.references.iter().all(|name| columns.next().is_some_and(|it| same_name(it, name)))
+        key.references
+            .iter()
+            .all(|name| columns.next().is_some_and(|column| same_name(column, name)))
     };
     let is_touched = |name: &String| delta.touched.contains(&name.to_lowercase());
     let is_new = other_engine || !indexes.any(leads);
@@ -224,7 +228,8 @@ fn under_new_names<'a>(
     renamed: &[Rename],
     server: &Server,
 ) -> BTreeMap<String, (Cow<'a, Table>, &'a Table)> {
-    let new_names: HashMap<_, _> = renamed.iter().rev().map(|it| (&*it.from, &*it.to)).collect();
+    let new_names: HashMap<_, _> =
+        renamed.iter().rev().map(|rename| (&*rename.from, &*rename.to)).collect();
     let new_name = |name: &str| new_names.get(name).copied().unwrap_or(name).to_owned();
     let renamed = |table: &'a Table| {
         if renamed.is_empty() {
@@ -243,8 +248,8 @@ fn under_new_names<'a>(
             current
                 .checks
                 .iter_mut()
-                .filter_map(|it| it.name.as_mut())
-                .for_each(|it| follow(it, "_chk_"));
+                .filter_map(|check| check.name.as_mut())
+                .for_each(|name| follow(name, "_chk_"));
         }
         for key in current.foreign_keys.iter_mut().filter(|key| key.database.is_none()) {
             key.table = new_name(&key.table);
@@ -299,7 +304,8 @@ fn touched<'a>(tables: &'a [TablePlan<'_>]) -> BTreeSet<(&'a str, String)> {
 /// Whether the only changes are renames to unused names. Only then can the server rename foreign
 /// key columns.
 fn renames_alone(pair: &Pair<'_>, delta: &Delta) -> bool {
-    let trade = |rename: &Rename| pair.renames.iter().any(|it| same_name(&it.from, &rename.to));
+    let trade =
+        |rename: &Rename| pair.renames.iter().any(|other| same_name(&other.from, &rename.to));
     let keys = &pair.desired.foreign_keys;
     // MySQL copies a table that has checks in order to rename a column.
     let copies = !pair.server.is_mariadb() && !pair.actual.checks.is_empty();
@@ -389,9 +395,10 @@ fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
                     let drop = drop.with(Change::new(object(old), Edit::Drop(describe(old))));
                     let engine = pair.desired.options.engine != pair.actual.options.engine;
                     let drops = |clause: &Clause| clause.group == Group::DropIndex;
-                    let is_early = match old.table == desired.name {
-                        true => is_affected || engine || delta.clauses.iter().any(drops),
-                        false => is_affected || engine || changing.contains(&*old.table),
+                    let is_early = if old.table == desired.name {
+                        is_affected || engine || delta.clauses.iter().any(drops)
+                    } else {
+                        is_affected || engine || changing.contains(&*old.table)
                     };
                     let is_reused = declared_names.contains(&old.name.to_lowercase());
                     if is_early || is_reused {
@@ -459,7 +466,8 @@ fn external_conflicts(
     let mut conflicts = Vec::new();
     for table in outside.iter().filter(|table| !dropped.contains(&table.name)) {
         for key in &table.foreign_keys {
-            let (name, other) = (&key.name, &table.name);
+            let name = &key.name;
+            let other = &table.name;
             if uses_any(&touched, "", key) {
                 conflicts.push(Conflict {
                     table: key.table.clone(),

@@ -12,7 +12,8 @@ use crate::plan::{Change, Edit, Object, Risk, Statement};
 /// Returns the statement that repartitions the table. `Err` is the reason why differing partitions
 /// are kept.
 pub(super) fn change(pair: &Pair<'_>) -> Result<Option<Statement>, String> {
-    let (desired, actual) = (&pair.desired.partitioning, &pair.actual.partitioning);
+    let desired = &pair.desired.partitioning;
+    let actual = &pair.actual.partitioning;
     let Some(new) = desired else {
         return match actual {
             None => Ok(None),
@@ -62,7 +63,7 @@ fn without_partition(pair: &Pair<'_>, clause: &str) -> Option<Rows> {
     let key = first_group(head)?;
     let values: Vec<_> = partitions
         .iter()
-        .map(|it| first_group(it.split_once(" values ")?.1))
+        .map(|partition| first_group(partition.split_once(" values ")?.1))
         .collect::<Option<_>>()?;
     let condition = if head.starts_with("partition by range") {
         let bound = values.last().filter(|bound| !bound.contains("maxvalue"))?;
@@ -71,9 +72,10 @@ fn without_partition(pair: &Pair<'_>, clause: &str) -> Option<Rows> {
         let list = values.join(",");
         let unlisted = format!("(({key}) IN ({list})) IS NOT TRUE");
         // `IN` never matches NULL, but a partition can.
-        match list.contains("null") {
-            true => format!("{unlisted} AND CONCAT({key}) IS NOT NULL"),
-            false => unlisted,
+        if list.contains("null") {
+            format!("{unlisted} AND CONCAT({key}) IS NOT NULL")
+        } else {
+            unlisted
         }
     };
     counts::matching(pair, &condition, "rows that fit no partition")
@@ -100,7 +102,7 @@ fn appended(old: &str, new: &str, declared: &str) -> Option<String> {
 
 /// Splits a partition clause into its head and its partition definitions.
 fn definitions(clause: &str) -> Option<(&str, Vec<&str>)> {
-    let outer = Vec::from_iter(lexer::outermost(clause, Syntax::BACKTICKS));
+    let outer: Vec<_> = lexer::outermost(clause, Syntax::BACKTICKS).collect();
     let list = outer.windows(2).rfind(|pair| pair[0].is("("))?;
     let open = list[0].start;
     let parts = lexer::items(&clause[open + 1..list[1].start], Syntax::BACKTICKS);

@@ -7,8 +7,8 @@ use crate::plan::{Conflict, Kept};
 
 /// Pairs the tables. Canonical names are in lower case if the server ignores case.
 pub(super) fn of_tables(desired: &[Table], actual: &[Table]) -> Tables {
-    let declared = desired.iter().map(|it| Name::new(&it.name, it.renamed_from.as_ref()));
-    let existing: Vec<&str> = actual.iter().map(|it| &*it.name).collect();
+    let declared = desired.iter().map(|table| Name::new(&table.name, table.renamed_from.as_ref()));
+    let existing: Vec<&str> = actual.iter().map(|table| &*table.name).collect();
     Tables::pair(&declared.collect::<Vec<_>>(), &existing, Case::Sensitive)
 }
 
@@ -17,12 +17,16 @@ pub(super) fn of_columns(
     desired: &Table,
     actual: &Table,
 ) -> Result<(Vec<Rename>, Vec<Kept>), Conflict> {
-    let declared: Vec<_> =
-        desired.columns.iter().map(|it| Name::new(&it.name, it.renamed_from.as_ref())).collect();
-    let existing: Vec<&str> = actual.columns.iter().map(|it| &*it.name).collect();
+    let declared: Vec<_> = desired
+        .columns
+        .iter()
+        .map(|column| Name::new(&column.name, column.renamed_from.as_ref()))
+        .collect();
+    let existing: Vec<&str> = actual.columns.iter().map(|column| &*column.name).collect();
     let differs = |new: usize, old: usize| {
         let new = &desired.columns[new];
-        let (name, renamed_from) = (new.name.clone(), new.renamed_from.clone());
+        let name = new.name.clone();
+        let renamed_from = new.renamed_from.clone();
         *new != Column { name, renamed_from, ..actual.columns[old].clone() }
     };
     let paired = Columns::pair(&desired.name, &declared, &existing, Case::Insensitive, differs)?;

@@ -22,9 +22,10 @@ pub(super) fn drop_keys_to(table: &Table, other: &str) -> Option<Statement> {
 pub(super) fn drop_table(table: &Table) -> Statement {
     let name = identifier(&table.name);
     let query = format!("SELECT COUNT(*) FROM {name}");
-    let reason = match table.triggers.is_empty() {
-        true => count(table.columns.len(), "column"),
-        false => format!("with its triggers {}", table.triggers.join(", ")),
+    let reason = if table.triggers.is_empty() {
+        count(table.columns.len(), "column")
+    } else {
+        format!("with its triggers {}", table.triggers.join(", "))
     };
     let change = Change {
         risk: Risk::LosesData,

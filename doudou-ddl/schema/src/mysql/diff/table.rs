@@ -186,10 +186,7 @@ pub(super) fn delta(pair: &Pair<'_>) -> Delta {
             delta.touched.push(actual.name.to_lowercase());
         }
     }
-    let moved = match ignore_order {
-        true => Vec::new(),
-        false => columns::moved(&pair.desired, &pair.actual),
-    };
+    let moved = if ignore_order { Vec::new() } else { columns::moved(&pair.desired, &pair.actual) };
     let mut previous: Option<&Column> = None;
     for desired in &pair.desired.columns {
         let place = match previous {
@@ -267,9 +264,9 @@ fn added(pair: &Pair<'_>, desired: &Column, place: &str, delta: &mut Delta) {
     let needs_one = match desired.ty {
         ColumnType::Geometry(_) => {
             let mut spatial =
-                pair.desired.indexes.iter().filter(|it| it.kind == IndexKind::Spatial);
+                pair.desired.indexes.iter().filter(|index| index.kind == IndexKind::Spatial);
             !pair.server.is_mariadb()
-                || spatial.any(|it| it.columns().any(|name| same_name(name, &desired.name)))
+                || spatial.any(|index| index.columns().any(|name| same_name(name, &desired.name)))
         }
         ColumnType::Json => pair.server.is_mariadb(),
         _ => false,
@@ -308,9 +305,10 @@ fn existing(
     let is_redefined = !changes.is_empty() || renamed || place.is_some();
     let computed = computed::change(pair, desired, Some(actual)).into_iter();
     let computed = computed.chain(computed::recomputed(pair, desired, actual, is_redefined));
-    match changes.is_empty() {
-        true => delta.clauses.extend(computed.map(Clause::of)),
-        false => changes.extend(computed),
+    if changes.is_empty() {
+        delta.clauses.extend(computed.map(Clause::of));
+    } else {
+        changes.extend(computed);
     }
     if renamed {
         changes.insert(0, Change::new(object(), Edit::Rename { from: old_name.to_owned() }));
@@ -381,7 +379,9 @@ fn materialise(
     if let Some(made) = &mut stored.generated {
         made.stored = true;
     }
-    (stored.default, stored.on_update, stored.auto_increment) = (None, None, false);
+    stored.default = None;
+    stored.on_update = None;
+    stored.auto_increment = false;
     stored.nullable |= pair.server.is_mariadb();
     let place =
         if position.is_empty() { position_clause(pair, desired) } else { position.to_owned() };

@@ -17,7 +17,8 @@ fn schema(tables: &[&str]) -> Schema {
 }
 
 fn plan_on(server: &Server, before: &[&str], after: &[&str]) -> Plan {
-    let (actual, desired) = (schema(before), schema(after));
+    let actual = schema(before);
+    let desired = schema(after);
     let options = Options { prune: true, ..Options::default() };
     let plan = diff(&desired, &actual, server, &options).unwrap();
     assert_eq!(diff(&desired, &desired, server, &options), Ok(Plan::default()));
@@ -51,8 +52,10 @@ fn joined_columns_widen_together() {
             "CREATE TABLE `c` (`p_id` {ty}, KEY `f` (`p_id`), CONSTRAINT `f` FOREIGN KEY (`p_id`) REFERENCES `p` (`id`))"
         )
     };
-    let (old, new) = ([child("int"), parent("int")], [child("bigint"), parent("bigint")]);
-    let (old, new) = (old.each_ref().map(|text| &**text), new.each_ref().map(|text| &**text));
+    let old = [child("int"), parent("int")];
+    let new = [child("bigint"), parent("bigint")];
+    let old = old.each_ref().map(|text| &**text);
+    let new = new.each_ref().map(|text| &**text);
     let expected = [
         "ALTER TABLE `c` DROP FOREIGN KEY `f`",
         "ALTER TABLE `p` MODIFY COLUMN `id` bigint NOT NULL",
@@ -130,7 +133,7 @@ fn mysql_clauses(before: &str, after: &str) -> String {
     assert!(plan.changes().all(|change| change.risk < Risk::LosesData), "{plan:?}");
     plan.statements
         .iter()
-        .map(|it| it.sql.replace("ALTER TABLE `t` ", ""))
+        .map(|statement| statement.sql.replace("ALTER TABLE `t` ", ""))
         .collect::<Vec<_>>()
         .join("; ")
 }

@@ -13,7 +13,7 @@ pub(crate) fn is_local(table: &Table, column: &Column) -> bool {
 /// Whether a canonical expression of `table` may have another result in another time zone.
 pub(crate) fn follows_zone(table: &Table, expression: &str) -> bool {
     let mut pending = vec![expression];
-    let mut unseen = Vec::from_iter(&table.columns);
+    let mut unseen: Vec<_> = table.columns.iter().collect();
     while let Some(expression) = pending.pop() {
         let expression = expression.to_lowercase();
         if expression.contains("from_unixtime(") || expression.contains("unix_timestamp(") {

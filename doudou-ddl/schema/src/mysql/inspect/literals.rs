@@ -30,15 +30,15 @@ impl Literal<'_> {
     }
 
     fn hexadecimal(&self) -> String {
-        format!("x'{}'", String::from_iter(self.bytes.iter().map(|byte| format!("{byte:02x}"))))
+        format!("x'{}'", self.bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>())
     }
 }
 
 fn literals(sql: &[u8]) -> impl Iterator<Item = Literal<'_>> {
     // The lexer needs UTF-8, so it gets a letter in place of each byte beyond ASCII.
-    let ascii =
-        String::from_iter(sql.iter().map(|&byte| if byte.is_ascii() { byte.into() } else { 'x' }));
-    let tokens = Vec::from_iter(lexer::with_comments(&ascii, Syntax::BACKTICKS));
+    let ascii: String =
+        sql.iter().map(|&byte| if byte.is_ascii() { byte.into() } else { 'x' }).collect();
+    let tokens: Vec<_> = lexer::with_comments(&ascii, Syntax::BACKTICKS).collect();
     let strings = tokens.windows(2).filter(|pair| pair[1].text.starts_with('\''));
     let literals = strings.map(|pair| {
         let [before, quoted] = [pair[0].range(), pair[1].range()];
@@ -47,7 +47,7 @@ fn literals(sql: &[u8]) -> impl Iterator<Item = Literal<'_>> {
         let start = charset.map_or(quoted.start, |_| before.start);
         Literal { place: start..quoted.end, charset, bytes: unescape(&sql[quoted]) }
     });
-    Vec::from_iter(literals).into_iter()
+    literals.collect::<Vec<_>>().into_iter()
 }
 
 /// Returns the charset of the first literal that can't be taken as UTF-8.
@@ -67,7 +67,7 @@ pub(crate) fn garbled_charset<'a>(declared: &'a str, actual: &str) -> Option<&'a
 /// Lets the server convert the foreign literals of an unconverted definition to UTF-8. One that
 /// doesn't convert back to the same bytes stays as it is.
 pub(super) async fn decode(connection: &mut Connection, sql: &[u8]) -> Result<Vec<u8>, Error> {
-    let foreign = Vec::from_iter(literals(sql).filter(Literal::is_foreign));
+    let foreign: Vec<_> = literals(sql).filter(Literal::is_foreign).collect();
     let query = |literal: &Literal<'_>| {
         let charset = literal.charset.unwrap_or_default();
         let bytes = literal.hexadecimal();
@@ -76,7 +76,7 @@ pub(super) async fn decode(connection: &mut Connection, sql: &[u8]) -> Result<Ve
             "SELECT {text} FROM DUAL WHERE CAST(CONVERT({text} USING {charset}) AS BINARY) = {bytes}"
         )
     };
-    let queries = Vec::from_iter(foreign.iter().map(query));
+    let queries: Vec<_> = foreign.iter().map(query).collect();
     let answers = connection.query_each("reading the texts in expressions", &queries).await?;
     let mut decoded = sql.to_vec();
     for (literal, answer) in foreign.iter().zip(answers).rev() {
@@ -108,7 +108,7 @@ pub(crate) fn to_text(sql: &[u8]) -> String {
 /// Returns the content of a string in single quotes.
 fn unescape(quoted: &[u8]) -> Vec<u8> {
     let mut rest = quoted.iter().copied().skip(1);
-    Vec::from_iter(std::iter::from_fn(|| match rest.next()? {
+    std::iter::from_fn(|| match rest.next()? {
         b'\'' => rest.next(),
         b'\\' => rest.next().map(|escaped| match escaped {
             b'0' => 0,
@@ -119,7 +119,8 @@ fn unescape(quoted: &[u8]) -> Vec<u8> {
             other => other,
         }),
         byte => Some(byte),
-    }))
+    })
+    .collect()
 }
 
 #[cfg(test)]

@@ -102,7 +102,8 @@ async fn inspect_once(connection: &mut Connection) -> Result<Option<Inspected>, 
 
 fn add_triggers(schema: &mut Schema, triggers: &[Row]) {
     for row in triggers {
-        let (name, table) = (row.text(0), row.text(2));
+        let name = row.text(0);
+        let table = row.text(2);
         if let Some(table) = schema.tables.iter_mut().find(|known| known.name == table) {
             table.triggers.push(name);
         }

@@ -36,7 +36,10 @@ pub async fn describe_declared(
     };
     let mut tables = describe(&[]);
     let structs: HashMap<_, _> = declared.iter().map(|table| (&table.name, table)).collect();
-    if tables.iter().any(|table| structs.get(&table.name).is_some_and(|it| *it != table)) {
+    if tables
+        .iter()
+        .any(|table| structs.get(&table.name).is_some_and(|declared| *declared != table))
+    {
         // The differences may be in spelling only.
         tables = describe(&server_spelling(connection, lowered, &actual).await?);
     }
@@ -71,20 +74,20 @@ pub async fn inspect_for_structs(
             original.remove_generated_key(&server);
         }
         let table = tables.get(&server.table_key(&original.name));
-        let Some(table) = table.filter(|it| server.has_prefix(&it.name, prefix)) else {
+        let Some(table) = table.filter(|table| server.has_prefix(&table.name, prefix)) else {
             return true;
         };
         for key in table.foreign_keys.iter().filter(|key| key.database.is_none()) {
             let parent = tables.get(&key.table);
             if let Some(problem) =
-                parent.and_then(|it| foreign_keys::column_problem(table, key, it))
+                parent.and_then(|parent| foreign_keys::column_problem(table, key, parent))
             {
                 let reason = format!("foreign key `{}` is broken: {problem}", key.name);
                 inexpressible.push(Kept { table: original.name.clone(), reason });
                 return false;
             }
             if parent.is_none()
-                && !inexpressible.iter().any(|it| server.table_key(&it.table) == key.table)
+                && !inexpressible.iter().any(|kept| server.table_key(&kept.table) == key.table)
             {
                 connection.warn(format!(
                     "`{}`: foreign key `{}` references the table `{}`, which does not exist",
@@ -111,7 +114,8 @@ pub async fn server_spelling(
     let actual = &describe::after_renames(actual, declared, "", server);
     let existing = actual.matcher(server);
     let tables = complete(declared, actual, server, Changing::Structs).tables.into_iter();
-    let tables: Vec<_> = tables.filter(|it| existing(it).is_some()).map(Cow::into_owned).collect();
+    let tables: Vec<_> =
+        tables.filter(|table| existing(table).is_some()).map(Cow::into_owned).collect();
     drop(existing);
     Ok(trial::respell(connection, &tables, actual).await?.0)
 }

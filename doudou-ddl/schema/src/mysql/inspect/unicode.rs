@@ -161,7 +161,7 @@ async fn read_default(
         Some(row) => Some(row.text(0)),
         None => store_in_copy(connection, table, &column.name, &["DEFAULT".to_owned()])
             .await?
-            .and_then(|mut it| it.pop()),
+            .and_then(|mut values| values.pop()),
     };
     let Some(stored) = stored.filter(|stored| as_utf8mb3(stored) == as_utf8mb3(default)) else {
         return Ok(false);
@@ -180,7 +180,8 @@ async fn store_in_copy(
     if connection.is_pooled().await? {
         return Ok(None);
     }
-    let (table, column) = (identifier(table), identifier(column));
+    let table = identifier(table);
+    let column = identifier(column);
     let rows: Vec<_> =
         values.iter().enumerate().map(|(n, value)| format!("({n}, {value})")).collect();
     // One batch stops at the first error, so the INSERT can only reach the temporary table.

@@ -52,9 +52,10 @@ impl Connection {
     /// Returns the rows of the last statement, or `None` if another session held a lock.
     pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
         // A read that waits keeps no request waiting.
-        let mut answer = match is_single_read(sql) {
-            true => self.query(sql.to_owned()).await,
-            false => self.query_briefly(sql).await,
+        let mut answer = if is_single_read(sql) {
+            self.query(sql.to_owned()).await
+        } else {
+            self.query_briefly(sql).await
         };
         let Some(failure) = answer.error else {
             let rows = answer.sets.pop().unwrap_or_default();
@@ -67,7 +68,8 @@ impl Connection {
             Some(DENIED) => "; grant the account that right",
             _ => "",
         };
-        let (doing, code) = (doing.to_owned(), error::code(&failure));
+        let doing = doing.to_owned();
+        let code = error::code(&failure);
         Err(Error::Server { doing, code, message: error::describe(&failure) + cure })
     }
 }

@@ -28,7 +28,8 @@ impl Connection {
 
     pub(crate) fn wrong_conversion(&self, sql: &str) -> Option<String> {
         let offset = self.session.clock.as_ref().filter(|clock| clock.is_wrong)?.offset();
-        let name = zone::conversion(&Vec::from_iter(lexer::with_comments(sql, Syntax::BACKTICKS)))?;
+        let name =
+            zone::conversion(&lexer::with_comments(sql, Syntax::BACKTICKS).collect::<Vec<_>>())?;
         Some(format!(
             "`{name}` converts times in the server's time zone, not the declared one; write \
              `convert_tz(from_unixtime(…), @@time_zone, '{offset}')` or \

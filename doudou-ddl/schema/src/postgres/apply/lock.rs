@@ -17,7 +17,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Begins a transaction that holds the lock.
 pub(crate) async fn begin(session: &mut Session, wait: Duration) -> Result<(), Error> {
     let failed = |fault: Fault| fault.during("taking the advisory lock");
-    let (start, query) = (Instant::now(), format!("SELECT pg_try_advisory_xact_lock{KEYS:?}"));
+    let start = Instant::now();
+    let query = format!("SELECT pg_try_advisory_xact_lock{KEYS:?}");
     loop {
         session.begin("READ COMMITTED").await.map_err(failed)?;
         if session.value(&query).await.map_err(failed)? == "t" {

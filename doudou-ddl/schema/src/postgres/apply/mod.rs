@@ -80,9 +80,10 @@ impl Run<'_> {
             let (at, mut message) = match stop {
                 Stop::Interrupted => return Ok(Report { interrupted: true, ..report }),
                 Stop::Outdated(change) => {
-                    let error = match self.allowed.contains(&Allow::DataLoss) {
-                        true => Error::Graver(vec![*change]),
-                        false => Error::Refused(vec![*change]),
+                    let error = if self.allowed.contains(&Allow::DataLoss) {
+                        Error::Graver(vec![*change])
+                    } else {
+                        Error::Refused(vec![*change])
                     };
                     if first == 0 {
                         return Err(error);
@@ -105,7 +106,8 @@ impl Run<'_> {
 
     /// Runs a group whose first step has the number `first`. Returns the time of each step.
     async fn with_retries(&mut self, group: &[Step], first: usize) -> Result<Vec<Duration>, Stop> {
-        let (deadline, mut attempts) = (Instant::now() + self.patience, 0);
+        let deadline = Instant::now() + self.patience;
+        let mut attempts = 0;
         loop {
             let result = match group {
                 [step] if step.cost.transaction.is_none() => self.concurrently(step, first).await,
@@ -130,7 +132,8 @@ impl Run<'_> {
         self.progress.started(first + at, &step.statement.render());
         let start = Instant::now();
         let interval = self.progress.poll_interval().filter(|_| step.cleanup.is_some());
-        let (server, sql) = (self.server, &step.statement.sql);
+        let server = self.server;
+        let sql = &step.statement.sql;
         let cancel =
             cancel_on(self.progress.abort_flag(), || Box::pin(monitor::cancel(server, sql)));
         let watch = monitor::watch(self.server, interval, &step.tables, |stage| {
@@ -163,13 +166,14 @@ impl Run<'_> {
         attempts: u32,
     ) -> Result<Vec<Duration>, Stop> {
         let failed = |fault| Stop::Failed(0, fault);
-        let (begun, commit, rollback) = match self.is_begun {
-            false => (self.session.begin("READ COMMITTED").await, "COMMIT", "ROLLBACK"),
-            true => (
+        let (begun, commit, rollback) = if self.is_begun {
+            (
                 self.session.query("SAVEPOINT run").await.map(drop),
                 "COMMIT AND CHAIN",
                 "ROLLBACK TO run",
-            ),
+            )
+        } else {
+            (self.session.begin("READ COMMITTED").await, "COMMIT", "ROLLBACK")
         };
         let result = async {
             begun.map_err(failed)?;
@@ -220,7 +224,7 @@ impl Run<'_> {
             self.lock_table(name, TableLock::ShareUpdateExclusive, self.patience).await?;
         }
         let deadline = Instant::now() + attempt;
-        for (name, lock) in locks.iter().filter(|it| it.1 > TableLock::ShareUpdateExclusive) {
+        for (name, lock) in locks.iter().filter(|lock| lock.1 > TableLock::ShareUpdateExclusive) {
             self.lock_table(name, *lock, deadline.saturating_duration_since(Instant::now()))
                 .await?;
         }
@@ -279,9 +283,10 @@ pub(super) fn recount(change: &Change) -> Option<String> {
 
 /// Describes a refusal that no count has foreseen.
 fn refused(step: &Step, fault: &Fault) -> RefusedChange {
-    let what = match fault.is_about_rows() {
-        true => format!("rows that the server refuses ({}), at least", fault.message).into(),
-        false => Cause::Dependents(vec![fault.message.clone()]),
+    let what = if fault.is_about_rows() {
+        format!("rows that the server refuses ({}), at least", fault.message).into()
+    } else {
+        Cause::Dependents(vec![fault.message.clone()])
     };
     let change = step.statement.changes[0].clone().forbidden(what, 1).render();
     RefusedChange { table: step.statement.table.clone(), change }

@@ -33,8 +33,8 @@ pub(super) async fn watch(
         );
         loop {
             if let Some(row) = session.query(&query).await.ok()?.first() {
-                let (name, fraction) =
-                    (row.text("phase").to_owned(), row.text("fraction").parse().ok());
+                let name = row.text("phase").to_owned();
+                let fraction = row.text("fraction").parse().ok();
                 report(&Stage { name, fraction, remaining: None });
             }
             tokio::time::sleep(interval).await;

@@ -19,7 +19,7 @@ impl Cluster {
             let former = || self.tables.get_key_value(&name.beside(table.renamed_from.as_ref()?));
             Some((table, self.tables.get_key_value(&name).or_else(former)?))
         });
-        let stored = Vec::from_iter(stored);
+        let stored: Vec<_> = stored.collect();
         let at_home = self.tables.iter().filter(|(name, _)| name.namespace == home);
         let mut used = at_home.chain(stored.iter().map(|(_, found)| *found));
         if !used.any(|(_, placement)| placement.is_on_workers()) {
@@ -28,7 +28,7 @@ impl Cluster {
 
         let mut hazards = Vec::new();
         let plain = stored.iter().filter(|(_, (_, placement))| **placement == Placement::Plain);
-        let left = Vec::from_iter(plain.map(|(_, (name, _))| name.label(home)));
+        let left: Vec<_> = plain.map(|(_, (name, _))| name.label(home)).collect();
         if !left.is_empty() {
             let problem = format!(
                 "Citus doesn't know these tables, so they commit apart from the distributed ones, \
@@ -40,7 +40,7 @@ impl Cluster {
             hazards.push((problem, cure.to_owned()));
         }
         let calls = self.unregistered(home, prefix).into_iter().map(sql::register);
-        let calls = Vec::from_iter(calls).join("; ");
+        let calls = calls.collect::<Vec<_>>().join("; ");
         if !calls.is_empty() {
             let problem = "jobs, events and idempotency keys would commit apart from the rows on \
                            the workers of Citus";

@@ -36,8 +36,8 @@ impl Cluster {
                 }
             }
             // The parser has given each of these a second key that includes the tenant.
-            let references =
-                Vec::from_iter(table.foreign_keys.iter().map(|key| key.reference.clone()));
+            let references: Vec<_> =
+                table.foreign_keys.iter().map(|key| key.reference.clone()).collect();
             let lacks_tenant = |reference: &Reference| {
                 let is_wider = |other: &Reference| {
                     other.parent == reference.parent

@@ -106,7 +106,7 @@ impl Findings {
 
 /// Returns the sides of each equality that a condition of a plan requires.
 fn equalities(condition: &str) -> Vec<[String; 2]> {
-    let tokens = Vec::from_iter(lexer::with_comments(condition, SYNTAX));
+    let tokens: Vec<_> = lexer::with_comments(condition, SYNTAX).collect();
     let spell = |side: &[Token<'_>]| -> String {
         let is_kept = |at: &usize| !side[*at].is("( ) :") && !is_at(side, at.wrapping_sub(1), ":");
         (0..side.len())
@@ -121,7 +121,7 @@ fn equalities(condition: &str) -> Vec<[String; 2]> {
     });
     parts
         .filter_map(|part| {
-            Vec::from_iter(part.split(|token| token.is("=")).map(spell)).try_into().ok()
+            part.split(|token| token.is("=")).map(spell).collect::<Vec<_>>().try_into().ok()
         })
         .collect()
 }

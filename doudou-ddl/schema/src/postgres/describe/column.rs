@@ -21,15 +21,17 @@ fn shortened(ty: &str) -> String {
 
 /// Returns the integers in SQL.
 fn numbers(sql: &str) -> Vec<String> {
-    let digits = sql.split(|it: char| !it.is_alphanumeric() && !"-_".contains(it));
-    digits.filter(|it| it.parse::<i64>().is_ok()).map(str::to_owned).collect()
+    let digits =
+        sql.split(|character: char| !character.is_alphanumeric() && !"-_".contains(character));
+    digits.filter(|word| word.parse::<i64>().is_ok()).map(str::to_owned).collect()
 }
 
 impl Describe<'_> {
     pub(super) fn columns(&self) -> Vec<declared::Column> {
         let is_copy = |column: &Column| {
             let parent = self.parents.first().and_then(|parent| parent.column(&column.name));
-            let counts = column.default.as_ref().is_some_and(|it| it.text.starts_with("nextval("));
+            let counts =
+                column.default.as_ref().is_some_and(|default| default.text.starts_with("nextval("));
             parent.is_some_and(|parent| {
                 (parent.default == column.default || parent.counter.is_some() && counts)
                     && parent.is_required == column.is_required
@@ -40,10 +42,12 @@ impl Describe<'_> {
         if self.table.bound.is_some() && !has_fields && self.table.columns.iter().all(is_copy) {
             return Vec::new();
         }
-        let mut columns: Vec<_> = self.table.columns.iter().map(|it| self.column(it)).collect();
+        let mut columns: Vec<_> =
+            self.table.columns.iter().map(|column| self.column(column)).collect();
         // The server can't reorder columns, so the struct's order is as good as the table's.
         if let Some((declared, _)) = self.stated {
-            let position = |name: &str| declared.columns.iter().position(|it| it.name == name);
+            let position =
+                |name: &str| declared.columns.iter().position(|column| column.name == name);
             columns.sort_by_cached_key(|column| position(&column.name).unwrap_or(usize::MAX));
         }
         columns
@@ -59,16 +63,16 @@ impl Describe<'_> {
             default: column.default.as_ref().map(|sql| default(sql, column)),
             auto: column.counter.as_ref().map(|counter| counter.kind),
             sequence: column.counter.as_ref().and_then(|counter| self.sequence(column, counter)),
-            generated: column.generated.as_ref().map(|it| declared::Generated {
-                expression: it.expression.text.clone(),
-                stored: it.is_stored,
+            generated: column.generated.as_ref().map(|generated| declared::Generated {
+                expression: generated.expression.text.clone(),
+                stored: generated.is_stored,
             }),
             comment: column.comment.clone(),
             collation: column.collation.clone(),
             ..declared::Column::default()
         };
         let Some((table, wanted)) = self.stated else { return described };
-        let declared = table.columns.iter().find(|it| clip(&it.name) == column.name);
+        let declared = table.columns.iter().find(|field| clip(&field.name) == column.name);
         let Some((declared, wanted)) = declared.zip(wanted.column(&column.name)) else {
             return described;
         };
@@ -78,14 +82,15 @@ impl Describe<'_> {
             let stated = self.compared.enums.get(name);
             stated.is_none() || stated == self.compared.catalog.enums.get(name)
         });
-        let range = self.stated.and_then(|it| self.range(it.1, &column.name));
+        let range = self.stated.and_then(|stated| self.range(stated.1, &column.name));
         let has_range = match (range, self.range(self.table, &column.name)) {
             (Some(wanted), Some(existing)) => wanted.is_like(existing),
             (wanted, _) => wanted.is_none(),
         };
         if wanted.ty.sql != column.ty.sql || !has_labels || !has_range {
-            (described.ty, described.sql_type, described.unsigned) =
-                (fresh.ty, fresh.sql_type, false);
+            described.ty = fresh.ty;
+            described.sql_type = fresh.sql_type;
+            described.unsigned = false;
         }
         if wanted.is_required != column.is_required {
             described.nullable = fresh.nullable;
@@ -145,7 +150,7 @@ impl Describe<'_> {
             let fits = |int: &Rust| {
                 let chosen = chosen(int, None);
                 let condition = range_condition(&column.name, &chosen).unwrap_or_default();
-                let signs = |sql: &str| sql.replace(|it| !"<>=".contains(it), "");
+                let signs = |sql: &str| sql.replace(|character| !"<>=".contains(character), "");
                 chosen.sql == sql
                     && numbers(&condition) == numbers(&check.condition.text)
                     && signs(&condition) == signs(&check.condition.text)
@@ -172,23 +177,27 @@ impl Describe<'_> {
             sequence.options(if *kind == Auto::Serial { bits } else { sequence.bits });
         let usual = Sequence::usual_name(&self.table.stored, &column.stored);
         let name = sequence.name.iter().filter(|name| **name != usual);
-        options.extend(name.map(|it| format!("SEQUENCE NAME {}", identifier(&it.name))));
+        options.extend(name.map(|name| format!("SEQUENCE NAME {}", identifier(&name.name))));
         (!options.is_empty()).then(|| options.join(" "))
     }
 }
 
 /// Leaves out a cast that the server adds again.
 fn default(sql: &Sql, column: &Column) -> DefaultValue {
-    let is_number = |text: &str| text.bytes().all(|it| it.is_ascii_digit() || it == b'.');
+    let is_number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
     let text = &*sql.text;
     match read::cast(text) {
         None if matches!(text, "true" | "false") => DefaultValue::Bool(text == "true"),
         None if is_number(text) => DefaultValue::Number(text.to_owned()),
         Some((value, ty)) if value.starts_with('\'') => {
-            let negative = value.trim_matches('\'').strip_prefix('-').filter(|it| is_number(it));
+            let negative =
+                value.trim_matches('\'').strip_prefix('-').filter(|digits| is_number(digits));
             let name = Spelling::of(&ty).name;
-            let own =
-                column.ty.enumeration.as_ref().map(|it| [it.name.clone(), identifier(&it.name)]);
+            let own = column
+                .ty
+                .enumeration
+                .as_ref()
+                .map(|enumeration| [enumeration.name.clone(), identifier(&enumeration.name)]);
             match negative {
                 Some(digits) if ty == if digits.contains('.') { "numeric" } else { "integer" } => {
                     DefaultValue::Number(format!("-{digits}"))

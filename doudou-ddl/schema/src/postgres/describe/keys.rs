@@ -25,12 +25,12 @@ fn part(part: &Part) -> IndexPart {
 impl Describe<'_> {
     pub(super) fn keys(&self, described: &mut declared::Table) {
         let table = self.table;
-        let mut indexes: Vec<_> = table.indexes.iter().filter(|it| self.is_own(it)).collect();
+        let mut indexes: Vec<_> = table.indexes.iter().filter(|index| self.is_own(index)).collect();
         let mut keys: Vec<_> = table.foreign_keys.iter().collect();
         let mut checks: Vec<_> =
-            table.checks.iter().filter(|it| !it.name.starts_with(LEFTOVER)).collect();
+            table.checks.iter().filter(|check| !check.name.starts_with(LEFTOVER)).collect();
         for column in
-            described.columns.iter().filter(|it| column_type(described, it).least.is_some())
+            described.columns.iter().filter(|column| column_type(described, column).least.is_some())
         {
             checks.retain(|check| check.name != range_check(&table.name.name, clip(&column.name)));
         }
@@ -40,7 +40,7 @@ impl Describe<'_> {
             for (key, name) in Key::all(declared).zip(names.iter().cloned()) {
                 match key {
                     Key::Index(index) => {
-                        let new = wanted.indexes.iter().find(|it| it.name == name);
+                        let new = wanted.indexes.iter().find(|index| index.name == name);
                         let same = |new: &Index, old: &Index| {
                             new.is_like(old) && new.comment == old.comment
                         };
@@ -51,7 +51,8 @@ impl Describe<'_> {
                         }
                     }
                     Key::Foreign(key) => {
-                        let new = wanted.foreign_keys.iter().find(|it| it.name == name);
+                        let new =
+                            wanted.foreign_keys.iter().find(|foreign_key| foreign_key.name == name);
                         let same = |new: &ForeignKey, old: &ForeignKey| {
                             new.reference == old.reference && new.is_valid <= old.is_valid
                         };
@@ -62,7 +63,7 @@ impl Describe<'_> {
                         }
                     }
                     Key::Check(check) => {
-                        let new = wanted.checks.iter().find(|it| it.name == name);
+                        let new = wanted.checks.iter().find(|check| check.name == name);
                         let same = |new: &Check, old: &Check| {
                             new.is_like(old) && new.is_valid <= old.is_valid
                         };
@@ -86,7 +87,8 @@ impl Describe<'_> {
         }
         for index in indexes {
             if index.role == Role::Exclusion {
-                let (name, definition) = (index.name.clone(), write::exclusion(&index.shape));
+                let name = index.name.clone();
+                let definition = write::exclusion(&index.shape);
                 described.exclusions.push(declared::Exclusion { name, definition });
             } else {
                 add_index(described, self.index(index, described));
@@ -103,7 +105,8 @@ impl Describe<'_> {
         }
         let has_fields = !described.columns.is_empty();
         described.checks.extend(checks.into_iter().map(|check| self.check(check, has_fields)));
-        let position = |name: &String| described.columns.iter().position(|it| it.name == *name);
+        let position =
+            |name: &String| described.columns.iter().position(|column| column.name == *name);
         described.checks.sort_by_key(|check| check.column.as_ref().and_then(position));
     }
 
@@ -118,7 +121,7 @@ impl Describe<'_> {
     /// Whether an index must be declared. A partition gets those of its parent anyway.
     fn is_own(&self, index: &Index) -> bool {
         let is_stated = self.stated.is_some_and(|(_, wanted)| {
-            wanted.indexes.iter().any(|it| it.name == index.name && !it.is_inherited)
+            wanted.indexes.iter().any(|other| other.name == index.name && !other.is_inherited)
         });
         let is_implied =
             index.parent.is_some() && index.name == inherited_name(&self.table.name, index, 0).name;
@@ -168,8 +171,8 @@ impl Describe<'_> {
     }
 
     fn foreign_key(&self, key: &ForeignKey) -> declared::ForeignKey {
-        let (reference, stated) =
-            (&key.reference, |action| (action != Action::NoAction).then_some(action));
+        let reference = &key.reference;
+        let stated = |action| (action != Action::NoAction).then_some(action);
         let mut described = declared::ForeignKey {
             name: key.name.clone(),
             is_named: true,
@@ -210,7 +213,8 @@ impl Describe<'_> {
         let fields = columns.filter(|name| is_plain && self.table.column(name).is_some()).map(Some);
         let mut places =
             fields.chain([None]).map(|column| declared::Check { column, ..described.clone() });
-        let unnamed = places.find(|it| self.is_conventional(Key::Check(it), &check.name));
+        let unnamed =
+            places.find(|candidate| self.is_conventional(Key::Check(candidate), &check.name));
         unnamed.unwrap_or(declared::Check { name: Some(check.name.clone()), ..described })
     }
 }

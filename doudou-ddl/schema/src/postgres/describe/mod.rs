@@ -49,12 +49,15 @@ pub(super) async fn describe(
     let all = paired.chain(compared.catalog.tables.iter().map(|table| (table, None)));
     let all: BTreeMap<&Name, _> =
         all.map(|(table, stated)| (&table.name, (table, stated))).collect();
-    let (mut tables, mut kept, mut labels) = (Vec::new(), Vec::new(), HashMap::new());
+    let mut tables = Vec::new();
+    let mut kept = Vec::new();
+    let mut labels = HashMap::new();
     for (name, (table, stated)) in &all {
         if stated.is_none() && !name.name.starts_with(prefix) {
             continue;
         }
-        let parents: Vec<_> = table.parents.iter().filter_map(|it| Some(all.get(it)?.0)).collect();
+        let parents: Vec<_> =
+            table.parents.iter().filter_map(|parent| Some(all.get(parent)?.0)).collect();
         let problem = match stated {
             None if !table.is_owned && name.namespace != home => Some("another role owns it"),
             None if parents.len() < table.parents.len() => Some("its parent lacks the prefix"),
@@ -74,7 +77,8 @@ pub(super) async fn describe(
     let others = session.query(&queries::left_out(&list(labels.keys()), session.version)).await?;
     warnings.extend(others.chunk_by(|a, b| a.text("owner") == b.text("owner")).map(|rows| {
         let objects: Vec<_> = rows.iter().map(|row| row.text("what")).collect();
-        let (table, objects) = (&labels[&rows[0].number("owner")], objects.join(", "));
+        let table = &labels[&rows[0].number("owner")];
+        let objects = objects.join(", ");
         format!("`{table}`: `sync` keeps {objects}, but doesn't create them in another database")
     }));
     Ok(Described { tables, omitted: kept, approximate: Vec::new() })
@@ -90,7 +94,9 @@ impl Describe<'_> {
             comment: table.comment.clone(),
             columns: self.columns(),
             partition_by: table.partition_key.as_ref().map(write::partition_key),
-            partition_of: parents().next().zip(table.bound.as_ref().map(|it| it.text.clone())),
+            partition_of: parents()
+                .next()
+                .zip(table.bound.as_ref().map(|bound| bound.text.clone())),
             inherits: parents().filter(|_| table.bound.is_none()).collect(),
             is_unlogged: table.is_unlogged,
             options: (!table.parameters.is_empty()).then(|| write::parameters(&table.parameters)),
@@ -116,8 +122,8 @@ impl Describe<'_> {
             if (&wanted.parents, &wanted.bound) == (&table.parents, &table.bound) {
                 described.partition_of.clone_from(&declared.partition_of);
             }
-            let [mut stated, mut existing] = [wanted, table].map(|it| it.parameters.clone());
-            [&mut stated, &mut existing].into_iter().for_each(|it| it.sort());
+            let [mut stated, mut existing] = [wanted, table].map(|table| table.parameters.clone());
+            [&mut stated, &mut existing].into_iter().for_each(|parameters| parameters.sort());
             if stated == existing {
                 described.options.clone_from(&declared.options);
             }

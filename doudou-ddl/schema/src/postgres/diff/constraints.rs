@@ -29,8 +29,8 @@ fn add_clause(name: &str, definition: &str, is_valid: bool) -> String {
 
 /// Whether a wanted check or foreign key has the name.
 fn is_wanted(table: &Table, name: &str) -> bool {
-    table.checks.iter().any(|it| it.name == name)
-        || table.foreign_keys.iter().any(|it| it.name == name)
+    table.checks.iter().any(|check| check.name == name)
+        || table.foreign_keys.iter().any(|foreign_key| foreign_key.name == name)
 }
 
 impl Diff<'_> {
@@ -47,11 +47,14 @@ impl Diff<'_> {
         oid: Oid,
         [from, to]: [&str; 2],
     ) {
-        let (table, spare) = (self.pair(at).0, format!("{LEFTOVER}{oid}"));
-        let renames = match is_wanted(table, from) {
-            _ if from == to => vec![],
-            true => vec![(Slot::MoveAway, from, &*spare), (Slot::RenameKeys, &*spare, to)],
-            false => vec![(Slot::RenameKeys, from, to)],
+        let table = self.pair(at).0;
+        let spare = format!("{LEFTOVER}{oid}");
+        let renames = if from == to {
+            vec![]
+        } else if is_wanted(table, from) {
+            vec![(Slot::MoveAway, from, &*spare), (Slot::RenameKeys, &*spare, to)]
+        } else {
+            vec![(Slot::RenameKeys, from, to)]
         };
         for (slot, from, to) in renames {
             let clause = format!("RENAME CONSTRAINT {} TO {}", identifier(from), identifier(to));
@@ -80,14 +83,15 @@ impl Diff<'_> {
         let named = |new: &Check, old: &Check| new.name == old.name && alike(new, old);
         let sources = pair_keys(&new.checks, existing, &[&named, &alike]);
         for (_, check) in
-            existing.iter().enumerate().filter(|(it, _)| !sources.contains(&Some(*it)))
+            existing.iter().enumerate().filter(|(position, _)| !sources.contains(&Some(*position)))
         {
             self.drop_check(at, check);
         }
         for (check, source) in new.checks.iter().zip(sources) {
-            let (name, object) = (&check.name, Object::Check(Some(&*check.name)));
+            let name = &check.name;
+            let object = Object::Check(Some(&*check.name));
             let mut validated = Change::new(object, Edit::Add("validated".into()));
-            if let Some(source) = source.map(|it| &existing[it]) {
+            if let Some(source) = source.map(|position| &existing[position]) {
                 self.rename_constraint(at, object, source.oid, [&source.name, name]);
                 if source.is_valid || !check.is_valid {
                     continue;
@@ -119,9 +123,12 @@ impl Diff<'_> {
     fn drop_check(&mut self, at: usize, check: &Check) {
         let ((new, Some(old)), name) = (self.pair(at), &check.name) else { return };
         let is_own = name.starts_with(LEFTOVER)
-            || old.columns.iter().any(|it| *name == range_check(&old.stored.name, &it.stored));
+            || old
+                .columns
+                .iter()
+                .any(|column| *name == range_check(&old.stored.name, &column.stored));
         let loses_column =
-            self.states[at].gone.iter().any(|it| mentions(&check.condition.text, it));
+            self.states[at].gone.iter().any(|column| mentions(&check.condition.text, column));
         if self.options.keep_undeclared && !is_own && !loses_column && !is_wanted(new, name) {
             return self.keep(&new.name, Kept::undeclared("check", name));
         }
@@ -140,7 +147,7 @@ impl Diff<'_> {
             self.moved.contains(&at)
                 || [&state.gone, &state.retyped, &state.converted]
                     .iter()
-                    .any(|set| names.iter().any(|it| set.contains(it)))
+                    .any(|set| names.iter().any(|name| set.contains(name)))
         };
         changes(at, &reference.columns)
             || self
@@ -167,12 +174,16 @@ impl Diff<'_> {
         };
         let named = |new: &ForeignKey, old: &ForeignKey| new.name == old.name && alike(new, old);
         let sources = pair_keys(&new.foreign_keys, existing, &[&named, &alike]);
-        let added =
-            || new.foreign_keys.iter().zip(&sources).filter(|it| it.1.is_none()).map(|it| it.0);
-        for (_, key) in existing.iter().enumerate().filter(|(it, _)| !sources.contains(&Some(*it)))
+        let added = || {
+            new.foreign_keys.iter().zip(&sources).filter(|pair| pair.1.is_none()).map(|pair| pair.0)
+        };
+        for (_, key) in
+            existing.iter().enumerate().filter(|(position, _)| !sources.contains(&Some(*position)))
         {
-            let (reference, is_wanted) = (&key.reference, is_wanted(new, &key.name));
-            let successor = added().find(|it| it.reference.columns == reference.columns);
+            let reference = &key.reference;
+            let is_wanted = is_wanted(new, &key.name);
+            let successor =
+                added().find(|candidate| candidate.reference.columns == reference.columns);
             let loses_column =
                 reference.columns.iter().any(|name| self.states[at].gone.contains(name));
             let uses = |name: &str| reference.columns.iter().any(|own| own == name);
@@ -183,8 +194,8 @@ impl Diff<'_> {
                 continue;
             }
             // It holds until its successor does.
-            let waits = successor.is_some_and(|it| {
-                self.is_late(&it.reference) && (it.name == key.name || !is_wanted)
+            let waits = successor.is_some_and(|successor| {
+                self.is_late(&successor.reference) && (successor.name == key.name || !is_wanted)
             }) && self.positions.contains_key(&reference.parent)
                 && !self.is_disturbed(at, reference)
                 && self.dropped_indexes.get(&key.index) != Some(&Slot::DropKeys);
@@ -192,7 +203,7 @@ impl Diff<'_> {
             self.drop_foreign_key(old.unwrap_or(new), key, slot);
         }
         for (key, source) in new.foreign_keys.iter().zip(&sources) {
-            let Some(source) = source.map(|it| &existing[it]) else {
+            let Some(source) = source.map(|position| &existing[position]) else {
                 self.add_foreign_key(at, key);
                 continue;
             };
@@ -216,7 +227,8 @@ impl Diff<'_> {
     }
 
     fn add_foreign_key(&mut self, at: usize, key: &ForeignKey) {
-        let ((table, old), reference) = (self.pair(at), &key.reference);
+        let (table, old) = self.pair(at);
+        let reference = &key.reference;
         let object = Object::ForeignKey(&*key.name);
         let added =
             Change::new(object, Edit::Add(format!("to `{}`", self.label(&reference.parent))));
@@ -226,10 +238,12 @@ impl Diff<'_> {
         let waits = can_wait
             && if is_late { old.is_some_and(|old| self.has_rows(old)) } else { self.is_online(at) };
         let at_once = key.is_valid && !waits;
-        let slot = match is_late {
-            _ if !self.moved.is_empty() => Slot::RestoreForeignKeys,
-            true => Slot::LateForeignKeys,
-            false => Slot::ForeignKeys,
+        let slot = if !self.moved.is_empty() {
+            Slot::RestoreForeignKeys
+        } else if is_late {
+            Slot::LateForeignKeys
+        } else {
+            Slot::ForeignKeys
         };
         let step = alter(
             table,

@@ -75,10 +75,11 @@ fn widens(old: &Type, new: &Type) -> Option<bool> {
         return None;
     }
     let [from, to] = [old, new].map(|ty| Spelling::of(element(ty)));
-    let size =
-        |it: &Spelling, at: usize| it.arguments.get(at).and_then(|it| it.parse::<i32>().ok());
+    let size = |spelling: &Spelling, at: usize| {
+        spelling.arguments.get(at).and_then(|argument| argument.parse::<i32>().ok())
+    };
     let grows = |most| size(&to, 0).unwrap_or(most) >= size(&from, 0).unwrap_or(most);
-    let is_varying = |it: &Spelling| matches!(&*it.name, "text" | "character varying");
+    let is_varying = |spelling: &Spelling| matches!(&*spelling.name, "text" | "character varying");
     let in_place = match (rust_type(element(old)), rust_type(element(new))) {
         _ if old.base == new.base => true,
         _ if is_varying(&from) && is_varying(&to) && grows(i32::MAX) => true,
@@ -122,7 +123,7 @@ impl Diff<'_> {
             old = Type { sql: old.sql + "[]", base: old.base + "[]", category: 'A', ..old };
         }
         let stays = old.sql == new.sql
-            && !new.enumeration.as_ref().is_some_and(|it| self.replaced_enums.contains(it));
+            && !new.enumeration.as_ref().is_some_and(|name| self.replaced_enums.contains(name));
         let crosses = is_instant(&old) != is_instant(new);
         let has_local = is_local(&old) || is_local(new);
         let local = self.declared_zone().filter(|_| crosses && has_local && !stays_naive);
@@ -158,21 +159,23 @@ impl Diff<'_> {
         const CLOCKS: &str = "NOW CURRENT_TIMESTAMP LOCALTIMESTAMP CURRENT_DATE CLOCK_TIMESTAMP \
                               STATEMENT_TIMESTAMP TRANSACTION_TIMESTAMP LOCALTIME";
         let zone = self.declared_zone().filter(|_| is_local(ty))?.sql;
-        let tokens = Vec::from_iter(lexer::code(default, doudou_model::postgres::lex::SYNTAX));
+        let tokens: Vec<_> = lexer::code(default, doudou_model::postgres::lex::SYNTAX).collect();
         // These expect an instant, as in `now() AT TIME ZONE 'utc'`.
         if tokens.iter().any(|token| token.is("AT TIMEZONE EPOCH")) {
             return None;
         }
-        let (mut local, mut end) = (String::new(), 0);
+        let mut local = String::new();
+        let mut end = 0;
         for (at, clock) in tokens.iter().enumerate().filter(|(_, token)| token.is(CLOCKS)) {
             // Another schema may have a function of the same name.
             let first = at.checked_sub(2).filter(|_| tokens[at - 1].is(".")).unwrap_or(at);
             if first < at && !tokens[first].is("PG_CATALOG") {
                 continue;
             }
-            let last = match is_at(&tokens, at + 1, "(") {
-                true => (at..tokens.len()).find(|at| tokens[*at].is(")"))?,
-                false => at,
+            let last = if is_at(&tokens, at + 1, "(") {
+                (at..tokens.len()).find(|at| tokens[*at].is(")"))?
+            } else {
+                at
             };
             // With a zone as its third argument, this function takes and returns an instant.
             if first >= 3 && tokens[first - 3].is("DATE_TRUNC") && is_at(&tokens, last + 1, ",") {
@@ -229,9 +232,10 @@ impl Diff<'_> {
 
 impl Conversion {
     fn source(&self, column: &str) -> String {
-        match self.wraps {
-            true => format!("(CASE WHEN {column} IS NOT NULL THEN ARRAY[{column}] END)"),
-            false => column.to_owned(),
+        if self.wraps {
+            format!("(CASE WHEN {column} IS NOT NULL THEN ARRAY[{column}] END)")
+        } else {
+            column.to_owned()
         }
     }
 
@@ -327,7 +331,8 @@ impl Conversion {
 
     fn changes_in_utc(&self, column: &str) -> String {
         use Family::{Bool, Bytes, Json, Moment, Number, Text};
-        let (source, value) = (self.source(column), self.value(column));
+        let source = self.source(column);
+        let value = self.value(column);
         let back = self.restored(column);
         let differ = |other: &str| format!("concat({source}) COLLATE \"C\" <> concat({other})");
         let array = if self.new.is_array() { "[]" } else { "" };

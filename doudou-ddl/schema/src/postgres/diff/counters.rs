@@ -30,8 +30,9 @@ impl Diff<'_> {
         stated: Option<&Name>,
         own: Option<&Name>,
     ) -> Name {
-        let numbered =
-            (1..).map(|it| table.beside(&conventional(&table.name, column, &format!("seq{it}"))));
+        let numbered = (1..).map(|number| {
+            table.beside(&conventional(&table.name, column, &format!("seq{number}")))
+        });
         let is_free = |name: &Name| {
             let exists = self.compared.catalog.relations.contains_key(name) && own != Some(name);
             !exists && !self.wanted_names.contains(name)
@@ -61,7 +62,8 @@ impl Diff<'_> {
         old: Option<&Name>,
         after: &mut Vec<Step>,
     ) -> Column {
-        let (table, mut column) = (&self.pair(at).0.name, column.clone());
+        let table = &self.pair(at).0.name;
+        let mut column = column.clone();
         let Some(Counter { kind, sequence }) = &mut column.counter else { return column };
         let name = self.sequence_name(table, &column.name, sequence.name.as_ref(), old);
         if *kind == Auto::Serial {
@@ -94,7 +96,8 @@ impl Diff<'_> {
         [old, new]: [&Column; 2],
         after: &mut Vec<Step>,
     ) {
-        let (was, is) = (old.counter.as_ref(), new.counter.as_ref());
+        let was = old.counter.as_ref();
+        let is = new.counter.as_ref();
         if was.is_none() && is.is_none() {
             return;
         }
@@ -116,10 +119,12 @@ impl Diff<'_> {
                 return self.add(at, alter("DROP IDENTITY"));
             };
             self.add(at, alter("DROP DEFAULT"));
-            let sql = match new.default.as_ref().is_some_and(|it| it.text.contains(&name.name)) {
-                true => format!("ALTER SEQUENCE {name} OWNED BY NONE"),
-                false => format!("DROP SEQUENCE {name}"),
-            };
+            let sql =
+                if new.default.as_ref().is_some_and(|default| default.text.contains(&name.name)) {
+                    format!("ALTER SEQUENCE {name} OWNED BY NONE")
+                } else {
+                    format!("DROP SEQUENCE {name}")
+                };
             return self
                 .add(at, on_sequence(Slot::Tables, sql, changed("its sequence is released")));
         };
@@ -134,7 +139,7 @@ impl Diff<'_> {
             after.extend(is_serial.then(|| alter("DROP DEFAULT")));
             after.push(alter(&format!("ADD {identity}")));
         }
-        let drawn = old.default.as_ref().filter(|it| it.text.starts_with("nextval("));
+        let drawn = old.default.as_ref().filter(|default| default.text.starts_with("nextval("));
         let drawn = old_name.map(|_| write::next_value(&spare)).or(drawn.map(Sql::to_string));
         let sql = continuation(table, &column, &is.sequence, drawn);
         let step = Step::new(Slot::Tables, sql, [changed("its numbers continue")]);
@@ -207,7 +212,7 @@ fn continuation(
     sequence: &Sequence,
     drawn: Option<String>,
 ) -> String {
-    let name = column.counter.as_ref().and_then(|it| it.sequence.name.as_ref());
+    let name = column.counter.as_ref().and_then(|counter| counter.sequence.name.as_ref());
     let name = string(&name.map(Name::to_string).unwrap_or_default());
     let (furthest, last) =
         if sequence.increment < 0 { ("least", "min") } else { ("greatest", "max") };

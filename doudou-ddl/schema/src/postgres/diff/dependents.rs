@@ -75,7 +75,7 @@ impl Diff<'_> {
         let paired = || compared.pairs.iter().filter_map(|pair| pair.old.as_ref());
         // The children of a table follow its changes.
         let is_child =
-            |table: &&Table| table.parents.iter().any(|it| self.positions.contains_key(it));
+            |table: &&Table| table.parents.iter().any(|parent| self.positions.contains_key(parent));
         let children = || compared.catalog.tables.iter().filter(is_child);
         let rows = self.facts.ask(&query)?.as_ref().ok()?.iter().filter(|row| {
             let owner: Oid = row.number("owner");

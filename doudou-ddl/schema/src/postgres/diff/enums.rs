@@ -12,7 +12,7 @@ use crate::postgres::names::{LEFTOVER, identifier, string};
 /// Whether `all` has the labels of `some`, in the same order.
 fn includes(all: &[String], some: &[String]) -> bool {
     let mut all = all.iter();
-    some.iter().all(|label| all.any(|it| it == label))
+    some.iter().all(|label| all.any(|other| other == label))
 }
 
 pub(super) fn label_list(labels: &[String]) -> String {
@@ -69,8 +69,9 @@ impl<'a> Diff<'a> {
     fn add_on_type(&mut self, name: &Name, mut step: Step) {
         // A plan is read table by table, so the type is listed with the first one that uses it.
         let mut tables = self.compared.pairs.iter().map(|pair| &pair.new);
-        let user =
-            tables.find(|it| it.columns.iter().any(|it| it.ty.enumeration.as_ref() == Some(name)));
+        let user = tables.find(|table| {
+            table.columns.iter().any(|column| column.ty.enumeration.as_ref() == Some(name))
+        });
         step.statement.table = self.label(user.map_or(name, |table| &table.name));
         self.steps.push(step.unlocked());
     }
@@ -112,14 +113,21 @@ impl<'a> Diff<'a> {
     /// Moves new labels into the main transaction, unless one of its statements may use them.
     pub(super) fn join_unused_labels(&mut self) {
         let uses = |step: &Step, name: &Name, labels: &[String]| {
-            let (sql, old) = (&step.statement.sql, self.compared.catalog.enums.get(name));
-            let mut added = labels.iter().filter(|it| old.is_some_and(|old| !old.contains(it)));
+            let sql = &step.statement.sql;
+            let old = self.compared.catalog.enums.get(name);
+            let mut added =
+                labels.iter().filter(|label| old.is_some_and(|old| !old.contains(label)));
             added.any(|label| {
                 sql.contains(&label.replace('\'', "''")) || sql.contains(&name.to_string())
             })
         };
         let mut others = self.steps.iter().filter(|step| step.slot != Slot::Labels);
-        let enums = || self.compared.enums.iter().filter(|it| !self.replaced_enums.contains(it.0));
+        let enums = || {
+            self.compared
+                .enums
+                .iter()
+                .filter(|enumeration| !self.replaced_enums.contains(enumeration.0))
+        };
         if !others.any(|step| enums().any(|(name, labels)| uses(step, name, labels))) {
             let labels = self.steps.iter_mut().filter(|step| step.slot == Slot::Labels);
             labels.for_each(|step| step.slot = Slot::Types);

@@ -48,8 +48,10 @@ impl Facts {
 
     /// Asks the open questions. Returns whether there were any.
     pub(super) async fn learn(&mut self, session: &mut Session) -> Result<bool, Fault> {
-        let (questions, counts) = (take(&mut self.questions), take(&mut self.counts));
-        let queries = Vec::from_iter(if questions.is_empty() { counts } else { questions });
+        let questions = take(&mut self.questions);
+        let counts = take(&mut self.counts);
+        let queries: Vec<_> =
+            (if questions.is_empty() { counts } else { questions }).into_iter().collect();
         let answers = session.try_all(&queries).await?;
         let any = !queries.is_empty();
         self.answers.extend(queries.into_iter().zip(answers));

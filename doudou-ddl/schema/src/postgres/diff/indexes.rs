@@ -46,35 +46,40 @@ impl Diff<'_> {
         let named =
             |new: &Index, old: &Index| new.name == old.name && new.is_like(old) && usable(old);
         let alike = |new: &Index, old: &Index| new.is_like(old) && usable(old);
-        let adopts = |it: &Index, old: &Index| {
-            new.partition_key.is_none() && can_adopt(it, old) && usable(old)
+        let adopts = |index: &Index, old: &Index| {
+            new.partition_key.is_none() && can_adopt(index, old) && usable(old)
         };
         let sources = pair_keys(&new.indexes, existing, &[&named, &alike, &adopts]);
 
-        let unpaired = (0..existing.len()).filter(|it| !sources.contains(&Some(*it)));
-        let unpaired: Vec<_> = unpaired.map(|it| &existing[it]).collect();
-        let builds_unique =
-            new.indexes.iter().zip(&sources).any(|(it, old)| it.role.is_unique() && old.is_none());
+        let unpaired = (0..existing.len()).filter(|position| !sources.contains(&Some(*position)));
+        let unpaired: Vec<_> = unpaired.map(|position| &existing[position]).collect();
+        let builds_unique = new
+            .indexes
+            .iter()
+            .zip(&sources)
+            .any(|(index, old)| index.role.is_unique() && old.is_none());
         // No duplicate may get in between the end of a unique index and its successor.
-        if builds_unique && unpaired.iter().any(|it| it.role.is_unique() && self.hinders(at, it)) {
+        if builds_unique
+            && unpaired.iter().any(|index| index.role.is_unique() && self.hinders(at, index))
+        {
             self.states[at].is_locked = true;
         }
         if let Some(old) = old {
             unpaired.iter().for_each(|index| self.drop_index(at, old, index));
         }
         for (index, source) in new.indexes.iter().zip(sources) {
-            let source = source.map(|it| &existing[it]);
+            let source = source.map(|position| &existing[position]);
             let slot = match source {
                 Some(source) => self.reuse_index(at, index, source),
                 None => self.create_index(at, index),
             };
             let name = new.name.beside(&index.name);
             if !index.is_inherited {
-                let comments = [source.map_or("", |it| &it.comment), &index.comment];
+                let comments = [source.map_or("", |source| &source.comment), &index.comment];
                 self.comment(at, slot, &format!("INDEX {name}"), Some(&index.name), comments);
             }
             if let Some(previous) =
-                unpaired.iter().find(|it| source.is_none() && it.name == index.name)
+                unpaired.iter().find(|old| source.is_none() && old.name == index.name)
             {
                 self.pass_duties(at, slot, previous);
             }
@@ -83,7 +88,8 @@ impl Diff<'_> {
 
     /// Whether an existing index can stay through the plan's changes.
     fn is_usable(&self, at: usize, index: &Index) -> bool {
-        let (state, shape) = (&self.states[at], &index.shape);
+        let state = &self.states[at];
+        let shape = &index.shape;
         let in_expression =
             |name: &String| shape.expressions().any(|sql| mentions(&sql.text, name));
         index.is_valid
@@ -95,7 +101,8 @@ impl Diff<'_> {
 
     /// Whether an index must be gone before the columns change.
     fn hinders(&self, at: usize, index: &Index) -> bool {
-        let (state, table) = (&self.states[at], self.pair(at).0);
+        let state = &self.states[at];
+        let table = self.pair(at).0;
         let mut nullable = table.columns.iter().filter(|column| !column.is_required);
         state.retyped.iter().chain(&state.converted).any(|name| index.shape.uses(name))
             || index.role == Role::Primary && nullable.any(|column| index.shape.uses(&column.name))
@@ -115,8 +122,10 @@ impl Diff<'_> {
             return;
         }
         let loses_column = self.states[at].gone.iter().any(|name| index.shape.uses(name));
-        let succeeds =
-            |it: &Index| it.name == index.name || it.role == Role::Primary && index.role == it.role;
+        let succeeds = |candidate: &Index| {
+            candidate.name == index.name
+                || candidate.role == Role::Primary && index.role == candidate.role
+        };
         let kind = KeyKind::Index { is_unique: index.role.is_unique() };
         let is_replaced = new.indexes.iter().any(succeeds)
             || index.role != Role::Exclusion
@@ -147,9 +156,10 @@ impl Diff<'_> {
         };
         self.dropped_indexes.insert(index.oid, slot);
         self.states[at].has_late_keys |= slot == Slot::LateDropKeys;
-        let name = match is_wanted && slot != Slot::DropKeys {
-            true => table.name.beside(&self.move_index_away(at, index)),
-            false => name,
+        let name = if is_wanted && slot != Slot::DropKeys {
+            table.name.beside(&self.move_index_away(at, index))
+        } else {
+            name
         };
         let reason = if index.is_valid {
             definition(index)
@@ -252,14 +262,15 @@ impl Diff<'_> {
         }
         let (slot, work) =
             if is_online { (Slot::LateIndexes, Work::None) } else { (Slot::Indexes, Work::Scan) };
-        let step = match index.role.is_constraint() {
-            true => Step::new(
+        let step = if index.role.is_constraint() {
+            Step::new(
                 slot,
                 format!("ALTER TABLE {} ADD {}", table.name, write::constraint(index, false)),
                 [added],
-            ),
-            false => Step::new(slot, write::create_index(&table.name, index, ""), [added])
-                .lock(TableLock::Share),
+            )
+        } else {
+            Step::new(slot, write::create_index(&table.name, index, ""), [added])
+                .lock(TableLock::Share)
         };
         self.add_index_step(at, step.work(work));
         slot
@@ -271,7 +282,7 @@ impl Diff<'_> {
             (previous.is_replica_identity, "REPLICA IDENTITY USING INDEX"),
             (previous.is_clustered, "CLUSTER ON"),
         ];
-        for (_, duty) in duties.into_iter().filter(|it| it.0) {
+        for (_, duty) in duties.into_iter().filter(|duty| duty.0) {
             let sql = format!(
                 "ALTER TABLE {} {duty} {}",
                 self.pair(at).0.name,

@@ -106,7 +106,11 @@ struct Diff<'a> {
 impl<'a> Diff<'a> {
     fn new(compared: &'a Compared, options: &'a Options, facts: &'a mut Facts) -> Self {
         let names = compared.pairs.iter().map(|pair| &pair.new).flat_map(|table| {
-            table.indexes.iter().map(|it| table.name.beside(&it.name)).chain([table.name.clone()])
+            table
+                .indexes
+                .iter()
+                .map(|index| table.name.beside(&index.name))
+                .chain([table.name.clone()])
         });
         Self {
             compared,
@@ -237,7 +241,8 @@ fn pair_keys<T>(new: &[T], old: &[T], rules: &[Rule<'_, T>]) -> Vec<Option<usize
         for (at, key) in new.iter().enumerate() {
             if sources[at].is_none() {
                 let is_free = |old| !sources.contains(&Some(old));
-                sources[at] = (0..old.len()).find(|it| rule(key, &old[*it]) && is_free(*it));
+                sources[at] = (0..old.len())
+                    .find(|position| rule(key, &old[*position]) && is_free(*position));
             }
         }
     }

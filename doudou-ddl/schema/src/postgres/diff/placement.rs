@@ -73,7 +73,7 @@ fn check_exclusions(table: &Table) -> Result<(), String> {
         .indexes
         .iter()
         .filter(|index| index.role == Role::Exclusion && !index.shape.parts.iter().any(equates));
-    match &*Vec::from_iter(spanning.map(|index| &*index.name)).join("`, `") {
+    match &*spanning.map(|index| &*index.name).collect::<Vec<_>>().join("`, `") {
         "" => Ok(()),
         names => Err(format!(
             "Citus enforces an exclusion constraint only within a tenant; add `{tenant} WITH =` to `{names}`"
@@ -235,7 +235,7 @@ impl<'a> Diff<'a> {
             Some(Err(fault)) => Err(fault.message.clone()),
             Some(Ok(rows)) if !rows.is_empty() => Err(format!(
                 "Citus can't keep {}; finish any postponed migration without `distribute-tenants`, and drop what remains",
-                Vec::from_iter(rows.iter().map(Row::value)).join(", ")
+                rows.iter().map(Row::value).collect::<Vec<_>>().join(", ")
             )),
             _ => Ok(()),
         }
@@ -262,7 +262,7 @@ impl<'a> Diff<'a> {
                 .indexes
                 .iter()
                 .filter(|index| index.role.is_unique() && !is_apart(&index.shape));
-            let names = Vec::from_iter(keys.map(|index| &*index.name)).join("`, `");
+            let names = keys.map(|index| &*index.name).collect::<Vec<_>>().join("`, `");
             self.warnings.extend((!names.is_empty()).then(|| {
                 format!("{label}: Citus can enforce `{names}` only within each `{tenant}`")
             }));
@@ -287,21 +287,26 @@ impl<'a> Diff<'a> {
     /// Warns of each view that may stop working when its tables have moved.
     fn check_views(&mut self) {
         let compared = self.compared;
-        let tenants = BTreeMap::from_iter(compared.pairs.iter().filter_map(|pair| {
-            let Some(Placement::Sharded(column)) = &pair.new.placement else { return None };
-            Some((&pair.old.as_ref()?.stored, &**column))
-        }));
+        let tenants: BTreeMap<_, _> = compared
+            .pairs
+            .iter()
+            .filter_map(|pair| {
+                let Some(Placement::Sharded(column)) = &pair.new.placement else { return None };
+                Some((&pair.old.as_ref()?.stored, &**column))
+            })
+            .collect();
         let moved = (0..compared.pairs.len()).filter(|at| self.moved.contains(at));
         let query = views::reading(&list(moved.filter_map(|at| Some(self.pair(at).1?.oid))));
         let rows = self.facts.ask(&query).into_iter().flatten().flatten();
         let writable = rows.clone().filter(|row| row.flag("is_writable"));
-        let names = Vec::from_iter(writable.map(|row| row.text("name"))).join("`, `");
+        let names = writable.map(|row| row.text("name")).collect::<Vec<_>>().join("`, `");
         if !names.is_empty() {
             self.warnings.push(format!("on Citus, these views become read-only: `{names}`"));
         }
-        for [name, sql] in Vec::from_iter(
-            rows.map(|row| ["name", "sql"].map(|column| row.text(column).to_owned())),
-        ) {
+        for [name, sql] in rows
+            .map(|row| ["name", "sql"].map(|column| row.text(column).to_owned()))
+            .collect::<Vec<_>>()
+        {
             let obstacle = match self.facts.ask(&format!("EXPLAIN (VERBOSE, FORMAT JSON) {sql}")) {
                 Some(Ok(rows)) => {
                     rows.first().and_then(|plan| views::obstacle(&sql, plan.value(), &tenants))
@@ -351,11 +356,12 @@ impl<'a> Diff<'a> {
         let (new, Some(old)) = self.pair(at) else { return Ok(()) };
         let Placement::Sharded(column) = self.placement(old) else { return Ok(()) };
         let key = new.indexes.iter().find(|index| index.role == Role::Primary);
-        match column.is_empty() || key.is_none_or(|key| key.shape.uses(&column)) {
-            true => Ok(()),
-            false => Err(format!(
+        if column.is_empty() || key.is_none_or(|key| key.shape.uses(&column)) {
+            Ok(())
+        } else {
+            Err(format!(
                 "it is distributed by `{column}`; set `distribute-tenants = true`, or add that column to the primary key"
-            )),
+            ))
         }
     }
 }

@@ -67,9 +67,10 @@ impl Diff<'_> {
 
     /// Like [`stake`](Self::stake), for the rows that a drop takes.
     pub(super) fn dropped_rows(&mut self, table: &Name, query: String, what: &str) -> AtStake {
-        match self.options.skips_drop_counts {
-            true => AtStake::new(query, what),
-            false => self.stake(table, query, what),
+        if self.options.skips_drop_counts {
+            AtStake::new(query, what)
+        } else {
+            self.stake(table, query, what)
         }
     }
 
@@ -105,7 +106,9 @@ impl Diff<'_> {
                 || !matches!(self.facts.ask(&format!("EXPLAIN {query}")), Some(Err(_)))
         });
         self.states[at].is_locked |= query.is_none();
-        let added = columns.iter().find(|it| new.column(it).is_some() && old.column(it).is_none());
+        let added = columns
+            .iter()
+            .find(|column| new.column(column).is_some() && old.column(column).is_none());
         let what = added.map_or(what.into(), |column| Cause::after_adding(what, column));
         self.violated(at, change, query, what)
     }
@@ -141,8 +144,10 @@ impl Diff<'_> {
     /// Returns a subquery with the future values of the columns that `sql` uses. Returns `None` if
     /// the table is new or a value is unknown.
     fn future(&self, at: usize, sql: &str, with_children: bool) -> Option<String> {
-        let ((new, old), mut values) = (self.pair(at), Vec::new());
-        let (old, names) = (old?, BTreeSet::from_iter(expression::columns(sql)));
+        let (new, old) = self.pair(at);
+        let mut values = Vec::new();
+        let old = old?;
+        let names: BTreeSet<_> = expression::columns(sql).into_iter().collect();
         for column in names.iter().filter_map(|name| new.column(name)) {
             let mut value = match self.states[at].values.get(&column.name) {
                 Some(value) => {
@@ -151,9 +156,17 @@ impl Diff<'_> {
                 None => identifier(&old.column(&column.name)?.stored),
             };
             // The labels of a future type can be compared as text, but not ordered.
-            if column.ty.enumeration.as_ref().is_some_and(|it| self.unsettled_enums.contains(it)) {
+            if column
+                .ty
+                .enumeration
+                .as_ref()
+                .is_some_and(|name| self.unsettled_enums.contains(name))
+            {
                 let sql = sql.replace("<>", "").to_lowercase();
-                if ["<", ">", "between", "least", "greatest"].iter().any(|it| sql.contains(it)) {
+                if ["<", ">", "between", "least", "greatest"]
+                    .iter()
+                    .any(|operator| sql.contains(operator))
+                {
                     return None;
                 }
                 let text = if column.ty.is_array() { "::text[]" } else { "::text" };
@@ -176,13 +189,14 @@ impl Diff<'_> {
         let keys = shape
             .parts
             .iter()
-            .map(|it| write::key(&it.key) + &write::collate(it.collation.as_ref()));
+            .map(|part| write::key(&part.key) + &write::collate(part.collation.as_ref()));
         let keys: Vec<_> = keys.collect();
         let filled = keys.iter().filter(|_| !shape.nulls_not_distinct);
         let conditions = (shape.condition.iter().map(|condition| format!("({condition})")))
             .chain(filled.map(|key| format!("{key} IS NOT NULL")));
         let condition = conditions.reduce(|all, one| format!("{all} AND {one}"));
-        let (keys, condition) = (keys.join(", "), condition.unwrap_or("true".into()));
+        let keys = keys.join(", ");
+        let condition = condition.unwrap_or("true".into());
         let rows = self.future(at, &format!("{keys}, {condition}"), false)?;
         let alias = identifier(&self.pair(at).0.name.name);
         Some(format!(
@@ -193,11 +207,12 @@ impl Diff<'_> {
 
     fn orphans(&self, at: usize, reference: &Reference) -> Option<String> {
         let quoted =
-            |names: &[String]| names.iter().map(|it| identifier(it) + ", ").collect::<String>();
+            |names: &[String]| names.iter().map(|name| identifier(name) + ", ").collect::<String>();
         let rows = self.future(at, &quoted(&reference.columns), false)?;
         let own: Vec<_> =
             reference.columns.iter().map(|name| format!("child.{}", identifier(name))).collect();
-        let (least, list) = (if reference.match_full { 1 } else { own.len() }, own.join(", "));
+        let least = if reference.match_full { 1 } else { own.len() };
+        let list = own.join(", ");
         let query =
             format!("SELECT count(*) FROM {rows} AS child WHERE num_nonnulls({list}) >= {least}");
         let parents = match self.positions.get(&reference.parent) {

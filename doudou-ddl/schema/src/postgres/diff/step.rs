@@ -77,7 +77,8 @@ pub(crate) struct Step {
 impl Step {
     /// Creates a step that blocks reads and writes, and touches no rows.
     pub(super) fn new(slot: Slot, sql: String, changes: impl Into<Vec<Change>>) -> Self {
-        let (table, changes) = (String::new(), changes.into());
+        let table = String::new();
+        let changes = changes.into();
         let statement = Statement { table, sql, changes, ..Statement::default() };
         let cost = Cost {
             lock: Some(TableLock::AccessExclusive),
@@ -115,7 +116,9 @@ pub(super) fn arrange(steps: &mut [Step], most: usize) {
     steps.sort_by_key(|step| (step.slot, step.rank));
     let mut changes = steps.iter().flat_map(|step| &step.statement.changes);
     let most = if changes.all(|change| change.sign() == Sign::Add) { most } else { usize::MAX };
-    let (mut number, mut length, mut previous) = (0, 0, None::<Slot>);
+    let mut number = 0;
+    let mut length = 0;
+    let mut previous = None::<Slot>;
     for step in steps {
         let joins = previous.is_some_and(|previous| match (previous, step.slot) {
             (Slot::Labels, Slot::Labels) | (Slot::RestoreForeignKeys, Slot::RestoreForeignKeys) => {
@@ -130,7 +133,8 @@ pub(super) fn arrange(steps: &mut [Step], most: usize) {
             continue;
         }
         if !joins || length >= most {
-            (number, length) = (number + 1, 0);
+            number += 1;
+            length = 0;
         }
         length += 1;
         step.cost.transaction = Some(number);

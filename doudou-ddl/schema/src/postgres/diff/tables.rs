@@ -16,7 +16,8 @@ const COPIED: &str = "INCLUDING COMPRESSION INCLUDING CONSTRAINTS INCLUDING DEFA
 
 impl Diff<'_> {
     pub(super) fn namespaces(&mut self) {
-        let (compared, mut created) = (self.compared, BTreeSet::new());
+        let compared = self.compared;
+        let mut created = BTreeSet::new();
         for name in compared.pairs.iter().map(|pair| &pair.new.name).chain(compared.enums.keys()) {
             let namespace = &name.namespace;
             if !compared.catalog.namespaces.contains(namespace) && created.insert(namespace) {
@@ -31,10 +32,9 @@ impl Diff<'_> {
     pub(super) fn rename_tables(&mut self) {
         let existing = self.compared.pairs.iter().filter_map(|pair| pair.old.as_ref());
         let all = existing.clone().chain(&self.compared.dropped);
-        let indexes =
-            BTreeSet::from_iter(all.flat_map(|table| {
-                table.indexes.iter().map(|index| table.name.beside(&index.name))
-            }));
+        let indexes: BTreeSet<_> = all
+            .flat_map(|table| table.indexes.iter().map(|index| table.name.beside(&index.name)))
+            .collect();
         let by_label: HashMap<_, _> = existing.map(|old| (self.label(&old.stored), old)).collect();
         for rename in &self.compared.matched.renames {
             let old = by_label[&rename.from];
@@ -52,7 +52,7 @@ impl Diff<'_> {
 
     pub(super) fn drop_tables(&mut self) {
         let dropped: HashMap<&Name, &Table> =
-            self.compared.dropped.iter().map(|it| (&it.name, it)).collect();
+            self.compared.dropped.iter().map(|table| (&table.name, table)).collect();
         for table in &self.compared.dropped {
             // Without the keys between them, the tables can go in any order.
             for key in table.foreign_keys.iter().filter(|key| key.reference.parent != table.name) {
@@ -64,8 +64,9 @@ impl Diff<'_> {
             let blocked = self.blocked(&removed, Needed::Table(table));
             removed.at_stake =
                 Some(self.dropped_rows(&table.name, count_where(table, "true"), "rows"));
-            (removed.risk, removed.allow) = (Risk::LosesData, Some(Allow::Drop));
-            let changes = Vec::from_iter([removed].into_iter().chain(blocked));
+            removed.risk = Risk::LosesData;
+            removed.allow = Some(Allow::Drop);
+            let changes: Vec<_> = [removed].into_iter().chain(blocked).collect();
             let mut step =
                 Step::new(Slot::DropTables, format!("DROP TABLE {}", table.name), changes);
             let parent = |table: &&Table| dropped.get(table.parents.first()?).copied();
@@ -125,8 +126,8 @@ impl Diff<'_> {
     fn create(&mut self, at: usize) {
         let (table, _) = self.pair(at);
         let parents = table.parents.iter().map(Name::to_string).collect::<Vec<_>>().join(", ");
-        let mut clauses =
-            Vec::from_iter(table.bound.iter().map(|_| format!("LIKE {parents} {COPIED}")));
+        let mut clauses: Vec<_> =
+            table.bound.iter().map(|_| format!("LIKE {parents} {COPIED}")).collect();
         let mut after = Vec::new();
         for column in table.columns.iter().filter(|column| !column.is_inherited) {
             clauses.push(write::column(&self.with_sequence(at, column, &mut after)));
@@ -159,8 +160,9 @@ impl Diff<'_> {
             Step::new(Slot::Tables, format!("ALTER TABLE {} {clause}", new.name), [change])
         };
         if new.partition_key != old.partition_key {
-            let [from, to] = [old, new]
-                .map(|it| it.partition_key.as_ref().map_or("none".into(), write::partition_key));
+            let [from, to] = [old, new].map(|table| {
+                table.partition_key.as_ref().map_or("none".into(), write::partition_key)
+            });
             let changed = Change::new(Object::Partitions, Edit::replace(from, &to));
             let refused = changed.forbidden(Cause::Unalterable, 1);
             self.add(at, alter(&format!("PARTITION BY {to}"), refused));
@@ -170,8 +172,12 @@ impl Diff<'_> {
             let changed = Change::new(Object::Option, Edit::set(mode.to_lowercase()));
             self.add(at, alter(&format!("SET {mode}"), changed).work(Work::Rewrite));
         }
-        let set: Parameters =
-            new.parameters.iter().filter(|it| !old.parameters.contains(it)).cloned().collect();
+        let set: Parameters = new
+            .parameters
+            .iter()
+            .filter(|parameter| !old.parameters.contains(parameter))
+            .cloned()
+            .collect();
         if !set.is_empty() {
             let set = write::parameters(&set);
             let step = alter(&format!("SET ({set})"), Change::new(Object::Option, Edit::set(set)));
@@ -194,12 +200,14 @@ impl Diff<'_> {
 
     /// Detaches the table from the parents that it loses, and attaches it to those that it gains.
     fn family(&mut self, at: usize) {
-        let ((new, existing), none) = (self.pair(at), Table::default());
-        let (name, old) = (&new.name, existing.unwrap_or(&none));
+        let (new, existing) = self.pair(at);
+        let none = Table::default();
+        let name = &new.name;
+        let old = existing.unwrap_or(&none);
         let differs = |parent: &Name, other: &Table| {
             new.bound != old.bound || !other.parents.contains(parent)
         };
-        for parent in old.parents.iter().filter(|it| differs(it, new)) {
+        for parent in old.parents.iter().filter(|parent| differs(parent, new)) {
             let sql = match old.bound {
                 Some(_) => format!("ALTER TABLE {parent} DETACH PARTITION {name}"),
                 None => format!("ALTER TABLE {name} NO INHERIT {parent}"),
@@ -210,13 +218,14 @@ impl Diff<'_> {
             if !new.parents.contains(parent) {
                 left.at_stake =
                     Some(self.stake(name, count_where(old, "true"), "rows that leave the parent"));
-                (left.risk, left.allow) = (Risk::MayFail, Some(Allow::DataLoss));
+                left.risk = Risk::MayFail;
+                left.allow = Some(Allow::DataLoss);
             }
             let mut step = Step::new(Slot::Detach, sql, [left]);
             step.tables.extend(self.existing(parent));
             self.add(at, step);
         }
-        for parent in new.parents.iter().filter(|it| differs(it, old)) {
+        for parent in new.parents.iter().filter(|parent| differs(parent, old)) {
             let sql = match new.bound.as_ref().map(|bound| &bound.text) {
                 Some(text) if text.eq_ignore_ascii_case("default") => {
                     format!("ALTER TABLE {parent} ATTACH PARTITION {name} DEFAULT")

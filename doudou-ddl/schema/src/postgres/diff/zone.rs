@@ -31,8 +31,8 @@ pub(super) enum Direction {
 impl Local {
     /// Takes a value of `TimeZone`.
     pub(super) fn new(setting: &str) -> Self {
-        let linked = ABBREVIATED.iter().find(|it| it.0.eq_ignore_ascii_case(setting));
-        Self { sql: operand(linked.map_or(setting, |it| it.1)), declared: operand(setting) }
+        let linked = ABBREVIATED.iter().find(|link| link.0.eq_ignore_ascii_case(setting));
+        Self { sql: operand(linked.map_or(setting, |link| link.1)), declared: operand(setting) }
     }
 
     /// Converts a value as the ORM does.

@@ -52,7 +52,8 @@ impl Catalog {
             Some(names) => format!("nspname IN {} OR relispartition", list(names)),
             None => "true".to_owned(),
         };
-        let (prefix, names) = (string(scope.prefix), list(&scope.names));
+        let prefix = string(scope.prefix);
+        let names = list(&scope.names);
         let condition = format!(
             "{} AND ({namespaces}) AND (starts_with(relname, {prefix}) OR relname IN {names} OR relispartition)",
             scope.kind
@@ -79,8 +80,9 @@ impl Catalog {
 }
 
 async fn read_parts(session: &mut Session, tables: &mut [Table]) -> Result<(), Fault> {
-    let (oids, version) = (list(tables.iter().map(|table| table.oid)), session.version);
-    let positions: HashMap<Oid, usize> = tables.iter().map(|it| it.oid).zip(0..).collect();
+    let oids = list(tables.iter().map(|table| table.oid));
+    let version = session.version;
+    let positions: HashMap<Oid, usize> = tables.iter().map(|table| table.oid).zip(0..).collect();
     let owner = |row: &Row| positions[&row.number("owner")];
 
     for row in session.query(&queries::parents(&oids)).await? {

@@ -133,12 +133,13 @@ pub(super) fn constraints(tables: &str, version: u32) -> String {
         if version >= 18 { "conenforced" } else { "true" },
         names("conrelid", "conkey"),
         names("confrelid", "confkey"),
-        match version >= 15 {
-            true => format!(
+        if version >= 15 {
+            format!(
                 "CASE WHEN confdelsetcols IS NOT NULL THEN {} END",
                 names("conrelid", "confdelsetcols")
-            ),
-            false => "NULL".to_owned(),
+            )
+        } else {
+            "NULL".to_owned()
         },
         is_temporal(version),
     )

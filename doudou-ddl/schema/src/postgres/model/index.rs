@@ -104,7 +104,10 @@ pub(crate) struct Part {
 
 impl Part {
     pub(crate) fn new(key: PartKey) -> Self {
-        let (collation, ops, used_ops, operator) = (None, None, None, None);
+        let collation = None;
+        let ops = None;
+        let used_ops = None;
+        let operator = None;
         Self { key, collation, ops, used_ops, descending: false, nulls_first: false, operator }
     }
 }

@@ -47,9 +47,10 @@ impl Name {
 
     /// Returns the name for plans and messages: `users` in `home`, and `auth.users` elsewhere.
     pub(crate) fn label(&self, home: &str) -> String {
-        match self.namespace == home {
-            true => self.name.clone(),
-            false => format!("{}.{}", self.namespace, self.name),
+        if self.namespace == home {
+            self.name.clone()
+        } else {
+            format!("{}.{}", self.namespace, self.name)
         }
     }
 }
@@ -89,7 +90,7 @@ impl fmt::Display for Sql {
 /// Whether two defaults give the same value. The server stores some `NULL` defaults, but not all.
 pub(crate) fn is_same_default(old: Option<&Sql>, new: Option<&Sql>) -> bool {
     let is_null = |sql: &Sql| {
-        read::cast(&sql.text).map_or(sql.text.clone(), |it| it.0).eq_ignore_ascii_case("null")
+        read::cast(&sql.text).map_or(sql.text.clone(), |cast| cast.0).eq_ignore_ascii_case("null")
     };
     old == new || old.is_none_or(is_null) && new.is_some_and(is_null)
 }

@@ -25,9 +25,10 @@ pub(crate) fn definition(sql: &str) -> Option<Shape> {
 }
 
 fn shape_at(mut cursor: Cursor<'_>) -> Option<Shape> {
-    let method = match cursor.is_at(&Token::Symbol('(')) {
-        true => "btree".to_owned(),
-        false => cursor.take(1).names().pop()?,
+    let method = if cursor.is_at(&Token::Symbol('(')) {
+        "btree".to_owned()
+    } else {
+        cursor.take(1).names().pop()?
     };
     let parts = cursor.group()?.items().map(part).collect();
     let mut shape = Shape { method, parts, ..Shape::default() };
@@ -39,7 +40,8 @@ fn shape_at(mut cursor: Cursor<'_>) -> Option<Shape> {
         } else if cursor.eat(&["with"]) {
             shape.parameters = parameters(cursor.group()?.text());
         } else if cursor.eat(&["where"]) {
-            let condition = cursor.until(|it| it.is_word("deferrable") || it.is_word("initially"));
+            let condition =
+                cursor.until(|token| token.is_word("deferrable") || token.is_word("initially"));
             shape.condition = Some(Sql::new(condition.without_brackets().text()));
         } else if cursor.eat(&["initially", "deferred"]) {
             shape.deferral = Deferral::Deferred;
@@ -74,7 +76,8 @@ fn part(mut cursor: Cursor<'_>) -> Part {
     if cursor.eat(&["collate"]) {
         part.collation = collation_at(cursor.path());
     }
-    let ops = cursor.until(|it| ["asc", "desc", "nulls", "with"].iter().any(|end| it.is_word(end)));
+    let ops =
+        cursor.until(|token| ["asc", "desc", "nulls", "with"].iter().any(|end| token.is_word(end)));
     part.ops = (!ops.rest.is_empty()).then(|| operator_class(ops.text()));
     part.descending = !cursor.eat(&["asc"]) && cursor.eat(&["desc"]);
     part.nulls_first =
@@ -87,7 +90,7 @@ fn part(mut cursor: Cursor<'_>) -> Part {
 pub(crate) fn operator_class(sql: &str) -> Sql {
     let meaning = read(sql, |mut cursor| {
         let name = cursor.path().names().pop().unwrap_or_default();
-        let all = cursor.group().map(|it| parameters(it.text())).unwrap_or_default();
+        let all = cursor.group().map(|group| parameters(group.text())).unwrap_or_default();
         all.iter().fold(name, |text, (name, value)| format!("{text} {name}={value}"))
     });
     Sql { text: sql.to_owned(), meaning: Some(meaning) }
@@ -126,7 +129,8 @@ pub(crate) fn parameters(sql: &str) -> Parameters {
 pub(crate) fn bound(sql: &str) -> Bound {
     read(sql, |mut cursor| {
         cursor.eat(&["for", "values"]);
-        let (text, mut values) = (cursor.text().to_owned(), Vec::new());
+        let text = cursor.text().to_owned();
+        let mut values = Vec::new();
         while !cursor.rest.is_empty() {
             cursor.take(1);
             for value in cursor.group().into_iter().flat_map(Cursor::items) {

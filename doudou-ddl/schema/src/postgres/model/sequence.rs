@@ -26,16 +26,18 @@ impl Sequence {
         let wrong = || format!("`sequence = \"{sql}\"` must hold options of `CREATE SEQUENCE`");
         let mut words = tokens(sql)
             .into_iter()
-            .map(|it| it.token)
+            .map(|spanned| spanned.token)
             .filter(|token| !["by", "with", "sequence"].iter().any(|filler| token.is_word(filler)));
-        let (mut sequence, mut min, mut max) = (Self::standard(bits, 1), None, None);
+        let mut sequence = Self::standard(bits, 1);
+        let mut min = None;
+        let mut max = None;
         while let Some(word) = words.next() {
             let mut number = || {
                 let (sign, digits) = match words.next() {
                     Some(Token::Symbol('-')) => ("-", words.next()),
                     digits => ("", digits),
                 };
-                let digits = digits.and_then(|it| it.name()).ok_or_else(wrong)?;
+                let digits = digits.and_then(|token| token.name()).ok_or_else(wrong)?;
                 format!("{sign}{digits}").parse::<i64>().map_err(|_| wrong())
             };
             match &*word.name().ok_or_else(wrong)? {
@@ -45,7 +47,7 @@ impl Sequence {
                 "maxvalue" => max = Some(number()?),
                 "cache" => sequence.cache = number()?,
                 "cycle" => sequence.cycles = true,
-                keyword => match (keyword, words.next().and_then(|it| it.name())) {
+                keyword => match (keyword, words.next().and_then(|token| token.name())) {
                     ("no", Some(_)) => {}
                     ("name", Some(name)) => sequence.name = Some(table.beside(&name)),
                     ("as", Some(ty)) => sequence.bits = Self::bits_of(&ty).ok_or_else(wrong)?,
@@ -78,7 +80,8 @@ impl Sequence {
     /// Returns the options that differ from those of a sequence for a column of `bits`.
     pub(crate) fn options(&self, bits: u8) -> Vec<String> {
         let mut standard = Self::standard(self.bits, self.increment);
-        (standard.bits, standard.increment) = (bits, 1);
+        standard.bits = bits;
+        standard.increment = 1;
         standard.start = Some(Self { start: None, ..self.clone() }.first());
         self.changes_from(&standard)
     }

@@ -46,7 +46,7 @@ pub(crate) fn column(column: &Column) -> String {
 
 /// Returns `GENERATED … AS IDENTITY (…)` for an identity column.
 pub(crate) fn identity(column: &Column) -> Option<String> {
-    let counter = column.counter.as_ref().filter(|it| it.kind != Auto::Serial)?;
+    let counter = column.counter.as_ref().filter(|counter| counter.kind != Auto::Serial)?;
     let mut options = counter.sequence.options(counter.sequence.bits);
     options.extend(counter.sequence.name.iter().map(|name| format!("SEQUENCE NAME {name}")));
     Some(format!("{} AS IDENTITY ({})", generation(counter.kind), options.join(" ")))
@@ -88,9 +88,12 @@ pub(crate) fn partition_key(key: &Shape) -> String {
 
 /// Returns `name = value, …`.
 pub(crate) fn parameters(all: &Parameters) -> String {
-    let one = |(name, value): &(String, String)| match value.bytes().all(|it| it.is_ascii_digit()) {
-        true => format!("{name} = {value}"),
-        false => format!("{name} = {}", string(value)),
+    let one = |(name, value): &(String, String)| {
+        if value.bytes().all(|byte| byte.is_ascii_digit()) {
+            format!("{name} = {value}")
+        } else {
+            format!("{name} = {}", string(value))
+        }
     };
     all.iter().map(one).collect::<Vec<_>>().join(", ")
 }
@@ -123,22 +126,25 @@ pub(crate) fn exclusion(of: &Shape) -> String {
 
 pub(crate) fn create_index(table: &Name, index: &Index, mode: &str) -> String {
     let unique = when(index.role.is_unique(), "UNIQUE ");
-    let (name, shape) = (identifier(&index.name), shape(&index.shape));
+    let name = identifier(&index.name);
+    let shape = shape(&index.shape);
     format!("CREATE {unique}INDEX {mode}{name} ON {table} {shape}")
 }
 
 /// Returns the constraint that builds `index`, or that takes over the existing index of its name.
 pub(crate) fn constraint(index: &Index, is_built: bool) -> String {
-    let (name, shape) = (identifier(&index.name), &index.shape);
+    let name = identifier(&index.name);
+    let shape = &index.shape;
     let kind = match index.role {
         Role::Exclusion => return format!("CONSTRAINT {name} EXCLUDE {}", exclusion(shape)),
         Role::Primary => "PRIMARY KEY",
         _ => "UNIQUE",
     };
     let nulls = when(shape.nulls_not_distinct, "NULLS NOT DISTINCT ");
-    let body = match is_built {
-        true => format!("USING INDEX {name}"),
-        false => format!("{nulls}{}{}", parts(shape), clauses(shape, "")),
+    let body = if is_built {
+        format!("USING INDEX {name}")
+    } else {
+        format!("{nulls}{}{}", parts(shape), clauses(shape, ""))
     };
     format!("CONSTRAINT {name} {kind} {body}{}", deferral(shape.deferral))
 }
@@ -157,7 +163,8 @@ pub(crate) fn check(check: &Check) -> String {
 }
 
 pub(crate) fn reference(reference: &Reference) -> String {
-    let (columns, references) = (names(&reference.columns), names(&reference.references));
+    let columns = names(&reference.columns);
+    let references = names(&reference.references);
     let mut sql = format!("FOREIGN KEY ({columns}) REFERENCES {} ({references})", reference.parent);
     sql += when(reference.match_full, " MATCH FULL");
     for (event, action) in [("UPDATE", reference.on_update), ("DELETE", reference.on_delete)] {

@@ -31,10 +31,12 @@ impl Survey {
             has_fill |= tenant.fill.is_some();
             let name = own.full_name().to_string();
             let unique = actual.keys().filter(|key| key.kind <= IndexKind::Unique).map(Rule::Index);
-            let old_keys = Vec::from_iter(unique.filter(|key| {
-                !key.uses(&tenant.name)
-                    && Rule::all(own).all(|rule| !key.text().may_be(&rule.text()))
-            }));
+            let old_keys: Vec<_> = unique
+                .filter(|key| {
+                    !key.uses(&tenant.name)
+                        && Rule::all(own).all(|rule| !key.text().may_be(&rule.text()))
+                })
+                .collect();
             let is_new = tenant.fill.is_some()
                 || actual.column(&tenant.name).is_none_or(|column| column.nullable);
             gains_column |= is_new
@@ -69,11 +71,10 @@ impl Survey {
             }
             _ => return has_fill.then(|| "a second tenant may be admitted now".to_owned()),
         };
-        Some(match gains_column {
-            true => format!("don't admit a second tenant yet: {reason}"),
-            false => {
-                format!("two tenants can't have the same value in a widened key yet: {reason}")
-            }
+        Some(if gains_column {
+            format!("don't admit a second tenant yet: {reason}")
+        } else {
+            format!("two tenants can't have the same value in a widened key yet: {reason}")
         })
     }
 }
@@ -205,7 +206,7 @@ async fn insert(
         names += &format!(", {}", dialect.identifier(&column.name));
         values += &format!(", {}", kind.stored(&value, &holds));
     }
-    let rows = Vec::from_iter(ids.iter().map(|id| format!("({id}{values})"))).join(", ");
+    let rows = ids.iter().map(|id| format!("({id}{values})")).collect::<Vec<_>>().join(", ");
     let name = table.full_name();
     let sql = connection.like_writers() + &dialect.insert_with_ids(&name, id, &names, &rows);
     connection.query("inserting the tenant of the existing rows", &sql).await.map_err(|error| {

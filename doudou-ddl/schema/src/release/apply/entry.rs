@@ -83,9 +83,11 @@ impl Entry {
         show: impl Fn(&String) -> String,
     ) {
         let started = report.iter().flat_map(|Report { done, failed, .. }| {
-            done.iter().map(|it| &it.statement).chain(failed.iter().map(|it| &it.statement))
+            done.iter()
+                .map(|done| &done.statement)
+                .chain(failed.iter().map(|failed| &failed.statement))
         });
-        let started = Vec::from_iter(started.map(|statement| show(&statement.sql)));
+        let started: Vec<_> = started.map(|statement| show(&statement.sql)).collect();
         let result = match report {
             Ok(Report { done, failed: Some(failed), .. }) => {
                 Err(format!("statement {}: {}", done.len() + 1, failed.message))

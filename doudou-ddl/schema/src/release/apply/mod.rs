@@ -219,7 +219,7 @@ impl Release {
             return Err(Error::Unsupported(protection::refusal(&[], &self.options.prefix)));
         }
         // The caller has shown those of the first pass.
-        let mut shown = BTreeSet::from_iter(pass.remarks().map(Finding::to_string));
+        let mut shown: BTreeSet<_> = pass.remarks().map(Finding::to_string).collect();
         for number in 0..MAX_PASSES {
             pass = self.without_blocking(connection, pass, &apply.allow).await?;
             if pass.is_refused() {
@@ -361,9 +361,12 @@ impl Release {
             }
             wrapped.extend(cost.filter(|cost| cost.is_wrapped).map(|_| sql));
         }
-        let show = |sql: &String| match wrapped.contains(sql) {
-            true => format!("/* through --alter-wrapper */ {sql}"),
-            false => sql.clone(),
+        let show = |sql: &String| {
+            if wrapped.contains(sql) {
+                format!("/* through --alter-wrapper */ {sql}")
+            } else {
+                sql.clone()
+            }
         };
         let statements = pass.plan.statements.iter().map(|one| show(&one.sql)).collect();
         let entry = Entry::begin(self, &pass.survey, connection, statements, progress).await;
@@ -385,7 +388,8 @@ impl Release {
         // A write during one backfill may outdate an earlier one too, so they are confirmed
         // together, before their table is renamed.
         for group in tasks.chunk_by(|_, (next, _)| !matches!(next.action, Action::ReplaceAlias)) {
-            let (mut finished, mut result) = (0, Ok(true));
+            let mut finished = 0;
+            let mut result = Ok(true);
             for (task, table) in group {
                 if let Some(text) = task.describe() {
                     progress.noted(&text);

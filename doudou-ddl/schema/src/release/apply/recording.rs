@@ -69,7 +69,8 @@ impl Release {
         // With `ignores_versions`, mark the versions that block a change as gone. They count as
         // running again after their next heartbeat.
         let overridden = self.overridden(survey);
-        for id in BTreeSet::from_iter(overridden.iter().flat_map(|change| change.verdict.ids())) {
+        for id in overridden.iter().flat_map(|change| change.verdict.ids()).collect::<BTreeSet<_>>()
+        {
             store::mark_gone(connection, id).await?;
         }
         if records.version(&self.version.id).is_none() || self.role == Role::Command {

@@ -124,8 +124,13 @@ impl<'a> TableDiff<'a> {
             let mut names = field.renamed_from.iter().chain([&field.name]);
             names.all(|name| self.actual.column(name).is_none())
         };
-        let new = Vec::from_iter(self.own.columns.iter().filter(is_new));
-        Renames::new(self.kind(), [self.actual, self.own], &Vec::from_iter(self.orphans()), &new)
+        let new: Vec<_> = self.own.columns.iter().filter(is_new).collect();
+        Renames::new(
+            self.kind(),
+            [self.actual, self.own],
+            &self.orphans().collect::<Vec<_>>(),
+            &new,
+        )
     }
 
     /// Returns advice for the error message if a recorded version has renamed this field's column.
@@ -156,7 +161,8 @@ impl<'a> TableDiff<'a> {
         let former = own.renamed_from.as_ref()?;
         let holds = self.capacity(own);
         let is_related = |other: &Capacity| other.holds(&holds) || holds.holds(other);
-        let related = Vec::from_iter(self.orphans().filter(|old| is_related(&self.capacity(old))));
+        let related: Vec<_> =
+            self.orphans().filter(|old| is_related(&self.capacity(old))).collect();
         let (subject, old) = match related[..] {
             _ if self.situation.role == Role::Development => return None,
             [] => return None,

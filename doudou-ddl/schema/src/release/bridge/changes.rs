@@ -22,10 +22,12 @@ impl<'a> TableDiff<'a> {
         if own.columns.is_empty() {
             return;
         }
-        let names = Vec::from_iter(
-            own.columns.iter().map(|field| Name::new(&field.name, field.renamed_from.as_ref())),
-        );
-        let existing = Vec::from_iter(actual.columns.iter().map(|column| &*column.name));
+        let names: Vec<_> = own
+            .columns
+            .iter()
+            .map(|field| Name::new(&field.name, field.renamed_from.as_ref()))
+            .collect();
+        let existing: Vec<_> = actual.columns.iter().map(|column| &*column.name).collect();
         let case = self.kind().case();
         let differs = |field: usize, column: usize| {
             self.capacity(&own.columns[field]) != self.capacity(&actual.columns[column])
@@ -229,9 +231,10 @@ impl<'a> TableDiff<'a> {
         let was = Inserts::of(actual);
         let is = Inserts::of(column);
         if was == Inserts::Never || is == Inserts::Never {
-            let writers = match was == is {
-                true => self.dissenters(Aspect::Expression, column, actual),
-                false => self.users(&name, |used| used.is_some_and(|used| used.inserts != is)),
+            let writers = if was == is {
+                self.dissenters(Aspect::Expression, column, actual)
+            } else {
+                self.users(&name, |used| used.is_some_and(|used| used.inserts != is))
             };
             let steps = "writes rows in the present way; add a field with another name, and remove this one";
             let verdict = Verdict::unless_used(&writers, steps);

@@ -43,7 +43,8 @@ impl TableDiff<'_> {
         }
         if is_only_late {
             // It may lose its key in this pass, which a counter needs.
-            (column.auto, column.sequence) = (None, None);
+            column.auto = None;
+            column.sequence = None;
         } else {
             // A column of the present key can't become optional.
             if !is_in_held_key {

@@ -35,7 +35,7 @@ impl<'a> TableDiff<'a> {
             self.may_fail(&filling.value).then_some("write a row for which it is NULL or an error"),
             filling.is_cleared.then_some("delete a row that it refers to"),
         ];
-        let failures = Vec::from_iter(failures.into_iter().flatten()).join(", and to ");
+        let failures = failures.into_iter().flatten().collect::<Vec<_>>().join(", and to ");
         let caution =
             sentence(&writers, &format!("fails to {failures}")).filter(|_| !failures.is_empty());
         let caution = caution
@@ -255,15 +255,21 @@ impl<'a> TableDiff<'a> {
             own.fill.as_deref().unwrap_or_default(),
             self.is_required_by_any(own),
         );
-        let removed = Vec::from_iter(
-            value.inputs.iter().filter(|input| is_new && !self.is_declared(input)).cloned(),
-        );
-        let down = Vec::from_iter(removed.iter().filter_map(|old| {
-            let (_, sql) = self.downs(own).find(|(column, _)| column == old)?;
-            let is_kept = !self.readers(old).is_empty()
-                || stored.is_some_and(|transition| transition.down.contains(old));
-            is_kept.then(|| self.formula(old, sql, !self.is_optional_for_all(old)))
-        }));
+        let removed: Vec<_> = value
+            .inputs
+            .iter()
+            .filter(|input| is_new && !self.is_declared(input))
+            .cloned()
+            .collect();
+        let down: Vec<_> = removed
+            .iter()
+            .filter_map(|old| {
+                let (_, sql) = self.downs(own).find(|(column, _)| column == old)?;
+                let is_kept = !self.readers(old).is_empty()
+                    || stored.is_some_and(|transition| transition.down.contains(old));
+                is_kept.then(|| self.formula(old, sql, !self.is_optional_for_all(old)))
+            })
+            .collect();
         let fields = value
             .inputs
             .iter()
@@ -271,16 +277,21 @@ impl<'a> TableDiff<'a> {
             .filter_map(|input| self.own.column(input));
         let awaited = fields.clone().filter(|field| !field.nullable && field.fill.is_some());
         let awaited = awaited.map(|field| field.name.clone()).collect();
-        let twins = Vec::from_iter(
-            fields.filter_map(|field| Some([field.name.clone(), self.twin_of(field)?.to_owned()])),
-        );
+        let twins: Vec<_> = fields
+            .filter_map(|field| Some([field.name.clone(), self.twin_of(field)?.to_owned()]))
+            .collect();
 
-        let siblings = Vec::from_iter(self.own.columns.iter().filter_map(|field| {
-            let sql = field.fill.as_ref().filter(|sql| {
-                field.name != own.name && down.iter().any(|old| mentions(sql, &old.column))
-            })?;
-            Some(self.formula(&field.name, sql, !field.nullable))
-        }));
+        let siblings: Vec<_> = self
+            .own
+            .columns
+            .iter()
+            .filter_map(|field| {
+                let sql = field.fill.as_ref().filter(|sql| {
+                    field.name != own.name && down.iter().any(|old| mentions(sql, &old.column))
+                })?;
+                Some(self.formula(&field.name, sql, !field.nullable))
+            })
+            .collect();
 
         let mut inputs = value.inputs.clone();
         inputs.extend(

@@ -155,7 +155,8 @@ impl<'a> TableDiff<'a> {
                 columns.iter().position(|column| column.renamed_from.as_ref() == Some(name));
             let at = columns.iter().position(|column| column.name == *name).or(renamed);
             if let Some(column) = at.map(|at| &mut columns[at]) {
-                (column.nullable, column.auto) = (old.nullable, old.auto);
+                column.nullable = old.nullable;
+                column.auto = old.auto;
                 name.clone_from(&column.name);
             }
         }
@@ -269,7 +270,7 @@ pub(super) fn await_parents(facts: &Facts, bridge: &mut Bridge) {
                 Unready::Key(.., verdict) => verdict,
                 Unready::Column(_) => &Verdict::Next,
             };
-            for key in Vec::from_iter(keys) {
+            for key in keys.collect::<Vec<_>>() {
                 let change = format!("add the {}", Rule::Foreign(&key).text());
                 bridge.differences.retain(|other| {
                     other.change != change || other.table != table.full_name().to_string()

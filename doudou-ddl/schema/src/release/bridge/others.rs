@@ -107,7 +107,7 @@ impl<'a> TableDiff<'a> {
     ///
     /// The old column must stay meanwhile, because it alone enforces that constraint.
     fn disputing_constraints(&self, old: &str, new: &str) -> Vec<&'a Version> {
-        let texts = |table| Vec::from_iter(Rule::all(table).map(Rule::text));
+        let texts = |table| Rule::all(table).map(Rule::text).collect::<Vec<_>>();
         let existing = texts(self.actual);
         let own = texts(self.own);
         let unique = RuleKind::Index(IndexKind::Unique);
@@ -128,9 +128,8 @@ impl<'a> TableDiff<'a> {
     fn foreign_rules(&self, column: &str) -> Vec<String> {
         let recorded =
             self.situation.facts.records.declarations(self.own).flat_map(|used| used.rules.clone());
-        let declared = BTreeSet::from_iter(
-            recorded.chain(Rule::all(self.own).flat_map(|rule| self.texts(rule))),
-        );
+        let declared: BTreeSet<_> =
+            recorded.chain(Rule::all(self.own).flat_map(|rule| self.texts(rule))).collect();
         // Compare loosely. A plain index may be the temporary substitute for a declared unique one,
         // and the table that a foreign key references may have been renamed.
         let is_declared = |rule: &Rule<'_>| {
@@ -145,14 +144,13 @@ impl<'a> TableDiff<'a> {
             let mut keys = self.actual.foreign_keys.iter();
             matches!(rule, Rule::Index(index) if index.kind == IndexKind::Plain && keys.any(|key| index.columns().eq(&key.columns)))
         };
-        let mut rules = Vec::from_iter(
-            Rule::all(self.actual)
-                .filter(|rule| rule.uses(column) && !is_declared(rule) && !serves_key(rule)),
-        );
+        let mut rules: Vec<_> = Rule::all(self.actual)
+            .filter(|rule| rule.uses(column) && !is_declared(rule) && !serves_key(rule))
+            .collect();
         // The server reformats expressions, so indexes and constraints with expressions can't be
         // matched by text. They count as declared if there are no more of them than unmatched
         // declarations.
-        let existing = BTreeSet::from_iter(Rule::all(self.actual).map(Rule::text));
+        let existing: BTreeSet<_> = Rule::all(self.actual).map(Rule::text).collect();
         let unmatched = declared.difference(&existing);
         let respelled =
             unmatched.filter(|text| text.has_expressions() && text.uses(column)).count();
@@ -168,7 +166,7 @@ impl<'a> TableDiff<'a> {
 /// Returns a verdict that leaves a change to an operator, and lists the unmanaged `objects` that
 /// use `name`. Returns `None` if there are no objects.
 pub(super) fn held_by(objects: Vec<String>, name: &str, cure: &str) -> Option<Verdict> {
-    let objects = Vec::from_iter(BTreeSet::from_iter(objects));
+    let objects: Vec<_> = objects.into_iter().collect::<BTreeSet<_>>().into_iter().collect();
     (!objects.is_empty()).then(|| {
         Verdict::Left(format!("`{name}` is used by {}; {cure}, or drop it", objects.join(" and ")))
     })

@@ -45,7 +45,8 @@ impl<'a> TableDiff<'a> {
         // matches no declaration, assume that it may be one that a running version declares.
         let may_be_respelled = Rule::all(self.actual)
             .any(|rule| rule.has_expressions() && !declared.contains(&rule.text()));
-        let used = BTreeSet::from_iter(self.users.iter().flat_map(|(_, used)| used.rules.clone()));
+        let used: BTreeSet<_> =
+            self.users.iter().flat_map(|(_, used)| used.rules.clone()).collect();
         for text in used
             .difference(&declared)
             .filter(|text| text.kind != RuleKind::Index(IndexKind::Primary))

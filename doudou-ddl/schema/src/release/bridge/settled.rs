@@ -24,7 +24,7 @@ pub(crate) fn unsettled(facts: &Facts, own: &Table) -> Option<BTreeSet<String>> 
         actual.column(&column.name).map(plain) != Some(plain(column))
             || transitions.iter().any(|transition| transition.writes(&column.name))
     });
-    let existing = BTreeSet::from_iter(Rule::all(actual).map(Rule::text));
+    let existing: BTreeSet<_> = Rule::all(actual).map(Rule::text).collect();
     let rules = Rule::all(own).map(Rule::text).filter(|text| !existing.contains(text));
     let options = (!has_same_options(own, actual)).then(|| meaning::TABLE.to_owned());
     Some(columns.map(|column| column.name).chain(rules.map(String::from)).chain(options).collect())

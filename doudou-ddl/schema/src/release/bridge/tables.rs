@@ -20,12 +20,12 @@ use crate::storage::Storage as _;
 pub(crate) fn bridge(situation: &Situation<'_>) -> Bridge {
     let Facts { kind, wanted, actual, .. } = situation.facts;
     let text = |name: TableName| name.to_string();
-    let names = Vec::from_iter(
-        wanted.iter().map(|own| (text(own.full_name()), former_name(own).map(text))),
-    );
-    let names = Vec::from_iter(names.iter().map(|(name, former)| Name::new(name, former.as_ref())));
-    let existing = Vec::from_iter(actual.iter().map(|table| text(table.full_name())));
-    let existing = Vec::from_iter(existing.iter().map(String::as_str));
+    let names: Vec<_> =
+        wanted.iter().map(|own| (text(own.full_name()), former_name(own).map(text))).collect();
+    let names: Vec<_> =
+        names.iter().map(|(name, former)| Name::new(name, former.as_ref())).collect();
+    let existing: Vec<_> = actual.iter().map(|table| text(table.full_name())).collect();
+    let existing: Vec<_> = existing.iter().map(String::as_str).collect();
     let sources = matching::Tables::pair(&names, &existing, Case::Sensitive).sources;
 
     let mut bridge = Bridge::default();
@@ -149,7 +149,7 @@ impl TableDiff<'_> {
         let is_void = |transition: &mut &Transition| {
             !transition.is_alias() && !has(self.own, transition) && !has(self.actual, transition)
         };
-        for transition in Vec::from_iter(self.transitions.extract_if(.., is_void)) {
+        for transition in self.transitions.extract_if(.., is_void).collect::<Vec<_>>() {
             self.plan(transition.clone(), Action::Forget);
         }
         self.change_table_options();
@@ -159,7 +159,7 @@ impl TableDiff<'_> {
         self.keep_late_indexes();
         if let Some(mut transition) = alias {
             let columns = self.table.columns.iter().map(|column| column.name.clone());
-            let columns = BTreeSet::from_iter(columns).into_iter().collect();
+            let columns = columns.collect::<BTreeSet<_>>().into_iter().collect();
             let purpose = std::mem::replace(&mut transition.purpose, Purpose::Alias { columns });
             if purpose != transition.purpose
                 || transition.stage == Stage::Filling

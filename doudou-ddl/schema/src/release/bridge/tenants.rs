@@ -82,8 +82,8 @@ pub(super) fn replace_keys(situation: &Situation<'_>, bridge: &mut Bridge) {
             continue;
         };
         let is_adopting = actual.column(&tenant.name).is_none_or(|column| column.nullable);
-        let declared =
-            BTreeSet::from_iter(Rule::all(own).chain(Rule::all(planned)).map(Rule::text));
+        let declared: BTreeSet<_> =
+            Rule::all(own).chain(Rule::all(planned)).map(Rule::text).collect();
         let is_replaced = |old: &Rule<'_>| {
             let text = old.text();
             let has_it = |version: &Version| {
@@ -105,7 +105,7 @@ pub(super) fn replace_keys(situation: &Situation<'_>, bridge: &mut Bridge) {
         // The migration drops every undeclared index or foreign key that has the same kind and
         // columns as an entry of `replaced_keys`; names aren't compared. So leave out an entry that
         // would also match a key that must stay.
-        let kept = Vec::from_iter(kept.into_iter().filter_map(|rule| identify(actual, rule)));
+        let kept: Vec<_> = kept.into_iter().filter_map(|rule| identify(actual, rule)).collect();
         let replaced = replaced.into_iter().filter_map(|rule| identify(actual, rule));
         bridge.replaced_keys.extend(replaced.filter(|key| !kept.contains(key)));
     }

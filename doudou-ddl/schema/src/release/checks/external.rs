@@ -15,7 +15,7 @@ pub(super) async fn reached(Review { release, connection, pass, .. }: Review<'_>
         return Ok(Vec::new());
     }
     let statements = pass.plan.statements.iter();
-    let mut reached = Vec::from_iter(statements.map(|statement| statement.table.clone()));
+    let mut reached: Vec<_> = statements.map(|statement| statement.table.clone()).collect();
     for change in pass.plan.changes() {
         if let Object::Type(name) = change.object()
             && let Some(query) = connection.dialect().users_of_type(name)
@@ -35,8 +35,8 @@ pub(super) async fn unknown(Review { release, connection, .. }: Review<'_>) -> F
     let names = |pattern: &String, table: &str| {
         is_listed(std::slice::from_ref(pattern), &release.options.prefix, table)
     };
-    let mut entries =
-        Vec::from_iter(release.external_tables.iter().filter(|entry| !entry.contains('*')));
+    let mut entries: Vec<_> =
+        release.external_tables.iter().filter(|entry| !entry.contains('*')).collect();
     for own in release.tables() {
         for table in former_names(own).chain([own.full_name().to_string()]) {
             entries.retain(|entry| !names(entry, &table));

@@ -20,12 +20,13 @@ pub(super) async fn by_backfills(Review { release, connection, pass, .. }: Revie
         let Some(actual) = planned.and_then(|table| survey.facts.table_of(table)) else {
             continue;
         };
-        let (table, column) = (actual.full_name(), &task.transition.target);
+        let table = actual.full_name();
+        let column = &task.transition.target;
         let triggers = release.fired(connection, &table, column).await?;
         let problem = if !triggers.is_empty() {
             format!(
                 "{} would run for every row; {}",
-                Vec::from_iter(triggers).join(" and "),
+                triggers.into_iter().collect::<Vec<_>>().join(" and "),
                 dialect.skip_backfill()
             )
         } else if task.transition.is_fill()

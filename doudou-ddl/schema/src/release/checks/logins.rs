@@ -38,10 +38,14 @@ pub(super) async fn changed_keys(review: Review<'_>) -> Findings {
             used.rules.iter().find(|rule| rule.kind == RuleKind::Index(IndexKind::Primary))?;
         Some(key.uses(tenant) != own.key_columns().any(|name| name == tenant))
     };
-    let mut changed = Vec::from_iter(facts.wanted.iter().filter(|own| {
-        facts.table_of(own).is_some_and(|actual| differs(facts.kind, own, actual))
-            || moves_tenant(own) == Some(true)
-    }));
+    let mut changed: Vec<_> = facts
+        .wanted
+        .iter()
+        .filter(|own| {
+            facts.table_of(own).is_some_and(|actual| differs(facts.kind, own, actual))
+                || moves_tenant(own) == Some(true)
+        })
+        .collect();
     let logins = TableName { namespace: None, name: format!("{}{LOGINS}", release.options.prefix) };
     if changed.is_empty() && unread.is_empty() || !connection.exists(&logins).await? {
         return Ok(Vec::new());

@@ -21,8 +21,8 @@ pub(super) async fn tables(Review { release, connection, pass, .. }: Review<'_>)
         statements.map(|statement| statement.table.to_lowercase())
     };
     let key = |table: &Table| table.full_name().to_string().to_lowercase();
-    let created = BTreeSet::from_iter(with(Effect::Create));
-    let mut unclaimed = BTreeSet::from_iter(with(Effect::Drop));
+    let created: BTreeSet<_> = with(Effect::Create).collect();
+    let mut unclaimed: BTreeSet<_> = with(Effect::Drop).collect();
     unclaimed.extend(plan.kept.iter().map(|kept| kept.table.to_lowercase()));
     // A service doesn't suspect the tables of other services.
     let others = survey.facts.records.versions.iter().filter(|version| {
@@ -56,19 +56,20 @@ pub(super) async fn tables(Review { release, connection, pass, .. }: Review<'_>)
     for own in release.tables.iter().filter(|own| created.contains(&key(own))) {
         let fields = own.columns.iter().filter(|_| own.partition_of.is_none());
         let names = fields.flat_map(|field| field.renamed_from.iter().chain([&field.name]));
-        let names = BTreeSet::from_iter(names.map(|name| name.to_lowercase()));
+        let names: BTreeSet<_> = names.map(|name| name.to_lowercase()).collect();
         let candidates = names.iter().filter_map(|name| owners.get(name));
-        let candidates =
-            BTreeSet::from_iter(candidates.filter(|all| all.len() <= COMMON).flatten());
+        let candidates: BTreeSet<_> =
+            candidates.filter(|all| all.len() <= COMMON).flatten().collect();
         let rate = |table: &&str| {
-            let (old, shared) = (columns[table].len(), columns[table].intersection(&names).count());
+            let old = columns[table].len();
+            let shared = columns[table].intersection(&names).count();
             let is_alike = 3 * shared >= 2 * old && 2 * shared >= own.columns.len();
             // Most tables share their key's name.
             (is_alike && (shared > 1 || own.columns.len() == 1))
                 .then_some((shared, 100 * shared / old))
         };
         let rated = candidates.into_iter().filter_map(|table| Some((rate(table)?, *table)));
-        let mut best = Vec::from_iter(rated);
+        let mut best: Vec<_> = rated.collect();
         let top = best.iter().map(|(rating, _)| *rating).max();
         best.retain(|(rating, _)| Some(*rating) == top);
         if let [_, _, ..] = best[..] {

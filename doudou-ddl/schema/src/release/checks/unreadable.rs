@@ -21,7 +21,7 @@ pub(super) async fn in_rows(Review { release, connection, pass, .. }: Review<'_>
                 (format!("{column} < {min} OR {column} > {max}"), "keep the wider type")
             }
             Some(Capacity::Labels(labels)) => {
-                let labels = Vec::from_iter(labels.iter().map(|label| dialect.string(label)));
+                let labels: Vec<_> = labels.iter().map(|label| dialect.string(label)).collect();
                 (
                     format!("{} NOT IN ({})", dialect.text(&column), labels.join(", ")),
                     "keep their variant",

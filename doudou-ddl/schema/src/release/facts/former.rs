@@ -80,7 +80,8 @@ pub(crate) fn undo_renames(tables: &mut [Table], versions: &[Version]) {
     let names: Vec<_> = tables.iter().map(|table| table.name.clone()).collect();
     for table in tables {
         let columns: Vec<_> = table.columns.iter().map(|column| column.name.clone()).collect();
-        for used in Vec::from_iter(versions.iter().rev().filter_map(|version| version.table(table)))
+        for used in
+            versions.iter().rev().filter_map(|version| version.table(table)).collect::<Vec<_>>()
         {
             if table.namespace.is_none() && !names.contains(&used.name) {
                 table.renamed_from.get_or_insert_with(|| used.name.clone());

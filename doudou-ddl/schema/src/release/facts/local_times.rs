@@ -24,11 +24,15 @@ impl Release {
     /// Gives each such field the type of its column.
     pub(super) fn fit_local_times(&self, connection: &Connection, facts: &mut Facts) {
         let Facts { kind, wanted, actual, .. } = facts;
-        for own in wanted.iter_mut().filter(|it| self.is_external(&it.full_name().to_string())) {
-            let Some(table) = actual.iter().find(|it| it.full_name() == own.full_name()) else {
+        for own in
+            wanted.iter_mut().filter(|table| self.is_external(&table.full_name().to_string()))
+        {
+            let Some(table) = actual.iter().find(|table| table.full_name() == own.full_name())
+            else {
                 continue;
             };
-            for field in own.columns.iter_mut().filter(|it| is_local_instant(connection, it, table))
+            for field in
+                own.columns.iter_mut().filter(|field| is_local_instant(connection, field, table))
             {
                 // For an instant, a plain `timestamp` is the portable name of `timestamptz`.
                 let name = table.column(&field.name).map(|column| kind.sql_type(table, column));

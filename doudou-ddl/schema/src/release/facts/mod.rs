@@ -120,7 +120,8 @@ impl Facts {
         let mut searches = own.indexes.iter().filter(|index| index.kind == IndexKind::Fulltext);
         own.foreign_keys.iter().any(|key| key.columns.contains(name))
             || keys.any(|key| key.parent == own.full_name() && key.references.contains(name))
-            || searches.any(|index| index.parts.len() > 1 && index.columns().any(|it| it == name))
+            || searches
+                .any(|index| index.parts.len() > 1 && index.columns().any(|column| column == name))
     }
 
     /// Returns the transitions (doudou's triggers and views) of the existing table `actual`, whose struct
@@ -130,7 +131,7 @@ impl Facts {
     /// that name.
     pub(crate) fn transitions_of(&self, own: &Table, actual: &Table) -> Vec<&Transition> {
         let name = |table: &Table| table.full_name().to_string();
-        let mut names = Vec::from_iter(former_names(own).chain([name(own)]));
+        let mut names: Vec<_> = former_names(own).chain([name(own)]).collect();
         names.retain(|former| self.actual.iter().all(|table| name(table) != *former));
         names.push(name(actual));
         self.records
@@ -168,8 +169,8 @@ impl Release {
         for own in &facts.wanted {
             let Some(actual) = facts.table_of(own) else { continue };
             let name = actual.full_name();
-            let transitions =
-                Vec::from_iter(facts.transitions_of(own, actual).into_iter().cloned());
+            let transitions: Vec<_> =
+                facts.transitions_of(own, actual).into_iter().cloned().collect();
             if may_concern_others(own, actual) {
                 let alias = transitions.iter().find(|transition| transition.is_alias());
                 let next_name = alias.map_or(&own.name, |transition| &transition.target);

@@ -109,9 +109,12 @@ fn without_other_columns(kind: &str, code: &str, table: &str) -> String {
     let is_part = |letter: char| is_letter(letter) || ".`".contains(letter);
     let pieces = code.split_inclusive(|letter| !is_part(letter));
     pieces
-        .map(|piece| match piece.rsplit('.').nth(1).is_some_and(is_other) && !names(piece, table) {
-            true => piece.trim_start_matches(is_part),
-            false => piece,
+        .map(|piece| {
+            if piece.rsplit('.').nth(1).is_some_and(is_other) && !names(piece, table) {
+                piece.trim_start_matches(is_part)
+            } else {
+                piece
+            }
         })
         .collect()
 }
@@ -124,7 +127,7 @@ pub(crate) fn fires(name: &str, definition: &str, column: &str) -> bool {
     });
     let head =
         words(rest.map_or(definition, |(_, rest)| rest)).take_while(|word| !same_name(word, "on"));
-    match &Vec::from_iter(head.skip_while(|word| !same_name(word, "update")))[..] {
+    match &head.skip_while(|word| !same_name(word, "update")).collect::<Vec<_>>()[..] {
         [] => false,
         [_, of, columns @ ..] if same_name(of, "of") => {
             words(column).all(|part| columns.iter().any(|word| same_name(word, part)))
@@ -136,7 +139,8 @@ pub(crate) fn fires(name: &str, definition: &str, column: &str) -> bool {
 impl UnmanagedObject {
     /// Whether the object's SQL contains `text` as a quoted string, ignoring case.
     pub(crate) fn quotes(&self, text: &str) -> bool {
-        let (code, text) = (self.text.to_lowercase(), text.to_lowercase());
+        let code = self.text.to_lowercase();
+        let text = text.to_lowercase();
         self.is_code()
             && (code.contains(&format!("'{text}'")) || code.contains(&format!("\"{text}\"")))
     }
@@ -151,7 +155,7 @@ impl UnmanagedObject {
     /// Returns the column list of each `INSERT` into `table` in the object's SQL. An entry is
     /// `None` for an insert without a column list, which relies on the order of the columns.
     pub(crate) fn inserts(&self, table: &str) -> Vec<Option<Vec<&str>>> {
-        let all = Vec::from_iter(words(&self.text));
+        let all: Vec<_> = words(&self.text).collect();
         let is_any = |word: &str, list: &[&str]| list.iter().any(|other| same_name(word, other));
         // The table's name may be qualified, as in `INTO schema.table`, so skip the schema's name.
         let is_target = |at: &usize| {
@@ -173,7 +177,7 @@ impl UnmanagedObject {
             let list = all[at + 1..].iter().copied().take_while(|word| {
                 !is_any(word, &["values", "select"]) && (has_list || !same_name(word, "value"))
             });
-            Some(Vec::from_iter(list)).filter(|list| !list.is_empty())
+            Some(list.collect::<Vec<_>>()).filter(|list| !list.is_empty())
         };
         (1..all.len()).filter(is_target).map(columns).collect()
     }
@@ -268,6 +272,7 @@ fn names(code: &str, name: &str) -> bool {
 
 /// Whether SQL contains the qualified name `database.table`.
 fn qualifies(code: &str, database: &str, table: &str) -> bool {
-    let spaced = |text: &str| format!(" {} ", Vec::from_iter(words(text)).join(" ").to_lowercase());
+    let spaced =
+        |text: &str| format!(" {} ", words(text).collect::<Vec<_>>().join(" ").to_lowercase());
     spaced(code).contains(&spaced(&format!("{database}.{table}")))
 }

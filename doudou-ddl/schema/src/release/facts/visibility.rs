@@ -14,7 +14,7 @@ pub(crate) async fn hidden_code(connection: &mut Connection) -> Result<Option<St
     let title = |row: &Vec<Option<String>>| {
         Some(format!("the {} `{}`", row[0].as_ref()?, row[1].as_ref()?))
     };
-    let mut titles = Vec::from_iter(rows.iter().take(NAMED).filter_map(title));
+    let mut titles: Vec<_> = rows.iter().take(NAMED).filter_map(title).collect();
     titles.extend((rows.len() > NAMED).then(|| format!("{} more", rows.len() - NAMED)));
     Ok((!titles.is_empty()).then(|| {
         format!(

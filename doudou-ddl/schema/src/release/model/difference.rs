@@ -135,7 +135,7 @@ fn ids(versions: &[&Version]) -> Vec<String> {
 
 /// Returns the labels of `versions` followed by `predicate`, or `None` if the list is empty.
 pub(crate) fn sentence(versions: &[&Version], predicate: &str) -> Option<String> {
-    let labels = Vec::from_iter(versions.iter().map(|version| version.label()));
+    let labels: Vec<_> = versions.iter().map(|version| version.label()).collect();
     (!labels.is_empty()).then(|| format!("{} {predicate}", labels.join(" and ")))
 }
 

@@ -76,7 +76,9 @@ pub(crate) fn without_other_tables(sql: &str, own: [&str; 2]) -> String {
     if !mentions(sql, "select") {
         return sql.to_owned();
     }
-    let (tokens, mut kept, mut end) = (tokens(sql, Syntax::COMMON), String::new(), 0);
+    let tokens = tokens(sql, Syntax::COMMON);
+    let mut kept = String::new();
+    let mut end = 0;
     let mut rest = &tokens[..];
     while !rest.is_empty() {
         let path;
@@ -115,7 +117,7 @@ fn takes_all_of(query: &[Token<'_>], table: &str) -> Option<bool> {
         depth += i32::from(token.is("(")) - i32::from(token.is(")"));
         (depth >= 0).then_some((depth == 0).then_some(*token))
     });
-    let outer = Vec::from_iter(outer.flatten());
+    let outer: Vec<_> = outer.flatten().collect();
     let from = outer.iter().position(|token| token.is("FROM"))?;
     let source = outer.get(from + 1..).filter(|source| !source.is_empty())?;
     let has_star = (0..from).any(|at| outer[at].is("*") && is_at(&outer, at + 1, ", FROM"));

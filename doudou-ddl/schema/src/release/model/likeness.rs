@@ -22,7 +22,8 @@ impl Likeness {
         (actual, old): (&Table, &Column),
         (own, new): (&Table, &Column),
     ) -> Option<Self> {
-        let (was, is) = (kind.capacity(actual, old), kind.capacity(own, new));
+        let was = kind.capacity(actual, old);
+        let is = kind.capacity(own, new);
         let is_wider = match (&was, &is) {
             _ if (old.ty == Type::Bool) != (new.ty == Type::Bool) => false,
             (Capacity::Integer(_, greatest), Capacity::Integer(_, max)) => greatest <= max,
@@ -31,10 +32,12 @@ impl Likeness {
             }
             _ => is.holds(&was),
         };
-        match was == is && old.nullable == new.nullable {
-            _ if new.generated.is_some() || new.fill.is_some() => None,
-            true => Some(Self::Same),
-            false => is_wider.then_some(Self::Similar),
+        if new.generated.is_some() || new.fill.is_some() {
+            None
+        } else if was == is && old.nullable == new.nullable {
+            Some(Self::Same)
+        } else {
+            is_wider.then_some(Self::Similar)
         }
     }
 }
@@ -77,7 +80,8 @@ impl<'a> Renames<'a> {
         [actual, planned]: [&'a Table; 2],
         changes: impl IntoIterator<Item = &'c Change>,
     ) -> Self {
-        let (mut old, mut new) = (Vec::new(), Vec::new());
+        let mut old = Vec::new();
+        let mut new = Vec::new();
         for change in changes {
             let (list, table) = match change.sign() {
                 Sign::Remove => (&mut old, actual),
@@ -94,7 +98,7 @@ impl<'a> Renames<'a> {
     }
 
     fn closest(&self, is_its: impl Fn(&Pair<'_>) -> bool) -> Vec<Pair<'a>> {
-        let mut pairs = Vec::from_iter(self.0.iter().copied().filter(is_its));
+        let mut pairs: Vec<_> = self.0.iter().copied().filter(is_its).collect();
         let best = pairs.iter().map(|pair| pair.likeness).min();
         pairs.retain(|pair| Some(pair.likeness) == best);
         pairs

@@ -195,7 +195,7 @@ pub(crate) fn of_rule(rule: Rule<'_>) -> String {
                 |IndexPart { key: _, prefix, collation, ops, descending, nulls }: &IndexPart| {
                     unusual(&(*prefix, collation.as_deref(), ops.as_deref(), *descending, *nulls))
                 };
-            let parts = Vec::from_iter(parts.iter().map(part)).join(";");
+            let parts = parts.iter().map(part).collect::<Vec<_>>().join(";");
             unusual(&(
                 parts.trim_end_matches(';'),
                 method.as_deref(),

@@ -42,10 +42,11 @@ struct Name {
 impl Reads {
     /// `code` has the names of the database's views and stored routines, in lower case.
     pub(crate) fn new(sql: &str, owner: [&str; 2], code: &BTreeSet<String>) -> Self {
-        let (mut names, mut has_star) = (Vec::new(), false);
+        let mut names = Vec::new();
+        let mut has_star = false;
         // The databases disagree on where a string with a backslash ends, so each reading counts.
         for syntax in [Syntax::COMMON, Syntax::BACKTICKS] {
-            let tokens = Vec::from_iter(lexer::code(sql, syntax));
+            let tokens: Vec<_> = lexer::code(sql, syntax).collect();
             has_star |= (0..tokens.len()).any(|at| takes_all_columns(&tokens, at));
             names.extend(read_names(&tokens));
         }
@@ -143,7 +144,8 @@ fn takes_all_columns(tokens: &[Token<'_>], at: usize) -> bool {
 }
 
 fn read_names(tokens: &[Token<'_>]) -> Vec<Name> {
-    let (mut names, mut start) = (Vec::new(), 0);
+    let mut names = Vec::new();
+    let mut start = 0;
     // For the expression and each open parenthesis, whether a subquery has begun there.
     let mut levels = vec![false];
     while start < tokens.len() {

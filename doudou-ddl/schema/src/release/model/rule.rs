@@ -39,11 +39,11 @@ impl<'a> Rule<'a> {
                     IndexKey::Column(name) => column(name),
                     IndexKey::Expression(sql) => sql.clone(),
                 });
-                let parts = Vec::from_iter(parts).join(", ");
+                let parts = parts.collect::<Vec<_>>().join(", ");
                 RuleText::new(RuleKind::Index(index.kind), &parts, index.condition.as_deref())
             }
             Self::Foreign(key) => {
-                let columns = Vec::from_iter(key.columns.iter().map(|name| column(name)));
+                let columns: Vec<_> = key.columns.iter().map(|name| column(name)).collect();
                 let parent = table(&key.parent.to_string());
                 RuleText::new(RuleKind::Foreign, &columns.join(", "), Some(&parent))
             }

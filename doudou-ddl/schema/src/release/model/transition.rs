@@ -205,7 +205,7 @@ impl Task {
                 let down = down
                     .iter()
                     .map(|old| format!(", which sets `{}` to `{}`", old.column, old.sql));
-                format!("fill `{target}` with `{}`{later}{}", value.sql, String::from_iter(down))
+                format!("fill `{target}` with `{}`{later}{}", value.sql, down.collect::<String>())
             }
             Action::RepairTwins { .. } | Action::RepairFill { .. } => {
                 format!("create the trigger of `{target}` again")

@@ -56,7 +56,7 @@ impl Version {
             position: u64::MAX,
             tables: tables.map(|table| (table.name.clone(), table)).collect(),
         };
-        let identities = Vec::from_iter(version.tables.values().map(TableUse::identity));
+        let identities: Vec<_> = version.tables.values().map(TableUse::identity).collect();
         version.id =
             fingerprint(&[service, name, &serde_json::to_string(&identities).unwrap_or_default()]);
         version
@@ -111,7 +111,7 @@ impl Version {
     }
 
     pub(crate) fn json(&self) -> String {
-        serde_json::to_string(&Vec::from_iter(self.tables.values())).unwrap_or_default()
+        serde_json::to_string(&self.tables.values().collect::<Vec<_>>()).unwrap_or_default()
     }
 
     /// Returns this version's declaration of `table`, which it may know under the same, a former or

@@ -25,7 +25,7 @@ pub(crate) fn definition(table: &Table) -> Vec<String> {
         charset collation row_format options has_wide_columns distributes_tenants is_view;
         except name namespace columns primary_key indexes foreign_keys checks exclusions);
     let options = format!("name `{}`{options}", table.full_name());
-    let rules = BTreeSet::from_iter(Rule::all(table).map(rule));
+    let rules: BTreeSet<_> = Rule::all(table).map(rule).collect();
     table.columns.iter().map(column).chain(rules).chain([options]).collect()
 }
 
@@ -49,7 +49,7 @@ fn rule(rule: Rule<'_>) -> String {
                 name method include options nulls_not_distinct is_constraint deferral parser
                 language key_block_size comment invisible;
                 except is_named kind parts condition);
-            whole + &String::from_iter(index.parts.iter().zip(1..).filter_map(part))
+            whole + &index.parts.iter().zip(1..).filter_map(part).collect::<String>()
         }
         Rule::Foreign(key) => attributes!(key: ForeignKey,
             references name on_delete on_delete_sets on_update match_full deferral not_valid
@@ -127,7 +127,7 @@ impl<T: Value> Value for Option<T> {
 
 impl<T: Value> Value for Vec<T> {
     fn text(&self) -> String {
-        let items = Vec::from_iter(self.iter().map(T::text)).join(", ");
+        let items = self.iter().map(T::text).collect::<Vec<_>>().join(", ");
         if self.is_empty() { items } else { format!("({items})") }
     }
 }

@@ -60,7 +60,9 @@ impl Release {
     ) -> Result<Forecast, Error> {
         let mut statements = Vec::new();
         let mut whole = Plan::default();
-        let (mut changes, mut losses, mut heavy) = (Vec::new(), Vec::new(), Vec::new());
+        let mut changes = Vec::new();
+        let mut losses = Vec::new();
+        let mut heavy = Vec::new();
         // A plan that only lacks a flag is reviewed, and then applied with it.
         let is_hopeless = pass.has_refusals() || !refused(&pass.plan, Allow::ALL).is_empty();
         if pass.survey.has_only_statements() || is_hopeless {
@@ -112,7 +114,7 @@ impl Release {
                 ..last.clone()
             }
         };
-        let tables = Vec::from_iter(bridge.tables.iter().zip(present).map(under_present_name));
+        let tables: Vec<_> = bridge.tables.iter().zip(present).map(under_present_name).collect();
         match connection.plan(&tables, &release.options(&bridge, &facts)).await {
             Ok(plan) => {
                 for later in &plan.statements {
@@ -222,7 +224,7 @@ fn remainder(
         let mut done = earlier.clone().flat_map(|first| &first.changes);
         !done.any(|done| done.object == change.object && done.edit == change.edit)
     };
-    let new = Vec::from_iter(later.changes.iter().filter(is_new).map(|change| &change.edit));
+    let new: Vec<_> = later.changes.iter().filter(is_new).map(|change| &change.edit).collect();
     let is_light = |edit: &&Edit| {
         dialect.requires_in_place() && matches!(edit, Edit::NotNull { .. } | Edit::Drop(_))
     };
@@ -237,15 +239,18 @@ fn remainder(
         return Some(Remainder { sql: later.sql.clone(), cost, is_heavy });
     };
     let changes = earlier.clone().flat_map(|first| &first.changes);
-    let added = Vec::from_iter(changes.filter_map(|change| {
-        let (Object::Column(name), Edit::Add(_)) = (change.object(), &change.edit) else {
-            return None;
-        };
-        table?.column(name)
-    }));
-    let done = Vec::from_iter(
-        earlier.filter_map(|first| split_alter(&first.sql)).flat_map(|(_, clauses)| clauses),
-    );
+    let added: Vec<_> = changes
+        .filter_map(|change| {
+            let (Object::Column(name), Edit::Add(_)) = (change.object(), &change.edit) else {
+                return None;
+            };
+            table?.column(name)
+        })
+        .collect();
+    let done: Vec<_> = earlier
+        .filter_map(|first| split_alter(&first.sql))
+        .flat_map(|(_, clauses)| clauses)
+        .collect();
     let mut rest = Vec::new();
     for clause in clauses.into_iter().filter(|clause| !done.contains(clause)) {
         // The first plan has added the column in a provisional form, so this clause is rewritten.

@@ -76,8 +76,8 @@ impl Release {
             }
             // Don't report a table as having no struct if it has one, and was only left out of the
             // plan because a later version defines it.
-            let planned = BTreeSet::from_iter(bridge.tables.iter().map(|table| &table.name));
-            let declared = BTreeSet::from_iter(self.tables.iter().map(|table| &table.name));
+            let planned: BTreeSet<_> = bridge.tables.iter().map(|table| &table.name).collect();
+            let declared: BTreeSet<_> = self.tables.iter().map(|table| &table.name).collect();
             pass.plan
                 .kept
                 .retain(|kept| planned.contains(&kept.table) || !declared.contains(&kept.table));
@@ -143,14 +143,18 @@ impl Release {
         }
         let later = later.iter().map(|(table, change)| (&**table, change));
         let changes = pass.plan.changes_by_table().chain(later);
-        let paths = Vec::from_iter(changes.flat_map(|(table, change)| change.paths(table)));
-        let waiting = pass.survey.differences().iter().filter(|it| it.verdict != Verdict::Now);
+        let paths: Vec<_> = changes.flat_map(|(table, change)| change.paths(table)).collect();
+        let waiting = pass
+            .survey
+            .differences()
+            .iter()
+            .filter(|difference| difference.verdict != Verdict::Now);
         let is_idle = |given: &&str| {
             let tables = [*given, given.rsplit_once('.').map_or(given, |(table, _)| table)];
             !paths.iter().any(|path| self.is_path(given, path))
-                && !waiting
-                    .clone()
-                    .any(|it| tables.iter().any(|name| self.is_path(name, &it.table)))
+                && !waiting.clone().any(|difference| {
+                    tables.iter().any(|name| self.is_path(name, &difference.table))
+                })
         };
         self.allowed_drops.iter().map(String::as_str).filter(is_idle).collect()
     }

@@ -132,8 +132,8 @@ impl Release {
     ) -> Result<SavedPlan, Error> {
         let keys = Keys::new(&self.tables);
         let tasks = pass.survey.bridge.tasks.iter();
-        let mut changes =
-            BTreeMap::from_iter(tasks.map(|task| (keys.of(&task.table.to_string()), Vec::new())));
+        let mut changes: BTreeMap<_, _> =
+            tasks.map(|task| (keys.of(&task.table.to_string()), Vec::new())).collect();
         changes.extend(
             pass.survey.differences().iter().map(|change| (keys.of(&change.table), Vec::new())),
         );
@@ -169,16 +169,18 @@ impl Release {
         tables.retain(|name, _| saved.tables.contains_key(name));
         let pass = self.plan_affected(connection, saved, allow).await?;
         let now = statements(connection, &pass).await;
-        let sql = |all: &[SavedStatement]| Vec::from_iter(all.iter().map(|one| one.sql.clone()));
+        let sql =
+            |all: &[SavedStatement]| all.iter().map(|one| one.sql.clone()).collect::<Vec<_>>();
         let [before, after] = [sql(&saved.statements), sql(&now)];
         let forecast = self.forecast(connection, &pass).await?;
         let later = without_costs(&forecast);
         // A run that stopped between two statements can be recognised on any machine.
         let is_rest = (before == after || before.ends_with(&after) && tables != saved.tables)
             && (later == saved.later || pass.is_empty());
-        let has_advanced = match saved.is_begun {
-            true => pass.is_empty(),
-            false => is_rest && (after.len() < before.len() || pass.is_empty()),
+        let has_advanced = if saved.is_begun {
+            pass.is_empty()
+        } else {
+            is_rest && (after.len() < before.len() || pass.is_empty())
         };
         let is_continued = has_advanced && !pass.is_empty();
         let mut differences = Vec::new();
@@ -235,7 +237,7 @@ impl Release {
         }
         if !differences.is_empty() {
             // The account that saved the plan may not have seen the cause.
-            differences.extend(pass.refusals().map(|it| format!("+ refused: {it}")));
+            differences.extend(pass.refusals().map(|refusal| format!("+ refused: {refusal}")));
         }
         Error::unless_saved(differences)?;
         // From now on, the first pass must stay as it is.
@@ -278,8 +280,8 @@ impl Release {
     ) -> Result<Pass, Error> {
         let pass = self.plan(connection, allow).await?;
         let keys = Keys::new(&self.tables);
-        let mut drifted =
-            BTreeSet::from_iter(pass.plan.statements.iter().map(|one| keys.of(&one.table)));
+        let mut drifted: BTreeSet<_> =
+            pass.plan.statements.iter().map(|one| keys.of(&one.table)).collect();
         drifted.retain(|table| !saved.changes.contains_key(table));
         if drifted.is_empty() {
             return Ok(pass);
@@ -306,7 +308,7 @@ impl Release {
         let Some(saved) = self.saved.as_ref().filter(|_| !pass.is_empty()) else { return Ok(()) };
         let keys = Keys::new(&self.tables);
         let mut differences = Vec::new();
-        let reviewed = BTreeSet::from_iter(saved.statements.iter().map(|one| &one.sql));
+        let reviewed: BTreeSet<_> = saved.statements.iter().map(|one| &one.sql).collect();
         let statements = pass.plan.statements.iter().filter(|_| !self.learned.has_changed);
         differences.extend(
             statements
@@ -333,7 +335,7 @@ impl Release {
     ) -> Result<Snapshot, Error> {
         let keys = Keys::new(&self.tables);
         let mut tables =
-            Snapshot::from_iter(saved.changes.keys().map(|name| (name.clone(), Vec::new())));
+            saved.changes.keys().map(|name| (name.clone(), Vec::new())).collect::<Snapshot>();
         for table in self.describe(connection, &self.tables).await? {
             if let Some(lines) = tables.get_mut(&keys.of(&table.full_name().to_string())) {
                 lines.extend(definition(&table));
@@ -344,9 +346,10 @@ impl Release {
 
     /// Lists the differences from the saved structs. Of an unaffected one, only a hash is known.
     fn changed_structs(&self, saved: &SavedPlan) -> Vec<String> {
-        let (mut before, mut now) = (saved.structs.clone(), self.structs(saved));
+        let mut before = saved.structs.clone();
+        let mut now = self.structs(saved);
         let mut lines = Vec::new();
-        for name in BTreeSet::from_iter(before.keys().chain(now.keys()).cloned()) {
+        for name in before.keys().chain(now.keys()).cloned().collect::<BTreeSet<_>>() {
             if saved.changes.contains_key(&name) {
                 continue;
             }
@@ -433,14 +436,17 @@ async fn statements(connection: &mut Connection, pass: &Pass) -> Vec<SavedStatem
                 .filter(|_| statement.changes.iter().any(|change| change.allow.is_some()))
                 .map(|all| {
                     all.iter()
-                        .filter(|it| it.outcome == "done" && it.statements.contains(&statement.sql))
+                        .filter(|event| {
+                            event.outcome == "done" && event.statements.contains(&statement.sql)
+                        })
                         .count()
                 }),
             details: Some(Details {
                 table: statement.table.clone(),
                 scans: cost.is_some_and(|cost| cost.work >= Work::Scan),
                 copies: cost.is_some_and(|cost| cost.work == Work::Rewrite),
-                blocks_reads: cost.is_some_and(|it| it.lock == Some(TableLock::AccessExclusive)),
+                blocks_reads: cost
+                    .is_some_and(|cost| cost.lock == Some(TableLock::AccessExclusive)),
                 is_estimate: cost.is_some_and(|cost| cost.is_estimate),
             }),
         }
@@ -477,7 +483,7 @@ fn compare(kind: &str, saved: &Snapshot, now: &Snapshot) -> Vec<String> {
         let [saved, now] = [saved, now].map(|all| all.get(name).map_or(&[][..], Vec::as_slice));
         lines(&format!("{kind} `{name}`: "), saved, now)
     };
-    BTreeSet::from_iter(saved.keys().chain(now.keys())).into_iter().flat_map(of_table).collect()
+    saved.keys().chain(now.keys()).collect::<BTreeSet<_>>().into_iter().flat_map(of_table).collect()
 }
 
 /// Returns the lines that only one side has.

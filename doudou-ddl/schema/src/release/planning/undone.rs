@@ -11,8 +11,8 @@ use crate::storage::Storage as _;
 /// and that its `described` table lacks. It may be new, and await its first sync.
 #[must_use]
 pub fn undone_declarations(kind: Kind, declared: &[Table], described: &[Table]) -> Vec<String> {
-    let described =
-        HashMap::<_, _>::from_iter(described.iter().map(|table| (table.full_name(), table)));
+    let described: HashMap<_, _> =
+        described.iter().map(|table| (table.full_name(), table)).collect();
     let mut lines = Vec::new();
     for own in declared {
         let name = own.full_name();

@@ -35,7 +35,7 @@ impl Release {
         // A dropped table's own triggers are dropped with it, so they don't count as broken.
         let dropped = subjects.iter().zip(&found).filter(|(subject, _)| subject.planned.is_none());
         let own = dropped.flat_map(|(_, objects)| objects).filter(|object| object.tie != Tie::Code);
-        let gone = BTreeSet::from_iter(own.map(|object| &object.title));
+        let gone: BTreeSet<_> = own.map(|object| &object.title).collect();
         for (subject, objects) in subjects.iter().zip(&found) {
             for &at in &subject.statements {
                 // An online schema change tool replaces the table with a copy. Triggers that the
@@ -64,7 +64,7 @@ impl Release {
                         titles.extend(broken.map(|object| object.title.clone()));
                     }
                     if let count @ 1.. = titles.len() {
-                        let cause = Cause::Mentions(Vec::from_iter(titles));
+                        let cause = Cause::Mentions(titles.into_iter().collect::<Vec<_>>());
                         if changes.iter().any(|other| {
                             other.object == change.object
                                 && other.at_stake.as_ref().is_some_and(|stake| stake.cause == cause)
@@ -113,7 +113,8 @@ impl Release {
         subject: &TableStatements,
         change: &Change,
     ) -> Result<BTreeSet<String>, Error> {
-        let (kind, mut titles) = (connection.kind(), BTreeSet::new());
+        let kind = connection.kind();
+        let mut titles = BTreeSet::new();
         let Some(planned) = subject
             .planned
             .as_ref()
@@ -161,8 +162,8 @@ impl Release {
             let sharing = survey.bridge.tables.iter().filter(|table| {
                 kind.has_named_enums() && table.columns.iter().any(|other| other.ty == column.ty)
             });
-            let tables =
-                BTreeSet::from_iter(sharing.map(Table::full_name).chain([subject.stored.clone()]));
+            let tables: BTreeSet<_> =
+                sharing.map(Table::full_name).chain([subject.stored.clone()]).collect();
             for table in &tables {
                 let mut objects = unmanaged_objects::read(connection, table, &table.name).await?;
                 objects.retain(|object| {

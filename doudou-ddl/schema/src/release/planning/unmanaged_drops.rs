@@ -29,23 +29,30 @@ pub(crate) async fn review(
 ) -> Result<(), Error> {
     let Pass { survey, plan, allow, .. } = pass;
     let kind = connection.kind();
-    let mut dropping = Vec::from_iter(subjects.iter_mut().filter(|subject| {
-        subject.changes(plan).any(|change| change.is_destructive() || Removal::of(change).is_some())
-    }));
+    let mut dropping: Vec<_> = subjects
+        .iter_mut()
+        .filter(|subject| {
+            subject
+                .changes(plan)
+                .any(|change| change.is_destructive() || Removal::of(change).is_some())
+        })
+        .collect();
     dropping.retain(|subject| subject.planned.is_some());
     let mut described = Vec::new();
     if survey.facts.is_shallow && !dropping.is_empty() {
         let tables =
             dropping.iter().filter_map(|subject| Some((&**subject, subject.planned.as_ref()?)));
-        let tables = Vec::from_iter(tables);
+        let tables: Vec<_> = tables.collect();
         described = describe(connection, &tables).await?;
     }
-    let existing = HashMap::<_, _>::from_iter(
-        described.iter().chain(&survey.facts.actual).map(|table| (table.full_name(), table)),
-    );
+    let existing: HashMap<_, _> = described
+        .iter()
+        .chain(&survey.facts.actual)
+        .map(|table| (table.full_name(), table))
+        .collect();
     let has_records = survey.facts.records.has_versions || release.begins_records;
     for subject in dropping {
-        let all = Vec::from_iter(subject.changes(plan).cloned());
+        let all: Vec<_> = subject.changes(plan).cloned().collect();
         let Some(planned) = &subject.planned else { continue };
         let actual = existing.get(&subject.stored).copied().cloned().unwrap_or_default();
         let actual = &*subject.actual.insert(actual);
@@ -65,7 +72,8 @@ pub(crate) async fn review(
                     && change.allow.is_none()
                     && let Some(what) = origins.unmanaged_part(connection, change).await?
                 {
-                    (change.risk, change.allow) = (Risk::LosesData, Some(Allow::Drop));
+                    change.risk = Risk::LosesData;
+                    change.allow = Some(Allow::Drop);
                     change.is_permitted = release.allows_drop(table, change);
                     if change.is_refused(allow) {
                         change.hint = format!(
@@ -138,7 +146,7 @@ impl Origins<'_> {
             Some(Removal::Constraints(dropped)) => return dropped.to_vec(),
             Some(Removal::ColumnCheck(_)) => {
                 let is_lost = matches!(change.edit, Edit::Check { to: None, .. });
-                return Vec::from_iter(is_lost.then(|| format!("check of the {object}")));
+                return is_lost.then(|| format!("check of the {object}")).into_iter().collect();
             }
             Some(Removal::PrimaryKey | Removal::Rule(_)) => {
                 if let Edit::Index { from: Some(old), .. } = &change.edit {
@@ -152,7 +160,7 @@ impl Origins<'_> {
             }
             Some(Removal::Partitions | Removal::Column(_) | Removal::Collation(_)) | None => false,
         };
-        Vec::from_iter(is_lost.then(|| object.to_string()))
+        is_lost.then(|| object.to_string()).into_iter().collect()
     }
 
     /// Whether a service needs the review. It drops nothing undeclared, but a declared plain index
@@ -272,7 +280,7 @@ impl Origins<'_> {
                     .any(|column| name.ends_with(&format!("_{}_range", column.name))),
                 Some(rule) => !rule.restricts() && name.starts_with("fk_") && self.had_key(rule),
                 None => {
-                    let mut all = Vec::from_iter(Rule::all(self.actual).filter(may_be_it));
+                    let mut all: Vec<_> = Rule::all(self.actual).filter(may_be_it).collect();
                     let is_it = |rule: &Rule<'_>| {
                         rule.name().is_some_and(|own| name == format!("{}_{own}", self.actual.name))
                     };
@@ -322,7 +330,7 @@ fn is_generated(name: &str, rule: Option<Rule<'_>>, actual: &Table) -> bool {
     let is_conventional = name.starts_with(&format!("{table:.20}"))
         && ["_idx", "_key", "_fkey", "_check", "_range"].iter().any(|end| stem.ends_with(end));
     let is_of_key = actual.foreign_keys.iter().any(|key| {
-        let columns = Vec::from_iter(key.columns.iter().map(String::as_str));
+        let columns: Vec<_> = key.columns.iter().map(String::as_str).collect();
         let long =
             qualified(&foreign_key_name(&key.columns, &key.parent.name, &key.references), table);
         let parts = key.columns.iter().chain(&key.parent.namespace).chain(&key.references);
@@ -337,7 +345,7 @@ fn is_generated(name: &str, rule: Option<Rule<'_>>, actual: &Table) -> bool {
         || match rule {
             Some(Rule::Index(index)) => {
                 index.default_names().iter().any(|own| same_name(own, name))
-                    || is_key_name(name, &Vec::from_iter(index.columns()), table, "")
+                    || is_key_name(name, &index.columns().collect::<Vec<_>>(), table, "")
             }
             Some(Rule::Foreign(_) | Rule::Exclusion(_)) => false,
             Some(Rule::Check(_)) => is_of_check || is_conventional && stem.ends_with("_range"),

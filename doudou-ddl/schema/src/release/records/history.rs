@@ -67,9 +67,12 @@ pub(crate) async fn has_created(
     );
     let rows = connection.query("reading the history", &query).await?;
     let syntax = if name.starts_with('`') { Syntax::BACKTICKS } else { Syntax::COMMON };
-    let entries = Vec::from_iter(
-        rows.iter().flatten().flatten().map(|sql| Vec::from_iter(lexer::code(sql, syntax))),
-    );
+    let entries: Vec<_> = rows
+        .iter()
+        .flatten()
+        .flatten()
+        .map(|sql| lexer::code(sql, syntax).collect::<Vec<_>>())
+        .collect();
     let clauses = entries
         .iter()
         .flat_map(|tokens| tokens.split(|token| token.is(";")))

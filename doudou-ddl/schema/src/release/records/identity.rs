@@ -44,10 +44,13 @@ impl Identity {
     pub fn is(&self, other: &Self, has_same_address: bool) -> bool {
         let is_peer = self.cluster.is_some() && self.cluster == other.cluster;
         match (&self.server, &other.server) {
-            (Some(own), Some(theirs)) => match has_same_address {
-                true => own == theirs || is_peer,
-                false => own == theirs && self.process == other.process,
-            },
+            (Some(own), Some(theirs)) => {
+                if has_same_address {
+                    own == theirs || is_peer
+                } else {
+                    own == theirs && self.process == other.process
+                }
+            }
             _ => has_same_address,
         }
     }
@@ -64,5 +67,5 @@ async fn hash(connection: &mut Connection, queries: &[&str]) -> Result<Option<St
         }
     }
     let parts = values.iter().map(String::as_str).chain([connection.database()]);
-    Ok((!values.is_empty()).then(|| fingerprint(&Vec::from_iter(parts))))
+    Ok((!values.is_empty()).then(|| fingerprint(&parts.collect::<Vec<_>>())))
 }

@@ -62,11 +62,12 @@ pub async fn unsynced_fields(
     declared: &[Table],
     existing: &[Table],
 ) -> Result<Vec<String>, Error> {
-    let existing = HashMap::<_, _>::from_iter(existing.iter().map(|it| (it.full_name(), it)));
+    let existing: HashMap<_, _> = existing.iter().map(|table| (table.full_name(), table)).collect();
     let mut missing = Vec::new();
     for own in declared {
         let Some(actual) = existing.get(&own.full_name()) else { continue };
-        let exists = |name: &String| actual.columns.iter().any(|it| same_name(&it.name, name));
+        let exists =
+            |name: &String| actual.columns.iter().any(|column| same_name(&column.name, name));
         let fields = own.columns.iter().filter(|field| {
             !field.is_tenant && !field.renamed_from.iter().chain([&field.name]).any(exists)
         });
@@ -110,7 +111,7 @@ pub async fn add_reader(
     let _guard = connection.lock(ApplyOptions::default().wait).await?;
     let mut tables = connection.describe_like(&[], "").await?.tables;
     connection.take_warnings();
-    let mut unknown = BTreeSet::from_iter(uses);
+    let mut unknown: BTreeSet<_> = uses.iter().collect();
     for table in &mut tables {
         let whole = table.full_name().to_string();
         table.columns.retain(|column| {

@@ -14,7 +14,7 @@ use crate::plan::Error;
 /// which select the database, and the table prefix. Without those they would reach other tables.
 #[must_use]
 pub fn refusal(options: &[String], prefix: &str) -> String {
-    let options = String::from_iter(options.iter().map(|option| format!(" {option}")));
+    let options: String = options.iter().map(|option| format!(" {option}")).collect();
     let pre = if prefix.is_empty() { String::new() } else { format!(" --pre={prefix}") };
     format!(
         "the database is protected, so it needs `{Program}{options}{pre} plan --out FILE` and \

@@ -71,7 +71,7 @@ impl Records {
             .versions
             .iter()
             .filter(|version| version.name != UNRECORDED && !version.is_reader());
-        let names = Vec::from_iter(former_names(table).chain([table.full_name().to_string()]));
+        let names: Vec<_> = former_names(table).chain([table.full_name().to_string()]).collect();
         let baseline = self.baseline.iter().filter(move |used| names.contains(&used.name));
         programs.filter_map(|version| version.table(table)).chain(baseline)
     }
@@ -84,20 +84,19 @@ impl Records {
             self.declarations(own).filter_map(|used| used.meanings.as_ref()?.get(meaning::TABLE));
         // A record has the clause as an escaped string in double quotes.
         let recorded = recorded.map(|text| text.replace("\\n", " ").replace('"', " "));
-        let known = Vec::from_iter(recorded.chain([declared.clone()]));
-        let words = Vec::from_iter(
-            actual
-                .partition_by
-                .as_ref()?
-                .split([' ', '\n', '(', ')', ',', '`'])
-                .filter(|word| !word.is_empty()),
-        );
+        let known: Vec<_> = recorded.chain([declared.clone()]).collect();
+        let words: Vec<_> = actual
+            .partition_by
+            .as_ref()?
+            .split([' ', '\n', '(', ')', ',', '`'])
+            .filter(|word| !word.is_empty())
+            .collect();
         let names = words
             .windows(2)
             .filter(|pair| pair[0].eq_ignore_ascii_case("partition"))
             .map(|pair| pair[1]);
-        let unknown =
-            Vec::from_iter(names.filter(|name| !known.iter().any(|clause| mentions(clause, name))));
+        let unknown: Vec<_> =
+            names.filter(|name| !known.iter().any(|clause| mentions(clause, name))).collect();
         (!unknown.is_empty()).then(|| format!("`{}`", unknown.join("`, `")))
     }
 
@@ -293,7 +292,9 @@ pub(crate) async fn forget_oldest(
     let is_gone = |version: &&Version| {
         version.service == service && version.needed_for.is_none() && !version.is_reader()
     };
-    for version in Vec::from_iter(records.versions.iter().rev().filter(is_gone).skip(REMEMBERED)) {
+    for version in
+        records.versions.iter().rev().filter(is_gone).skip(REMEMBERED).collect::<Vec<_>>()
+    {
         remove_version(connection, &version.id).await?;
     }
     Ok(())

@@ -75,8 +75,9 @@ pub async fn compare(
         if ignored.is_some() { started_services(connection, waits).await? } else { Vec::new() };
     let records = read(connection, waits).await?;
 
-    let (own, others): (Vec<_>, Vec<_>) = records.iter().partition(|it| it.name() == wanted.name());
-    let earlier = started.iter().find(|name| records.iter().all(|it| it.service != **name));
+    let (own, others): (Vec<_>, Vec<_>) =
+        records.iter().partition(|record| record.name() == wanted.name());
+    let earlier = started.iter().find(|name| records.iter().all(|record| record.service != **name));
     match (own.first(), ignored.zip(earlier)) {
         (Some(own), _) if !zone.fits_label(&own.zone) => {
             comparison.refusal = Some(refusal(own, declaration, zone));
@@ -87,8 +88,9 @@ pub async fn compare(
         (own, _) if service.is_empty() || own.is_some_and(|own| **own == wanted) => {}
         (own, _) => comparison.pending = Some((wanted, own.is_some())),
     }
-    let others =
-        others.iter().filter(|it| !zone.fits_label(&it.zone) && !declaration.confirms(zone));
+    let others = others
+        .iter()
+        .filter(|record| !zone.fits_label(&record.zone) && !declaration.confirms(zone));
     comparison.warnings.extend(others.map(|Record { service, zone: stored, .. }| {
         format!(
             "the service `{service}` stores times in {stored}, but here the time zone is {}. If both \
@@ -133,17 +135,17 @@ impl Comparison {
         let Some((record, replaces)) = &self.pending else { return Ok(None) };
         let name = record.name();
         let state = connection.dialect().string(&serde_json::to_string(record).unwrap_or_default());
-        let sql = match replaces {
-            true => format!("UPDATE {STEPS} SET state = {state} WHERE name = '{name}'"),
-            false => format!(
-                "INSERT INTO {STEPS} (name, kind, state) VALUES ('{name}', '{ZONE}', {state})"
-            ),
+        let sql = if *replaces {
+            format!("UPDATE {STEPS} SET state = {state} WHERE name = '{name}'")
+        } else {
+            format!("INSERT INTO {STEPS} (name, kind, state) VALUES ('{name}', '{ZONE}', {state})")
         };
         let Err(error) = store::write(connection, sql).await else { return Ok(None) };
         let is_same = |zone: &str| {
-            zone == record.zone || zone.parse().is_ok_and(|it: Zone| it.fits_label(&record.zone))
+            zone == record.zone
+                || zone.parse().is_ok_and(|parsed: Zone| parsed.fits_label(&record.zone))
         };
-        match read(connection, true).await?.iter().find(|it| it.name() == name) {
+        match read(connection, true).await?.iter().find(|record| record.name() == name) {
             Some(other) if is_same(&other.zone) => Ok(None),
             Some(Record { service, zone, .. }) => Err(Error::Options(format!(
                 "another instance of `{service}` stores times in {zone}, not in {}; declare the \
@@ -192,10 +194,12 @@ async fn column(
     waits: bool,
 ) -> Result<Vec<String>, Error> {
     const DOING: &str = "reading the recorded time zones";
-    let rows = match store::exists(connection, table).await? {
-        false => Vec::new(),
-        true if waits => connection.query(DOING, query).await?,
-        true => connection.attempt(DOING, query).await?.unwrap_or_default(),
+    let rows = if !store::exists(connection, table).await? {
+        Vec::new()
+    } else if waits {
+        connection.query(DOING, query).await?
+    } else {
+        connection.attempt(DOING, query).await?.unwrap_or_default()
     };
     Ok(rows.into_iter().flatten().flatten().collect())
 }

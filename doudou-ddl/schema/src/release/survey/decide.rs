@@ -20,7 +20,8 @@ impl Release {
     /// A query fails.
     pub async fn survey(&self, connection: &mut Connection) -> Result<Survey, Error> {
         let facts = self.read(connection).await?;
-        let (bridge, has_started) = (self.decide(&facts), self.has_started(&facts.records));
+        let bridge = self.decide(&facts);
+        let has_started = self.has_started(&facts.records);
         Ok(Survey { facts, bridge, has_started })
     }
 
@@ -57,9 +58,8 @@ impl Release {
                 version.needed_for.unwrap_or_default(),
             )
         };
-        let unknown = Vec::from_iter(
-            records.unreadable.iter().map(as_they_are).chain(self.predecessor(facts)),
-        );
+        let unknown: Vec<_> =
+            records.unreadable.iter().map(as_they_are).chain(self.predecessor(facts)).collect();
         let others = records.versions.iter().chain(&unknown).filter(|version| {
             version.id != self.version.id && (!self.ignores_versions || version.is_reader())
         });
@@ -146,7 +146,7 @@ impl Release {
                 || self.role == Role::Recorded
                     && programs.all(|version| version.table(table).is_none())
         };
-        let tables = Vec::from_iter(facts.actual.iter().filter(is_unrecorded).cloned());
+        let tables: Vec<_> = facts.actual.iter().filter(is_unrecorded).cloned().collect();
         (!tables.is_empty()).then(|| {
             Version::new(&self.version.service, UNRECORDED, facts.kind, &tables, self.window())
         })

@@ -57,9 +57,12 @@ impl Release {
         }
         bridge.tables.retain(|table| !self.is_external(&table.full_name().to_string()));
         bridge.tasks.retain(|task| !self.is_external(&task.table.to_string()));
-        for difference in bridge.differences.iter_mut().filter(|it| self.is_external(&it.table)) {
+        for difference in
+            bridge.differences.iter_mut().filter(|difference| self.is_external(&difference.table))
+        {
             let verdict = if difference.is_needed { Verdict::refused } else { Verdict::Left };
-            let own = facts.wanted.iter().find(|it| it.full_name().to_string() == difference.table);
+            let own =
+                facts.wanted.iter().find(|table| table.full_name().to_string() == difference.table);
             let mut advice = self.external_advice();
             if own.is_some_and(|own| facts.table_of(own).is_none()) {
                 advice = MISSING.to_owned();

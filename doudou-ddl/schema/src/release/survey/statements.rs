@@ -31,8 +31,11 @@ impl TableStatements {
         // Register each table under several spellings, because a plan may write its name in lower
         // case, and omits the connection's default namespace.
         let mut planned = BTreeMap::new();
-        let spellings: [fn(&Table) -> String; 3] =
-            [|it| it.name.to_lowercase(), |it| it.name.clone(), |it| it.full_name().to_string()];
+        let spellings: [fn(&Table) -> String; 3] = [
+            |table| table.name.to_lowercase(),
+            |table| table.name.clone(),
+            |table| table.full_name().to_string(),
+        ];
         for spell in spellings {
             planned.extend(survey.bridge.tables.iter().map(|table| (spell(table), table)));
         }
@@ -73,10 +76,13 @@ pub(crate) async fn describe(
     connection: &mut Connection,
     tables: &[(&TableStatements, &Table)],
 ) -> Result<Vec<Table>, Error> {
-    let named = Vec::from_iter(tables.iter().map(|(subject, planned)| Table {
-        name: subject.stored.name.clone(),
-        ..without_history(planned)
-    }));
+    let named: Vec<_> = tables
+        .iter()
+        .map(|(subject, planned)| Table {
+            name: subject.stored.name.clone(),
+            ..without_history(planned)
+        })
+        .collect();
     let warnings = connection.take_warnings();
     let described = connection.describe_like(&named, NO_TABLES).await?.tables;
     connection.set_warnings(warnings);

@@ -44,7 +44,7 @@ impl Backfill {
             table.primary_key.iter().map(|_| format!("/* in batches of {BATCH} rows */ "));
         format!(
             "{}UPDATE {} SET {} WHERE {}",
-            String::from_iter(batches),
+            batches.collect::<String>(),
             dialect.table(&table.full_name()),
             self.set(dialect, table),
             dialect.in_update(&self.condition)
@@ -81,7 +81,9 @@ impl Backfill {
         let mut size = BATCH;
         let mut done = 0;
         let mut reported = Instant::now();
-        let (begun, mut total, mut throttle) = (reported, None, Throttle::new(replicas));
+        let begun = reported;
+        let mut total = None;
+        let mut throttle = Throttle::new(replicas);
         while !progress.interrupted() {
             throttle.wait(connection, &doing, progress).await?;
             let last = format!(

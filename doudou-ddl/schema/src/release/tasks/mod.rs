@@ -193,9 +193,13 @@ async fn check_drop(connection: &mut Connection, actual: &Table, old: &str) -> R
     remove_column(&mut table, old);
     let options = Options { ignore_order: true, keep_undeclared: true, ..Options::default() };
     let plan = connection.plan(&[table], &options).await?;
-    let refusals = Vec::from_iter(plan.changes_by_table().filter(|(_, change)| {
-        change.is_refused(&[]) && (change.allow.is_none() || change.object() != Object::Column(old))
-    }));
+    let refusals: Vec<_> = plan
+        .changes_by_table()
+        .filter(|(_, change)| {
+            change.is_refused(&[])
+                && (change.allow.is_none() || change.object() != Object::Column(old))
+        })
+        .collect();
     match refusals.first() {
         None => Ok(()),
         Some(&(table, change)) if change.allow.is_some() => {

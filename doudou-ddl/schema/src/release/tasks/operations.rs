@@ -140,9 +140,10 @@ impl Task {
     /// Returns the SQL condition for the rows to backfill: all rows for a new column, and otherwise
     /// those in which the column is `NULL`.
     pub(crate) fn unfilled(&self, dialect: &dyn Dialect) -> String {
-        match self.transition.fills_new_column() {
-            true => "1 = 1".to_owned(),
-            false => format!("{} IS NULL", dialect.identifier(&self.transition.target)),
+        if self.transition.fills_new_column() {
+            "1 = 1".to_owned()
+        } else {
+            format!("{} IS NULL", dialect.identifier(&self.transition.target))
         }
     }
 }
@@ -183,9 +184,10 @@ impl Writer<'_> {
         // backfill's updates would make the trigger overwrite the old columns.
         let one_way = Filling { down: Vec::new(), siblings: Vec::new(), ..filling.clone() };
         let mut operations = self.trials(filling, &task.unfilled(dialect));
-        operations.extend(match has_trigger {
-            true => [self.stage(Stage::Filling), self.create(Source::Fill(&one_way), false)],
-            false => [self.remove(), self.stage(Stage::Filling)],
+        operations.extend(if *has_trigger {
+            [self.stage(Stage::Filling), self.create(Source::Fill(&one_way), false)]
+        } else {
+            [self.remove(), self.stage(Stage::Filling)]
         });
         operations.push(update(target, &value, condition));
         operations.extend(self.after_fill());
@@ -211,10 +213,12 @@ impl Writer<'_> {
     fn repair_fill(&self, health: Health, filling: &Filling) -> Vec<Operation> {
         let Filling { value, down, .. } = filling;
         let required = std::iter::once(value).chain(down).filter(|formula| formula.is_required);
-        let mut catch_up = Vec::from_iter(required.map(|formula| {
-            let is_missing = format!("{} IS NULL", self.dialect.identifier(&formula.column));
-            update(&formula.column, &formula.enclosed(), is_missing)
-        }));
+        let mut catch_up: Vec<_> = required
+            .map(|formula| {
+                let is_missing = format!("{} IS NULL", self.dialect.identifier(&formula.column));
+                update(&formula.column, &formula.enclosed(), is_missing)
+            })
+            .collect();
         catch_up.extend(self.expect_way_back(filling));
         let is_corrected = health == Health::Sound && !self.task.transition.is_suspect;
         let mut operations = self.trials(filling, if is_corrected { "1 = 1" } else { "1 = 0" });
@@ -234,9 +238,10 @@ impl Writer<'_> {
     ) -> Vec<Operation> {
         let transition = &self.task.transition;
         let is_suspect = transition.is_suspect || health == Health::Lost;
-        let mut operations = Vec::from_iter(
-            is_suspect.then(|| Operation::Store(Transition { is_suspect, ..transition.clone() })),
-        );
+        let mut operations: Vec<_> = is_suspect
+            .then(|| Operation::Store(Transition { is_suspect, ..transition.clone() }))
+            .into_iter()
+            .collect();
         operations.push(self.create(source, health != Health::Lost));
         operations.extend(catch_up.into_iter().filter(|_| is_suspect));
         operations.push(self.stage(Stage::Open));

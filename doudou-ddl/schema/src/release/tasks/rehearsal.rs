@@ -25,7 +25,7 @@ impl Rehearsal<'_> {
     pub(crate) fn operations(&self, filling: &Filling) -> Vec<Operation> {
         let Self { task, dialect, actual, .. } = *self;
         let Filling { value, down, .. } = &filling.strict(dialect);
-        let mut operations = Vec::from_iter(down.iter().filter_map(|old| self.compile(old)));
+        let mut operations: Vec<_> = down.iter().filter_map(|old| self.compile(old)).collect();
         let finds_rows =
             task.transition.fills_new_column() || actual.column(&value.column).is_some();
         if finds_rows
@@ -138,7 +138,7 @@ impl Rehearsal<'_> {
                 let forms = labels.iter().zip(1..).map(|(label, position)| {
                     format!("lower({}), '{position}'", dialect.string(label.trim_end()))
                 });
-                let forms = Vec::from_iter(forms).join(", ");
+                let forms = forms.collect::<Vec<_>>().join(", ");
                 format!("{value} IS NOT NULL AND lower({text}) NOT IN ({forms})")
             }
             _ => return None,

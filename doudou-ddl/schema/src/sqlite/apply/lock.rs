@@ -10,7 +10,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Locks `<database>-lock`, which is created if necessary and never removed.
 pub(crate) async fn lock(database: &str, wait: Duration) -> Result<File, Error> {
-    let (path, start) = (format!("{database}-lock"), Instant::now());
+    let path = format!("{database}-lock");
+    let start = Instant::now();
     let failed = |error| Error::LockUnavailable(format!("{path}: {error}"));
     // Windows can't lock a file that is open only for appending.
     let file = File::options().create(true).read(true).append(true).open(&path).map_err(failed)?;

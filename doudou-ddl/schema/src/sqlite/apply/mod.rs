@@ -53,7 +53,8 @@ pub(super) async fn foreign_tables(
     let entries: Vec<_> = catalog.values().collect();
     let sources = renames::pair_tables(desired, &catalog).sources;
     let existing = sources.into_iter().flatten().map(|at| entries[at]);
-    let foreign = existing.filter(|it| it.kind == "table" && Definition::of(it).is_foreign());
+    let foreign =
+        existing.filter(|entry| entry.kind == "table" && Definition::of(entry).is_foreign());
     Ok(foreign.map(|actual| actual.name.clone()).collect())
 }
 
@@ -185,9 +186,10 @@ pub(super) async fn execute<E>(
         }
         progress.admitted(&plan);
         let report = run_checked(&mut transaction, &plan.statements, &renames, progress).await?;
-        match report.interrupted {
-            true => transaction.rollback().await?,
-            false => transaction.commit().await?,
+        if report.interrupted {
+            transaction.rollback().await?;
+        } else {
+            transaction.commit().await?;
         }
         progress.committed(&plan.statements[..report.done.len()]);
         Ok(Ok((plan, report)))
@@ -225,7 +227,8 @@ async fn rename_and_plan(
     options: &Options,
     losses: &mut Vec<(String, AtStake)>,
 ) -> Result<(Plan, Vec<Duration>), Error> {
-    let (mut statements, mut renames) = (Vec::new(), Vec::new());
+    let mut statements = Vec::new();
+    let mut renames = Vec::new();
     let mut catalog = inspect::read(connection).await?;
     let paired = renames::pair(desired, &catalog)?;
     for step in &paired.steps {
@@ -255,7 +258,8 @@ async fn rename_and_plan(
         });
         statements.push(statement);
     }
-    let (mut plan, mut conflicts) = (Plan { statements, kept: plan.kept }, Vec::new());
+    let mut plan = Plan { statements, kept: plan.kept };
+    let mut conflicts = Vec::new();
     paired.tables.report_swaps(&mut plan, &mut conflicts);
     first(conflicts)?;
     Ok((plan, renames))

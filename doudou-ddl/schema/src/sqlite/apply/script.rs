@@ -43,7 +43,8 @@ pub(crate) fn write(
         checks += 1;
         format!("INSERT INTO doudou_guard ({column}) {query};\n")
     };
-    let (mut head, mut body) = (String::new(), String::new());
+    let mut head = String::new();
+    let mut body = String::new();
     for statement @ Statement { table, sql, .. } in &plan.statements {
         let present = renamed.get(table).unwrap_or(table).to_ascii_lowercase();
         let rebuilt = basis.catalog.get(&present).filter(|_| statement.effect() == Effect::Rebuild);
@@ -82,8 +83,8 @@ pub(crate) fn write(
 fn is_unchanged(actual: &Actual) -> String {
     let attached = actual.indexes.iter().chain(&actual.triggers).map(|(_, sql)| sql);
     let all = [&actual.sql].into_iter().chain(attached);
-    let known =
-        Vec::from_iter(all.map(|sql| string(&sql.replace(['\r', '\n'], "").replace(",  ", ", "))));
+    let known: Vec<_> =
+        all.map(|sql| string(&sql.replace(['\r', '\n'], "").replace(",  ", ", "))).collect();
     format!(
         "SELECT count(*) = {} AND \
          min(replace(replace(replace(sql, char(13), ''), char(10), ''), ',  ', ', ') IN (\n  {}\n\

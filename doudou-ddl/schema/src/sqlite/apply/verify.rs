@@ -42,7 +42,8 @@ impl Baseline {
             .filter(|(table, _, parent, _)| replaced.contains(table) || replaced.contains(parent))
             .map(|(table, ..)| table.clone())
             .collect();
-        let (mut targets, mut orphans) = (BTreeMap::new(), BTreeMap::new());
+        let mut targets = BTreeMap::new();
+        let mut orphans = BTreeMap::new();
         for (table, column, parent, target) in keys {
             if !orphans.contains_key(&table) {
                 let count =

@@ -47,7 +47,8 @@ pub(super) async fn read(
     for (row, clause) in rows.into_iter().zip(clauses) {
         let (name, declared, not_null, default, key_position, hidden) = row;
         let stored = scan.try_get::<Option<&str>, _>(columns.len())?.unwrap_or_default();
-        let (blobs, texts) = (stored.contains("blob"), stored.contains("text"));
+        let blobs = stored.contains("blob");
+        let texts = stored.contains("text");
         let numbers = has_any(stored, &["integer", "real"]);
         let has_affinity = !["", "any", "blob"].contains(&&*declared);
         let comparable = !(texts && (blobs || numbers && !has_affinity));
@@ -84,7 +85,8 @@ fn has_any(text: &str, words: &[&str]) -> bool {
 /// Infers a column type from SQLite's declared type. `stored` lists the storage classes of the
 /// existing values, which take precedence.
 fn infer(declared: &str, stored: &str) -> ColumnType {
-    let (text, blob) = (ColumnType::Text(Size::Long), ColumnType::Blob(Size::Long));
+    let text = ColumnType::Text(Size::Long);
+    let blob = ColumnType::Blob(Size::Long);
     let double = ColumnType::Float { double: true, digits: None, unsigned: false, zerofill: false };
     let declared = declared.replace(' ', "");
     let is_decimal = has_any(&declared, &["num", "dec", "money"]);

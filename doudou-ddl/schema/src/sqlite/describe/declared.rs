@@ -59,9 +59,10 @@ pub async fn describe(
             };
             table = Comparison { declared, completed, meant, actual, server }.respell(&table);
         }
-        match is_foreign {
-            true => described.approximate.push(table.name.clone()),
-            false => state_differences(&mut table, actual),
+        if is_foreign {
+            described.approximate.push(table.name.clone());
+        } else {
+            state_differences(&mut table, actual);
         }
         described.tables.push(table);
     }
@@ -100,7 +101,7 @@ fn remove_unfit_keys(Described { tables, approximate, .. }: &mut Described) {
     for table in tables.iter() {
         let key =
             |column: &declared::Column| (table.name.to_ascii_lowercase(), column.name.clone());
-        types.extend(table.columns.iter().map(|it| (key(it), it.ty.clone())));
+        types.extend(table.columns.iter().map(|column| (key(column), column.ty.clone())));
     }
     let ty =
         |table: &str, column: &String| types.get(&(table.to_ascii_lowercase(), column.clone()));
@@ -149,22 +150,27 @@ fn state_differences(table: &mut declared::Table, actual: &Table) {
 fn loosely(declared: &Table, actual: &Table) -> (Table, Table) {
     let mut meant = Table { name: actual.name.clone(), ..Table::default() };
     meant.columns.extend(declared.columns.iter().map(|column| {
-        actual.column(&column.name).map_or_else(|| column.clone(), |it| like(column, it))
+        actual
+            .column(&column.name)
+            .map_or_else(|| column.clone(), |existing| like(column, existing))
     }));
-    let key = |it: &Index| Index::new("PRIMARY", it.kind, it.columns());
+    let key = |index: &Index| Index::new("PRIMARY", index.kind, index.columns());
     meant.primary_key = declared.primary_key.as_ref().map(key);
     // Keys are paired by their columns, since this crate would give them its own names.
     let mut actual = actual.clone();
     for index in &declared.indexes {
         let plain = Index::new(&index.name, index.kind, index.columns());
-        let is_same = |it: &&mut Index| it.kind == plain.kind && it.columns().eq(plain.columns());
+        let is_same =
+            |index: &&mut Index| index.kind == plain.kind && index.columns().eq(plain.columns());
         if let Some(found) = actual.indexes.iter_mut().find(is_same) {
             found.clone_from(&plain);
             meant.indexes.push(plain);
         }
     }
     for key in &declared.foreign_keys {
-        if let Some(found) = actual.foreign_keys.iter_mut().find(|it| it.has_same_columns(key)) {
+        if let Some(found) =
+            actual.foreign_keys.iter_mut().find(|existing| existing.has_same_columns(key))
+        {
             found.name.clone_from(&key.name);
             meant.foreign_keys.push(found.clone());
         }

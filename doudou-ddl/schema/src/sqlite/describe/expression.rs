@@ -9,7 +9,8 @@ pub(super) fn default(sql: &str) -> String {
 
 /// Rewrites the expression in the definition of a generated column.
 pub(super) fn generated(clause: &[&str]) -> String {
-    let start = clause.windows(2).position(|it| it[0].eq_ignore_ascii_case("as") && it[1] == "(");
+    let start =
+        clause.windows(2).position(|pair| pair[0].eq_ignore_ascii_case("as") && pair[1] == "(");
     start.map_or_else(|| "NULL".to_owned(), |at| rewrite(&mut clause[at + 2..].iter()))
 }
 
@@ -36,7 +37,9 @@ fn rewrite(tokens: &mut std::slice::Iter<'_, &str>) -> String {
         }
     }
     // `||` binds most tightly in SQLite, and means OR in MySQL.
-    while let Some(at) = terms.windows(4).position(|it| it[1].trim() == "|" && it[2] == "|") {
+    while let Some(at) =
+        terms.windows(4).position(|window| window[1].trim() == "|" && window[2] == "|")
+    {
         let call = format!(" concat({}, {})", terms[at].trim(), terms[at + 3].trim());
         terms.splice(at..at + 4, [call]);
     }

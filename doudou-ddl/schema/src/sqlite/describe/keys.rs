@@ -23,11 +23,12 @@ pub(super) async fn table(
     let parts: Vec<(String, bool, String, Option<String>, bool)> =
         sqlx::query_as(query).bind(name).fetch_all(connection).await?;
     let mut table = Table { name: name.to_owned(), ..Table::default() };
-    for parts in parts.chunk_by(|one, other| one.0 == other.0).filter(|it| it[0].2 != "pk") {
-        let usable =
-            |name: &&str| described.iter().any(|it| it.comparable && it.column.name == *name);
+    for parts in parts.chunk_by(|one, other| one.0 == other.0).filter(|parts| parts[0].2 != "pk") {
+        let usable = |name: &&str| {
+            described.iter().any(|described| described.comparable && described.column.name == *name)
+        };
         let columns: Option<Vec<&str>> =
-            parts.iter().map(|it| it.3.as_deref().filter(usable)).collect();
+            parts.iter().map(|part| part.3.as_deref().filter(usable)).collect();
         let (Some(columns), (own, unique, origin, ..)) = (columns, &parts[0]) else { continue };
         // The index of a `UNIQUE` constraint has only an internal name.
         let mut own = if origin == "u" { columns.join("_") } else { own.clone() };
@@ -40,18 +41,23 @@ pub(super) async fn table(
         table.indexes.push(index);
     }
 
-    let mut key: Vec<_> = described.iter().filter(|it| it.key_position > 0).collect();
-    key.sort_by_key(|it| it.key_position);
-    let key = Index::new("PRIMARY", IndexKind::Primary, key.iter().map(|it| &*it.column.name));
+    let mut key: Vec<_> = described.iter().filter(|described| described.key_position > 0).collect();
+    key.sort_by_key(|described| described.key_position);
+    let key = Index::new(
+        "PRIMARY",
+        IndexKind::Primary,
+        key.iter().map(|described| &*described.column.name),
+    );
     table.primary_key = Some(key).filter(|key| !key.parts.is_empty());
     // Only an alias of the rowid is a primary key without an index.
     let is_rowid = parts.iter().all(|part| part.2 != "pk");
     for Described { mut column, key_position, .. } in described {
         if is_rowid && key_position > 0 {
-            (column.auto_increment, column.default) = (true, None);
+            column.auto_increment = true;
+            column.default = None;
         }
         let indexes = table.primary_key.iter().chain(&table.indexes);
-        let own = indexes.filter(|index| index.columns().any(|it| it == column.name));
+        let own = indexes.filter(|index| index.columns().any(|name| name == column.name));
         if let Some(width) = own.map(|index| index.parts.len()).max() {
             column.ty = indexable(&column.ty, width);
         }
@@ -99,7 +105,9 @@ pub(super) async fn add_foreign_keys(
                 continue;
             };
             let table = &mut schema.tables[at];
-            for column in table.columns.iter_mut().filter(|it| key.columns.contains(&it.name)) {
+            for column in
+                table.columns.iter_mut().filter(|column| key.columns.contains(&column.name))
+            {
                 column.ty = indexable(&column.ty, parts.len());
             }
             table.foreign_keys.push(key);
@@ -119,9 +127,12 @@ fn foreign_key(
     use Action::{Cascade, Restrict, SetNull};
     let (.., on_delete, on_update) = parts.first()?;
     let mut implied = parent.primary_key.iter().flat_map(Index::columns);
-    let (mut columns, mut references, mut nullable) = (Vec::new(), Vec::new(), true);
+    let mut columns = Vec::new();
+    let mut references = Vec::new();
+    let mut nullable = true;
     for (_, _, from, to, ..) in parts {
-        let (from, to) = (table.column(from)?, parent.column(to.as_deref().or(implied.next())?)?);
+        let from = table.column(from)?;
+        let to = parent.column(to.as_deref().or(implied.next())?)?;
         if from.ty != to.ty
             && !matches!(
                 (indexable(&from.ty, 1), &to.ty),
@@ -135,12 +146,16 @@ fn foreign_key(
         columns.push(from.name.clone());
         references.push(to.name.clone());
     }
-    parent.primary_key.iter().chain(&parent.indexes).find(|it| it.columns().eq(&references))?;
+    parent
+        .primary_key
+        .iter()
+        .chain(&parent.indexes)
+        .find(|index| index.columns().eq(&references))?;
     let action = |sql: &str| {
         [Cascade, Restrict]
             .into_iter()
             .chain(nullable.then_some(SetNull))
-            .find(|it| it.as_sql() == sql)
+            .find(|action| action.as_sql() == sql)
     };
     Some(ForeignKey {
         name: format!("fk_{:.50}_{number}", table.name),

@@ -88,7 +88,7 @@ async fn table(
     if !definition.is_own() {
         return Ok(keys::table(connection, &actual.name, columns).await?);
     }
-    let inferred: Vec<_> = columns.into_iter().map(|it| it.column).collect();
+    let inferred: Vec<_> = columns.into_iter().map(|described| described.column).collect();
     let mut table = own::table(actual, definition, &inferred);
     table.indexes.extend(super::diff::search::described(actual));
     add_set_members(connection, &mut table).await?;
@@ -99,14 +99,16 @@ async fn table(
 async fn add_set_members(connection: &mut SqliteConnection, table: &mut Table) -> sqlx::Result<()> {
     for column in &mut table.columns {
         let ColumnType::Set(members) = &mut column.ty else { continue };
-        let (name, table) = (identifier(&column.name), identifier(&table.name));
+        let name = identifier(&column.name);
+        let table = identifier(&table.name);
         let query = format!("SELECT DISTINCT {name} FROM {table} WHERE {name} NOT NULL");
         let query = sqlx::query_scalar(AssertSqlSafe(query)).persistent(false);
         let mut values: Vec<String> = query.fetch_all(&mut *connection).await?;
         if let Some(DefaultValue::Literal(default)) = &column.default {
             values.push(default.clone());
         }
-        let used = values.iter().flat_map(|value| value.split(',')).filter(|it| !it.is_empty());
+        let used =
+            values.iter().flat_map(|value| value.split(',')).filter(|member| !member.is_empty());
         members.extend(used.collect::<BTreeSet<_>>().into_iter().map(str::to_owned));
         // A set needs a member.
         members.extend(members.is_empty().then(String::new));

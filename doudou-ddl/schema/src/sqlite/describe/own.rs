@@ -42,10 +42,12 @@ pub(super) fn table(actual: &Actual, definition: &Definition<'_>, inferred: &[Co
     });
     table.columns = typed.collect();
     let columns = definition.columns.iter().zip(&table.columns);
-    table.columns = columns.map(|(stored, it)| column(it, stored, definition, &table)).collect();
+    table.columns =
+        columns.map(|(stored, typed)| column(typed, stored, definition, &table)).collect();
     let auto = table.columns.iter().find(|column| column.auto_increment);
-    table.primary_key = auto.map(|it| Index::new("PRIMARY", IndexKind::Primary, [&*it.name]));
-    for rule in definition.rules.iter().filter(|it| it.inline.is_none() && !it.is_unmanaged) {
+    table.primary_key =
+        auto.map(|column| Index::new("PRIMARY", IndexKind::Primary, [&*column.name]));
+    for rule in definition.rules.iter().filter(|rule| rule.inline.is_none() && !rule.is_unmanaged) {
         match rule.kind {
             Kind::PrimaryKey => {
                 let columns = names(&rule.body);
@@ -178,7 +180,9 @@ fn remove_implied_indexes(table: &mut Table) {
     let mut bare = table.clone();
     bare.indexes.retain(|index| table.foreign_key(&index.name).is_none());
     let created = write::indexes(&bare);
-    if created.len() == table.indexes.len() && created.iter().all(|it| table.indexes.contains(it)) {
+    if created.len() == table.indexes.len()
+        && created.iter().all(|index| table.indexes.contains(index))
+    {
         *table = bare;
     }
 }

@@ -16,7 +16,8 @@ pub(super) fn between(sql: &str) -> &str {
 /// Returns the expression that `sql` brings into the stored form of a type.
 pub(super) fn operand<'a>(sql: &'a str, ty: &ColumnType) -> &'a str {
     let frame = computed(ty, "\0");
-    let (start, uses) = (frame.find('\0').unwrap_or(0), frame.matches('\0').count().max(1));
+    let start = frame.find('\0').unwrap_or(0);
+    let uses = frame.matches('\0').count().max(1);
     let length = (sql.len() + uses).saturating_sub(frame.len()) / uses;
     sql.get(start..start + length).filter(|inner| computed(ty, inner) == sql).unwrap_or(sql)
 }
@@ -75,9 +76,11 @@ fn number(sql: &str, ty: &ColumnType) -> DefaultValue {
 /// Writes microseconds as `-838:59:59.5`.
 fn time(micros: i64) -> String {
     let sign = if micros < 0 { "-" } else { "" };
-    let (seconds, fraction) =
-        (micros.unsigned_abs() / 1_000_000, micros.unsigned_abs() % 1_000_000);
-    let (hours, minutes, seconds) = (seconds / 3600, seconds / 60 % 60, seconds % 60);
+    let seconds = micros.unsigned_abs() / 1_000_000;
+    let fraction = micros.unsigned_abs() % 1_000_000;
+    let hours = seconds / 3600;
+    let minutes = seconds / 60 % 60;
+    let seconds = seconds % 60;
     let fraction = format!(".{fraction:06}");
     format!("{sign}{hours:02}:{minutes:02}:{seconds:02}{}", fraction.trim_end_matches(['0', '.']))
 }
@@ -90,10 +93,14 @@ pub(super) fn expression(sql: &str, table: &Table) -> String {
         _ => {}
     }
     let is_decimal = |name: &str| {
-        table.column(&unquote(name)).is_some_and(|it| matches!(it.ty, ColumnType::Decimal { .. }))
+        table
+            .column(&unquote(name))
+            .is_some_and(|column| matches!(column.ty, ColumnType::Decimal { .. }))
     };
     let all = tokens(sql);
-    let (mut text, mut rest, mut end) = (String::new(), &all[..], None);
+    let mut text = String::new();
+    let mut rest = &all[..];
+    let mut end = None;
     while let [first, ..] = rest {
         let (length, word) = match *rest {
             ["CAST", "(", name, "AS", "NUMERIC", ")", ..] if is_decimal(name) => {

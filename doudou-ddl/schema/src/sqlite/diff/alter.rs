@@ -37,7 +37,8 @@ pub(crate) fn alter(
 ) -> Result<Option<Statement>, Error> {
     let mut clauses = write::clauses(table)?;
     let declared = write::create_table(SCRATCH, &clauses, true);
-    let (old, new) = (Definition::of(actual), Definition::parse(&declared, table.columns.len()));
+    let old = Definition::of(actual);
+    let new = Definition::parse(&declared, table.columns.len());
     let Columns { mut changes, mut copied, converted } =
         compare_columns(table, actual, &old, &new, options);
     let positions = table.columns.iter().filter_map(|column| actual.position(&column.name));
@@ -134,7 +135,8 @@ fn compare_columns<'a>(
         columns.copied.extend(value.map(|value| (identifier(&column.name), value)));
     }
     for (name, _) in actual.columns.iter().filter(|(name, _)| new.column(name).is_none()) {
-        let (object, reason) = (Object::Column(&**name), "not in the struct");
+        let object = Object::Column(&**name);
+        let reason = "not in the struct";
         let generated = old.rule(&name.to_ascii_lowercase(), Kind::Generated);
         columns.changes.push(match generated {
             Some(rule) if !rule.is_unmanaged => {
@@ -164,7 +166,8 @@ impl<'a> Columns<'a> {
         column: &'a Column,
         options: &Options,
     ) -> Option<String> {
-        let (name, ty) = (identifier(&column.name), &column.ty);
+        let name = identifier(&column.name);
+        let ty = &column.ty;
         let object = Object::Column(&*column.name);
         let is_stored = column.generated.is_none();
         let Some(stored) = old.column(&column.name) else {
@@ -175,7 +178,7 @@ impl<'a> Columns<'a> {
             return invented;
         };
         if stored.recorded.is_some()
-            && new.column(&column.name).is_some_and(|it| it.own == stored.own)
+            && new.column(&column.name).is_some_and(|wanted| wanted.own == stored.own)
         {
             return is_stored.then_some(name);
         }
@@ -203,7 +206,7 @@ impl<'a> Columns<'a> {
             && field.is_none_or(reads_zero)
             && old.rule(&stored.key, Kind::NotNull).is_none()
             && old.rowid_column() != Some(&stored.key)
-            && !referring.any(|it| it.eq_ignore_ascii_case(&column.name));
+            && !referring.any(|name| name.eq_ignore_ascii_case(&column.name));
         if is_stored {
             let reason =
                 format!("redefined as {ty}{}", if column.nullable { "" } else { " NOT NULL" });
@@ -245,9 +248,12 @@ impl<'a> Columns<'a> {
                 None => discarding(actual, &column.name, changed),
             });
         }
-        let value = is_stored.then(|| match replaces_null {
-            true => format!("iif({name} IS NULL, {}, {})", zero(ty), conversion.value),
-            false => conversion.value.clone(),
+        let value = is_stored.then(|| {
+            if replaces_null {
+                format!("iif({name} IS NULL, {}, {})", zero(ty), conversion.value)
+            } else {
+                conversion.value.clone()
+            }
         });
         self.converted.push(Converted { table: &actual.name, old: stored, ty, conversion });
         value
@@ -264,7 +270,8 @@ fn keep_rowids(
     copied: &mut Vec<(String, String)>,
 ) -> Option<String> {
     // A column with such a name hides the rowid.
-    let rowid = ROWID.into_iter().find(|it| old.column(it).is_none() && new.column(it).is_none());
+    let rowid =
+        ROWID.into_iter().find(|name| old.column(name).is_none() && new.column(name).is_none());
     let Some(rowid) = rowid.filter(|_| old.has_rowids && new.has_rowids) else {
         if copied.is_empty() {
             copied.push((ROWID[0].to_owned(), "NULL".to_owned()));
@@ -276,7 +283,7 @@ fn keep_rowids(
         return None;
     };
     let name = identifier(key);
-    if let Some((_, value)) = copied.iter().find(|(it, _)| it.eq_ignore_ascii_case(&name)) {
+    if let Some((_, value)) = copied.iter().find(|(column, _)| column.eq_ignore_ascii_case(&name)) {
         return Some(format!("{rowid} <> {value}"));
     }
     let is_auto = table.columns.iter().any(|column| column.auto_increment);

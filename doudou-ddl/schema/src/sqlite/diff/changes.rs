@@ -33,12 +33,13 @@ pub(super) fn ask_for_example(stake: &mut AtStake, values: &[&str]) {
         .map(|value| format!("iif(typeof({value}) IN ('blob', 'real'), quote({value}), {value})"));
     let both = format!(
         "count(*), min('' || {})",
-        Vec::from_iter(texts).join(&format!(" || '{ARROW}' || "))
+        texts.collect::<Vec<_>>().join(&format!(" || '{ARROW}' || "))
     );
     stake.query = stake.query.replacen("count(*)", &both, 1);
 }
 
 pub(crate) fn statement(table: &str, steps: &[String], changes: Vec<Change>) -> Statement {
-    let (table, sql) = (table.to_owned(), steps.join(";\n"));
+    let table = table.to_owned();
+    let sql = steps.join(";\n");
     Statement { table, sql, changes, ..Statement::default() }
 }

@@ -39,19 +39,17 @@ impl Conversion {
 ///
 /// `from` is its declared type, if the table records one.
 pub(crate) fn convert(old: &str, from: Option<&ColumnType>, ty: &ColumnType) -> Conversion {
-    let (value, lossy, malformed) = match from == Some(ty) {
-        true => (old.to_owned(), "0".to_owned(), "0".to_owned()),
-        false => {
-            let is_single = |ty: &ColumnType| matches!(ty, ColumnType::Float { double: false, .. });
-            let read = if from.is_some_and(is_single) && !is_single(ty) && storage(ty) != "INTEGER"
-            {
-                &shortest(old)
-            } else {
-                old
-            };
-            let (value, lossy, malformed) = cast(read, ty);
-            (value, lossy, format!("{malformed} OR {}", garbled(old, from, ty)))
-        }
+    let (value, lossy, malformed) = if from == Some(ty) {
+        (old.to_owned(), "0".to_owned(), "0".to_owned())
+    } else {
+        let is_single = |ty: &ColumnType| matches!(ty, ColumnType::Float { double: false, .. });
+        let read = if from.is_some_and(is_single) && !is_single(ty) && storage(ty) != "INTEGER" {
+            &shortest(old)
+        } else {
+            old
+        };
+        let (value, lossy, malformed) = cast(read, ty);
+        (value, lossy, format!("{malformed} OR {}", garbled(old, from, ty)))
     };
     let fits = fits(ty, &value).unwrap_or_else(|| "1".to_owned());
     Conversion { value, lossy, invalid: format!("{malformed} OR NOT ({fits})") }
@@ -228,7 +226,8 @@ fn cast(old: &str, ty: &ColumnType) -> (String, String, String) {
 fn garbled(old: &str, from: Option<&ColumnType>, ty: &ColumnType) -> String {
     use ColumnType::*;
     let is_time = |ty: &ColumnType| matches!(ty, Time(_));
-    let (blob, any) = (format!("typeof({old}) = 'blob'"), format!("{old} NOT NULL"));
+    let blob = format!("typeof({old}) = 'blob'");
+    let any = format!("{old} NOT NULL");
     match (from, ty) {
         _ if from.is_some_and(is_time) != is_time(ty) => any,
         // The number of a variant is unrelated to its name.
@@ -261,7 +260,8 @@ fn is_not_bytes(old: &str) -> String {
 
 /// Returns the condition under which a value is the text of a UUID, with or without hyphens.
 fn is_uuid(old: &str) -> String {
-    let (text, digits) = (format!("CAST({old} AS TEXT)"), uuid_digits(old));
+    let text = format!("CAST({old} AS TEXT)");
+    let digits = uuid_digits(old);
     format!(
         "(length({digits}) = 32 AND {digits} NOT GLOB '*[^0-9a-fA-F]*' AND NOT instr({text}, char(0)) \
          AND ({text} = {digits} OR {text} GLOB '????????-????-????-????-????????????'))"

@@ -26,7 +26,8 @@ pub(super) fn compare(
     notes: &mut Vec<String>,
 ) -> Result<Vec<String>, Error> {
     let table = comparison.table;
-    let (mut declared, mut steps) = (Vec::new(), Vec::new());
+    let mut declared = Vec::new();
+    let mut steps = Vec::new();
     for index in write::indexes(table) {
         let new = write::create_index(table, &index)?;
         let is_new = !actual.indexes.iter().any(|(_, old)| tokens(&new) == tokens(old));
@@ -36,7 +37,8 @@ pub(super) fn compare(
         if declared.iter().any(|(new, ..)| tokens(new) == tokens(old)) {
             continue;
         }
-        let (object, content) = (Object::Index(&**name), content(old));
+        let object = Object::Index(&**name);
+        let content = content(old);
         // This crate names an index `table.index`, and writes no partial ones.
         let is_own = comparison.old.is_own() && name.contains('.') && !has(&content.1, &["WHERE"]);
         // A redefined index has the same name; a renamed one has the same content.
@@ -80,7 +82,8 @@ pub(super) fn compare(
         }
     }
     for (new, index, is_new) in declared {
-        let (object, is_unique) = (Object::Index(&*index.name), index.kind == IndexKind::Unique);
+        let object = Object::Index(&*index.name);
+        let is_unique = index.kind == IndexKind::Unique;
         let columns: Vec<_> = index.columns().map(identifier).collect();
         let reason = format!("({})", columns.join(", "));
         let at_stake = is_unique.then(|| outlook.duplicates(&index)).flatten();
@@ -119,6 +122,7 @@ fn split<'a>(content: &[&'a str]) -> (Vec<String>, Vec<&'a str>) {
     let (plain, mut computed): (Vec<_>, Vec<_>) = list(content)
         .into_iter()
         .partition(|part| part.len() == 1 || is(part.get(1), &["ASC", "DESC", "COLLATE"]));
-    computed.push(content.iter().copied().skip_while(|it| !is(Some(it), &["WHERE"])).collect());
+    computed
+        .push(content.iter().copied().skip_while(|token| !is(Some(token), &["WHERE"])).collect());
     (plain.iter().map(|part| key(part[0])).collect(), computed.join(&","))
 }

@@ -82,12 +82,14 @@ pub(super) fn diff(
     // A renamed table gives up its index names before a new table takes them.
     plan.statements.append(&mut created);
     let is_managed = |at: usize| {
-        let (key, actual) = (&paired.keys[at], &catalog[&paired.keys[at]]);
+        let key = &paired.keys[at];
+        let actual = &catalog[&paired.keys[at]];
         actual.kind == "table"
             && actual.name.starts_with(&options.prefix)
             && !dependents.may_be_shadow(key)
     };
-    let (mut dropped, mut conflicts) = (BTreeSet::new(), Vec::new());
+    let mut dropped = BTreeSet::new();
+    let mut conflicts = Vec::new();
     for at in paired.tables.prune(
         is_managed,
         &options.ignoring(&desired.views),
@@ -101,7 +103,7 @@ pub(super) fn diff(
         };
         dropped.insert(&paired.keys[at]);
         let searches = search::existing(&catalog[&paired.keys[at]]);
-        let mut steps = Vec::from_iter(searches.flat_map(|(name, _)| search::remove(name)));
+        let mut steps: Vec<_> = searches.flat_map(|(name, _)| search::remove(name)).collect();
         steps.push(format!("DROP TABLE {}", identifier(name)));
         plan.statements.push(statement(name, &steps, vec![drop]));
     }

@@ -34,15 +34,17 @@ pub(crate) enum Step {
 }
 
 pub(crate) fn pair_tables(desired: &Schema, catalog: &Catalog) -> Tables {
-    let declared = desired.tables.iter().map(|it| Name::new(&it.name, it.renamed_from.as_ref()));
-    let existing: Vec<&str> = catalog.values().map(|it| &*it.name).collect();
+    let declared =
+        desired.tables.iter().map(|table| Name::new(&table.name, table.renamed_from.as_ref()));
+    let existing: Vec<&str> = catalog.values().map(|entry| &*entry.name).collect();
     Tables::pair(&declared.collect::<Vec<_>>(), &existing, Case::AsciiInsensitive)
 }
 
 pub(crate) fn pair(desired: &Schema, catalog: &Catalog) -> Result<Paired, Error> {
     let tables = pair_tables(desired, catalog);
     let mut steps: Vec<_> = tables.renames.iter().cloned().map(Step::Table).collect();
-    let (keys, mut kept) = (Vec::from_iter(catalog.keys().cloned()), Vec::new());
+    let keys: Vec<_> = catalog.keys().cloned().collect();
+    let mut kept = Vec::new();
     for (table, source) in desired.tables.iter().zip(&tables.sources) {
         let Some(actual) = source.map(|at| &catalog[&keys[at]]) else { continue };
         if table.columns.iter().any(|column| column.renamed_from.is_some()) {
@@ -57,11 +59,15 @@ pub(crate) fn pair(desired: &Schema, catalog: &Catalog) -> Result<Paired, Error>
 }
 
 fn pair_columns(table: &Table, actual: &Actual) -> Result<Columns, Error> {
-    let declared: Vec<_> =
-        table.columns.iter().map(|it| Name::new(&it.name, it.renamed_from.as_ref())).collect();
+    let declared: Vec<_> = table
+        .columns
+        .iter()
+        .map(|column| Name::new(&column.name, column.renamed_from.as_ref()))
+        .collect();
     let existing: Vec<&str> = actual.columns.iter().map(|(name, _)| &**name).collect();
     let create = write::create_table(&table.name, &write::clauses(table)?, true);
-    let (new, old) = (Definition::parse(&create, declared.len()), Definition::of(actual));
+    let new = Definition::parse(&create, declared.len());
+    let old = Definition::of(actual);
     let differs = |new_at: usize, old_at: usize| {
         new.columns.get(new_at).map(unnamed) != old.columns.get(old_at).map(unnamed)
     };

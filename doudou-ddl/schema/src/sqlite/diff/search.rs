@@ -68,9 +68,8 @@ pub(crate) fn declared(table: &Table) -> impl Iterator<Item = &Index> {
 pub(crate) fn existing(actual: &Actual) -> impl Iterator<Item = (&str, Index)> {
     actual.triggers.iter().filter_map(|(name, sql)| {
         let name = name.strip_suffix("_update").filter(|name| name.contains(MARK))?;
-        let columns = Vec::from_iter(
-            clauses(sql).iter().filter_map(|item| item.last().copied().map(unquote)),
-        );
+        let columns: Vec<_> =
+            clauses(sql).iter().filter_map(|item| item.last().copied().map(unquote)).collect();
         let columns = columns.iter().map(String::as_str);
         let own = index_name(columns.clone().chain(["fulltext"]));
         let parser = name.ends_with(TRIGRAMS).then(|| NGRAM.to_owned());
@@ -102,25 +101,30 @@ fn statements(table: &Table, index: &Index) -> (Vec<String>, [String; 2]) {
     let [texts, keys, insert, update, delete, terms] =
         OBJECTS.map(|(_, end)| identifier(&format!("{name}{end}")));
     let own = identifier(&table.name);
-    let key = Vec::from_iter(table.primary_key.iter().flat_map(Index::columns));
-    let columns = Vec::from_iter(index.columns());
+    let key: Vec<_> = table.primary_key.iter().flat_map(Index::columns).collect();
+    let columns: Vec<_> = index.columns().collect();
     let of = |row: &str, names: &[&str]| {
-        Vec::from_iter(names.iter().map(|name| format!("{row}.{}", identifier(name)))).join(", ")
+        names
+            .iter()
+            .map(|name| format!("{row}.{}", identifier(name)))
+            .collect::<Vec<_>>()
+            .join(", ")
     };
-    let numbered =
-        |start: &str, count| Vec::from_iter((0..count).map(|at| format!("{start}{at}"))).join(", ");
+    let numbered = |start: &str, count| {
+        (0..count).map(|at| format!("{start}{at}")).collect::<Vec<_>>().join(", ")
+    };
     let text_names = numbered("c", columns.len());
     let key_names = numbered("k", key.len());
     let key_types = key.iter().filter_map(|name| table.column(name)).enumerate();
-    let key_types = String::from_iter(key_types.map(|(at, column)| {
-        format!("k{at} {}{}, ", storage(&column.ty), collation(table, column))
-    }));
+    let key_types: String = key_types
+        .map(|(at, column)| format!("k{at} {}{}, ", storage(&column.ty), collation(table, column)))
+        .collect();
     let is_key =
         |row| format!("({}) = ({})", numbered(&format!("{keys}.k"), key.len()), of(row, &key));
     // The spaces let each character start a trigram.
     let (padding, options) =
         if is_ngram(index) { (" || '  '", ", tokenize = 'trigram'") } else { ("", "") };
-    let padded = Vec::from_iter(columns.iter().map(|name| of("own", &[name]) + padding));
+    let padded: Vec<_> = columns.iter().map(|name| of("own", &[name]) + padding).collect();
     // Another trigger may have changed the row, so the texts are read from the table.
     let copy = format!(
         "INSERT INTO {texts} (rowid, {text_names}) SELECT {keys}.id, {} FROM {keys} CROSS JOIN {own} AS own ON {}",
@@ -181,14 +185,14 @@ pub(super) fn compare(
     changes: &mut Vec<Change>,
     notes: &mut Vec<String>,
 ) -> Vec<String> {
-    let mut wanted = Vec::from_iter(declared(table).cloned());
+    let mut wanted: Vec<_> = declared(table).cloned().collect();
     let mut steps = Vec::new();
     for (name, old) in existing(actual) {
         let tables =
             OBJECTS.iter().filter_map(|(_, end)| catalog.get(&(name.to_ascii_lowercase() + end)));
         let stored =
             tables.map(|table| &table.sql).chain(actual.triggers.iter().map(|(_, sql)| sql));
-        let stored = Vec::from_iter(stored.map(|sql| tokens(sql)));
+        let stored: Vec<_> = stored.map(|sql| tokens(sql)).collect();
         let is_intact =
             |new: &Index| statements(table, new).0.iter().all(|sql| stored.contains(&tokens(sql)));
         if !declared(table).any(|new| is_like(new, &old)) {

@@ -39,7 +39,8 @@ impl Comparison<'_> {
         notes: &mut Vec<String>,
     ) {
         let same = |a: &Rule<'_>, b: &Rule<'_>| (&a.name, &a.body) == (&b.name, &b.body);
-        let (old, new) = (constraints(self.old), constraints(self.new));
+        let old = constraints(self.old);
+        let new = constraints(self.new);
         let added = || new.iter().filter(|new| !old.iter().any(|old| same(old, new)));
         let mut differs = added().next().is_some();
         let mut marked = None;
@@ -74,7 +75,8 @@ impl Comparison<'_> {
                 }
                 continue;
             }
-            let position = |key: &String| self.new.columns.iter().position(|it| it.key == *key);
+            let position =
+                |key: &String| self.new.columns.iter().position(|column| column.key == *key);
             let inline = rule.inline.as_ref().map(position);
             // The rules of a dropped column go with it.
             if inline == Some(None) || !self.record(self.fate(rule, object), object, changes) {
@@ -83,7 +85,8 @@ impl Comparison<'_> {
             notes.push(note(object));
             match inline.flatten() {
                 _ if rule.kind == Kind::PrimaryKey => {
-                    let columns: Vec<_> = rule.columns.iter().map(|it| identifier(it)).collect();
+                    let columns: Vec<_> =
+                        rule.columns.iter().map(|column| identifier(column)).collect();
                     clauses.push(format!("{KEPT} UNIQUE ({})", columns.join(", ")));
                 }
                 Some(at) if marked.replace(at) == Some(at) => {
@@ -105,9 +108,10 @@ impl Comparison<'_> {
         }
         let needs_rowids = self.table.primary_key.is_none()
             || self.table.columns.iter().any(|column| column.auto_increment);
-        let fate = match needs_rowids {
-            true => Fate::Lost("it needs a primary key without `auto`".to_owned()),
-            false => Fate::Kept(Vec::new()),
+        let fate = if needs_rowids {
+            Fate::Lost("it needs a primary key without `auto`".to_owned())
+        } else {
+            Fate::Kept(Vec::new())
         };
         !self.record(fate, Object::Attached("option `WITHOUT ROWID`"), changes)
     }
@@ -136,7 +140,7 @@ impl Comparison<'_> {
     /// Returns the fate of something that uses these names, if one is a column that is dropped.
     pub(crate) fn dropped(&self, names: &[String]) -> Option<Fate> {
         let is_dropped =
-            |it: &&String| self.old.column(it).is_some() && self.new.column(it).is_none();
+            |name: &&String| self.old.column(name).is_some() && self.new.column(name).is_none();
         Some(Fate::Lost(format!("its column `{}` is dropped", names.iter().find(is_dropped)?)))
     }
 
@@ -146,12 +150,12 @@ impl Comparison<'_> {
         }
         let column = rule.inline.as_deref().unwrap_or_default();
         let declared = |kind| self.new.rule(column, kind).is_some();
-        let field = self.table.columns.iter().find(|it| it.name.eq_ignore_ascii_case(column));
+        let field = self.table.columns.iter().find(|field| field.name.eq_ignore_ascii_case(column));
         let lost = |reason: &str| Fate::Lost(reason.to_owned());
         match rule.kind {
             Kind::Generated if declared(Kind::Generated) => Fate::Declared,
             Kind::Generated => lost("the field has no `#[dd(generated = …)]`"),
-            Kind::NotNull if field.is_some_and(|it| it.nullable) => {
+            Kind::NotNull if field.is_some_and(|field| field.nullable) => {
                 lost("the field is an `Option`")
             }
             Kind::NotNull if rule.is_plain() => Fate::Declared,
@@ -160,7 +164,8 @@ impl Comparison<'_> {
                 Fate::Declared
             }
             Kind::Collation
-                if declared(Kind::Collation) || field.is_some_and(|it| it.collation.is_some()) =>
+                if declared(Kind::Collation)
+                    || field.is_some_and(|field| field.collation.is_some()) =>
             {
                 lost("the field declares another collation")
             }
@@ -206,7 +211,8 @@ impl Comparison<'_> {
         else {
             return Fate::Kept(Vec::new());
         };
-        let lacks = |event| rule.action(event).is_some_and(|it| Some(it) != new.action(event));
+        let lacks =
+            |event| rule.action(event).is_some_and(|action| Some(action) != new.action(event));
         // Keeping both would not help: the stricter key would always decide.
         if rule.is_deferred() {
             Fate::Lost("the struct's `references` replaces it, and is not deferred".to_owned())
@@ -219,11 +225,15 @@ impl Comparison<'_> {
 
     /// Returns a change that is refused unless a default has the stored form of the new type.
     fn default_guard(&self, rule: &Rule<'_>, object: Object<&str>) -> Option<Change> {
-        let column = self.converted.iter().find(|it| Some(&it.old.key) == rule.inline.as_ref())?;
-        let (name, conversion) = (identifier(&column.old.key), &column.conversion);
+        let column =
+            self.converted.iter().find(|column| Some(&column.old.key) == rule.inline.as_ref())?;
+        let name = identifier(&column.old.key);
+        let conversion = &column.conversion;
         let written = &rule.sql["DEFAULT".len()..];
-        let default = default_string(written).map_or_else(|| written.to_owned(), |it| string(&it));
-        let (value, invalid) = (&conversion.value, &conversion.invalid);
+        let default =
+            default_string(written).map_or_else(|| written.to_owned(), |text| string(&text));
+        let value = &conversion.value;
+        let invalid = &conversion.invalid;
         let query = format!(
             "SELECT count(*) FROM (SELECT {default} AS {name}) WHERE {invalid} \
              OR {value} <> {name} AND (typeof({value}) = 'blob' OR CAST({value} AS TEXT) <> CAST({name} AS TEXT))"
@@ -243,7 +253,9 @@ impl Comparison<'_> {
         unique.chain(&self.table.primary_key).any(|index| {
             index.parts.len() == columns.len()
                 && index.parts.iter().all(|part| part.prefix.is_none())
-                && columns.iter().all(|it| index.columns().any(|own| own.eq_ignore_ascii_case(it)))
+                && columns
+                    .iter()
+                    .all(|column| index.columns().any(|own| own.eq_ignore_ascii_case(column)))
         })
     }
 }

@@ -63,7 +63,7 @@ impl<'a> Outlook<'a> {
     /// Whether one of these columns gets a new definition.
     pub(super) fn converts<'n>(&self, mut columns: impl Iterator<Item = &'n str>) -> bool {
         let converted = self.comparison.converted;
-        columns.any(|name| converted.iter().any(|it| it.old.key.eq_ignore_ascii_case(name)))
+        columns.any(|name| converted.iter().any(|column| column.old.key.eq_ignore_ascii_case(name)))
     }
 
     /// Counts the rows that a unique index would reject.
@@ -100,7 +100,7 @@ impl<'a> Outlook<'a> {
         if let Some(key) = &table.primary_key {
             let columns = lower(&mut key.columns());
             if self.converts(key.columns())
-                || !had(&|it| it.kind == Kind::PrimaryKey && it.columns == columns)
+                || !had(&|rule| rule.kind == Kind::PrimaryKey && rule.columns == columns)
             {
                 // The key ignores prefixes.
                 let whole = Index::new("", key.kind, key.columns());
@@ -111,9 +111,11 @@ impl<'a> Outlook<'a> {
                 );
             }
         }
-        for check in new.rules.iter().filter(|it| it.kind == Kind::Check && it.inline.is_none()) {
+        for check in
+            new.rules.iter().filter(|rule| rule.kind == Kind::Check && rule.inline.is_none())
+        {
             let columns = || check.columns.iter().map(String::as_str);
-            if self.converts(columns()) || !had(&|it| it.body == check.body) {
+            if self.converts(columns()) || !had(&|rule| rule.body == check.body) {
                 let (kind, name) = title(check);
                 let at_stake = self.rows(columns()).map(|rows| {
                     AtStake::new(
@@ -131,9 +133,9 @@ impl<'a> Outlook<'a> {
             // The orphans of an existing key don't stop a run.
             let columns = lower(&mut key.columns.iter().map(String::as_str));
             let parent = Some(key.table.to_ascii_lowercase());
-            if !had(&|it| it.columns == columns && it.parent() == parent) {
-                let (object, reason) =
-                    (Object::ForeignKey(&*key.name), format!("to `{}`", key.table));
+            if !had(&|rule| rule.columns == columns && rule.parent() == parent) {
+                let object = Object::ForeignKey(&*key.name);
+                let reason = format!("to `{}`", key.table);
                 push(object, &reason, self.orphans(key, parents));
             }
         }
@@ -144,17 +146,19 @@ impl<'a> Outlook<'a> {
     fn orphans(&self, key: &ForeignKey, parents: &Parents<'_>) -> Option<AtStake> {
         let name = key.table.to_ascii_lowercase();
         let children: Vec<_> =
-            key.columns.iter().map(|it| format!("child.{}", identifier(it))).collect();
-        let mut conditions: Vec<_> = children.iter().map(|it| format!("{it} NOT NULL")).collect();
+            key.columns.iter().map(|column| format!("child.{}", identifier(column))).collect();
+        let mut conditions: Vec<_> =
+            children.iter().map(|child| format!("{child} NOT NULL")).collect();
         if let Some(parent) = parents.catalog.get(&name) {
-            let (stored, declared) = (Definition::of(parent), parents.declared.get(&name));
+            let stored = Definition::of(parent);
+            let declared = parents.declared.get(&name);
             let mut joins = Vec::new();
             for (column, child) in key.references.iter().zip(&children) {
                 let recorded = stored.column(column)?.recorded.as_ref();
                 if declared.is_some_and(|table| {
-                    table.column(column).is_none_or(|it| {
-                        recorded != Some(&it.ty)
-                            || it.collation.is_some()
+                    table.column(column).is_none_or(|referenced| {
+                        recorded != Some(&referenced.ty)
+                            || referenced.collation.is_some()
                             || table.options.collation.is_some()
                     })
                 }) {
@@ -164,7 +168,8 @@ impl<'a> Outlook<'a> {
                 let collation = collation.map_or("COLLATE BINARY", |rule| &rule.sql);
                 joins.push(format!("parent.{} {collation} = +{child}", identifier(column)));
             }
-            let (parent, joins) = (identifier(&parent.name), joins.join(" AND "));
+            let parent = identifier(&parent.name);
+            let joins = joins.join(" AND ");
             conditions.push(format!("NOT EXISTS (SELECT 1 FROM {parent} parent WHERE {joins})"));
         }
         let rows = self.rows(key.columns.iter().map(String::as_str))?;

@@ -126,7 +126,8 @@ pub(crate) fn create_table(name: &str, clauses: &[String], has_rowids: bool) -> 
 }
 
 fn column(table: &Table, column: &Column) -> Result<String, Error> {
-    let (name, ty) = (identifier(&column.name), &column.ty);
+    let name = identifier(&column.name);
+    let ty = &column.ty;
     if matches!(ty, ColumnType::Geometry(_)) {
         let message = format!("SQLite has no type `{ty}` for the column `{}`", column.name);
         return Err(conflict(&table.name, message));

@@ -88,7 +88,8 @@ impl<'a> Definition<'a> {
     pub(crate) fn parse(sql: &'a str, count: usize) -> Self {
         let all = code(sql);
         let options = all.rsplit(|token| *token == ")").next().unwrap_or_default();
-        let (is_strict, has_rowids) = (has(options, &["STRICT"]), !has(options, &["WITHOUT"]));
+        let is_strict = has(options, &["STRICT"]);
+        let has_rowids = !has(options, &["WITHOUT"]);
         let mut table = Self { sql, columns: Vec::new(), rules: Vec::new(), is_strict, has_rowids };
         for clause in clauses(sql) {
             if table.columns.len() < count {
@@ -127,7 +128,8 @@ impl<'a> Definition<'a> {
             if !rule.is_unmanaged {
                 own.extend(&rule.body);
             }
-            (rule.inline, rule.columns) = (Some(key(name)), vec![key(name)]);
+            rule.inline = Some(key(name));
+            rule.columns = vec![key(name)];
             self.rules.push(rule);
         }
         let type_name = type_name.concat().to_ascii_uppercase();
@@ -197,7 +199,7 @@ impl Rule<'_> {
     pub(crate) fn is_deferred(&self) -> bool {
         self.body
             .windows(2)
-            .any(|it| is(it.first(), &["INITIALLY"]) && is(it.get(1), &["DEFERRED"]))
+            .any(|pair| is(pair.first(), &["INITIALLY"]) && is(pair.get(1), &["DEFERRED"]))
             && !has(&self.body, &["NOT"])
     }
 
@@ -224,7 +226,8 @@ impl Rule<'_> {
 /// Splits tokens of `sql` into those before the first rule, and the rules.
 fn split<'a>(sql: &'a str, clause: &[&'a str], inline: bool) -> (Vec<&'a str>, Vec<Rule<'a>>) {
     let marker = clause.iter().find(|token| **token == KEPT).map(|token| token.as_ptr());
-    let words: Vec<&str> = clause.iter().copied().filter(|it| !it.starts_with("/*")).collect();
+    let words: Vec<&str> =
+        clause.iter().copied().filter(|token| !token.starts_with("/*")).collect();
     let mut depth = 0;
     let starts = (0..words.len()).filter(|&at| {
         depth += i32::from(words[at] == "(") - i32::from(words[at] == ")");
@@ -232,9 +235,11 @@ fn split<'a>(sql: &'a str, clause: &[&'a str], inline: bool) -> (Vec<&'a str>, V
     });
     let bounds: Vec<usize> = starts.chain([words.len()]).collect();
     let offset = |token: &str| token.as_ptr().addr() - sql.as_ptr().addr();
-    let (mut rules, mut name) = (Vec::<Rule<'_>>::new(), None);
+    let mut rules = Vec::<Rule<'_>>::new();
+    let mut name = None;
     for body in bounds.windows(2).map(|bounds| &words[bounds[0]..bounds[1]]) {
-        let (first, last) = (body[0], body[body.len() - 1]);
+        let first = body[0];
+        let last = body[body.len() - 1];
         let text = &sql[offset(first)..offset(last) + last.len()];
         let kind = match &*first.to_ascii_uppercase() {
             "CONSTRAINT" => {
@@ -273,7 +278,8 @@ fn split<'a>(sql: &'a str, clause: &[&'a str], inline: bool) -> (Vec<&'a str>, V
 }
 
 fn starts_rule(words: &[&str], at: usize, inline: bool) -> bool {
-    let (before, after) = (words[..at].last(), words.get(at + 1));
+    let before = words[..at].last();
+    let after = words.get(at + 1);
     match &*words[at].to_ascii_uppercase() {
         "CHECK" | "COLLATE" | "CONSTRAINT" | "FOREIGN" | "PRIMARY" | "UNIQUE" => true,
         "REFERENCES" => inline,

@@ -125,7 +125,7 @@ impl Connection {
     /// Discards a failed client, so that the next use reconnects.
     pub(super) async fn forget(&self, connected: &Connected) {
         let mut current = self.current.lock().await;
-        if current.as_ref().is_some_and(|it| it.number == connected.number) {
+        if current.as_ref().is_some_and(|current| current.number == connected.number) {
             *current = None;
         }
     }
@@ -136,7 +136,8 @@ impl Connection {
 async fn first_responding(members: &[String], options: &ConnectOptions) -> Result<Client, String> {
     let mut attempts = JoinSet::new();
     for member in members {
-        let (member, options) = (member.clone(), options.clone());
+        let member = member.clone();
+        let options = options.clone();
         attempts.spawn(async move {
             let probe = async {
                 let mut client = Client::connect([&member], Some(options)).await?;

@@ -37,7 +37,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Value, String> {
         return Err("`Op` isn't 0, which adds an endpoint".to_owned());
     }
     // go-doudou writes IPv6 addresses without brackets.
-    let address = record.get("Addr").and_then(|it| it.as_str()?.rsplit_once(':'));
+    let address = record.get("Addr").and_then(|address| address.as_str()?.rsplit_once(':'));
     let (host, port) = address
         .and_then(|(host, port)| Some((host.to_owned(), port.parse().ok()?)))
         .ok_or("`Addr` isn't `host:port`")?;
@@ -53,13 +53,15 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Value, String> {
     Ok(Value {
         host,
         port,
-        https: text("https").is_some_and(|it| it == "true"),
+        https: text("https").is_some_and(|flag| flag == "true"),
         root_path: text("rootPath").unwrap_or_default(),
         weight: weight.map_err(|_| "`weight` isn't a whole number from 0 to 4294967295")?,
         zone: text("zone").unwrap_or_default(),
-        draining: text("draining").is_some_and(|it| it == "true"),
-        unready: text("unready").is_some_and(|it| it == "true"),
-        registered_at: text("registered_at").and_then(|it| it.parse().ok()).unwrap_or_else(started),
+        draining: text("draining").is_some_and(|flag| flag == "true"),
+        unready: text("unready").is_some_and(|flag| flag == "true"),
+        registered_at: text("registered_at")
+            .and_then(|timestamp| timestamp.parse().ok())
+            .unwrap_or_else(started),
         callee: None,
     })
 }
@@ -84,7 +86,11 @@ mod tests {
             ("[]", None),
         ] {
             let found = read(GoDoudou, "a", record.as_bytes()).ok();
-            assert_eq!(found.as_ref().map(|it| (&*it.base_url, it.weight)), expected, "{record}");
+            assert_eq!(
+                found.as_ref().map(|endpoint| (&*endpoint.base_url, endpoint.weight)),
+                expected,
+                "{record}"
+            );
         }
     }
 

@@ -105,7 +105,7 @@ impl Etcd {
     {
         let endpoints: Vec<_> = endpoints.into_iter().collect();
         base_url::check_split(&endpoints).map_err(|reason| EtcdError(reason.to_owned()))?;
-        let endpoints = endpoints.iter().map(|it| address(it.as_ref().trim()));
+        let endpoints = endpoints.iter().map(|endpoint| address(endpoint.as_ref().trim()));
         let endpoints = endpoints.collect::<Result<Vec<_>, _>>()?;
         if endpoints.is_empty() {
             return Err(EtcdError("the list of etcd addresses is empty".to_owned()));
@@ -254,7 +254,8 @@ impl Etcd {
             EtcdFormat::GoDoudou => go_doudou::node_name(endpoint).map_err(invalid)?,
         };
         let key = format!("{}{name}", self.settings.keys_of(service));
-        let (connection, lease) = (self.connection.clone(), self.settings.lease);
+        let connection = self.connection.clone();
+        let lease = self.settings.lease;
         Ok(Registration::begin(&runtime()?, connection, lease, key, value))
     }
 }
@@ -283,8 +284,8 @@ impl Discover for Etcd {
                 follow::follow(self.connection.clone(), self.settings.clone(), name, publisher)
             })
         };
-        let (written, lower) =
-            (self.settings.format.spelling(service), service.to_ascii_lowercase());
+        let written = self.settings.format.spelling(service);
+        let lower = service.to_ascii_lowercase();
         if written == lower {
             return follow(lower);
         }
@@ -296,7 +297,8 @@ impl Discover for Etcd {
 
 impl fmt::Debug for Etcd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (endpoints, prefix) = (&self.settings.endpoints, self.settings.prefix());
+        let endpoints = &self.settings.endpoints;
+        let prefix = self.settings.prefix();
         let keys = if self.settings.format == EtcdFormat::GoDoudou { "*_rest/" } else { "" };
         write!(f, "Etcd({prefix}{keys} at {})", endpoints.join(", "))
     }

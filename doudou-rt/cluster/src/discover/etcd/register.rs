@@ -178,7 +178,8 @@ impl Registrar {
             let seconds = i64::try_from(self.duration.as_secs()).unwrap_or(i64::MAX);
             let grant = |mut client: Client| async move { client.lease_grant(seconds, None).await };
             let lease = self.connection.call(grant).await?.id();
-            (self.lease, self.is_written) = (Some(lease), false);
+            self.lease = Some(lease);
+            self.is_written = false;
             self.ensure_key().await?;
             // The requests may have moved to another member.
             *connected = self.connection.client().await?;

@@ -67,7 +67,9 @@ impl Network<'_> {
         };
         let sockets = Simulated(self.world.clone());
         self.sim.host(host, move || {
-            let (config, registry, sockets) = (config.clone(), registry.clone(), sockets.clone());
+            let config = config.clone();
+            let registry = registry.clone();
+            let sockets = sockets.clone();
             async move {
                 let node = Node::bind_to(config, Record::default(), sockets).await?;
                 let _membership = node.start(registry);
@@ -119,7 +121,7 @@ impl Network<'_> {
 
 /// Returns whether exactly the named members are alive and have records.
 fn are_alive(members: &Members, names: &[&str]) -> bool {
-    let alive = members.all.iter().filter(|it| it.state == MemberState::Alive);
-    let alive = alive.filter(|it| it.record.is_some());
-    alive.map(|it| &*it.name).eq(names.iter().copied())
+    let alive = members.all.iter().filter(|member| member.state == MemberState::Alive);
+    let alive = alive.filter(|member| member.record.is_some());
+    alive.map(|member| &*member.name).eq(names.iter().copied())
 }

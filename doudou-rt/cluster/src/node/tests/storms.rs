@@ -88,7 +88,7 @@ fn a_restart_at_a_new_address_is_seen_after_the_reclaim_timeout() {
     assert!(took <= SECOND * 4, "{took:?}");
     for host in ["a", "b"] {
         let events = network.registry(host).recent_events();
-        assert!(!events.iter().any(|it| it.kind == EventKind::Died), "{events:?}");
+        assert!(!events.iter().any(|event| event.kind == EventKind::Died), "{events:?}");
     }
 }
 
@@ -102,12 +102,14 @@ fn a_node_is_reachable_once_its_host_name_resolves() {
     // The name does not resolve yet, like that of a pod that is not ready.
     network.host("c", "c", &["a"]);
     network.run(SECOND * 5);
-    let host =
-        |members: &crate::Members| members.get("c")?.record.as_ref().map(|it| it.host.clone());
+    let host = |members: &crate::Members| {
+        members.get("c")?.record.as_ref().map(|record| record.host.clone())
+    };
     network.until(&["c"], SECOND, |members| host(members) == Some(None));
     network.name("c", Some("c"));
     network.until(&["a"], SECOND * 30, |members| host(members) == Some(Some("c".to_owned())));
-    let (all, ip) = (["a", "b", "c"], network.ip("c"));
+    let all = ["a", "b", "c"];
+    let ip = network.ip("c");
     network.until(&all, SECOND * 30, |members| {
         are_alive(members, &all) && members.get("c").is_some_and(|c| c.address.ip() == ip)
     });
@@ -149,6 +151,6 @@ fn ten_nodes_lose_a_tenth_of_their_packets_and_nobody_dies() {
     network.run(SECOND * 40);
     for host in &all {
         let events = network.registry(host).recent_events();
-        assert!(!events.iter().any(|it| it.kind == EventKind::Died), "{host}: {events:?}");
+        assert!(!events.iter().any(|event| event.kind == EventKind::Died), "{host}: {events:?}");
     }
 }

@@ -27,8 +27,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// Summarizes the state for test failures.
     pub(crate) fn brief(&self) -> String {
         let known = self.roster.iter();
-        let known: Vec<_> =
-            known.map(|it| format!("{:?}/{} {}", it.id, it.incarnation, it.state)).collect();
+        let known: Vec<_> = known
+            .map(|member| format!("{:?}/{} {}", member.id, member.incarnation, member.state))
+            .collect();
         format!(
             "{:?}: {} rejoins, {} conflicts: {known:?}",
             self.id, self.counters.rejoins, self.counters.name_conflicts

@@ -179,7 +179,8 @@ fn an_address_change_propagates_without_deaths() {
 #[test]
 fn with_a_key_of_its_own_each_cluster_is_alone_and_keys_can_be_changed() {
     let mut net = Net::new(11);
-    let (old, new) = ([1; 32], [2; 32]);
+    let old = [1; 32];
+    let new = [2; 32];
     let with = |name: &str, keys: &[[u8; 32]]| super::net::Settings {
         keys: keys.to_vec(),
         ..settings(name)

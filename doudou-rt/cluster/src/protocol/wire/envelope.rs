@@ -141,7 +141,8 @@ impl Envelope {
     pub(crate) fn fingerprints(&self) -> Vec<u64> {
         let with_key = |key: &Key| {
             // The key stream reveals nothing. This nonce has no other use, and the tag is dropped.
-            let (mut bytes, nonce) = (self.label_hash, XNonce::from([0xff; NONCE]));
+            let mut bytes = self.label_hash;
+            let nonce = XNonce::from([0xff; NONCE]);
             let _ = key.cipher.encrypt_inout_detached(&nonce, &[], (&mut bytes[..]).into());
             bytes
         };

@@ -22,9 +22,11 @@ pub(super) fn idle(cluster: &mut Cluster, time: Duration) -> Cost {
     };
     let before = sent(cluster);
     cluster.world.computed = Some(Duration::ZERO);
-    let (begin, cpu) = (Instant::now(), thread_time());
+    let begin = Instant::now();
+    let cpu = thread_time();
     cluster.world.run(time);
-    let (whole, cpu) = (begin.elapsed(), thread_time().zip(cpu).map(|(end, begin)| end - begin));
+    let whole = begin.elapsed();
+    let cpu = thread_time().zip(cpu).map(|(end, begin)| end - begin);
     let computed = cluster.world.computed.take().unwrap();
     // Discount the time in which other processes had the CPU.
     let own = cpu.map_or(1.0, |cpu| cpu.as_secs_f64() / whole.as_secs_f64());

@@ -26,7 +26,9 @@ fn id(cluster: &mut Cluster, machine: usize) -> Id {
 
 /// Builds a packet for node `to` that says node `of` has left. A leave is not verified.
 fn leave_notice(cluster: &mut Cluster, to: usize, of: usize, envelope: &Envelope) -> Vec<u8> {
-    let (source, to, of) = (id(cluster, (of + 1) % 3), id(cluster, to), id(cluster, of));
+    let source = id(cluster, (of + 1) % 3);
+    let to = id(cluster, to);
+    let of = id(cluster, of);
     let packet = gossip(&source, 0, &to, &Member::new(of, u16::MAX, State::Down));
     envelope.seal(Kind::Datagram, &[], &packet, cluster.world.rng())
 }
@@ -281,7 +283,8 @@ fn a_node_of_another_cluster_stays_alone() {
 #[test]
 #[ignore = "needs an optimised build"]
 fn a_key_is_replaced_without_a_moment_in_which_nodes_do_not_hear_each_other() {
-    let (old, new) = (KEY, [9; 32]);
+    let old = KEY;
+    let new = [9; 32];
     let mut cluster = Cluster::sealed(1, 5);
     let mut slowest = Duration::ZERO;
     for keys in [vec![old, new], vec![new, old], vec![new]] {

@@ -81,7 +81,8 @@ fn fresh_seeds_keep_the_promises() {
     let mut failed = 0;
     for ((promise, bound), mut took) in took {
         took.sort_unstable();
-        let (median, worst) = (took[took.len() / 2], took[took.len() - 1]);
+        let median = took[took.len() / 2];
+        let worst = took[took.len() - 1];
         failed += took.iter().filter(|took| **took > bound).count();
         report(&format!(
             "{promise}: promised {bound:?}, median {median:.2?}, worst {worst:.2?} of {}",

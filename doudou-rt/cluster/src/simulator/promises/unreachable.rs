@@ -25,12 +25,13 @@ pub(super) fn check_unreachable(cluster: &mut Cluster, count: usize, time: Durat
         .noticed(EventKind::Died)
         .into_iter()
         .partition(|(_, at, _)| healthy.binary_search(at).is_ok());
-    let [seen, claimed] =
-        [seen, claimed].map(|deaths| deaths.into_iter().map(|it| it.2).collect::<BTreeSet<_>>());
+    let [seen, claimed] = [seen, claimed]
+        .map(|deaths| deaths.into_iter().map(|death| death.2).collect::<BTreeSet<_>>());
     let among = |nodes: &[usize], dead: &BTreeSet<_>| {
         nodes.iter().filter(|&&node| dead.contains(&name(node))).count()
     };
-    let (accused, evicted) = (among(healthy, &claimed), among(healthy, &seen));
+    let accused = among(healthy, &claimed);
+    let evicted = among(healthy, &seen);
     let detected = among(lost, &seen);
     report(&format!(
         "{count} of {} unreachable for {time:?}: {detected} detected, {accused} healthy nodes \

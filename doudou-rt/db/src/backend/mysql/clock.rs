@@ -91,9 +91,10 @@ impl Server {
         let [_, column, _] = stamps.iter().find(|[own, column, writes]| {
             *own == table && is_at(&tokens, 0, writes) && !sets(&tokens, column)
         })?;
-        Some(match column.is_empty() {
-            true => format!("a trigger of `{table}` reads the time in"),
-            false => format!("a write leaves `{table}.{column}` to the server, which fills it in"),
+        Some(if column.is_empty() {
+            format!("a trigger of `{table}` reads the time in")
+        } else {
+            format!("a write leaves `{table}.{column}` to the server, which fills it in")
         })
     }
 }
@@ -102,7 +103,9 @@ impl Server {
 fn sets(tokens: &[Token<'_>], column: &str) -> bool {
     let is = |at, words| is_at(tokens, at, words);
     // The positions count the items of the outermost parentheses, which have columns or values.
-    let (mut depth, mut position, mut listed) = (0, 0, None);
+    let mut depth = 0;
+    let mut position = 0;
+    let mut listed = None;
     for (at, token) in tokens.iter().enumerate().skip(1) {
         let is_column = token.name().as_deref() == Some(column);
         let before = if at > 2 && is(at - 1, ".") { at - 3 } else { at - 1 };

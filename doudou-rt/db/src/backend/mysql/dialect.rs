@@ -181,7 +181,8 @@ impl Dialect for MySqlDialect {
 
     fn form(&self, _: &str, column: &Column) -> Form {
         use FieldKind::{Bool, Date, DateTime, Decimal, Double, Integer, Single, Time};
-        let (ty, plain) = (&column.ty, Form::plain(column.ty.clone()));
+        let ty = &column.ty;
+        let plain = Form::plain(column.ty.clone());
         // This makes text of an enum, a set, JSON or bytes.
         let text = "CONVERT(? USING utf8mb4)";
         let exact_text = format!("({text} COLLATE utf8mb4_bin)");
@@ -370,7 +371,7 @@ impl Dialect for MySqlDialect {
         // A sort of the values would ignore their letter case and their ends.
         let digests =
             table.columns.iter().map(|column| format!("sha2({}, 224)", self.quote(&column.name)));
-        Vec::from_iter(digests).join(", ")
+        digests.collect::<Vec<_>>().join(", ")
     }
 
     fn condition(&self, sql: &str, arguments: &[Bound], _: &str) -> Result<Expr> {

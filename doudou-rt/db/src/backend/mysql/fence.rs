@@ -24,7 +24,7 @@ pub(super) struct Fence {
 }
 
 fn literal(text: &str) -> String {
-    format!("x'{}'", String::from_iter(text.bytes().map(|byte| format!("{byte:02x}"))))
+    format!("x'{}'", text.bytes().map(|byte| format!("{byte:02x}")).collect::<String>())
 }
 
 async fn exists(physical: &mut MySqlConnection) -> sqlx::Result<()> {
@@ -75,7 +75,8 @@ impl Fence {
     /// Writes the rows, and returns whether the transaction may commit.
     pub(super) async fn pass(&mut self, physical: &mut MySqlConnection) -> sqlx::Result<bool> {
         for table in std::mem::take(&mut self.locked) {
-            let (name, node) = (literal(&table), &self.node);
+            let name = literal(&table);
+            let node = &self.node;
             // From MariaDB 11.6, a write to a row that changed since the snapshot would fail.
             let sql = format!(
                 "/*M!110602 SET STATEMENT innodb_snapshot_isolation = 0 FOR */ \

@@ -44,9 +44,10 @@ pub(super) fn refusal(error: &sqlx::Error) -> Refusal {
 pub(super) fn join(refusals: Vec<(&Host, Refusal)>) -> Refusal {
     let is_full = refusals.iter().any(|(_, refusal)| refusal.is_full);
     let may_pass = refusals.iter().any(|(_, refusal)| refusal.may_pass);
-    let causes =
-        refusals.into_iter().map(|(host, it)| (host.address.options.address(), it.message));
-    Refusal { message: topology::list_causes(&Vec::from_iter(causes)), is_full, may_pass }
+    let causes = refusals
+        .into_iter()
+        .map(|(host, refusal)| (host.address.options.address(), refusal.message));
+    Refusal { message: topology::list_causes(&causes.collect::<Vec<_>>()), is_full, may_pass }
 }
 
 impl topology::Host for Host {
@@ -62,15 +63,16 @@ impl topology::Host for Host {
         let negotiate =
             async || mysql::open::<SessionVariables>(options).await.map(Opened::into_driver);
         let driver = driver.get_or_try_init(async || {
-            let (first, driver) = Box::pin(negotiate()).await.map_err(|it| it.to_string())?;
+            let (first, driver) = Box::pin(negotiate()).await.map_err(|error| error.to_string())?;
             remote::close(first).await;
             Ok::<_, String>(driver)
         });
         let open = async {
             let driver = driver.await.map_err(|cause| self.unfit(&cause))?;
-            let connected = match sends_keepalives {
-                true => Box::pin(connect_with_keepalives(driver)).await,
-                false => driver.connect().await,
+            let connected = if *sends_keepalives {
+                Box::pin(connect_with_keepalives(driver)).await
+            } else {
+                driver.connect().await
             };
             let mut inner = connected.map_err(|error| refusal(&error))?;
             let variables =

@@ -283,7 +283,7 @@ impl PhysicalConnection for MySqlPhysical {
     fn reads_lock(&self) -> bool {
         let by_default = self.variables.is_serializable;
         self.transaction
-            .is_some_and(|level| level.map_or(by_default, |it| it == Isolation::Serializable))
+            .is_some_and(|level| level.map_or(by_default, |level| level == Isolation::Serializable))
     }
 
     fn position(&mut self) -> Attempt<'_, Position> {

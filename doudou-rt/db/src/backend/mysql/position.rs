@@ -95,7 +95,7 @@ pub(super) async fn read(
 fn has_replicated(executed: &str, purged: &str, own_uuid: &str) -> bool {
     let last = |entry: &str| entry.rsplit([':', '-']).next()?.parse::<u64>().ok();
     let ends = |set: &str| {
-        Vec::from_iter(entries(set).filter(|entry| !entry.starts_with(own_uuid)).map(last))
+        entries(set).filter(|entry| !entry.starts_with(own_uuid)).map(last).collect::<Vec<_>>()
     };
     purged.is_empty() || ends(executed) != ends(purged)
 }

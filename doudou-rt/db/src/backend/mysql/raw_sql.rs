@@ -33,8 +33,9 @@ const PLAIN: &str = "SELECT INSERT UPDATE DELETE REPLACE WITH VALUES TABLE DO ("
 
 /// Returns the syntax under which a statement has one `?` per argument, and the encoded arguments.
 fn bind(sql: &str, arguments: &[Bound], zone: Option<&Zone>) -> Result<(Syntax, Vec<Value>)> {
-    let count =
-        |syntax| tokens::with_comments(sql, syntax).filter(|it| it.kind == Kind::Mark).count();
+    let count = |syntax| {
+        tokens::with_comments(sql, syntax).filter(|token| token.kind == Kind::Mark).count()
+    };
     // The session's `sql_mode` can turn escapes off.
     let syntax = [SYNTAX, Syntax { backslash_escapes: false, ..SYNTAX }]
         .into_iter()
@@ -179,8 +180,9 @@ fn commits(tokens: &[Token<'_>]) -> bool {
         let is = |at, list| is_at(rest, at, list);
         let next = rest.get(1).filter(|next| next.kind != Kind::Gate && next.text != ";");
         // Some of the words are also functions, or names within `CASE … END`.
-        let is_name = next.is_some_and(|it| it.kind == Kind::Symbol || it.is("END ELSE WHEN"));
-        let mut words = rest.iter().take_while(|it| it.text != ";").filter_map(Token::name);
+        let is_name =
+            next.is_some_and(|token| token.kind == Kind::Symbol || token.is("END ELSE WHEN"));
+        let mut words = rest.iter().take_while(|token| token.text != ";").filter_map(Token::name);
         is(0, WORDS) && !is_name
             || is(0, "BEGIN") && next.is_none_or(|next| next.is("WORK"))
             || is(0, "ROLLBACK SAVEPOINT RELEASE") && !tokens::is_own_savepoint(rest)
@@ -189,7 +191,7 @@ fn commits(tokens: &[Token<'_>]) -> bool {
                 && !(is(1, "OR") && is(3, "TEMPORARY"))
             || is(0, "ANALYZE") && is(1, "TABLE TABLES LOCAL NO_WRITE_TO_BINLOG")
             || is(0, "LOAD") && is(1, "INDEX")
-            || is(0, "SET") && (is(1, "PASSWORD DEFAULT") || words.any(|it| it == "autocommit"))
+            || is(0, "SET") && (is(1, "PASSWORD DEFAULT") || words.any(|word| word == "autocommit"))
     })
 }
 
@@ -197,13 +199,17 @@ fn commits(tokens: &[Token<'_>]) -> bool {
 async fn calls_commit(physical: &mut MySqlPhysical, tokens: &[Token<'_>]) -> Result<bool, Failure> {
     let callees = |tokens: &[Token<'_>]| -> Vec<(Option<String>, String)> {
         let calls = statements(tokens).filter(|rest| is_at(rest, 0, "CALL"));
-        let callee = |rest: &[Token<'_>]| match is_at(rest, 2, ".") {
-            true => Some((rest[1].name(), rest.get(3)?.name()?)),
-            false => Some((None, rest.get(1)?.name()?)),
+        let callee = |rest: &[Token<'_>]| {
+            if is_at(rest, 2, ".") {
+                Some((rest[1].name(), rest.get(3)?.name()?))
+            } else {
+                Some((None, rest.get(1)?.name()?))
+            }
         };
         calls.filter_map(callee).collect()
     };
-    let (mut pending, mut seen) = (callees(tokens), BTreeSet::new());
+    let mut pending = callees(tokens);
+    let mut seen = BTreeSet::new();
     while let Some((schema, name)) = pending.pop() {
         if !seen.insert((schema.clone(), name.clone())) {
             continue;

@@ -121,7 +121,9 @@ impl Tokenizer {
                 (true, false) => self.words(search, lookup),
                 (false, _) => None,
             };
-            let condition = candidates.into_iter().rfold(search.test(has), |rest, it| it.and(rest));
+            let condition = candidates
+                .into_iter()
+                .rfold(search.test(has), |rest, candidate| candidate.and(rest));
             return Found { condition, relevance: search.coverage(whole, "char_length") };
         }
         if lookup.index.parser.is_some() {
@@ -164,15 +166,16 @@ impl Tokenizer {
     /// Returns the terms that every match has in an `ngram` index of MySQL, if there are any.
     fn grams(&self, search: &Search, Lookup { table, index, .. }: &Lookup<'_>) -> Option<String> {
         let own = index.columns().find_map(|name| table.column(name)?.collation.as_ref());
-        let ignores_case = own.or(table.collation.as_ref()).is_none_or(|it| it.ends_with("_ci"));
+        let ignores_case =
+            own.or(table.collation.as_ref()).is_none_or(|collation| collation.ends_with("_ci"));
         let mut grams = BTreeSet::new();
         for run in search.wanted.iter().flat_map(Phrase::runs) {
-            grams.extend(Vec::from_iter(run.chars()).windows(self.gram).map(String::from_iter));
+            grams.extend(run.chars().collect::<Vec<_>>().windows(self.gram).map(String::from_iter));
         }
         grams.retain(|gram| {
             self.indexes_gram(gram) && (ignores_case || gram.to_lowercase() == gram.to_uppercase())
         });
-        let grams = String::from_iter(grams.iter().take(MAX_TERMS).map(|it| format!("+{it} ")));
+        let grams: String = grams.iter().take(MAX_TERMS).map(|gram| format!("+{gram} ")).collect();
         // During a release, the server may search an older index without the parser instead.
         let mut words = search.wanted.iter().flat_map(Phrase::runs);
         let word = words.find(|word| word.is_ascii() && self.indexes(word, false));
@@ -181,16 +184,20 @@ impl Tokenizer {
 
     /// Searches the column that stands in for an `ngram` index on MariaDB.
     fn words(&self, search: &Search, lookup: &Lookup<'_>) -> Option<Expr> {
-        let mut keys = BTreeSet::from_iter(search.wanted.iter().flat_map(Phrase::keys));
+        let mut keys: BTreeSet<_> = search.wanted.iter().flat_map(Phrase::keys).collect();
         keys.retain(|(key, is_prefix)| {
             let longest = if *is_prefix { 3 * PIECE } else { key.len() };
             [key.len(), longest].iter().all(|bytes| self.lengths.contains(&(2 * bytes + 2)))
         });
         let mut sql = Template::default();
-        let terms = Vec::from_iter(keys.into_iter().take(MAX_TERMS).map(|(key, is_prefix)| {
-            let end = if is_prefix { "*" } else { "20" };
-            format!("' +(', hex({}), '{end} {TOO_LONG})'", folded(&sql.slot(key)))
-        }));
+        let terms: Vec<_> = keys
+            .into_iter()
+            .take(MAX_TERMS)
+            .map(|(key, is_prefix)| {
+                let end = if is_prefix { "*" } else { "20" };
+                format!("' +(', hex({}), '{end} {TOO_LONG})'", folded(&sql.slot(key)))
+            })
+            .collect();
         let column = sql.slot(Expr::col((lookup.name.clone(), words_name(lookup.index.columns()))));
         let test =
             format!("MATCH ({column}) AGAINST (concat({}) IN BOOLEAN MODE)", terms.join(", "));
@@ -203,8 +210,8 @@ impl Tokenizer {
 /// MySQL fails at its `regexp_time_limit`, so it gets a long text in parts that overlap.
 fn has_phrase(text: Expr, phrase: &Phrase, folding: Folding, is_mysql: bool) -> Expr {
     let mut sql = Template::default();
-    let (text, pattern) =
-        (sql.slot(text), sql.slot(phrase.pattern(folding, |code| format!(r"\x{{{code:x}}}"))));
+    let text = sql.slot(text);
+    let pattern = sql.slot(phrase.pattern(folding, |code| format!(r"\x{{{code:x}}}")));
     if !is_mysql {
         return sql.fill(&format!("({text} REGEXP {pattern})"));
     }

@@ -58,7 +58,7 @@ impl remote::Server for Server {
         let prefers_writer =
             self.remote.note_role(true) && !self.allows_unsafe_topology && !self.remote.is_replica;
         let host = |address: &Arc<Address>| Host { address: Arc::clone(address), prefers_writer };
-        let hosts = Vec::from_iter(self.addresses.iter().map(host));
+        let hosts: Vec<_> = self.addresses.iter().map(host).collect();
         let ((mut inner, variables), rank) =
             Box::pin(topology::choose(&hosts)).await.map_err(hosts::join)?;
         let node = &variables.node;
@@ -83,9 +83,11 @@ impl remote::Server for Server {
         };
         let completed = timeout(self.addresses[0].options.connect_timeout, complete).await;
         let late = |_| Err(sqlx::Error::Io(std::io::ErrorKind::TimedOut.into()));
-        let (identity, fence) = completed.unwrap_or_else(late).map_err(|it| hosts::refusal(&it))?;
+        let (identity, fence) =
+            completed.unwrap_or_else(late).map_err(|error| hosts::refusal(&error))?;
         let mut physical = MySqlPhysical::new(inner, Arc::clone(self), variables, identity, tenure);
-        (physical.role, physical.fence) = (Role::new(rank, self.is_listed()), fence);
+        physical.role = Role::new(rank, self.is_listed());
+        physical.fence = fence;
         Ok(physical)
     }
 

@@ -98,7 +98,8 @@ fn recognize(
     {
         return Some(known);
     }
-    let (code, message) = (error.code(), error.message());
+    let code = error.code();
+    let message = error.message();
     Some(match (code.get(..2)?, code) {
         (_, "23505") => {
             let (owner, name) = declared_key(error, shape, builder).unzip();
@@ -181,7 +182,9 @@ fn declared_key(
             let mut unique = shape.indexes().filter(|index| index.kind <= IndexKind::Unique);
             let columns = || columns.split(", ");
             &unique
-                .find(|it| it.columns().eq(columns()) || shape.former_columns(it).eq(columns()))?
+                .find(|index| {
+                    index.columns().eq(columns()) || shape.former_columns(index).eq(columns())
+                })?
                 .name
         }
         _ => return None,

@@ -242,7 +242,8 @@ fn is_narrow(ty: &Type) -> bool {
 /// from its sixth run on, and that plan can't use the partial index.
 fn needs_own_plan(shape: &Shape, sql: &str) -> bool {
     let is_compared = |column: &str| {
-        let (name, mut follows_column) = (identifier(column), false);
+        let name = identifier(column);
+        let mut follows_column = false;
         with_comments(sql, NUMBERED).skip_while(|token| !token.is("WHERE")).any(|token| {
             let is_argument = follows_column && token.kind == Kind::Mark;
             let is_operator = token.kind == Kind::Word || token.is("= <> < <= > >= ( )");

@@ -16,7 +16,7 @@ pub(super) fn definition(table: &declared::Table, column: &declared::Column) -> 
     use declared::Type as Holds;
     let chosen = column_type(table, column);
     let Spelling { name, arguments, is_array, .. } = Spelling::of(&chosen.sql);
-    let size = arguments.first().and_then(|it| it.parse::<u32>().ok());
+    let size = arguments.first().and_then(|argument| argument.parse::<u32>().ok());
     let digits = size.map_or(6, |digits| digits.min(6) as u8);
     let ty = match (rust_type(&chosen.sql), chosen.enumeration) {
         (_, Some((_, labels))) if !is_array => Type::Enum(labels),
@@ -110,7 +110,8 @@ pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
 
 pub(super) fn form(column: &Column) -> Form {
     use FieldKind::{Bool, Bytes, Char, Date, DateTime, Decimal, Double, Integer, Other, Single};
-    let (ty, plain) = (&column.ty, Form::plain(column.ty.clone()));
+    let ty = &column.ty;
+    let plain = Form::plain(column.ty.clone());
     let text = match ty {
         Type::Binary { .. } => "convert_from(?, 'UTF8')",
         _ if ty.is_string() => "CAST(? AS text)",

@@ -44,7 +44,7 @@ impl Local {
     /// run before this is called again, because their responses supply the original values.
     pub(super) fn change(&mut self, wanted: &Settings) -> Vec<Command> {
         let resets = self.originals.iter().rev().map(|(name, value)| set(name, value.as_deref()));
-        let mut commands = Vec::from_iter(resets);
+        let mut commands: Vec<_> = resets.collect();
         let names = wanted.iter().map(|(name, _)| name);
         let new = names.filter(|name| self.originals.iter().all(|(known, _)| known != *name));
         commands.extend(new.cloned().map(Command::Original));

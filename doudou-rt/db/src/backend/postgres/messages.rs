@@ -37,7 +37,7 @@ impl Messages {
             self.close(name);
         }
         let count = (types.len() as u16).to_be_bytes();
-        let oids = Vec::from_iter(types.iter().flat_map(|ty| ty.oid.to_be_bytes()));
+        let oids: Vec<_> = types.iter().flat_map(|ty| ty.oid.to_be_bytes()).collect();
         self.add(b'P', &[name.as_bytes(), &[0], sql.as_bytes(), &[0], &count, &oids]);
     }
 

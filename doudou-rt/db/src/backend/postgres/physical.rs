@@ -591,7 +591,8 @@ impl PhysicalConnection for PostgresPhysical {
             if let (Some(request), Some(_)) = (&self.cancel_request, &self.identity) {
                 request.send().await;
             }
-            let (server, tenure) = (Arc::clone(&self.server), self.tenure.clone());
+            let server = Arc::clone(&self.server);
+            let tenure = self.tenure.clone();
             let identity = self.identity.take();
             drop(self);
             kill::stop(server, identity?, tenure).await

@@ -103,7 +103,7 @@ impl PostgresPhysical {
         if self.trip.commands.is_empty() {
             return Ok(());
         }
-        let sql = Vec::from_iter(self.trip.commands.iter().map(Command::sql)).join("; ");
+        let sql = self.trip.commands.iter().map(Command::sql).collect::<Vec<_>>().join("; ");
         let mut results = self.inner.fetch_many(AssertSqlSafe(sql));
         let mut row = None;
         let mut done = 0;

@@ -44,7 +44,8 @@ pub(super) fn replace_marks(
     syntax: Syntax,
     replace: impl Fn(&str, usize) -> String,
 ) -> String {
-    let (mut text, mut end) = (String::with_capacity(sql.len()), 0);
+    let mut text = String::with_capacity(sql.len());
+    let mut end = 0;
     let mut counts = 0..;
     for token in tokens::with_comments(sql, syntax) {
         let replacement = match token.kind {
@@ -119,7 +120,7 @@ pub(super) fn condition(sql: &str, arguments: &[Bound]) -> Result<Expr> {
         Some(
             type_of(&arguments[at])
                 .into_iter()
-                .fold(value, |it, ty| fill(&format!("(?::{ty})"), it)),
+                .fold(value, |value, ty| fill(&format!("(?::{ty})"), value)),
         )
     };
     tokens::condition(sql, syntax, marks(sql, syntax).filter_map(operand))

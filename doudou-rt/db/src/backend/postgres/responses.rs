@@ -123,7 +123,7 @@ mod tests {
                 messages.insert(position, (kind, b"\0"));
                 let (trip, status) = parse(&messages).unwrap();
                 let counts = trip.results.iter().map(|rows| (rows.count, rows.affected));
-                assert_eq!(Vec::from_iter(counts), [(2, 2), (0, 0)]);
+                assert_eq!(counts.collect::<Vec<_>>(), [(2, 2), (0, 0)]);
                 let values = [0, 1, 2].map(|column| trip.results[0].value(1, column));
                 assert_eq!(values, [Some(&b"ab"[..]), None, Some(b"")]);
                 assert_eq!((status, trip.notices.is_empty()), (b'T', kind != b'N'));

@@ -18,7 +18,7 @@ use crate::sql::{Found, Lookup, Search, Template};
 pub(super) fn search(search: &Search, lookup: &Lookup<'_>) -> Result<Found> {
     let Lookup { table, index, .. } = *lookup;
     let mut sql = Template::default();
-    let columns = Vec::from_iter(lookup.columns.iter().map(|column| sql.slot(column.clone())));
+    let columns: Vec<_> = lookup.columns.iter().map(|column| sql.slot(column.clone())).collect();
     let column = |name: &str| {
         let mut all = index.columns().zip(&columns);
         all.find(|(own, _)| *own == name).map(|(_, slot)| slot.clone()).unwrap_or_default()
@@ -33,9 +33,9 @@ pub(super) fn search(search: &Search, lookup: &Lookup<'_>) -> Result<Found> {
     let rank = |query: &str| format!("coalesce(ts_rank({document}, {query}), 0)");
     // A stored `tsvector` has the server's own words.
     let Some(is_long) = is_long else {
-        let wanted = Vec::from_iter(search.wanted.iter().map(tsquery)).join(" & ");
-        let excluded =
-            String::from_iter(search.excluded.iter().map(|it| format!(" & !({})", tsquery(it))));
+        let wanted = search.wanted.iter().map(tsquery).collect::<Vec<_>>().join(" & ");
+        let excluded: String =
+            search.excluded.iter().map(|phrase| format!(" & !({})", tsquery(phrase))).collect();
         let [all, wanted] = [wanted.clone() + &excluded, wanted]
             .map(|query| format!("to_tsquery({language}, {})", sql.slot(query)));
         let condition = sql.fill(&format!("{document} @@ {all}"));
@@ -46,7 +46,7 @@ pub(super) fn search(search: &Search, lookup: &Lookup<'_>) -> Result<Found> {
         let parts = columns
             .iter()
             .map(|column| format!(" || coalesce(CAST({column} AS text) || chr(1), '')"));
-        format!("(chr(1){})", String::from_iter(parts))
+        format!("(chr(1){})", parts.collect::<String>())
     } else {
         format!("concat_ws(chr(1), '', {}, '')", columns.join(", "))
     };
@@ -64,7 +64,7 @@ pub(super) fn search(search: &Search, lookup: &Lookup<'_>) -> Result<Found> {
         });
         if splits_words(index) {
             let keys = search.wanted.iter().flat_map(Phrase::keys);
-            let keys = Vec::from_iter(keys.map(|(key, is_prefix)| lexeme(&key, is_prefix)));
+            let keys: Vec<_> = keys.map(|(key, is_prefix)| lexeme(&key, is_prefix)).collect();
             let query = format!("lower({})::tsquery", sql.slot(keys.join(" & ")));
             let candidates = format!("({document} @@ {query} OR {})", marked(&is_long));
             condition = sql.fill(&candidates).and(condition);
@@ -89,7 +89,7 @@ pub(super) fn search(search: &Search, lookup: &Lookup<'_>) -> Result<Found> {
         }
         sql.fill(&format!("({test})"))
     };
-    let wanted = Vec::from_iter(search.wanted.iter().map(|phrase| test(phrase, true)));
+    let wanted: Vec<_> = search.wanted.iter().map(|phrase| test(phrase, true)).collect();
     let excluded = search.excluded.iter().map(|phrase| test(phrase, false).not());
     let mut condition = wanted.into_iter().chain(excluded).fold(candidates, Expr::and);
     if index.language.is_some() {
@@ -116,7 +116,11 @@ fn split_prefix(phrase: &Phrase) -> (&str, Option<&str>) {
 fn tsquery(phrase: &Phrase) -> String {
     let (words, prefix) = split_prefix(phrase);
     let words = (!words.is_empty()).then(|| lexeme(words, false));
-    Vec::from_iter(words.into_iter().chain(prefix.map(|it| lexeme(it, true)))).join(" <-> ")
+    words
+        .into_iter()
+        .chain(prefix.map(|prefix| lexeme(prefix, true)))
+        .collect::<Vec<_>>()
+        .join(" <-> ")
 }
 
 /// Returns a phrase with spaces where the index has them.
@@ -126,13 +130,14 @@ fn spaced(phrase: &Phrase) -> Phrase {
 
 /// Returns the `tsquery` for the wanted words in any order.
 fn all_words(search: &Search, language: &str, sql: &mut Template) -> String {
-    let wanted = Vec::from_iter(search.wanted.iter().map(spaced));
+    let wanted: Vec<_> = search.wanted.iter().map(spaced).collect();
     let (words, prefixes): (Vec<_>, Vec<_>) = wanted.iter().map(split_prefix).unzip();
-    let prefixes = Vec::from_iter(prefixes.into_iter().flatten().map(|it| lexeme(it, true)));
+    let prefixes: Vec<_> =
+        prefixes.into_iter().flatten().map(|prefix| lexeme(prefix, true)).collect();
     let parts = [("plainto_tsquery", words.join(" ")), ("to_tsquery", prefixes.join(" & "))];
     let parts = parts.into_iter().filter(|(_, text)| !text.trim().is_empty());
     let calls = parts.map(|(function, text)| format!("{function}({language}, {})", sql.slot(text)));
-    format!("({})", Vec::from_iter(calls).join(" && "))
+    format!("({})", calls.collect::<Vec<_>>().join(" && "))
 }
 
 /// Returns a test of the index's second column.
@@ -148,7 +153,7 @@ fn long_rows(lookup: &Lookup<'_>, is_long: &str, sql: &mut Template) -> String {
     let inner =
         keys(table, index, identifier).and_then(|keys| keys.is_long).filter(|_| !lookup.is_spread);
     let (Some(key), Some(inner)) = (&table.primary_key, inner) else { return marked(is_long) };
-    let name = Vec::from_iter(table.namespace.iter().chain([name]).map(|it| identifier(it)));
+    let name: Vec<_> = table.namespace.iter().chain([name]).map(|part| identifier(part)).collect();
     let rows = format!("FROM {} WHERE {}", name.join("."), marked(&inner));
     let tests = key.columns().zip(primary_key).map(|(name, outer)| {
         format!(
@@ -157,7 +162,7 @@ fn long_rows(lookup: &Lookup<'_>, is_long: &str, sql: &mut Template) -> String {
             identifier(name)
         )
     });
-    String::from_iter(tests) + is_long
+    tests.collect::<String>() + is_long
 }
 
 /// Tests each 256 words of the columns, starting at every 128th, so that no position is lost.

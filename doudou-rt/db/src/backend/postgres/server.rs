@@ -147,8 +147,8 @@ impl Server {
     /// cache off.
     async fn open(&self) -> Result<Opened, Refusal> {
         loop {
-            let (mut target, is_expected) =
-                (self.present_target(), self.expects_pooler.load(Ordering::Relaxed));
+            let mut target = self.present_target();
+            let is_expected = self.expects_pooler.load(Ordering::Relaxed);
             if is_expected {
                 target.statement_cache_capacity = 0;
             }
@@ -207,9 +207,9 @@ impl remote::Server for Server {
             );
             identity = identify(&mut connection, sql).await.unwrap_or(None);
         }
-        tenure.session = identity
-            .as_ref()
-            .map(|it| SessionId::new(it.server, it.process.cast_unsigned().into()));
+        tenure.session = identity.as_ref().map(|identity| {
+            SessionId::new(identity.server, identity.process.cast_unsigned().into())
+        });
         let ends = (connection, shared_socket);
         self.has_prelude.store(prelude.is_some(), Ordering::Relaxed);
         let mut physical =

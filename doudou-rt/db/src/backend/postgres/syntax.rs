@@ -50,8 +50,10 @@ impl PrecedenceDecider for Syntax {
     fn inner_expr_well_known_greater_precedence(&self, inner: &Expr, outer: &Oper) -> bool {
         match inner {
             Expr::Binary(_, operator, _) => {
-                let is_logical = |it: &BinOper| matches!(it, BinOper::And | BinOper::Or);
-                !is_logical(operator) && matches!(outer, Oper::BinOper(it) if is_logical(it))
+                let is_logical =
+                    |operator: &BinOper| matches!(operator, BinOper::And | BinOper::Or);
+                !is_logical(operator)
+                    && matches!(outer, Oper::BinOper(enclosing) if is_logical(enclosing))
             }
             Expr::Unary(..) | Expr::Custom(_) | Expr::CustomWithExpr(..) => false,
             _ => true,

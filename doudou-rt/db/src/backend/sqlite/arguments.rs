@@ -78,11 +78,15 @@ pub(super) fn is_name(token: &Token<'_>) -> bool {
 fn roles(tokens: &[Token<'_>]) -> Vec<(usize, Role)> {
     let is = |at: usize, list| is_at(tokens, at, list);
     let with_not = |at: usize| if is(at.wrapping_sub(1), "NOT") { at - 1 } else { at };
-    let (mut level, mut outer, mut found) = (Level::default(), Vec::new(), Vec::new());
+    let mut level = Level::default();
+    let mut outer = Vec::new();
+    let mut found = Vec::new();
     // The columns that the last `INSERT` lists, and the `BETWEEN` of the last `AND`.
-    let (mut inserted, mut range) = (Vec::new(), None);
+    let mut inserted = Vec::new();
+    let mut range = None;
     for (at, token) in tokens.iter().enumerate() {
-        let (before, clause) = (at.wrapping_sub(1), level.clause.unwrap_or(usize::MAX));
+        let before = at.wrapping_sub(1);
+        let clause = level.clause.unwrap_or(usize::MAX);
         if token.is("(") {
             let list = is(before, "IN").then(|| with_not(before));
             let is_row = is(clause, "VALUES") && outer.is_empty();
@@ -96,7 +100,8 @@ fn roles(tokens: &[Token<'_>]) -> Vec<(usize, Role)> {
         } else if token.is(",") {
             level.commas += 1;
         } else if token.is("; INTO VALUES SET SELECT FROM WHERE ON RETURNING") {
-            (level.clause, level.list) = (Some(at), None);
+            level.clause = Some(at);
+            level.list = None;
             inserted.retain(|_| token.is("VALUES"));
         } else if token.is("BETWEEN") {
             level.between = Some(with_not(at));
@@ -146,7 +151,8 @@ pub(super) struct Columns<'a> {
 impl<'a> Columns<'a> {
     fn new(tokens: &[Token<'_>], catalogue: &'a Catalogue, table: Option<&str>) -> Self {
         let names = tokens.iter().filter_map(Token::name).chain(table.map(str::to_ascii_lowercase));
-        let aliases = tokens.windows(2).filter(|it| it[0].is("AS")).filter_map(|it| it[1].name());
+        let aliases =
+            tokens.windows(2).filter(|pair| pair[0].is("AS")).filter_map(|pair| pair[1].name());
         let tables = names.filter(|name| catalogue.has_table(name)).collect();
         Self { catalogue, tables, aliases: aliases.collect() }
     }
@@ -225,14 +231,17 @@ pub(super) fn bind(
     let columns = Columns::new(tokens, catalogue, table);
     let mut roles = roles(tokens);
     let literals = roles.extract_if(.., |(at, _)| tokens[*at].kind != Kind::Mark);
-    let literals = Vec::from_iter(literals.filter_map(|(at, role)| match role {
-        Role::Compared { column, .. } | Role::Listed { column, .. } => {
-            Some((tokens[at].range(), stored_form(&tokens[at], columns.ty(&tokens[column?])?)?))
-        }
-        _ => None,
-    }));
+    let literals: Vec<_> = literals
+        .filter_map(|(at, role)| match role {
+            Role::Compared { column, .. } | Role::Listed { column, .. } => {
+                Some((tokens[at].range(), stored_form(&tokens[at], columns.ty(&tokens[column?])?)?))
+            }
+            _ => None,
+        })
+        .collect();
     // As in SQLite, a bare `?` or a new name has the number after the highest so far.
-    let (mut highest, mut named) = (0, BTreeMap::new());
+    let mut highest = 0;
+    let mut named = BTreeMap::new();
     let number = |(at, _): &(usize, Role)| {
         let number = match tokens[*at].text {
             "?" => highest + 1,
@@ -249,7 +258,8 @@ pub(super) fn bind(
     if highest != arguments.len() {
         return Err(tokens::wrong_count(sql, highest, arguments.len()));
     }
-    let (mut edits, mut values) = (Vec::<(Range<usize>, &str)>::new(), Vec::new());
+    let mut edits = Vec::<(Range<usize>, &str)>::new();
+    let mut values = Vec::new();
     for ((at, role), number) in roles.into_iter().zip(numbers) {
         let (column, purpose) = match role {
             Role::Assigned(column) => (Some(column), Purpose::Store),
@@ -281,7 +291,8 @@ pub(super) fn bind(
         };
         edits.push((tokens[at].range(), mark));
         let purpose = if ty.is_some() { purpose } else { Purpose::Store };
-        let encoded = coerce(value.clone(), ty, purpose).and_then(|it| encode(it, ty, purpose));
+        let encoded =
+            coerce(value.clone(), ty, purpose).and_then(|coerced| encode(coerced, ty, purpose));
         values.push(encoded.map_err(|reason| Error::invalid(format!("invalid value: {reason}")))?);
     }
     for statement in statements(tokens) {
@@ -297,7 +308,8 @@ pub(super) fn bind(
     }
     edits.sort_by_key(|(range, _)| (range.start, range.end));
     edits.dedup();
-    let (mut text, mut end) = (String::with_capacity(sql.len()), 0);
+    let mut text = String::with_capacity(sql.len());
+    let mut end = 0;
     for (range, replacement) in edits {
         text.extend([&sql[end..range.start], replacement]);
         end = range.end;

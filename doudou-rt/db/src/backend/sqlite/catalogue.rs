@@ -85,11 +85,13 @@ fn has_deferred_key(sql: &str) -> bool {
     sql.to_ascii_lowercase().contains("deferred")
         && tokens::split(sql, SYNTAX)
             .windows(2)
-            .any(|it| it[0].is("INITIALLY") && it[1].is("DEFERRED"))
+            .any(|pair| pair[0].is("INITIALLY") && pair[1].is("DEFERRED"))
 }
 
 fn read_columns(sql: &str) -> HashMap<String, Stored> {
-    let (mut definitions, mut depth, mut is_strict) = (Vec::<Vec<Token<'_>>>::new(), 0, false);
+    let mut definitions = Vec::<Vec<Token<'_>>>::new();
+    let mut depth = 0;
+    let mut is_strict = false;
     for token in tokens::with_comments(sql, SYNTAX) {
         depth += i32::from(token.is("(")) - i32::from(token.is(")"));
         match (depth, definitions.last_mut()) {

@@ -69,7 +69,9 @@ fn normalize_numbers(value: &mut Value) {
         Value::Array(items) => items.iter_mut().for_each(normalize_numbers),
         Value::Object(members) => members.values_mut().for_each(normalize_numbers),
         Value::Number(number) if number.is_f64() => {
-            if let Some(whole) = number.as_f64().filter(|it| it.fract() == 0.0 && it.abs() < 9e15) {
+            if let Some(whole) =
+                number.as_f64().filter(|number| number.fract() == 0.0 && number.abs() < 9e15)
+            {
                 *value = (whole as i64).into();
             }
         }

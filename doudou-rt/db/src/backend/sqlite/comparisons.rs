@@ -53,7 +53,7 @@ pub(super) fn collate<'a>(
                 if mixes_decimals && mention.meets_other_type(columns, ty) {
                     edits.push((mention.end(), BY_VALUE));
                 }
-                if *scale > 0 && mention.outwards().any(|it| it.is_computed()) {
+                if *scale > 0 && mention.outwards().any(|expression| expression.is_computed()) {
                     warn_once(format!(
                         "raw SQL computes with the decimal `{table}.{name}` in floating point, \
                          which is inexact; use typed arithmetic, or accept that by writing \
@@ -185,7 +185,8 @@ impl<'a> Mention<'a> {
             return Some(Self { first: outer.first - 1, ..outer });
         }
         let previous = self.tokens[..outer.first].last();
-        let is_operand = previous.is_none_or(|it| it.kind == Kind::Symbol || it.is(BEFORE_OPERAND));
+        let is_operand =
+            previous.is_none_or(|token| token.kind == Kind::Symbol || token.is(BEFORE_OPERAND));
         let is_alone = is_selected || self.before(1, "(") && self.after(1, ")");
         (is_operand && is_alone).then_some(outer)
     }
@@ -268,8 +269,9 @@ impl<'a> Mention<'a> {
     /// Whether it is a whole operand of a comparison.
     fn is_compared(&self) -> bool {
         let operator = 1 + usize::from(self.after(1, "NOT"));
-        let is_left =
-            [ORDERINGS, EQUALITIES, "BETWEEN IN"].into_iter().any(|it| self.after(operator, it));
+        let is_left = [ORDERINGS, EQUALITIES, "BETWEEN IN"]
+            .into_iter()
+            .any(|operators| self.after(operator, operators));
         let is_right = self.before(1, ORDERINGS) || self.before(1, "BETWEEN");
         is_left && (self.before(1, "(") || !self.before(1, TIGHTER)) && !self.begins_item("SET")
             || is_right && !self.after(1, TIGHTER) && !self.after(1, "OVER FILTER")
@@ -287,8 +289,9 @@ impl<'a> Mention<'a> {
     /// Returns the position of the operand to its right, if it is compared with one.
     fn right_operand(&self) -> Option<usize> {
         let operator = 1 + usize::from(self.after(1, "NOT"));
-        let has_operator =
-            [ORDERINGS, EQUALITIES, "BETWEEN IN"].into_iter().any(|it| self.after(operator, it));
+        let has_operator = [ORDERINGS, EQUALITIES, "BETWEEN IN"]
+            .into_iter()
+            .any(|operators| self.after(operator, operators));
         (has_operator && self.is_compared())
             .then(|| self.last + operator + 1 + usize::from(self.after(operator + 1, "NOT")))
             .filter(|at| *at < self.tokens.len())
@@ -350,7 +353,8 @@ impl<'a> Mention<'a> {
             let sought =
                 tokens.get(list.first.wrapping_sub(2 + usize::from(list.before(2, "NOT"))));
             let is_value = |token: &Token<'_>| {
-                token.kind == Kind::Mark || token.text.starts_with(|it: char| it.is_ascii_digit())
+                token.kind == Kind::Mark
+                    || token.text.starts_with(|character: char| character.is_ascii_digit())
             };
             // `WITH x(a, b) AS (…)` renames its results.
             list.before(1, "AS") && list.before(2, ")") && self.begins_item("SELECT")

@@ -121,8 +121,8 @@ impl<'a> Units<'a> {
     }
 
     fn write(&self, units: Expr) -> Expr {
-        let (scale, digits) =
-            (self.scale, format!("printf('%0{}d', abs(?))", u16::from(self.scale) + 1));
+        let scale = self.scale;
+        let digits = format!("printf('%0{}d', abs(?))", u16::from(self.scale) + 1);
         let sql = match scale {
             0 => "CAST(? AS TEXT)".to_owned(),
             _ => format!(

@@ -54,7 +54,7 @@ pub(super) fn classify(error: sqlx::Error, shape: Option<&'static Shape>) -> Fai
 
 /// Returns whether a commit that failed with this error may have taken effect.
 pub(super) fn may_have_committed(error: &sqlx::Error) -> bool {
-    let code = error.as_database_error().and_then(|it| it.code()?.parse::<u32>().ok());
+    let code = error.as_database_error().and_then(|error| error.code()?.parse::<u32>().ok());
     // These come before the commit is written: no transaction, a lock, a read-only file, a full
     // disk, a constraint and a failed write. A failed flush, for example, comes after it.
     !code.is_some_and(|code| matches!(code & 0xff, 1 | 5 | 6 | 8 | 13 | 19) || code == 778)
@@ -62,12 +62,14 @@ pub(super) fn may_have_committed(error: &sqlx::Error) -> bool {
 
 /// Returns whether a message ends in `table.column`, for a column that the table's struct lacks.
 fn lacks_column(shape: &Shape, message: &str) -> bool {
-    let (message, table) = (message.to_lowercase(), format!("{}.", shape.name().to_lowercase()));
+    let message = message.to_lowercase();
+    let table = format!("{}.", shape.name().to_lowercase());
     message.split_once(&table).is_some_and(|(_, column)| shape.position(column).is_none())
 }
 
 fn recognize(error: &dyn DatabaseError, shape: Option<&'static Shape>) -> Option<Error> {
-    let (code, message): (u32, _) = (error.code()?.parse().ok()?, error.message());
+    let code: u32 = error.code()?.parse().ok()?;
+    let message = error.message();
     let says = |texts: &[&str]| texts.iter().any(|text| message.contains(text));
     Some(match (code & 0xff, code) {
         (_, 1555 | 2067) => {

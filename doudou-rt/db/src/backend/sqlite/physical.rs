@@ -64,7 +64,8 @@ impl SqlitePhysical {
             handle.set_progress_handler(STOP_INTERVAL, goes_on.clone());
             handle.set_commit_hook(goes_on);
         }
-        let (inner, prepared) = (Some(inner), Prepared::default());
+        let inner = Some(inner);
+        let prepared = Prepared::default();
         Ok(Self {
             inner,
             file,
@@ -123,11 +124,12 @@ impl SqlitePhysical {
             let mut handle = self.inner().lock_handle().await?;
             collations::ALL
                 .into_iter()
-                .try_for_each(|(name, it)| handle.create_collation(name, it))?;
+                .try_for_each(|(name, collation)| handle.create_collation(name, collation))?;
         }
         let arguments = bind(values).map_err(sqlx::Error::Encode)?;
         let query = sqlx::query_with(text, arguments).persistent(keep != Keep::No);
-        let (mut rows, mut changed) = (Vec::new(), Vec::with_capacity(count));
+        let mut rows = Vec::new();
+        let mut changed = Vec::with_capacity(count);
         let mut results = self.inner().fetch_many(query);
         while let Some(result) = results.try_next().await? {
             match result {
@@ -162,8 +164,10 @@ impl SqlitePhysical {
         shape: Option<&'static Shape>,
     ) -> Failure {
         // After a value of the wrong type, SQLite may keep the statement's earlier rows.
-        let is_partial =
-            error.as_database_error().and_then(DatabaseError::code).is_some_and(|it| it == "3091");
+        let is_partial = error
+            .as_database_error()
+            .and_then(DatabaseError::code)
+            .is_some_and(|code| code == "3091");
         let mut failure = classify(error, shape);
         if self.is_in_transaction
             && failure.damage != Damage::Connection
@@ -196,7 +200,8 @@ impl PhysicalConnection for SqlitePhysical {
         Box::pin(async move {
             match self.execute(statement.text, statement.values, (1, true), fetch).await {
                 Ok((rows, changed)) => {
-                    let (rows, affected) = (Fetched(Box::new(rows)), changed.iter().sum());
+                    let rows = Fetched(Box::new(rows));
+                    let affected = changed.iter().sum();
                     Ok(Outcome { rows, affected, id: 0, has_star: false, writes: false })
                 }
                 Err(error) => Err(self.failure(error, Some(statement.shape)).await),

@@ -64,9 +64,12 @@ fn is_plain(statement: &[Token<'_>]) -> bool {
 pub(super) fn access(sql: &str) -> Access {
     let tokens = tokens::split(sql, SYNTAX);
     let statements = statements(&tokens);
-    if !statements.iter().any(|it| changes_rows(it) || is_at(it, 0, "CREATE ALTER DROP")) {
+    if !statements
+        .iter()
+        .any(|statement| changes_rows(statement) || is_at(statement, 0, "CREATE ALTER DROP"))
+    {
         Access::Unqueued
-    } else if statements.iter().all(|it| is_plain(it)) {
+    } else if statements.iter().all(|statement| is_plain(statement)) {
         Access::Shared
     } else {
         Access::Alone
@@ -94,11 +97,10 @@ pub(super) async fn run(physical: &mut SqlitePhysical, script: Script) -> Result
         && starts("PRAGMA VACUUM ATTACH DETACH").next().is_none();
     let may_write = !is_plain || statements.iter().any(|statement| changes_rows(statement));
     // The script is atomic, and no table changes between reading the schema and its statements.
-    let (begin, end, undo) = match may_write && !is_inside {
-        true => ("BEGIN IMMEDIATE", "COMMIT", "ROLLBACK"),
-        false => {
-            ("SAVEPOINT doudou_0", "RELEASE doudou_0", "ROLLBACK TO doudou_0; RELEASE doudou_0")
-        }
+    let (begin, end, undo) = if may_write && !is_inside {
+        ("BEGIN IMMEDIATE", "COMMIT", "ROLLBACK")
+    } else {
+        ("SAVEPOINT doudou_0", "RELEASE doudou_0", "ROLLBACK TO doudou_0; RELEASE doudou_0")
     };
     let result: sqlx::Result<Results> = async {
         if !is_plain && statements.iter().any(|statement| state::may_change(statement)) {
@@ -107,7 +109,8 @@ pub(super) async fn run(physical: &mut SqlitePhysical, script: Script) -> Result
         if is_wrapped {
             physical.send(format!("{begin}; SELECT 1 FROM sqlite_master LIMIT 1")).await?;
         }
-        let (text, keep) = (AssertSqlSafe(sql).into_sql_str(), is_plain && !has_star);
+        let text = AssertSqlSafe(sql).into_sql_str();
+        let keep = is_plain && !has_star;
         let results = physical.execute(text, values, (statements.len(), keep), fetch).await?;
         if is_wrapped {
             physical.send(end).await?;

@@ -28,10 +28,12 @@ pub(super) fn search(
     }
     let mut sql = Template::default();
     let texts = name(&lookup.name, lookup.index.columns());
-    let names = Vec::from_iter((0..lookup.primary_key.len()).map(|at| format!("k{at}"))).join(", ");
+    let names =
+        (0..lookup.primary_key.len()).map(|at| format!("k{at}")).collect::<Vec<_>>().join(", ");
     let key = sql.list(&lookup.primary_key);
     if lookup.is_ngram() {
-        let (texts, mut found) = (texts + TRIGRAMS, scan(search, lookup));
+        let texts = texts + TRIGRAMS;
+        let mut found = scan(search, lookup);
         if catalogue.is_none_or(|known| known.has_table(&texts.to_ascii_lowercase()))
             && let Some(ids) = candidates(search, &texts, &mut sql)
         {
@@ -44,7 +46,9 @@ pub(super) fn search(
     let [wanted, excluded] =
         [(&search.wanted, ""), (&search.excluded, "NOT")].map(|(all, sign)| {
             let star = |phrase: &Phrase| if phrase.is_prefix { "*" } else { "" };
-            String::from_iter(all.iter().map(|it| format!(" {sign} \"{}\"{}", it.text, star(it))))
+            all.iter()
+                .map(|phrase| format!(" {sign} \"{}\"{}", phrase.text, star(phrase)))
+                .collect::<String>()
         });
     let found = format!(
         "{}({}) AS found CROSS JOIN {} ON id = found.rowid",
@@ -69,7 +73,7 @@ fn candidates(search: &Search, texts: &str, sql: &mut Template) -> Option<String
     let runs = search.wanted.iter().flat_map(Phrase::runs);
     let (long, short): (Vec<_>, Vec<_>) = runs.partition(|run| run.chars().count() >= 3);
     if !long.is_empty() {
-        let query = sql.slot(String::from_iter(long.iter().map(|run| format!("\"{run}\" "))));
+        let query = sql.slot(long.iter().map(|run| format!("\"{run}\" ")).collect::<String>());
         return Some(format!(
             "SELECT rowid FROM {}({query})",
             sql.slot(Expr::col(texts.to_owned()))
@@ -77,15 +81,22 @@ fn candidates(search: &Search, texts: &str, sql: &mut Template) -> Option<String
     }
     // FTS5 may fold other letters differently.
     let is_certain = |run: &&str| {
-        run.chars().all(|it| it.is_ascii() || !it.is_lowercase() && !it.is_uppercase())
+        run.chars().all(|character| {
+            character.is_ascii() || !character.is_lowercase() && !character.is_uppercase()
+        })
     };
     let terms = sql.slot(Expr::col(format!("{texts}_terms")));
-    let queries = Vec::from_iter(short.into_iter().filter(is_certain).take(4).map(|run| {
-        let start = sql.slot(run.to_lowercase());
-        format!(
-            "SELECT doc FROM {terms} WHERE term >= {start} AND term <= {start} || char(1114111)"
-        )
-    }));
+    let queries: Vec<_> = short
+        .into_iter()
+        .filter(is_certain)
+        .take(4)
+        .map(|run| {
+            let start = sql.slot(run.to_lowercase());
+            format!(
+                "SELECT doc FROM {terms} WHERE term >= {start} AND term <= {start} || char(1114111)"
+            )
+        })
+        .collect();
     (!queries.is_empty()).then(|| queries.join(" INTERSECT "))
 }
 
@@ -108,10 +119,10 @@ pub(super) fn has_phrase(text: &str, phrase: &str) -> Ordering {
     let starts_match = |letters: &mut dyn Iterator<Item = char>| {
         let mut letters = letters.chain(once('\u{1}')).peekable();
         steps.iter().all(|step| match step {
-            Step::Either(cases) => letters.next().is_some_and(|it| cases.contains(&it)),
-            Step::Boundary => letters.next().is_some_and(|it| !is_letter(it)),
+            Step::Either(cases) => letters.next().is_some_and(|letter| cases.contains(&letter)),
+            Step::Boundary => letters.next().is_some_and(|letter| !is_letter(letter)),
             Step::Gap { is_required } => {
-                let gap = std::iter::from_fn(|| letters.next_if(|it| is_separator(*it)));
+                let gap = std::iter::from_fn(|| letters.next_if(|letter| is_separator(*letter)));
                 gap.count() > 0 || !is_required
             }
         })

@@ -28,7 +28,7 @@ pub(super) struct State(Vec<String>);
 
 impl State {
     pub(super) async fn read(physical: &mut SqliteConnection) -> sqlx::Result<Self> {
-        let sql = String::from_iter(PRAGMAS.split(' ').map(|name| format!("PRAGMA {name};")));
+        let sql: String = PRAGMAS.split(' ').map(|name| format!("PRAGMA {name};")).collect();
         let mut names = PRAGMAS.split(' ');
         let mut statements = Vec::new();
         for row in physical.fetch_all(AssertSqlSafe(sql + OTHERS)).await? {

@@ -94,7 +94,7 @@ impl Session<'_> {
     async fn export(&mut self, shape: &'static Shape, output: Output<'_>) -> Result<u64> {
         let count = self.builder.count(&Select::new(all_rows(shape)))?;
         let expected: u64 = self.run(count, true).await?.rows.first()?.unwrap_or(0);
-        let columns = Vec::from_iter(0..shape.columns().len());
+        let columns: Vec<_> = (0..shape.columns().len()).collect();
         let mut batches = Batches::new(all_rows(shape), &columns, shape.key(), false);
         // Without a key, each batch sorts all rows.
         let most = if shape.key().is_empty() { MOST_WITHOUT_KEY / 10 } else { BATCH };
@@ -138,16 +138,17 @@ impl Session<'_> {
             FieldKind::Bytes => "coalesce(octet_length(?), 0)",
             _ => "coalesce(octet_length(concat(?)), 0)",
         });
-        let sum = Vec::from_iter(lengths).join(" + ").into();
+        let sum = lengths.collect::<Vec<_>>().join(" + ").into();
         let size = Formula::new::<i64>(Source::Sql(sum, (0..width).map(Input::Column).collect()));
         select.projection = Projection::Terms(vec![select.adopt(Term::column(width), size)]);
         let mut sizes = VecDeque::new();
         // One query for all ranges couldn't use the index on every database.
         for range in &batches.ranges {
             select.limit = Some(most - sizes.len() as u64);
-            let query = match select.sorts.is_empty() {
-                true => self.builder.select_slice(&select)?,
-                false => self.builder.select_ranges(&select, vec![range.clone()])?,
+            let query = if select.sorts.is_empty() {
+                self.builder.select_slice(&select)?
+            } else {
+                self.builder.select_ranges(&select, vec![range.clone()])?
             };
             sizes.extend(self.run(query, true).await?.rows.all::<u64>()?);
         }

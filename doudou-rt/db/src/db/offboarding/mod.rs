@@ -87,18 +87,21 @@ impl Batches {
 
     async fn next(&mut self, session: &mut Session<'_>) -> Result<Vec<Vec<Bound>>> {
         let Self { select, columns, ranges } = self;
-        let statement = match select.sorts.is_empty() {
-            true => session.builder.select_slice(select)?,
-            false => session.builder.select_ranges(select, ranges.clone())?,
+        let statement = if select.sorts.is_empty() {
+            session.builder.select_slice(select)?
+        } else {
+            session.builder.select_ranges(select, ranges.clone())?
         };
         let found = session.run(statement, true).await?.rows;
         let mut rows = Vec::new();
         for row in 0..found.len() {
-            let values =
-                columns.iter().enumerate().map(|(at, column)| match found.0.is_null(row, at) {
-                    true => Ok(Bound::Null),
-                    false => found.rebind(row, at, select.rows.shape.field(*column)),
-                });
+            let values = columns.iter().enumerate().map(|(at, column)| {
+                if found.0.is_null(row, at) {
+                    Ok(Bound::Null)
+                } else {
+                    found.rebind(row, at, select.rows.shape.field(*column))
+                }
+            });
             rows.push(values.collect::<Result<Vec<_>>>()?);
         }
         match rows.last().filter(|_| select.limit == Some(rows.len() as u64)) {
@@ -108,7 +111,7 @@ impl Batches {
                 let positions = select.sorts.iter().filter_map(|sort| {
                     columns.iter().position(|column| *column == sort.term.column)
                 });
-                let values = Vec::from_iter(positions.map(|at| last[at].clone()));
+                let values: Vec<_> = positions.map(|at| last[at].clone()).collect();
                 *ranges = ranges_after(select, &values).unwrap_or_default();
             }
         }

@@ -185,7 +185,8 @@ async fn run_together(mut session: Session<'_>, first: Write, mut group: Group) 
         return vec![first];
     }
     session.depth = 1;
-    let (mut next, mut tried) = (Some(first), Vec::new());
+    let mut next = Some(first);
+    let mut tried = Vec::new();
     while let Some(mut write) = next {
         let outcome = write.attempt(&mut session).await;
         if !is_intact(&mut session).await {

@@ -85,9 +85,12 @@ impl Caller {
         session.operation = self.operation;
         session.assume(self.view.as_ref());
         let mut running = pin!(AssertUnwindSafe(work.run(session)).catch_unwind());
-        poll_fn(|task| match self.reply.poll_closed(task).is_ready() {
-            true => Ok(Err(Error::Aborted)).into(),
-            false => self.context.during(|| running.as_mut().poll(task)),
+        poll_fn(|task| {
+            if self.reply.poll_closed(task).is_ready() {
+                Ok(Err(Error::Aborted)).into()
+            } else {
+                self.context.during(|| running.as_mut().poll(task))
+            }
         })
         .await
     }

@@ -238,9 +238,9 @@ impl Fetch {
 
 /// Returns each key once, and omits `NULL`.
 fn distinct<'k>(keys: impl Iterator<Item = &'k [Bound]>) -> Vec<&'k [Bound]> {
-    let mut keys = Vec::from_iter(keys.map(|key| (Identity::of(key), key)));
+    let mut keys: Vec<_> = keys.map(|key| (Identity::of(key), key)).collect();
     keys.retain(|(_, key)| !key.contains(&Bound::Null));
     keys.sort_unstable_by(|one, other| one.0.cmp(&other.0));
     keys.dedup_by(|one, other| one.0 == other.0);
-    keys.iter().map(|it| it.1).collect()
+    keys.iter().map(|pair| pair.1).collect()
 }

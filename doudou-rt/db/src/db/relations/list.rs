@@ -92,9 +92,10 @@ impl List {
         let fold = fold_of(fetch).filter(|fold| self.width + fold.width() <= MAX_WIDTH)?;
         let first = self.width;
         let parent_key = match &fold {
-            Fold::Parent { relation, columns, .. } => {
-                columns.iter().position(|it| *it == relation.target_columns[0]).map(|at| first + at)
-            }
+            Fold::Parent { relation, columns, .. } => columns
+                .iter()
+                .position(|column| *column == relation.target_columns[0])
+                .map(|at| first + at),
             Fold::Count(..) | Fold::Key(_) => None,
         };
         self.width += fold.width();

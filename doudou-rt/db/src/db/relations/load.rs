@@ -79,7 +79,7 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
     {
         let read = self.read;
         Related::new(self.columns, self.source, move |db, source| async move {
-            Ok(read(db, source).await?.into_iter().map(|it| it.and_then(convert)).collect())
+            Ok(read(db, source).await?.into_iter().map(|loaded| loaded.and_then(convert)).collect())
         })
     }
 
@@ -144,7 +144,7 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
                 all.extend(list);
                 all.len() - before
             };
-            let lengths = Vec::from_iter(lists.into_iter().map(|list| list.map(&mut append)));
+            let lengths: Vec<_> = lists.into_iter().map(|list| list.map(&mut append)).collect();
             let mut loaded = load_whole(&db, all, relations).await?.into_iter();
             let mut take = |length| {
                 let mut value = W::default();
@@ -335,7 +335,8 @@ impl<S: Tenancy> Db<S> {
         relations: L,
     ) -> BoxFuture<'static, Result<Vec<L::Row>>> {
         let db = admit!(self, L::Table);
-        let (db, mut list) = (db.clone(), List::on(db, db.prepare(query)));
+        let mut list = List::on(db, db.prepare(query));
+        let db = db.clone();
         let relations = relations.fold_into(&mut list);
         Box::pin(async move {
             let rows = list.run(&db).await?.all()?;
@@ -405,7 +406,8 @@ impl<S: Tenancy> Db<S> {
         relations: L,
     ) -> BoxFuture<'static, Result<L::Row>> {
         let db = admit!(self, L::Table);
-        let (loaded, table) = (db.load_rows(vec![row], relations), L::Table::shape().name());
+        let loaded = db.load_rows(vec![row], relations);
+        let table = L::Table::shape().name();
         Box::pin(async move { loaded.await?.pop().ok_or(Error::NotFound { table }) })
     }
 }

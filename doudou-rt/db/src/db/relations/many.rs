@@ -66,7 +66,8 @@ impl<T: Table, R: Table> Many<T, R> {
         if matches!(filter.0.node, Node::Absent) {
             return Filter::new(Node::Absent);
         }
-        let (first, second) = (self.first.relation(), self.second.map(Step::relation));
+        let first = self.first.relation();
+        let second = self.second.map(Step::relation);
         let mut rows = self.filter(filter).take().rows;
         if let Some(second) = second {
             rows = Rows::new(first.target, rows.related_through(second));

@@ -79,7 +79,7 @@ impl Db {
     /// Makes the caller's next reads see all that a read on the primary could have seen so far.
     pub(super) fn follow_primary(&self) {
         if let Some((_, own)) = self.replica_route() {
-            Current::caller().as_deref().map_or(own, |it| &it.history).add(self.identity());
+            Current::caller().as_deref().map_or(own, |caller| &caller.history).add(self.identity());
         }
     }
 
@@ -93,7 +93,8 @@ impl Db {
         let caller = Current::caller();
         let caller = caller.as_deref();
         let history = caller.map_or(history, |caller| &caller.history);
-        let can_wait = caller.is_some_and(|it| it.is_job && it.writes() == Writes::None);
+        let can_wait =
+            caller.is_some_and(|caller| caller.is_job && caller.writes() == Writes::None);
         let patience = if can_wait { JOB_PATIENCE } else { PATIENCE };
         let mut failure = None;
         if let Some(choice) = replicas.choose(Bookmark::of_caller(caller), history, patience).await

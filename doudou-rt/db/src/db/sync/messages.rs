@@ -19,8 +19,12 @@ impl Progress for Log {
     fn committed(&mut self, statements: &[Statement]) {
         let creates = |statement: &&Statement| statement.effect() == Effect::Create;
         // The types, indexes and comments of a new table are part of creating it.
-        let created: BTreeSet<_> = statements.iter().filter(creates).map(|it| &it.table).collect();
-        statements.iter().filter(|it| creates(it) || !created.contains(&it.table)).for_each(log);
+        let created: BTreeSet<_> =
+            statements.iter().filter(creates).map(|statement| &statement.table).collect();
+        statements
+            .iter()
+            .filter(|statement| creates(statement) || !created.contains(&statement.table))
+            .for_each(log);
     }
 
     fn warned(&mut self, text: &str) {
@@ -142,7 +146,7 @@ pub(super) fn refuse_foreign(tables: &[String], options: &Options) -> Result<()>
 fn lines(pass: &Pass, is_listed: impl Fn(&Change) -> bool) -> String {
     let mut lines = String::new();
     for Statement { table, changes, .. } in &pass.plan.statements {
-        for change in changes.iter().filter(|it| is_listed(it)) {
+        for change in changes.iter().filter(|change| is_listed(change)) {
             let verb = match change.sign() {
                 Sign::Add => "add",
                 Sign::Change => "change",
@@ -198,7 +202,9 @@ pub(super) fn review(
     } else if !pass.is_empty() {
         let work = pass.survey.work().into_iter().map(|line| format!("  {line}\n"));
         let cure = match restraint {
-            Some(it @ Restraint::Production(_)) => format!("{it}, or run {}", command(options)),
+            Some(restraint @ Restraint::Production(_)) => {
+                format!("{restraint}, or run {}", command(options))
+            }
             Some(restraint) => restraint.to_string(),
             None => format!(
                 "run {}, or set DB_SYNC=apply; if another program migrates these tables, run {}",
@@ -209,16 +215,18 @@ pub(super) fn review(
         let text = format!(
             "the tables differ from the structs:\n{}{}{cure}",
             lines(pass, |_| true),
-            String::from_iter(work)
+            work.collect::<String>()
         );
-        if differences.iter().any(|it| it.is_needed) {
+        if differences.iter().any(|difference| difference.is_needed) {
             return Err(Error::Schema(text));
         }
         doudou_text::log!(target: TARGET, WARN, "{text}");
     }
     for Kept { table, reason } in &pass.plan.kept {
         // The indexes of a postponed change are logged with that.
-        let is_pending = differences.iter().any(|it| it.table == *table && it.is_pending());
+        let is_pending = differences
+            .iter()
+            .any(|difference| difference.table == *table && difference.is_pending());
         if !is_pending && release.tables().iter().any(|declared| declared.name == *table) {
             doudou_text::log!(target: TARGET, WARN, table, "{reason}");
         }

@@ -65,7 +65,10 @@ impl Sync {
     /// Takes note of the changes that remain.
     fn conclude(&mut self, survey: &Survey, has_failed: bool, window: Duration) {
         let count = |test: fn(&Verdict) -> bool| {
-            let own = survey.differences().iter().filter(|it| !self.release.is_external(&it.table));
+            let own = survey
+                .differences()
+                .iter()
+                .filter(|difference| !self.release.is_external(&difference.table));
             own.filter(|change| test(&change.verdict)).count()
         };
         self.unfinished = [
@@ -122,7 +125,8 @@ impl Db {
         let version = Version::new(service, &name, settings.target.kind(), &declared, window);
         let numbered_enums = numbered_enums(tables, &declared);
         let mut release = Release::new(declared, options, role, version);
-        (release.has_edition, release.numbered_enums) = (tables.has_edition(), numbered_enums);
+        release.has_edition = tables.has_edition();
+        release.numbered_enums = numbered_enums;
         release.mode = match settings.sync {
             _ if names.is_some() && settings.is_sync_unset => Mode::Apply,
             SyncMode::Apply => Mode::Apply,
@@ -312,7 +316,8 @@ impl Db {
             let mut doubts = Vec::new();
             if late_doubts.is_none() {
                 let [early, late] = self.doubts(sync.tables, &pass.survey, !steps.is_empty());
-                (doubts, late_doubts) = (early, Some(late));
+                doubts = early;
+                late_doubts = Some(late);
             }
             let mut fills = doudou_schema::fills(&pass.plan, sync.release.tables());
             fills.retain(|fill| applies && self.is_unreadable(sync.tables, fill));

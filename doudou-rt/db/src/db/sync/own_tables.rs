@@ -63,9 +63,10 @@ async fn require(
     let command = command(options);
     let is_protected =
         !missing.is_empty() && protection::is_on(connection).await.map_err(failed)?;
-    let cure = match is_protected {
-        true => protection::refusal(&[], &options.prefix),
-        false => format!("run {command}, or start with DB_SYNC=apply"),
+    let cure = if is_protected {
+        protection::refusal(&[], &options.prefix)
+    } else {
+        format!("run {command}, or start with DB_SYNC=apply")
     };
     let provided = match missing.first() {
         Some(table) if !applies || is_protected => Err(Error::Schema(format!(

@@ -63,9 +63,10 @@ impl Db {
     pub(super) async fn check_rows(&self, doubts: &[Doubt], refuses: bool) -> Result<()> {
         for doubt in doubts {
             // Without records every start comes here, so it reads only one page.
-            let outcome = match refuses {
-                true => self.internal().sample(doubt).await,
-                false => self.internal().decode(doubt, Node::Absent, false, 0).await.map(drop),
+            let outcome = if refuses {
+                self.internal().sample(doubt).await
+            } else {
+                self.internal().decode(doubt, Node::Absent, false, 0).await.map(drop)
             };
             match outcome {
                 Ok(()) => {}

@@ -44,7 +44,8 @@ impl Step {
     {
         let work = |db: Db, key: String, service: String| -> BoxFuture<'static, _> {
             let record = async move |db: Db| {
-                let (was, is) = (position(&db, &key).await?, None);
+                let was = position(&db, &key).await?;
+                let is = None;
                 advance(&db, &key, &was, is, &service).await?;
                 step(db).await
             };
@@ -70,7 +71,9 @@ impl Step {
         let label = name.to_owned();
         let work = |db: Db, key: String, service: String| -> BoxFuture<'static, _> {
             Box::pin(async move {
-                let (key, select, step) = (&key, &select, &step);
+                let key = &key;
+                let select = &select;
+                let step = &step;
                 let service = &service;
                 let lock = lock.as_deref();
                 let batch = move |db: Db| async move {
@@ -86,7 +89,9 @@ impl Step {
                     }
                     Ok::<_, BoxError>(next.is_some())
                 };
-                let (mut done, mut reported, mut start) = (0_u64, Instant::now(), Instant::now());
+                let mut done = 0_u64;
+                let mut reported = Instant::now();
+                let mut start = Instant::now();
                 while db.transaction_with(Transaction::new().retries(10), batch).await? {
                     done += u64::from(BATCH);
                     if reported.elapsed() >= REPORT {

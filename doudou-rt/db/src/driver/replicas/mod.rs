@@ -198,19 +198,22 @@ impl Replicas {
         has_bookmark: bool,
     ) -> Option<Choice<'_>> {
         let available = self.nodes.iter().filter(|node| !node.is_avoided());
-        let mut suitable = Vec::from_iter(available.filter_map(|node| {
-            let others = [node.oldest_allowed(), history.last_elsewhere(node.id())];
-            let needed = others.into_iter().flatten().fold(needed, Instant::max);
-            let reached = lock(&node.progress).reached.clone().filter(|it| it.time > needed)?;
-            Some(Choice {
-                node,
-                pool: node.pool.get()?,
-                reached,
-                needed,
-                has_bookmark,
-                is_underway: false.into(),
+        let mut suitable: Vec<_> = available
+            .filter_map(|node| {
+                let others = [node.oldest_allowed(), history.last_elsewhere(node.id())];
+                let needed = others.into_iter().flatten().fold(needed, Instant::max);
+                let reached =
+                    lock(&node.progress).reached.clone().filter(|sample| sample.time > needed)?;
+                Some(Choice {
+                    node,
+                    pool: node.pool.get()?,
+                    reached,
+                    needed,
+                    has_bookmark,
+                    is_underway: false.into(),
+                })
             })
-        }));
+            .collect();
         if let count @ 2.. = suitable.len() {
             suitable.rotate_left(self.next.fetch_add(1, Ordering::Relaxed) % count);
         }
@@ -235,7 +238,7 @@ impl Replicas {
         for node in &self.nodes {
             *node.probe.lock().await = Probe::default();
         }
-        for pool in Vec::from_iter(self.pools()) {
+        for pool in self.pools().collect::<Vec<_>>() {
             pool.close().await;
         }
     }
@@ -281,8 +284,9 @@ impl Node {
 
     fn is_avoided(&self) -> bool {
         let troubles = *lock(&self.troubles);
-        let has =
-            |it: Trouble| troubles[it as usize].is_some_and(|time| time.elapsed() < AVOIDANCE);
+        let has = |trouble: Trouble| {
+            troubles[trouble as usize].is_some_and(|time| time.elapsed() < AVOIDANCE)
+        };
         let has_idle = |pool: &Arc<Pool>| pool.size().1 > 0 && !pool.is_exhausted();
         has(Trouble::Stall) || has(Trouble::NoConnection) && !self.pool.get().is_some_and(has_idle)
     }
@@ -329,7 +333,7 @@ impl Choice<'_> {
     pub(crate) async fn confirm_again(&self, connection: &mut Connection) -> Result<bool> {
         // A connection that was lost may have logged in again by itself.
         let physical = connection.physical()?;
-        let is_same_login = physical.tenure().is_some_and(|it| it.reached.is_some());
+        let is_same_login = physical.tenure().is_some_and(|tenure| tenure.reached.is_some());
         let may_remember = physical.keeps_session() || !self.has_bookmark;
         if !physical.keeps_session() {
             *lock(&self.node.answered) = Some(Instant::now());

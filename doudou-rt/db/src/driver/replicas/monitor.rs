@@ -103,7 +103,7 @@ impl Comparison {
         let has_gained = before.is_some_and(|before| before.lacks(own).is_some());
         let overdue = self.pending.first().filter(|oldest| oldest.time.elapsed() >= max_lag);
         self.missing_moves =
-            if has_lost || overdue.is_some_and(|it| own.lacks(&it.position).is_some()) {
+            if has_lost || overdue.is_some_and(|sample| own.lacks(&sample.position).is_some()) {
                 2
             } else {
                 self.missing_moves.saturating_sub(has_gained.into())
@@ -125,7 +125,8 @@ impl Comparison {
         self.replication = self.judge(&own, max_lag);
         let (own, _) = self.own.insert((own, Instant::now()));
         self.is_ahead.filter(|is_ahead| !is_ahead && self.replication == Replication::Proven)?;
-        let latest = self.pending.iter().rposition(|it| own.lacks(&it.position).is_none())?;
+        let latest =
+            self.pending.iter().rposition(|sample| own.lacks(&sample.position).is_none())?;
         self.pending.drain(..=latest).next_back()
     }
 
@@ -204,14 +205,17 @@ pub(super) async fn follow_replica(node: Arc<Node>, signals: Arc<Signals>, open:
             doudou_text::log!(INFO, "the read replica {name} is in use again");
         }
         if answer.is_err() {
-            (comparison.own, comparison.is_ahead, comparison.has_followed) = (None, None, false);
+            comparison.own = None;
+            comparison.is_ahead = None;
+            comparison.has_followed = false;
             sleep(INTERVAL).await;
         } else if comparison.is_ahead.is_none() {
             // Only a sample that begins after the replica's answer can decide it.
             let answered = Instant::now();
             signals.demand.notify_one();
-            let is_later =
-                |it: &Option<Arc<Sample>>| it.as_ref().is_some_and(|it| it.time > answered);
+            let is_later = |sample: &Option<Arc<Sample>>| {
+                sample.as_ref().is_some_and(|sample| sample.time > answered)
+            };
             let _ = timeout(LIMIT, samples.clone().wait_for(is_later)).await;
         }
     }
@@ -226,19 +230,23 @@ mod tests {
         let mut position = Position::default();
         position.add("a".into(), 0..=a);
         position.add("b".into(), 0..=b);
-        (position.own_log, position.replication) = (Some(server.into()), replication);
+        position.own_log = Some(server.into());
+        position.replication = replication;
         position
     }
 
     /// Returns after which steps the replica `b` has reached the primary `a`.
     fn reaches(replication: Replication, steps: &[([u64; 2], [u64; 2])]) -> Vec<bool> {
         let mut comparison = Comparison::default();
-        Vec::from_iter(steps.iter().map(|(primary, own)| {
-            std::thread::sleep(MIN_PAUSE);
-            let primary = position("a", *primary, Replication::Proven);
-            comparison.add_sample(Arc::new(Sample { time: Instant::now(), position: primary }));
-            comparison.advance(position("b", *own, replication), Duration::ZERO).is_some()
-        }))
+        steps
+            .iter()
+            .map(|(primary, own)| {
+                std::thread::sleep(MIN_PAUSE);
+                let primary = position("a", *primary, Replication::Proven);
+                comparison.add_sample(Arc::new(Sample { time: Instant::now(), position: primary }));
+                comparison.advance(position("b", *own, replication), Duration::ZERO).is_some()
+            })
+            .collect()
     }
 
     #[test]

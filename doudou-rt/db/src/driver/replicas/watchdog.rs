@@ -146,7 +146,8 @@ impl Watchdog<'_> {
     /// Returns whether the read waits for a lock, or `None` if it isn't running.
     fn is_blocked(&self, list: &ProcessList) -> Option<bool> {
         let Some(sessions) = &list.sessions else { return Some(false) };
-        let own = sessions.iter().filter(|it| self.session.is_none_or(|own| own.id == it.id));
+        let own =
+            sessions.iter().filter(|session| self.session.is_none_or(|own| own.id == session.id));
         own.map(|session| session.is_blocked).max()
     }
 
@@ -168,7 +169,11 @@ impl Watchdog<'_> {
             // In a task, the probe keeps its connection if the read ends meanwhile.
             let list =
                 tokio::spawn(async move { probe.list(&pool, max_age).await }).await.ok()??;
-            if self.session.zip(list.observer).is_none_or(|(own, it)| own.server == it.server) {
+            if self
+                .session
+                .zip(list.observer)
+                .is_none_or(|(own, observer)| own.server == observer.server)
+            {
                 return Some(list);
             }
             // The address is a load balancer, so another login may reach the right server.

@@ -41,7 +41,8 @@ impl Names<'_> {
     fn clause(&self, at: usize) -> Option<Clause> {
         let marks = self.marks;
         let query = self.query(at);
-        let merged = self.sources.iter().find(|it| it.role == Role::Merged && it.query == query);
+        let merged =
+            self.sources.iter().find(|source| source.role == Role::Merged && source.query == query);
         let (end, filtered) = if marks.is(at, "WHERE HAVING") {
             let end = marks.find(at, |at| marks.is(at, "DO") && marks.is(at + 1, "UPDATE NOTHING"));
             (end, if marks.is(at, "WHERE") { query.clone() } else { 0..0 })
@@ -140,7 +141,8 @@ impl Names<'_> {
                 .then_some(Test::Missing(source));
         }
         // SQLite can lose a comparison of rows after a right join, so that one proves nothing.
-        let holds = !marks.is(left.start, "(") || !marks.0.iter().any(|it| it.is("RIGHT FULL"));
+        let holds =
+            !marks.is(left.start, "(") || !marks.0.iter().any(|token| token.is("RIGHT FULL"));
         let mut tests = Vec::new();
         for (left, values) in self.pairs(left, &right) {
             let columns = self.operands(left.clone(), None);

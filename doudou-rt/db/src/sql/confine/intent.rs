@@ -65,7 +65,8 @@ impl<'a> Intent<'a> {
     /// Returns the other tenants that `sql` names for a column, if they can be written as literals.
     pub(super) fn others(&self, column: &Column, sql: &str) -> Option<Vec<String>> {
         let tokens = self.names.marks.0;
-        if !matches!(self.id, Bound::Integer(_)) && tokens.iter().any(|it| it.is(RESPELLING)) {
+        if !matches!(self.id, Bound::Integer(_)) && tokens.iter().any(|token| token.is(RESPELLING))
+        {
             return None;
         }
         let mut reached = Reached::default();
@@ -114,8 +115,8 @@ impl<'a> Intent<'a> {
                 let present = parts.iter().filter(
                     |(part, _)| !matches!(part, Test::Missing(source) if *source == wanted.source),
                 );
-                let all =
-                    Vec::from_iter(present.map(|(part, _)| self.of_test(part, wanted, reached)));
+                let all: Vec<_> =
+                    present.map(|(part, _)| self.of_test(part, wanted, reached)).collect();
                 let has_own = parts.iter().any(|(_, tokens)| {
                     tokens.clone().any(|at| self.names.marks.is_placeholder(at))
                 });
@@ -137,17 +138,20 @@ impl<'a> Intent<'a> {
     }
 
     fn of_operands(&self, operands: &[Operand], reached: &mut Reached) -> Tenants {
-        let all = Vec::from_iter(operands.iter().map(|operand| match operand {
-            Operand::Column(column, _) => self.of_column(column, reached).max(Tenants::Own),
-            Operand::Other(tokens) => {
-                let tenants = self.of_value(tokens);
-                if matches!(tenants, Tenants::Named | Tenants::Argument) {
-                    reached.others.push(tokens.clone());
+        let all: Vec<_> = operands
+            .iter()
+            .map(|operand| match operand {
+                Operand::Column(column, _) => self.of_column(column, reached).max(Tenants::Own),
+                Operand::Other(tokens) => {
+                    let tenants = self.of_value(tokens);
+                    if matches!(tenants, Tenants::Named | Tenants::Argument) {
+                        reached.others.push(tokens.clone());
+                    }
+                    tenants
                 }
-                tenants
-            }
-        }));
-        let is_own = |it: &Operand| matches!(it, Operand::Other(tokens) if self.names.marks.is_placeholder(tokens.start));
+            })
+            .collect();
+        let is_own = |operand: &Operand| matches!(operand, Operand::Other(tokens) if self.names.marks.is_placeholder(tokens.start));
         union(&all, operands.iter().any(is_own))
     }
 
@@ -190,7 +194,7 @@ impl<'a> Intent<'a> {
         let is_key = |shape: &Shape, name: &str| {
             !shape.table().is_view && shape.position(name).is_some_and(|at| shape.key() == [at])
         };
-        let mut found = Vec::from_iter(is_key(shape, name).then_some(shape));
+        let mut found: Vec<_> = is_key(shape, name).then_some(shape).into_iter().collect();
         for key in shape.table().foreign_keys.iter().filter(|key| !key.is_virtual) {
             let Some(at) = key.columns.iter().position(|own| own.eq_ignore_ascii_case(name)) else {
                 continue;
@@ -227,7 +231,8 @@ impl<'a> Intent<'a> {
                 vec![(column.clone(), *at)]
             }
             Test::Any(parts) => {
-                let each = Vec::from_iter(parts.iter().map(|(part, _)| self.agreeing(part, query)));
+                let each: Vec<_> =
+                    parts.iter().map(|(part, _)| self.agreeing(part, query)).collect();
                 // After a full join, either side may have the tenant.
                 let is_full = marks.outermost(query.clone()).any(|at| marks.is(at, "FULL"));
                 let is_in_each = |column: &Column| {
@@ -255,8 +260,11 @@ impl<'a> Intent<'a> {
         const OPERATORS: &str = "= == <=> <> != < <= > >=";
         let names = self.names;
         let marks = names.marks;
-        let agreeing =
-            Vec::from_iter(self.clauses.iter().flat_map(|it| self.agreeing(&it.test, &it.query)));
+        let agreeing: Vec<_> = self
+            .clauses
+            .iter()
+            .flat_map(|clause| self.agreeing(&clause.test, &clause.query))
+            .collect();
         let assignments = marks.assignments();
         let compares = |at: usize| {
             marks.is(at, OPERATORS) && assignments.iter().all(|[target, _]| target.end != at)
@@ -266,7 +274,7 @@ impl<'a> Intent<'a> {
             let is_in_clause = self
                 .clauses
                 .iter()
-                .any(|it| it.tokens.contains(&at) && it.query == names.query(at));
+                .any(|clause| clause.tokens.contains(&at) && clause.query == names.query(at));
             let is_compared = compares(before)
                 || compares(at + 1)
                 || marks.is(before, "CASE")
@@ -301,9 +309,10 @@ impl<'a> Intent<'a> {
         };
         let assigned =
             marks.assignments().into_iter().flat_map(|[left, right]| names.pairs(left, &right));
-        let mut values = Vec::from_iter(
-            assigned.filter(|(left, _)| is_target(left.end - 1)).map(|(_, values)| values),
-        );
+        let mut values: Vec<_> = assigned
+            .filter(|(left, _)| is_target(left.end - 1))
+            .map(|(_, values)| values)
+            .collect();
         if source.role == Role::Inserted
             && let Some(list) = &source.columns
             && let Some(part) =

@@ -187,10 +187,12 @@ impl Landmarks<'_> {
                 "NATURAL CROSS",
             );
             let is_optional = level.is_enclosed || self.follows(side, "LEFT FULL");
-            Some(match is_natural || self.follows(side, "RIGHT FULL") {
-                true if is_optional => Role::Enclosed,
-                true => Role::Preserved { has_condition: !is_natural },
-                false => Role::Joined { is_optional },
+            Some(if !is_natural && !self.follows(side, "RIGHT FULL") {
+                Role::Joined { is_optional }
+            } else if is_optional {
+                Role::Enclosed
+            } else {
+                Role::Preserved { has_condition: !is_natural }
             })
         } else if is("INSERT")
             || is("REPLACE") && (at == 0 || self.follows(at, ";") || self.is(at + 1, "INTO"))
@@ -255,9 +257,10 @@ impl Landmarks<'_> {
         for with in (0..self.0.len())
             .filter(|at| self.is(*at, "WITH") && (*at == 0 || self.follows(*at, "( ;")))
         {
-            let parts = Vec::from_iter(
-                self.siblings(with).filter(|at| !self.is(*at, "RECURSIVE NOT MATERIALIZED")),
-            );
+            let parts: Vec<_> = self
+                .siblings(with)
+                .filter(|at| !self.is(*at, "RECURSIVE NOT MATERIALIZED"))
+                .collect();
             let mut rest = &parts[..];
             while let [name, next, ..] = *rest
                 && let [keyword, open, after, ref more @ ..] =

@@ -123,7 +123,8 @@ impl Landmarks<'_> {
     /// begins at `start`. There are none if it is uncertain which join the condition belongs to.
     pub(super) fn filtered_by(self, condition: usize, start: usize) -> Range<usize> {
         // A join in parentheses filters no table outside them.
-        let encloses = |at: &usize| self.inside(*at).is_some_and(|it| it.contains(&condition));
+        let encloses =
+            |at: &usize| self.inside(*at).is_some_and(|range| range.contains(&condition));
         let start = (start..condition).rfind(encloses).unwrap_or(start);
         let mut depth = 0;
         let join = (start..condition).rfind(|&at| {

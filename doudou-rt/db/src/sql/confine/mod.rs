@@ -69,10 +69,15 @@ pub(super) fn confine(
         return confine(context, &sql, &tokens::split(&sql, builder.dialect.syntax()));
     }
     let intent = Intent::new(&names, context.id, context.arguments);
-    let used = Vec::from_iter(names.sources.iter().enumerate().filter_map(|(at, source)| {
-        let tenant = names.tenant(at).filter(|_| source.role != Role::Outer)?;
-        Some((source, source.shape?, intent.tenants(&tenant), tenant))
-    }));
+    let used: Vec<_> = names
+        .sources
+        .iter()
+        .enumerate()
+        .filter_map(|(at, source)| {
+            let tenant = names.tenant(at).filter(|_| source.role != Role::Outer)?;
+            Some((source, source.shape?, intent.tenants(&tenant), tenant))
+        })
+        .collect();
     let mut warnings = Vec::new();
     let mut edits = Edits { builder, sql, marks, insertions: Vec::new(), clauses: BTreeMap::new() };
     for &(source, shape, tenants, ref tenant) in &used {
@@ -114,7 +119,7 @@ pub(super) fn confine(
         edits.limit(shape, source, tenants, &others, gives_away)?;
     }
     let used = used.iter().map(|(source, shape, tenants, _)| (source.first, *shape, *tenants));
-    refuse_crossing(marks, &Vec::from_iter(used))?;
+    refuse_crossing(marks, &used.collect::<Vec<_>>())?;
     if let Some(known) = &builder.tenant_tables {
         warnings.iter().for_each(|problem| known.reports.warn(sql, problem));
     }
@@ -146,7 +151,7 @@ impl Context<'_> {
         let (head, rest) = sql.split_at(marks.0[update].start);
         let selects = marks.0.iter().filter(|token| token.is("SELECT")).map(|token| token.start);
         let renamed =
-            self.builder.scope(shape, None).unshadowed(head, &Vec::from_iter(selects)).ok()?;
+            self.builder.scope(shape, None).unshadowed(head, &selects.collect::<Vec<_>>()).ok()?;
         (renamed != head).then(|| renamed + rest)
     }
 
@@ -276,9 +281,10 @@ impl Edits<'_> {
                     self.insertions.push((tokens[update].range().end, guard));
                 }
                 // In this clause of an `INSERT … SELECT`, shards accept no argument.
-                let condition = match builder.is_spread(shape) && !gives_away {
-                    true => format!("{stored} = excluded.{column}"),
-                    false => condition,
+                let condition = if builder.is_spread(shape) && !gives_away {
+                    format!("{stored} = excluded.{column}")
+                } else {
+                    condition
                 };
                 let clauses = marks.conflict_updates(end).map(|at| marks.where_clause(at));
                 clauses.for_each(|clause| {

@@ -182,7 +182,9 @@ impl<'a> Names<'a> {
                 pending.push((start..suffix, part));
             } else {
                 let column = self.column(end - 1).filter(|_| marks.end_of_name(start) + 1 == end);
-                found.push(column.map_or(Operand::Other(range), |it| Operand::Column(it, end - 1)));
+                found.push(
+                    column.map_or(Operand::Other(range), |column| Operand::Column(column, end - 1)),
+                );
             }
         }
         found

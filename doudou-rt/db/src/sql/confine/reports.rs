@@ -58,18 +58,21 @@ impl Reports {
         tables: &[&Shape],
     ) {
         let views = views.iter().filter(|(name, _)| !is_declared(builder, tables, name));
-        let mut views = Vec::from_iter(views.map(|(name, sql)| {
-            (name, sql.is_empty(), table_names(&tokens::split(sql, builder.dialect.syntax())))
-        }));
-        let mut pending = Vec::from_iter(tables.iter().map(|shape| builder.table(shape)));
+        let mut views: Vec<_> = views
+            .map(|(name, sql)| {
+                (name, sql.is_empty(), table_names(&tokens::split(sql, builder.dialect.syntax())))
+            })
+            .collect();
+        let mut pending: Vec<_> = tables.iter().map(|shape| builder.table(shape)).collect();
         while let Some(table) = pending.pop().map(|name| name.to_ascii_lowercase()) {
             let readers =
                 views.extract_if(.., |(_, is_hidden, read)| *is_hidden || read.contains(&table));
             for (view, is_hidden, _) in readers {
                 pending.push(view.clone());
-                let cause = match is_hidden {
-                    true => "has a definition that this account can't read".to_owned(),
-                    false => format!("reads `{table}`"),
+                let cause = if is_hidden {
+                    "has a definition that this account can't read".to_owned()
+                } else {
+                    format!("reads `{table}`")
                 };
                 if add(&self.views, view) {
                     doudou_text::log!(

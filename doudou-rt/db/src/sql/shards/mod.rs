@@ -76,7 +76,7 @@ impl Builder {
     pub(crate) fn lock_table(&self, shape: &Shape) -> String {
         let TableName { namespace, name } = self.full_name(shape);
         let parts = namespace.iter().chain([&name]).map(|part| self.dialect.quote(part));
-        format!("LOCK TABLE {} IN EXCLUSIVE MODE", Vec::from_iter(parts).join("."))
+        format!("LOCK TABLE {} IN EXCLUSIVE MODE", parts.collect::<Vec<_>>().join("."))
     }
 
     /// Refuses a tenant's own value for an `auto` column. No index spans the shards, so only the
@@ -110,7 +110,7 @@ impl Builder {
 /// Returns whether raw SQL may set a column of this name, in any table.
 fn may_assign(tokens: &[Token<'_>], column: &str) -> bool {
     let is_column =
-        |token: &Token<'_>| token.name().is_some_and(|it| it.eq_ignore_ascii_case(column));
+        |token: &Token<'_>| token.name().is_some_and(|name| name.eq_ignore_ascii_case(column));
     let has_set = tokens.iter().any(|token| token.is("SET"));
     (0..tokens.len()).any(|at| {
         let rest = &tokens[at + 1..];
@@ -181,9 +181,10 @@ impl Scope<'_> {
 
     /// Adapts a value that depends on a setting. A write on shards accepts it only in a subquery.
     pub(super) fn stable(&self, value: Expr) -> Expr {
-        match self.writes_shards {
-            true => fill("(SELECT ? FROM (VALUES (1)) AS doudou_one (doudou_one))", value),
-            false => value,
+        if self.writes_shards {
+            fill("(SELECT ? FROM (VALUES (1)) AS doudou_one (doudou_one))", value)
+        } else {
+            value
         }
     }
 

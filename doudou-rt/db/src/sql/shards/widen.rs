@@ -45,13 +45,15 @@ impl Builder {
                 let column = self.dialect.quote(name(tenant));
                 for (opener, alias) in self.uses(shape, sources, &tokens) {
                     let has = |column: &usize| lists(&list, results, alias, name(*column));
-                    let addition = match is_conflict {
-                        _ if has(&tenant) => continue,
-                        true if opener.is("INTO") => format!("{column}, "),
-                        false if !shape.key().is_empty() && shape.key().iter().all(has) => {
-                            format!(" {}.{column},", alias.text)
-                        }
-                        _ => continue,
+                    let addition = if has(&tenant) {
+                        continue;
+                    } else if is_conflict && opener.is("INTO") {
+                        format!("{column}, ")
+                    } else if !is_conflict && !shape.key().is_empty() && shape.key().iter().all(has)
+                    {
+                        format!(" {}.{column},", alias.text)
+                    } else {
+                        continue;
                     };
                     widened.to_mut().insert_str(tokens[at].range().end, &addition);
                 }

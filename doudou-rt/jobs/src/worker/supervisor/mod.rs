@@ -167,7 +167,8 @@ impl Supervisor {
     /// aborted attempts.
     pub(super) async fn run(mut self, mut stop: oneshot::Receiver<Duration>) -> usize {
         let store = self.worker.store.clone();
-        let (mut signals, mut listener) = (store.signals().subscribe(), JoinSet::new());
+        let mut signals = store.signals().subscribe();
+        let mut listener = JoinSet::new();
         listener.spawn(Arc::clone(store.signals()).listen(store.db.clone()));
         loop {
             let now = Instant::now();
@@ -319,10 +320,10 @@ impl Supervisor {
         if renewal.is_some() {
             self.ended.append(&mut self.postponed);
         }
-        let keys = Vec::from_iter(self.ended.drain(..self.ended.len().min(BATCH)));
+        let keys: Vec<_> = self.ended.drain(..self.ended.len().min(BATCH)).collect();
         let ended = keys.iter().filter_map(|key| self.held.get(key));
         let mut changes: Vec<_> =
-            ended.filter_map(|it| Some((it.lease.clone(), it.change.clone()?))).collect();
+            ended.filter_map(|held| Some((held.lease.clone(), held.change.clone()?))).collect();
         if renewal.is_some() {
             // Also renew the leases of ended jobs whose results are postponed. Otherwise, a result
             // that can't be written would make its job run again.
@@ -349,14 +350,14 @@ impl Supervisor {
             }
             let changes = self.held.values();
             let changes: Vec<_> = changes
-                .map(|it| (it.lease.clone(), it.change.clone().unwrap_or(Change::Release)))
+                .map(|held| (held.lease.clone(), held.change.clone().unwrap_or(Change::Release)))
                 .collect();
             self.worker.own().write(&changes, self.worker.lease()).await
         };
         if !matches!(timeout(LAST_WRITE, last).await, Ok(Ok(left)) if left.is_empty()) {
             tracing::warn!("cannot release claimed jobs; they run again when their leases expire");
         }
-        self.held.values().filter(|it| it.change.is_none()).count()
+        self.held.values().filter(|held| held.change.is_none()).count()
     }
 }
 

@@ -110,10 +110,12 @@ fn a_node_that_fails_at_once_is_avoided() {
 fn the_node_with_the_longer_retry_after_is_avoided() {
     let cluster = Cluster::new(Balance::LeastLatency, &numbered(2));
     let retry_after = |seconds| Outcome::Failed { retry_after: Some(Duration::from_secs(seconds)) };
-    let (first, second) = (cluster.pick(), cluster.pick_but(&[]));
+    let first = cluster.pick();
+    let second = cluster.pick_but(&[]);
     let second =
         if second.node() == first.node() { cluster.pick_but(&[first.node()]) } else { second };
-    let (patient, other) = (name(&first), name(&second));
+    let patient = name(&first);
+    let other = name(&second);
     first.finish(retry_after(20));
     second.finish(retry_after(3));
     let shares = cluster.shares(10);

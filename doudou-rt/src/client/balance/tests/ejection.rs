@@ -104,7 +104,8 @@ fn outcomes_of_requests_started_before_an_ejection_are_ignored() {
     let cluster = Cluster::new(Balance::RoundRobin, &numbered(2));
     let late: Vec<_> = (0..40).map(|_| cluster.pick()).collect();
     cluster.eject("n0");
-    let (mut bad, mut good) = (Vec::new(), Vec::new());
+    let mut bad = Vec::new();
+    let mut good = Vec::new();
     for (number, pick) in late.into_iter().filter(|pick| name(pick) == "n0").enumerate() {
         if number % 2 == 0 { bad.push(pick) } else { good.push(pick) }
     }

@@ -68,7 +68,8 @@ fn suspect_nodes_are_used_when_all_nodes_are_suspect() {
 
 #[test]
 fn draining_and_zero_weight_nodes_are_a_last_resort() {
-    let (draining, weightless) = (in_state("d", EndpointState::Draining), weighing("w", 0));
+    let draining = in_state("d", EndpointState::Draining);
+    let weightless = weighing("w", 0);
     for balance in ALL {
         let all = [draining.clone(), weightless.clone(), endpoint("a")];
         let cluster = Cluster::new(balance, &all);

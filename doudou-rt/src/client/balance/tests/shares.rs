@@ -45,7 +45,9 @@ fn the_share_returns_after_each_kind_of_failure() {
         ("refused connection", 0, 1, 5, Some(Outcome::Unreachable), 11),
         ("five errors", 0, 5, 5, Some(FAILED), 11),
     ];
-    for (balance, nodes) in ALL.into_iter().flat_map(|it| (2..=10).map(move |nodes| (it, nodes))) {
+    for (balance, nodes) in
+        ALL.into_iter().flat_map(|balance| (2..=10).map(move |nodes| (balance, nodes)))
+    {
         let cluster = Cluster::new(balance, &numbered(nodes));
         let before = share(&cluster, 2000);
         for (fault, route, count, millis, outcome, seconds) in faults {
@@ -91,7 +93,9 @@ fn a_faster_canary_keeps_to_its_weight() {
 
 #[test]
 fn slow_start_never_overloads_the_old_nodes() {
-    for (balance, nodes) in ALL[..3].iter().flat_map(|it| (2..=10).map(move |nodes| (*it, nodes))) {
+    for (balance, nodes) in
+        ALL[..3].iter().flat_map(|balance| (2..=10).map(move |nodes| (*balance, nodes)))
+    {
         for old in [1, nodes / 2] {
             let slow_start = Some(Duration::MAX);
             let options = BalanceOptions { balance, slow_start, ..BalanceOptions::default() };
@@ -108,7 +112,8 @@ fn slow_start_never_overloads_the_old_nodes() {
 #[test]
 fn a_change_of_one_node_moves_no_keys_between_the_others() {
     for nodes in [3, 10] {
-        let others: Vec<_> = (1..nodes).map(|it| weighing(&format!("n{it}"), it % 3 + 1)).collect();
+        let others: Vec<_> =
+            (1..nodes).map(|number| weighing(&format!("n{number}"), number % 3 + 1)).collect();
         let cluster = Cluster::new(Balance::ConsistentHash, &others);
         let owners = || (0..1000).map(|key| name(&cluster.pick_key(key))).collect::<Vec<_>>();
         let before = owners();

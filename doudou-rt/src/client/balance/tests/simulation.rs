@@ -168,7 +168,8 @@ impl Simulation {
         let pick =
             self.balancers[client].pick(&PickRequest { avoid, ..PickRequest::default() }).unwrap();
         let server = name(&pick)[1..].parse().unwrap();
-        let (request, attempt) = (self.requests.len(), avoid.len());
+        let request = self.requests.len();
+        let attempt = avoid.len();
         self.requests.push(Request { client, server, since, attempt, pick: Some(pick) });
         if server == 0 && now >= FAULT {
             self.results.faulty[usize::from(now >= FAULT + 1_000_000_000)] += 1;
@@ -207,7 +208,9 @@ impl Simulation {
         let Some(pick) = request.pick.take() else { return };
         let node = pick.node();
         pick.finish(outcome);
-        let (client, since, attempt) = (request.client, request.since, request.attempt);
+        let client = request.client;
+        let since = request.since;
+        let attempt = request.attempt;
         let counts = since >= FAULT;
         if outcome == Outcome::Success {
             if counts {
@@ -224,9 +227,11 @@ impl Simulation {
 
 #[test]
 fn a_server_that_is_ten_times_slower_is_hardly_noticed() {
-    let (healthy, slow) = (simulate(LATENCY, Fault::None), simulate(LATENCY, Fault::Slow));
+    let healthy = simulate(LATENCY, Fault::None);
+    let slow = simulate(LATENCY, Fault::Slow);
     assert_eq!((slow.failed, slow.failed_once), (0, 0));
-    let (before, after) = (healthy.quantile(0.99), slow.quantile(0.99));
+    let before = healthy.quantile(0.99);
+    let after = slow.quantile(0.99);
     assert!(after < before * 1.2, "p99 was {before} ms and became {after} ms");
     // Control: round robin sends a tenth of the requests to the slow server.
     let in_turns = simulate(Balance::RoundRobin, Fault::Slow).quantile(0.99);

@@ -86,7 +86,8 @@ fn no_thread_fails_while_nodes_come_and_go_and_fail() {
         let over = AtomicBool::new(false);
         thread::scope(|scope| {
             for thread in 0..THREADS as u64 {
-                let (balancer, over) = (&balancer, &over);
+                let balancer = &balancer;
+                let over = &over;
                 scope.spawn(move || {
                     let mut number = thread;
                     while !over.load(Ordering::Relaxed) {

@@ -55,7 +55,8 @@ pub(super) async fn call_packed(
         return call(bridge, rpc, packed.bytes, deadline).await;
     }
     let config = &bridge.shared().config;
-    let (limit, head_limit) = (config.body_limit, config.header_limit.min(config.body_limit));
+    let limit = config.body_limit;
+    let head_limit = config.header_limit.min(config.body_limit);
     let run = |bridge, encoded, deferred| {
         reply(rpc, start(bridge, rpc, encoded, Handover::Deferred(deferred), deadline))
     };

@@ -31,7 +31,8 @@ impl Articles for App {
 
     async fn publish(&self, me: Context<Login>, body: OfArticle<Draft>) -> Result<One> {
         let Draft { title, description, body, tag_list } = body.article;
-        let (slug, author_id) = (slug_of(&title)?, me.principal().id);
+        let slug = slug_of(&title)?;
+        let author_id = me.principal().id;
         let new = article::New { slug, title, description, body, author_id };
         let row =
             self.db.transaction(async |db| tagged(&db, db.insert(new).await?, tag_list).await);
@@ -61,7 +62,8 @@ impl Articles for App {
     }
 
     async fn favorite(&self, me: Context<Login>, slug: String) -> Result<One> {
-        let (row, user_id) = (self.db.one(article::SLUG.eq(slug)).await?, me.principal().id);
+        let row = self.db.one(article::SLUG.eq(slug)).await?;
+        let user_id = me.principal().id;
         self.db.insert_or_ignore(favorite::New { article_id: row.id, user_id }).await?;
         one(self, row, Some(*me.principal())).await
     }
@@ -94,5 +96,6 @@ async fn tagged(db: &Db, row: Article, names: Vec<String>) -> Result<Article> {
 /// Returns the words of the title, with a random end because titles may repeat.
 fn slug_of(title: &str) -> Result<String> {
     let words = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
-    Ok(format!("{}-{:08x}", Vec::from_iter(words).join("-").to_lowercase(), getrandom::u32()?))
+    let slug = words.collect::<Vec<_>>().join("-").to_lowercase();
+    Ok(format!("{slug}-{:08x}", getrandom::u32()?))
 }

@@ -20,7 +20,8 @@ impl Comments for App {
 
     async fn comment(&self, me: Context<Login>, slug: String, body: OfComment) -> Result<Posted> {
         let article_id = self.db.one(article::SLUG.eq(slug)).await?.id;
-        let (author_id, body) = (me.principal().id, body.comment.body);
+        let author_id = me.principal().id;
+        let body = body.comment.body;
         let row = self.db.insert(comment::New { article_id, author_id, body }).await?;
         let author = parent(comment::AUTHOR_ID).with(is_followed_by(Some(*me.principal())));
         Ok(Posted { comment: view(self.db.load_one(row, author).await?) })

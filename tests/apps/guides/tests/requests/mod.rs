@@ -22,7 +22,8 @@ struct Node {
 /// Starts a process that calls `next`, or else itself.
 fn start(ip: &str, next: Option<&Node>, variables: &[(&str, &str)]) -> Node {
     let address = TcpListener::bind((ip, 0)).unwrap().local_addr().unwrap();
-    let (url, port) = (format!("http://{address}"), address.port().to_string());
+    let url = format!("http://{address}");
+    let port = address.port().to_string();
     let base = [
         ("GDD_ENV", "dev"),
         // Another profile may not fall back to the database in `.env`.
@@ -168,9 +169,12 @@ fn one_call_through_three_processes_is_one_waterfall() {
     assert_eq!(home.get(path, &["x-request-id: r-1", secrets[0], secrets[1], &note]), "[]");
 
     let found = home.waterfall_with("statement", "WITH RECURSIVE");
-    let (requests, calls) = (rows(&found, "request"), rows(&found, "call"));
-    let places: Vec<_> =
-        requests.iter().map(|it| json!([it["depth"], it["node"], it["name"]])).collect();
+    let requests = rows(&found, "request");
+    let calls = rows(&found, "call");
+    let places: Vec<_> = requests
+        .iter()
+        .map(|request| json!([request["depth"], request["node"], request["name"]]))
+        .collect();
     let expected = json!([
         [0, "home", "GET /home"],
         [2, "shelf", "GET /shelf"],
@@ -189,9 +193,15 @@ fn one_call_through_three_processes_is_one_waterfall() {
     for (call, request) in calls.iter().zip(&requests[1..]) {
         assert!(start(call) <= start(request) && end(request) <= end(call) + 0.002, "{found}");
     }
-    let (span, statements) = (rows(&found, "span")[0], rows(&found, "statement"));
+    let span = rows(&found, "span")[0];
+    let statements = rows(&found, "statement");
     assert_eq!((&span["name"], &span["depth"]), (&json!("load titles"), &json!(3)));
-    assert!(statements[1..].iter().all(|it| it["depth"] == 4 && it["node"] == "shelf"), "{found}");
+    assert!(
+        statements[1..]
+            .iter()
+            .all(|statement| statement["depth"] == 4 && statement["node"] == "shelf"),
+        "{found}"
+    );
     assert_eq!(
         (&found["repeated"][0]["service"], &found["repeated"][0]["count"]),
         (&json!("shelf"), &json!(5))
@@ -282,7 +292,8 @@ fn each_attempt_of_a_call_is_a_span() {
     node.get("/home?reader=ada", &["x-request-id: r-1"]);
     let found = node.waterfall_with("call", "GET ");
     for url in closed {
-        let is_attempt = |it: &&Value| it["name"] == format!("GET {url}") && it["failed"] == true;
+        let is_attempt =
+            |call: &&Value| call["name"] == format!("GET {url}") && call["failed"] == true;
         assert!(rows(&found, "call").iter().any(is_attempt), "{found}");
     }
     node.finding("callee", "get no answer");
@@ -317,7 +328,7 @@ fn a_job_is_shown_with_the_request_that_stored_it() {
     assert_eq!(curl.arg(format!("{}/guest", node.url)).output().unwrap().stdout, b"1");
     let found = node.waterfall_with("job", "send_welcome");
     assert_eq!(found["request"]["route"], "POST /guest");
-    let names: Vec<_> = rows(&found, "transaction").iter().map(|it| it["name"].clone()).collect();
+    let names: Vec<_> = rows(&found, "transaction").iter().map(|row| row["name"].clone()).collect();
     assert_eq!(json!(names), json!(["BEGIN", "COMMIT"]), "{found}");
     let last = found["spans"].as_array().unwrap().last().unwrap();
     assert!(last["name"].as_str().unwrap().starts_with("SELECT"), "{found}");

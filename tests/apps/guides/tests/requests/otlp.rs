@@ -20,7 +20,8 @@ type Spans = Arc<Mutex<Vec<(Vec<KeyValue>, Span)>>>;
 
 /// Starts an OTLP/HTTP receiver, and returns its URL.
 fn collector(spans: &Spans) -> String {
-    let (listener, spans) = (TcpListener::bind("127.0.0.1:0").unwrap(), spans.clone());
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let spans = spans.clone();
     let url = format!("http://{}", listener.local_addr().unwrap());
     thread::spawn(move || listener.incoming().for_each(|stream| receive(&stream.unwrap(), &spans)));
     url
@@ -34,9 +35,9 @@ fn receive(mut stream: &TcpStream, spans: &Spans) {
     let length = head.iter().find_map(|line| line.strip_prefix("content-length: ")).unwrap();
     let mut body = vec![0; length.parse().unwrap()];
     reader.read_exact(&mut body).unwrap();
-    for it in ExportTraceServiceRequest::decode(&*body).unwrap().resource_spans {
-        let service = it.resource.unwrap().attributes;
-        let received = it.scope_spans.into_iter().flat_map(|scope| scope.spans);
+    for resource_spans in ExportTraceServiceRequest::decode(&*body).unwrap().resource_spans {
+        let service = resource_spans.resource.unwrap().attributes;
+        let received = resource_spans.scope_spans.into_iter().flat_map(|scope| scope.spans);
         spans.lock().unwrap().extend(received.map(|span| (service.clone(), span)));
     }
     let rejection =
@@ -49,7 +50,7 @@ fn receive(mut stream: &TcpStream, spans: &Spans) {
 }
 
 fn value(attributes: &[KeyValue], key: &str) -> String {
-    format!("{:?}", attributes.iter().find(|it| it.key == key).unwrap().value)
+    format!("{:?}", attributes.iter().find(|attribute| attribute.key == key).unwrap().value)
 }
 
 #[test]
@@ -70,7 +71,8 @@ fn a_collector_gets_the_spans_with_their_parents() {
     home.get("/catalog", &[unsampled]);
     let sampled = "traceparent: 00-11111111111111111111111111111111-3333333333333333-01";
     assert_eq!(home.get("/home?reader=ada", &[sampled]), "[]");
-    let count = |name: &str| spans.lock().unwrap().iter().filter(|(_, it)| it.name == name).count();
+    let count =
+        |name: &str| spans.lock().unwrap().iter().filter(|(_, span)| span.name == name).count();
     eventually(|| ["GET /home", "GET", "WITH", "SELECT"].map(count) == [1, 2, 1, 5]);
 
     let spans = spans.lock().unwrap();
@@ -78,16 +80,22 @@ fn a_collector_gets_the_spans_with_their_parents() {
     let named = |name: &str| spans.iter().find(|(_, span)| span.name == name).unwrap();
     let ancestors = |name| {
         let parent = |span: &&Span| {
-            spans.iter().map(|(_, it)| it).find(|it| it.span_id == span.parent_span_id)
+            spans
+                .iter()
+                .map(|(_, candidate)| candidate)
+                .find(|candidate| candidate.span_id == span.parent_span_id)
         };
-        std::iter::successors(Some(&named(name).1), parent).map(|it| &*it.name).collect::<Vec<_>>()
+        std::iter::successors(Some(&named(name).1), parent)
+            .map(|span| &*span.name)
+            .collect::<Vec<_>>()
     };
     assert_eq!(
         ancestors("WITH"),
         ["WITH", "GET /ranking", "GET", "GET /shelf", "GET", "GET /home"]
     );
     assert_eq!(ancestors("SELECT"), ["SELECT", "load titles", "GET /shelf", "GET", "GET /home"]);
-    let ((service, request), (_, statement)) = (named("GET /home"), named("WITH"));
+    let (service, request) = named("GET /home");
+    let (_, statement) = named("WITH");
     assert_eq!(request.parent_span_id, [0x33; 8]);
     assert!(value(service, "service.name").contains("\"home\""));
     assert!(value(&request.attributes, "http.route").contains("\"/home\""));
@@ -131,7 +139,7 @@ fn timed_a_stopping_server_sends_its_last_spans() {
     node.get("/catalog", &[]);
     node.program.signal("TERM");
     node.program.wait();
-    assert!(spans.lock().unwrap().iter().any(|(_, it)| it.name == "GET /catalog"));
+    assert!(spans.lock().unwrap().iter().any(|(_, span)| span.name == "GET /catalog"));
 }
 
 #[test]

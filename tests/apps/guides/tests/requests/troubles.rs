@@ -159,7 +159,7 @@ async fn a_web_node_that_does_not_record_names_missing_workers_and_an_outage() {
             let findings = status["findings"].as_array().unwrap().iter();
             let roots = findings
                 .filter(|finding| finding["note"] == false && finding["caused_by"].is_null());
-            Vec::from_iter(roots.map(|root| root["kind"].clone()))
+            roots.map(|root| root["kind"].clone()).collect::<Vec<_>>()
         };
         eventually(|| cards().is_empty());
         assert!(!has_metric("job_stored") && !has_metric("db_statement_errors_total"));

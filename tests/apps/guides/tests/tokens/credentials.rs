@@ -45,7 +45,8 @@ async fn clones_share_one_token_which_outlasts_an_outage() {
 async fn a_token_is_renewed_before_it_expires() {
     let mut provider = Provider::start("");
     provider.ask("lifetime = 10");
-    let (client, start) = (connect(&provider, SECRET).await, Instant::now());
+    let client = connect(&provider, SECRET).await;
+    let start = Instant::now();
     // This outlasts the first token, and no call fails.
     until(async || client.get_orders().await.map(|_| start.elapsed().as_secs() > 11).unwrap())
         .await;
@@ -70,7 +71,8 @@ async fn a_refused_token_is_replaced() {
 #[ignore = "run by `tests/run tokens`"]
 async fn a_failure_has_its_reason_and_does_not_flood_the_provider() {
     let mut provider = Provider::start("");
-    let (client, start) = (connect(&provider, "hunter2").await, Instant::now());
+    let client = connect(&provider, "hunter2").await;
+    let start = Instant::now();
     for _ in 0..50 {
         let Err(ClientError::Token(text)) = client.get_orders().await else { panic!("no error") };
         assert!(text.contains("invalid_client") && !text.contains("hunter2"), "{text}");

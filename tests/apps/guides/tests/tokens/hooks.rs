@@ -58,9 +58,8 @@ impl Authenticate for Wrapper {
 
 #[tokio::test]
 async fn hooks_and_wrappers_keep_the_roles_and_scopes() {
-    let hook = async |claims: Value| match claims["blocked"] == true {
-        true => Err(Error::new(423, "blocked")),
-        false => Ok("loaded"),
+    let hook = async |claims: Value| {
+        if claims["blocked"] == true { Err(Error::new(423, "blocked")) } else { Ok("loaded") }
     };
     let hooked = Jwt::test().and_then(hook);
     let both = Wrapper(Jwt::test()).and_then(hook);

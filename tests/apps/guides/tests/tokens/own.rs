@@ -54,7 +54,8 @@ async fn every_check_refuses_its_token() {
     let now = jsonwebtoken::get_current_timestamp();
     let sign = |algorithm, secret: &str, name: &str, value: Value| {
         let mut claims = json!({ "iss": "bookshop", "aud": "bookshop", "exp": now + 3600 });
-        (claims["sub"], claims["scope"]) = (json!("ada"), json!("orders:read"));
+        claims["sub"] = json!("ada");
+        claims["scope"] = json!("orders:read");
         claims[name] = value;
         claims.as_object_mut().unwrap().retain(|_, value| !value.is_null());
         let key = EncodingKey::from_secret(secret.as_bytes()).unwrap();
@@ -126,9 +127,12 @@ async fn an_accepted_token_still_expires_and_vouches_for_no_other() {
 
 #[tokio::test]
 async fn neighbouring_releases_accept_each_other_while_a_secret_or_key_is_replaced() {
-    let ((first, public), (second, _)) = (key_pair("ed25519"), key_pair("ed25519"));
-    let (old_new, new_old) = (format!("{OLD},{NEW}"), format!("{NEW}\r\n{OLD}\r\n"));
-    let (first_second, second_first) = (format!("{first}{second}"), format!("{second}{first}"));
+    let (first, public) = key_pair("ed25519");
+    let (second, _) = key_pair("ed25519");
+    let old_new = format!("{OLD},{NEW}");
+    let new_old = format!("{NEW}\r\n{OLD}\r\n");
+    let first_second = format!("{first}{second}");
+    let second_first = format!("{second}{first}");
     let releases = [
         (OLD, ""),
         (&old_new, ""),
@@ -191,11 +195,15 @@ async fn a_public_key_of_each_kind_verifies_but_does_not_issue() {
 #[test]
 fn mistakes_name_their_cure_and_no_secret() {
     let (small, small_public) = key_pair("RSA -pkeyopt rsa_keygen_bits:1024");
-    let (repeated, half) = ("ab".repeat(32), format!("{OLD},hunter2"));
+    let repeated = "ab".repeat(32);
+    let half = format!("{OLD},hunter2");
     for secret in ["hunter2", &repeated, &half, &small_public.replace('\n', " "), ","] {
         let text = mistakes(&[("JWT_SECRET", secret), ("JWT_LIFETIME", "0s")]);
         assert_has(&text, &["JWT_SECRET must", "openssl rand", "JWT_LIFETIME must"]);
-        assert!(["hunter2", "abab", OLD, "BEGIN"].iter().all(|it| !text.contains(it)), "{text}");
+        assert!(
+            ["hunter2", "abab", OLD, "BEGIN"].iter().all(|secret| !text.contains(secret)),
+            "{text}"
+        );
     }
     for key in [&small, &small_public, "key.pem"] {
         assert_has(&mistakes(&[("JWT_KEY", key)]), &["JWT_KEY must", "openssl genpkey"]);
@@ -216,7 +224,8 @@ async fn a_method_needs_one_role_and_all_scopes() {
         (json!({ "sub": "ada", "scope": "orders:write", "roles": ["STAFF"] }), 403),
     ] {
         let client = OrdersClient::from(testing::signed_in(orders::server(Jwt::test()), &claims));
-        let status = client.refund(7).await.err().map_or(200, |it| it.status().unwrap().as_u16());
+        let status =
+            client.refund(7).await.err().map_or(200, |error| error.status().unwrap().as_u16());
         assert_eq!(status, expected, "{claims}");
     }
     let values = [("JWT_SECRET", OLD), ("JWT_AUDIENCE", "a"), ("JWT_ROLES_CLAIM", "groups")];

@@ -24,7 +24,8 @@ pub(crate) fn verifier(provider: &Provider, more: &[(&str, &str)]) -> Jwt<Custom
 #[ignore = "run by `tests/run tokens`"]
 async fn a_user_signs_in_and_a_cached_key_adds_no_call() {
     let mut provider = Provider::start("");
-    let (tokens, token) = (verifier(&provider, &[]), provider.text(SIGN_IN));
+    let tokens = verifier(&provider, &[]);
+    let token = provider.text(SIGN_IN);
     for _ in 0..3 {
         let answers = join_all((0..50).map(|_| call(&tokens, &token))).await;
         assert!(answers.iter().all(|answer| answer == ACCEPTED), "{answers:?}");
@@ -40,7 +41,7 @@ async fn a_user_signs_in_and_a_cached_key_adds_no_call() {
     ] {
         let reply = provider.ask(&format!("signIn('{user}', 'openid {scope}')"));
         let client = client.clone().with_bearer(reply["access_token"].as_str().unwrap());
-        let status = client.refund(7).await.err().map(|it| it.status().unwrap().as_u16());
+        let status = client.refund(7).await.err().map(|error| error.status().unwrap().as_u16());
         assert_eq!(status, (!is_accepted).then_some(403), "{user}: {scope}");
     }
 }
@@ -80,7 +81,8 @@ async fn wrong_tokens_are_refused() {
 #[ignore = "run by `tests/run tokens`"]
 async fn a_rotation_is_followed_at_once_and_a_withdrawal_at_the_refresh() {
     let mut provider = Provider::start("");
-    let (tokens, old) = (verifier(&provider, &[]), provider.text(SIGN_IN));
+    let tokens = verifier(&provider, &[]);
+    let old = provider.text(SIGN_IN);
     assert_eq!(call(&tokens, &old).await, ACCEPTED);
     provider.ask("rotate()");
     let new = provider.text(SIGN_IN);
@@ -99,7 +101,8 @@ async fn a_rotation_is_followed_at_once_and_a_withdrawal_at_the_refresh() {
 #[ignore = "run by `tests/run tokens`"]
 async fn unknown_key_ids_do_not_flood_the_provider() {
     let mut provider = Provider::start("");
-    let (tokens, valid) = (verifier(&provider, &[]), provider.text("token()"));
+    let tokens = verifier(&provider, &[]);
+    let valid = provider.text("token()");
     assert_eq!(call(&tokens, &valid).await, ACCEPTED);
     let unknown = "Promise.all([...Array(200).keys()].map((it) => token({}, { kid: `x${it}` })))";
     let unknown: Vec<String> = serde_json::from_value(provider.ask(unknown)).unwrap();
@@ -120,7 +123,8 @@ async fn unknown_key_ids_do_not_flood_the_provider() {
 #[ignore = "run by `tests/run tokens`"]
 async fn known_keys_survive_an_outage() {
     let mut provider = Provider::start("");
-    let (tokens, token) = (verifier(&provider, &[("JWT_REFRESH", "1s")]), provider.text(SIGN_IN));
+    let tokens = verifier(&provider, &[("JWT_REFRESH", "1s")]);
+    let token = provider.text(SIGN_IN);
     assert_eq!(call(&tokens, &token).await, ACCEPTED);
     let before = provider.ask(&format!("outage = true, rotate(), {FETCHES}")).as_u64().unwrap();
     until(async || provider.ask(FETCHES).as_u64().unwrap() >= before + 2).await;
@@ -139,12 +143,14 @@ async fn a_replica_starts_during_an_outage() {
     let mut provider = Provider::start("");
     let token = provider.text(SIGN_IN);
     provider.ask("outage = true");
-    let (start, tokens) = (Instant::now(), verifier(&provider, &[]));
+    let start = Instant::now();
+    let tokens = verifier(&provider, &[]);
     for _ in 0..50 {
         assert_has(&call(&tokens, &token).await, &["503"]);
     }
     assert_has(&tokens.ready()().await.unwrap_err(), &[&provider.url]);
-    let (fetches, seconds) = (provider.ask(FETCHES).as_u64().unwrap(), start.elapsed().as_secs());
+    let fetches = provider.ask(FETCHES).as_u64().unwrap();
+    let seconds = start.elapsed().as_secs();
     assert!(fetches <= 2 + seconds + seconds / 10, "{fetches} fetches in {seconds} s");
     provider.ask("outage = false");
     until(async || tokens.ready()().await.is_ok()).await;
@@ -160,7 +166,8 @@ async fn the_url_may_differ_from_the_issuer_by_a_slash_or_by_a_setting() {
         let tokens = verifier(&provider, &[("JWT_PROVIDER", &format!("{}{suffix}", provider.url))]);
         assert_eq!(call(&tokens, &token).await, ACCEPTED);
     }
-    let (alias, issuer) = (provider.url.replace("127.0.0.1", "localhost"), provider.text("issuer"));
+    let alias = provider.url.replace("127.0.0.1", "localhost");
+    let issuer = provider.text("issuer");
     let tokens = verifier(&provider, &[("JWT_PROVIDER", &alias)]);
     assert_has(&tokens.ready()().await.unwrap_err(), &[&issuer, "JWT_ISSUER"]);
     let tokens = verifier(&provider, &[("JWT_PROVIDER", &alias), ("JWT_ISSUER", &issuer)]);

@@ -31,7 +31,9 @@ impl Service for Names {
         let (parts, _) = request.into_parts();
         let route = Self::find(&parts.method, parts.uri.path()).unwrap();
         match codec::admit(&self.0, route, &parts).await {
-            Ok(caller) => Response::new(json!(caller.map(|it| it.sub)).to_string().into()),
+            Ok(caller) => {
+                Response::new(json!(caller.map(|customer| customer.sub)).to_string().into())
+            }
             Err(rejection) => rejection.into_response(),
         }
     }

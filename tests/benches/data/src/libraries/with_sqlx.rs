@@ -59,10 +59,11 @@ macro_rules! backend {
                         Answer::One(read(&sqlx::query(get).bind(id).fetch_one(db).await?)?)
                     }
                     Task::Page { team, with_total } => {
-                        let query = match with_total {
-                            true => sqlx::query(page_with_total).bind(team).bind(MIN_AGE),
-                            false => sqlx::query(page),
-                        };
+                        let query = if with_total {
+sqlx::query(page_with_total).bind(team).bind(MIN_AGE)
+} else {
+sqlx::query(page)
+};
                         let rows = query.bind(team).bind(MIN_AGE).bind(20).fetch_all(db).await?;
                         let total = with_total.then(|| rows[0].get_unchecked::<i64, _>(7) as u64);
                         Answer::Page(rows.iter().map(read).collect::<Result<_>>()?, total)

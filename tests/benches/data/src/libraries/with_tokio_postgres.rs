@@ -39,12 +39,14 @@ pub async fn connect(url: &str) -> Result<Named> {
         Ok(match task {
             Task::Get(id) => Answer::One(read(&client.query_one(&get, &[&id]).await?)?),
             Task::Page { team, with_total } => {
-                let (age, offset) = (MIN_AGE, 20_i64);
+                let age = MIN_AGE;
+                let offset = 20_i64;
                 let all: [&(dyn ToSql + Sync); 5] = [&team, &age, &team, &age, &offset];
-                let rows = match with_total {
-                    true => client.query(&page_with_total, &all).await?,
-                    false => client.query(&page, &all[2..]).await?,
-                };
+                let rows = if with_total {
+client.query(&page_with_total, &all).await?
+} else {
+client.query(&page, &all[2..]).await?
+};
                 let total = with_total.then(|| rows[0].get::<_, i64>(7) as u64);
                 Answer::Page(rows.iter().map(read).collect::<Result<_>>()?, total)
             }

@@ -32,8 +32,8 @@ pub(super) fn measure(programs: &[Program], folder: &Path) -> Result<String, Err
     let mut rows = Vec::new();
     for program in programs {
         // Tracing causes context switches, so these are counted in another process.
-        let (traced, free) =
-            (Server::start(program, &strace, &[])?, Server::start(program, &[], &[])?);
+        let traced = Server::start(program, &strace, &[])?;
+        let free = Server::start(program, &[], &[])?;
         let mut row = vec![program.name.clone()];
         for scenario in &scenarios {
             row.push(per_request(&traced, scenario, calls)?);

@@ -20,7 +20,9 @@ pub(super) fn measure(programs: &[Program]) -> Result<String, Error> {
             |field| server.memory(field).map_or(f64::NAN, |bytes| bytes as f64 / 1024.0);
         let memory = || kibibytes("VmRSS");
         let mut row = vec![program.name.clone(), grouped(memory()), grouped(kibibytes("RssAnon"))];
-        let (mut open, mut loads, mut all) = (0, Vec::new(), Vec::new());
+        let mut open = 0;
+        let mut loads = Vec::new();
+        let mut all = Vec::new();
         for count in IDLE {
             // Connect in batches: the backlog is short, and a new connection must send its request
             // soon.

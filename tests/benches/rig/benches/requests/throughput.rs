@@ -113,7 +113,8 @@ fn throughput_table(programs: &[Program], rounds: &[Vec<Round>]) -> String {
 /// Measures a large response of `hyper`, and of `ours` with both of its write strategies.
 pub(super) fn large_table(hyper: &Program, ours: &Program) -> Result<String, Error> {
     const REQUESTS: u64 = 500;
-    let (hyper, ours) = (Server::start(hyper, &[], &[])?, Server::start(ours, &[], &[])?);
+    let hyper = Server::start(hyper, &[], &[])?;
+    let ours = Server::start(ours, &[], &[])?;
     let large = load::large();
     let mut loads = Vec::new();
     // Only the first connection to `ours` is opened before any large response.

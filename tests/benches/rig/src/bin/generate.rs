@@ -13,10 +13,13 @@ use doudou_bench_rig::{Error, cpu, growth};
 fn main() -> Result<(), Error> {
     let mut arguments = std::env::args().skip(1);
     let mut next = || arguments.next().ok_or("an argument is missing: FOLDER OUT_FOLDER WHAT");
-    let (root, out, what) = (next()?, next()?, next()?);
+    let root = next()?;
+    let out = next()?;
+    let what = next()?;
     let text = fs::read_to_string(format!("{root}/src/svc.rs"))?;
 
-    let (clock, start) = (Instant::now(), cpu::of_this_thread());
+    let clock = Instant::now();
+    let start = cpu::of_this_thread();
     if what == "parse" {
         syn::parse_file(&text)?;
     } else if let Some((name, count)) = what.split_once('=') {

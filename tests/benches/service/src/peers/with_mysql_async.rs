@@ -56,7 +56,7 @@ impl Store for MysqlAsync {
         let mut connection = self.0.get_conn().await?;
         let count = connection.exec_first(COUNT, ()).await?.ok_or("no row")?;
         let rows = connection.exec_map(ARTICLES, (offset,), in_utc).await?;
-        let ids = Vec::from_iter(rows.iter().map(|row| row.0));
+        let ids: Vec<_> = rows.iter().map(|row| row.0).collect();
         Ok(list(count, rows, connection.exec(&*self.1.tags[ids.len()], ids).await?))
     }
 }

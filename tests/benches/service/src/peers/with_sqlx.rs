@@ -76,7 +76,7 @@ macro_rules! store {
             async fn articles(&self, offset: i64) -> Result<List> {
                 let count = query_scalar(COUNT).fetch_one(&mut *self.0.acquire().await?).await?;
                 let rows: Vec<ArticleRow<$id>> = rows!(self.0.acquire(), self.1.articles, [offset]);
-                let ids = Vec::from_iter(rows.iter().map(|row| row.0));
+                let ids: Vec<_> = rows.iter().map(|row| row.0).collect();
                 Ok(list(count, rows, rows!(self.0.acquire(), self.1.tags[ids.len()], &ids)))
             }
         }

@@ -75,8 +75,8 @@ impl Store for TokioPostgres {
     async fn articles(&self, offset: i64) -> Result<List> {
         let count = self.query(COUNT, &[]).await?[0].get(0);
         let rows = self.query(&self.sql.articles, &[&offset]).await?;
-        let rows = Vec::from_iter(rows.iter().map(read_article));
-        let ids = Vec::from_iter(rows.iter().map(|row| &row.0 as &(dyn ToSql + Sync)));
+        let rows: Vec<_> = rows.iter().map(read_article).collect();
+        let ids: Vec<_> = rows.iter().map(|row| &row.0 as &(dyn ToSql + Sync)).collect();
         let tags = self.query(&self.sql.tags[ids.len()], &ids).await?;
         Ok(list(count, rows, tags.iter().map(|row| (row.get(0), row.get(1))).collect()))
     }

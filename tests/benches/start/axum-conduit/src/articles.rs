@@ -153,7 +153,8 @@ pub async fn read(app: State<App>, me: Option<Login>, slug: Path<String>) -> Ans
 pub async fn publish(app: State<App>, me: Login, body: Json<OfArticle<Draft>>) -> Created<One> {
     body.article.validate()?;
     let Draft { title, description, body, tag_list } = body.0.article;
-    let (slug, mut db) = (slug_of(&title)?, app.db.begin().await?);
+    let slug = slug_of(&title)?;
+    let mut db = app.db.begin().await?;
     let sql =
         "INSERT INTO article (slug, title, description, body, author_id) VALUES (?, ?, ?, ?, ?)";
     let insert = query(sql).bind(&slug).bind(title).bind(description).bind(body).bind(me.id);
@@ -173,7 +174,8 @@ pub async fn edit(
     body.article.validate()?;
     let id = own_article(&app, &slug, &me).await?;
     let Edit { title, description, body, tag_list } = body.0.article;
-    let (slug, mut db) = (title.as_deref().map_or(Ok(slug.0), slug_of)?, app.db.begin().await?);
+    let slug = title.as_deref().map_or(Ok(slug.0), slug_of)?;
+    let mut db = app.db.begin().await?;
     let sql = "UPDATE article SET slug = ?, title = ifnull(?, title), body = ifnull(?, body), \
         description = ifnull(?, description), updated_at = datetime('subsec') WHERE id = ?";
     query(sql)
@@ -239,5 +241,5 @@ async fn set_tags(db: &mut SqliteConnection, id: i64, names: Vec<String>) -> Res
 
 fn slug_of(title: &str) -> Result<String> {
     let words = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
-    Ok(format!("{}-{:08x}", Vec::from_iter(words).join("-").to_lowercase(), getrandom::u32()?))
+    Ok(format!("{}-{:08x}", words.collect::<Vec<_>>().join("-").to_lowercase(), getrandom::u32()?))
 }

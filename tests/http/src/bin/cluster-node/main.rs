@@ -41,7 +41,8 @@ impl Node {
         let events = self.0.recent_events();
         let mut text = String::new();
         for member in &self.0.members().all {
-            let (name, state) = (&member.name, member.state);
+            let name = &member.name;
+            let state = member.state;
             let draining = member.record.as_ref().is_some_and(|record| record.draining);
             let past = events.iter().filter(|event| event.member == *name);
             let past: Vec<&str> = past.map(|event| event.kind.as_str()).collect();

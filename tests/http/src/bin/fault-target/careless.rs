@@ -88,7 +88,7 @@ async fn read(headers: &HeaderMap, mut body: Body) -> String {
         Part { name: "password", kind: PartKind::Text, limit: None },
         Part { name: "login", kind: PartKind::Json, limit: None },
     ];
-    let kind = match headers.get("content-type").and_then(|it| it.to_str().ok()) {
+    let kind = match headers.get("content-type").and_then(|value| value.to_str().ok()) {
         Some("application/json") => BodyKind::JSON,
         Some("application/x-www-form-urlencoded") => BodyKind::FORM,
         Some(other) if other.starts_with("multipart/") => {

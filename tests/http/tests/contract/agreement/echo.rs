@@ -95,10 +95,10 @@ echo! { scalars::svc::Scalars { post_scalars: scalars::svc::Everything }
 
 calls! { scalars_survive, scalars, ScalarsServer, ScalarsClient { post_scalars } |client, dice| {
     let sent = scalars::svc::Everything::random(dice);
-    let it = sent.clone();
+    let copy = sent.clone();
     let answer = client.get_scalars(
-        it.bool, it.char, it.string, it.u8, it.u16, it.u32, it.u64, it.usize, it.i8, it.i16,
-        it.i32, it.i64, it.isize, it.f32, it.f64,
+        copy.bool, copy.char, copy.string, copy.u8, copy.u16, copy.u32, copy.u64, copy.usize, copy.i8, copy.i16,
+        copy.i32, copy.i64, copy.isize, copy.f32, copy.f64,
     );
     assert_same(answer.await, sent);
 }}
@@ -345,7 +345,8 @@ async fn types_and_errors_of_one_name_are_told_apart() {
     let server = Running::start(twins::api::TwinsServer::new(Twins)).await;
     let client = twins::api::TwinsClient::new(&server.url()).unwrap();
     let mut dice = Dice::new(7);
-    let (mut gone, mut there) = (0, 0);
+    let mut gone = 0;
+    let mut there = 0;
     for _ in 0..ROUNDS {
         let user = twins::svc::User::random(&mut dice);
         match client.post_user(user.clone()).await {

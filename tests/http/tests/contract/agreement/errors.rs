@@ -28,10 +28,7 @@ impl Results for Stock {
     }
 
     async fn get_plain(&self, fail: bool) -> doudou_rt::Result<u8> {
-        match fail {
-            true => Err(doudou_rt::Error::conflict("not now")),
-            false => Ok("7".parse()?),
-        }
+        if fail { Err(doudou_rt::Error::conflict("not now")) } else { Ok("7".parse()?) }
     }
 
     async fn get_other(&self, which: u8) -> std::result::Result<Item, OtherError> {

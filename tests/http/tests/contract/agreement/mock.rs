@@ -125,7 +125,8 @@ async fn a_mock_of_the_shop_answers_with_headers_a_file_and_events() {
         seller.import("abc".into()).await.unwrap();
         let staff = client.clone().with_basic("ada", "secret").get_staff().await.unwrap();
         assert_fits(&server, "get_staff", &staff);
-        let (upload, details) = (Upload::new("a", "b/c", ""), Random::random(dice));
+        let upload = Upload::new("a", "b/c", "");
+        let details = Random::random(dice);
         let pictures = seller.add_pictures(1, upload, Vec::new(), None, "caption".into(), details);
         assert_fits(&server, "add_pictures", &pictures.await.unwrap());
         client.get_picture(1, "cover".into()).await.unwrap().bytes().await.unwrap();

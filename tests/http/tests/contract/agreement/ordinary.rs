@@ -112,7 +112,8 @@ async fn the_mock_makes_values_of_them() {
 #[tokio::test]
 async fn a_server_needs_only_one_direction() {
     let running = Running::start(one_way::api::OneWayServer::new(Echo)).await;
-    let (range, report) = (json!([3, 5]), json!({"status": "ok", "length": "2 m"}));
+    let range = json!([3, 5]);
+    let report = json!({"status": "ok", "length": "2 m"});
     assert_eq!(send(&running, "POST", "/range", &range).await, (200, report.clone()));
     assert_eq!(differences(one_way::api::OPENAPI, "Range", &range), [""; 0]);
     assert_eq!(differences(one_way::api::OPENAPI, "Report", &report), [""; 0]);

@@ -114,10 +114,14 @@ async fn random_values_round_trip_in_every_parameter_location() {
     for _ in 0..100 {
         // Use only characters that are valid in a header value, and no surrounding whitespace.
         let header = |dice: &mut Dice| dice.text("aZ09-;=\"%/", 1, 9);
-        let (id, dry_run, tags) = (u64::random(dice), bool::random(dice), Vec::random(dice));
-        let (tenant, trace) = (header(dice), dice.one_in(2).then(|| header(dice)));
+        let id = u64::random(dice);
+        let dry_run = bool::random(dice);
+        let tags = Vec::random(dice);
+        let tenant = header(dice);
+        let trace = dice.one_in(2).then(|| header(dice));
         let roles: Vec<String> = (0..dice.below(3)).map(|_| header(dice)).collect();
-        let (session, thing) = (Option::<String>::random(dice), Thing::random(dice));
+        let session = Option::<String>::random(dice);
+        let thing = Thing::random(dice);
         let expected =
             format!("{:?}", (id, &tenant, &trace, &roles, &session, dry_run, &tags, &thing.name));
         let answer = client.put_thing(id, tenant, trace, roles, session, dry_run, tags, thing);

@@ -108,7 +108,8 @@ impl Service for Mirror {
 
     async fn call(self, request: Request<Body>) -> Response {
         let (head, body) = request.into_parts();
-        let content_type = head.headers.get("content-type").map_or("", |it| it.to_str().unwrap());
+        let content_type =
+            head.headers.get("content-type").map_or("", |value| value.to_str().unwrap());
         let seen = format!("{} {content_type} {}", head.uri, text(body).await);
         Response::new(serde_json::to_string(seen.trim()).unwrap().into())
     }

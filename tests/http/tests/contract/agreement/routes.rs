@@ -104,7 +104,8 @@ async fn the_client_takes_the_same_paths() {
     assert_eq!(client.any_word("users".into()).await.unwrap(), "get_users");
     let mut dice = Dice::new(5);
     for _ in 0..100 {
-        let (id, post_id) = (u64::random(&mut dice), String::random(&mut dice));
+        let id = u64::random(&mut dice);
+        let post_id = String::random(&mut dice);
         if ["", ".", "..", "latest"].contains(&&*post_id) {
             continue;
         }

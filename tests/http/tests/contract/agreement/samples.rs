@@ -22,7 +22,9 @@ fn every_sample_matches_its_schema() {
                 let is_response = pointer.contains("/responses/");
                 let direction = if is_response { Direction::Answer } else { Direction::Request };
                 let differences = document.differences(&pointer, &sample, direction);
-                faults.extend(differences.iter().map(|it| format!("{path} {pointer} {it}")));
+                faults.extend(
+                    differences.iter().map(|difference| format!("{path} {pointer} {difference}")),
+                );
             }
         }
     }

@@ -201,7 +201,8 @@ impl Shop for Mirror {
 async fn uploaded(uploads: &[Upload]) -> Vec<(Option<String>, Option<String>, Bytes)> {
     let mut seen = Vec::new();
     for upload in uploads {
-        let (name, kind) = (upload.file_name(), upload.content_type());
+        let name = upload.file_name();
+        let kind = upload.content_type();
         let bytes = upload.bytes().await.unwrap();
         assert_eq!(upload.size(), bytes.len() as u64);
         seen.push((name.map(str::to_owned), kind.map(str::to_owned), bytes));
@@ -300,41 +301,43 @@ macro_rules! mirrored {
 #[tokio::test]
 #[allow(deprecated)]
 async fn every_method_is_given_what_was_sent_and_returns_what_was_returned() {
-    for it in Mirrored::both().await {
+    for setup in Mirrored::both().await {
         let mut good = 0;
         for seed in 0..ROUNDS {
             let dice = &mut Dice::new(1000 + seed);
             let id = u64::random(dice);
 
             let query = GoodsQuery::random(dice);
-            good += u32::from(mirrored!(it, seed, get_goods(query.clone()), query, Page::random));
+            good +=
+                u32::from(mirrored!(setup, seed, get_goods(query.clone()), query, Page::random));
             let ids: Vec<u64> = (0..=dice.below(20)).map(|_| u64::random(dice)).collect();
-            mirrored!(it, seed, goods_by_ids(ids.clone()), ids, BTreeMap::random);
+            mirrored!(setup, seed, goods_by_ids(ids.clone()), ids, BTreeMap::random);
             let language = dice.one_in(2).then(|| dice.text("aZ,;=\"-", 1, 9));
             let currency = Option::<Currency>::random(dice);
             let given = (id, language.clone(), currency);
-            mirrored!(it, seed, get_good(id, language, currency), given, Good::random);
+            mirrored!(setup, seed, get_good(id, language, currency), given, Good::random);
             let new = NewGood::random(dice);
-            mirrored!(it, seed, post_goods(new.clone()), ("ada", new), Created::random);
+            mirrored!(setup, seed, post_goods(new.clone()), ("ada", new), Created::random);
             let price = Price::random(dice);
-            mirrored!(it, seed, change_price(id, price), (id, price), |_| ());
-            let (name, dry_run) = (dice.text("aé中 &=+%\n", 1, 40), Option::<bool>::random(dice));
+            mirrored!(setup, seed, change_price(id, price), (id, price), |_| ());
+            let name = dice.text("aé中 &=+%\n", 1, 40);
+            let dry_run = Option::<bool>::random(dice);
             let given = (id, name.clone(), dry_run);
-            mirrored!(it, seed, rename_good(id, name, dry_run), given, Good::random);
-            mirrored!(it, seed, remove_good(id), id, |_| ());
+            mirrored!(setup, seed, rename_good(id, name, dry_run), given, Good::random);
+            mirrored!(setup, seed, remove_good(id), id, |_| ());
             let text = String::random(dice);
-            mirrored!(it, seed, describe(id, text.clone()), (id, text), u32::random);
+            mirrored!(setup, seed, describe(id, text.clone()), (id, text), u32::random);
             let bytes = Bytes::random(dice);
-            mirrored!(it, seed, import(bytes.clone()), bytes, u64::random);
+            mirrored!(setup, seed, import(bytes.clone()), bytes, u64::random);
             let payment = Payment::random(dice);
-            mirrored!(it, seed, post_payment(payment.clone()), payment, Receipt::random);
+            mirrored!(setup, seed, post_payment(payment.clone()), payment, Receipt::random);
             let shapes = Vec::<Shape>::random(dice);
-            mirrored!(it, seed, post_shapes(shapes.clone()), shapes, Vec::random);
-            mirrored!(it, seed, get_me(), ("ada", true), User::random);
-            mirrored!(it, seed, old_goods(), (), Vec::random);
-            it.set(seed);
-            let answer = it.client.clone().with_basic("ada", "secret").get_staff().await;
-            it.assert_given(Caller {
+            mirrored!(setup, seed, post_shapes(shapes.clone()), shapes, Vec::random);
+            mirrored!(setup, seed, get_me(), ("ada", true), User::random);
+            mirrored!(setup, seed, old_goods(), (), Vec::random);
+            setup.set(seed);
+            let answer = setup.client.clone().with_basic("ada", "secret").get_staff().await;
+            setup.assert_given(Caller {
                 name: "ada".into(),
                 roles: vec!["SELLER".into(), "ADMIN".into()],
             });
@@ -346,7 +349,7 @@ async fn every_method_is_given_what_was_sent_and_returns_what_was_returned() {
 
 #[tokio::test]
 async fn files_arrive_as_they_were_sent() {
-    for it in Mirrored::both().await {
+    for setup in Mirrored::both().await {
         for seed in 0..ROUNDS {
             let dice = &mut Dice::new(2000 + seed);
             let id = u64::random(dice);
@@ -358,10 +361,10 @@ async fn files_arrive_as_they_were_sent() {
             let all =
                 [vec![cover.clone()], more.clone(), licence.iter().cloned().collect()].concat();
             let given = (id, uploaded(&all).await, caption.clone(), details.clone());
-            let call = it.client.add_pictures(id, cover, more, licence, caption, details);
-            it.set(seed);
+            let call = setup.client.add_pictures(id, cover, more, licence, caption, details);
+            setup.set(seed);
             let answer = call.await;
-            it.assert_given(given);
+            setup.assert_given(given);
             assert_outcome(answer, seed, Vec::random);
         }
     }
@@ -369,17 +372,20 @@ async fn files_arrive_as_they_were_sent() {
 
 #[tokio::test]
 async fn downloads_arrive_as_they_were_returned() {
-    for it in Mirrored::both().await {
+    for setup in Mirrored::both().await {
         for seed in 0..ROUNDS {
             let dice = &mut Dice::new(3000 + seed);
-            let (id, name) = (u64::random(dice), dice.text("aé中 /?#%.", 3, 9));
-            it.set(seed);
-            let answer = it.client.get_picture(id, name.clone()).await;
-            it.assert_given((id, name));
+            let id = u64::random(dice);
+            let name = dice.text("aé中 /?#%.", 3, 9);
+            setup.set(seed);
+            let answer = setup.client.get_picture(id, name.clone()).await;
+            setup.assert_given((id, name));
             let answer = match answer {
                 Ok(download) => {
-                    let (name, kind) = (download.file_name(), download.content_type());
-                    let (name, kind) = (name.map(str::to_owned), kind.to_owned());
+                    let name = download.file_name();
+                    let kind = download.content_type();
+                    let name = name.map(str::to_owned);
+                    let kind = kind.to_owned();
                     Ok((name, kind, download.bytes().await.unwrap()))
                 }
                 Err(error) => Err(error),
@@ -391,13 +397,13 @@ async fn downloads_arrive_as_they_were_returned() {
 
 #[tokio::test]
 async fn events_arrive_one_by_one_and_an_error_ends_them() {
-    for it in Mirrored::both().await {
+    for setup in Mirrored::both().await {
         let mut failed = 0;
         for seed in 0..ROUNDS {
             let count = u32::try_from(1 + seed).unwrap();
-            it.set(seed);
-            let answer = it.client.watch(count).await;
-            it.assert_given(count);
+            setup.set(seed);
+            let answer = setup.client.watch(count).await;
+            setup.assert_given(count);
             let expected: Result<Events> = outcome(&mut Dice::new(seed), events);
             let (mut stream, expected, error) = match (answer, expected) {
                 (Ok(stream), Ok((expected, error))) => (stream, expected, error),
@@ -424,12 +430,12 @@ async fn events_arrive_one_by_one_and_an_error_ends_them() {
 
 #[tokio::test]
 async fn in_memory_clients_also_get_401_and_403() {
-    for it in Mirrored::both().await {
-        let unknown = it.client.clone().with_bearer("guess").get_me().await.unwrap_err();
+    for setup in Mirrored::both().await {
+        let unknown = setup.client.clone().with_bearer("guess").get_me().await.unwrap_err();
         assert_eq!(unknown.status().unwrap(), 401);
-        let stranger = it.stranger.get_me().await.unwrap_err();
+        let stranger = setup.stranger.get_me().await.unwrap_err();
         assert_eq!(stranger.status().unwrap(), 401);
-        let customer = it.stranger.clone().with_api_key("customer");
+        let customer = setup.stranger.clone().with_api_key("customer");
         let customer = customer.remove_good(7).await.unwrap_err();
         assert_eq!(customer.status().unwrap(), 403, "{customer:?}");
     }

@@ -47,7 +47,8 @@ fn expected(case: &Value, name: &str) -> Vec<String> {
 /// Returns a failure message if the detected changes differ from the expected ones.
 fn differs(case: &Value, name: &str, documents: [&str; 2]) -> Option<String> {
     let changes = compat_all(documents[0], documents[1]).unwrap();
-    let (found, expected) = (kinds(&changes), expected(case, name));
+    let found = kinds(&changes);
+    let expected = expected(case, name);
     let messages: Vec<_> = changes.iter().map(|change| &change.message).collect();
     (found != expected).then(|| {
         format!("{}: {name}: {found:?} instead of {expected:?}: {messages:#?}\n", case["name"])
@@ -90,7 +91,8 @@ fn an_operation_that_changes_breaks_clients_as_the_cases_say() {
 
 /// Checks a table of spellings. `document` gets an entry and the table's components.
 fn check_spellings(table: &str, document: fn(&Value, &Value) -> String) {
-    let (table, mut wrong) = (tooling::read_value(table.as_bytes()).unwrap(), String::new());
+    let table = tooling::read_value(table.as_bytes()).unwrap();
+    let mut wrong = String::new();
     for (name, case) in table["cases"].as_object().unwrap() {
         let list = |key: &str| case[key].as_array().into_iter().flatten();
         for a in list("same") {
@@ -162,7 +164,7 @@ fn a_field_may_be_named_like_a_part_of_its_message() {
         echo(&json!({ "$ref": "#/components/schemas/User" }), &json!({ "User": user }))
     };
     let changes = tooling::summarise(&compat(&document("integer"), &document("string")).unwrap());
-    let messages = Vec::from_iter(changes.iter().map(|change| &*change.message));
+    let messages: Vec<_> = changes.iter().map(|change| &*change.message).collect();
     let expected = "`User.dc: id in requests` in requests and responses: the type changed from \
                     integer to string";
     assert_eq!(messages, [expected]);
@@ -185,7 +187,7 @@ fn a_baseline_may_be_swagger_in_yaml_and_utf_16() {
         );
         std::fs::write(folder.join("svc.rs"), source).unwrap();
         let builder = doudou_build::configure().root(&folder).out_dir(folder.join("out"));
-        builder.compatible_with("api.yaml").try_compile("svc.rs").map_err(|it| it.to_string())
+        builder.compatible_with("api.yaml").try_compile("svc.rs").map_err(|error| error.to_string())
     };
     run("pub total: i64").unwrap();
     // A default applies to requests; responses always have the field.
@@ -240,7 +242,8 @@ fn a_change_includes_its_location_and_operation() {
     let answers = json!({ "200": { "content": content } });
     let paths =
         json!({ "/users/{id}": { "get": { "operationId": "get_user", "responses": answers } } });
-    let (old, new) = (schemas(&["a/b"]), schemas(&[]));
+    let old = schemas(&["a/b"]);
+    let new = schemas(&[]);
     let changes =
         compat(&document("3.0.3", &paths, &old), &document("3.1.0", &paths, &new)).unwrap();
     let [change] = &changes[..] else { panic!("{changes:?}") };
@@ -340,8 +343,10 @@ fn mutate(document: &Value, pieces: &[Value], numbers: &mut Numbers) -> Value {
 
 #[test]
 fn no_document_makes_the_comparison_panic_and_none_differs_from_itself() {
-    let (pieces, mut numbers) = (pieces(), Numbers(1));
-    let (mut found, mut kinds) = (0, BTreeSet::new());
+    let pieces = pieces();
+    let mut numbers = Numbers(1);
+    let mut found = 0;
+    let mut kinds = BTreeSet::new();
     let rounds = if std::env::var_os("DOUDOU_SOAK").is_some() { 30 } else { 8 };
     for (path, text) in golden() {
         let good: Value = serde_json::from_str(&text).unwrap();

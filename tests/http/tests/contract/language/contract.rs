@@ -155,7 +155,8 @@ fn the_patterns_of_formats_agree_with_the_server() {
             agree("Local", &format!("{year}-{month:02}-{day:02}T00:00:00"));
         }
     }
-    let (max, too_large) = (rust_decimal::Decimal::MAX.to_string(), "8".repeat(29));
+    let max = rust_decimal::Decimal::MAX.to_string();
+    let too_large = "8".repeat(29);
     for price in ["", ".", "-1.50", "+.5", "1.", "1,5", &max, &too_large] {
         agree("Price", price);
     }
@@ -170,7 +171,8 @@ fn only_the_types_that_need_it_are_checked() {
         ("pub struct S { a: Option<std::time::Duration> }", true),
         ("pub struct S { #[schema(required)] a: Option<u8> }", true),
     ] {
-        let (dir, out) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let out = tempfile::tempdir().unwrap();
         let service = "#[doudou_rt::service] pub trait T { async fn m(&self, s: S) -> Result<S>; }";
         std::fs::write(dir.path().join("svc.rs"), format!("{service} {item}")).unwrap();
         configure().root(dir.path()).out_dir(out.path()).try_compile("svc.rs").unwrap();

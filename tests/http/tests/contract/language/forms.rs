@@ -56,7 +56,8 @@ async fn the_client_sends_the_same_value_with_and_without_a_file() {
         json!({"name": "", "tags": [], "owners": [{"name": "a", "ages": [1, 2]}]}),
     ] {
         for file in [None, Some(photo())] {
-            let (pet, has_photo) = (serde_json::from_value(sent.clone()).unwrap(), file.is_some());
+            let pet = serde_json::from_value(sent.clone()).unwrap();
+            let has_photo = file.is_some();
             let received = client().post_pet(pet, file).raw().await.unwrap().into_bytes();
             assert_eq!(
                 serde_json::from_slice::<Value>(&received).unwrap(),
@@ -138,5 +139,5 @@ fn the_client_omits_only_the_parts_that_the_server_implies() {
     let code = include_str!(concat!(env!("OUT_DIR"), "/language/forms_svc.rs"));
     let calls = code.lines().filter_map(|line| line.trim().strip_prefix(".implying"));
     let expected = [r#"(&[("tags", "[]")])"#, r#"(&[("name", "null"), ("ages", "[]")])"#];
-    assert_eq!(Vec::from_iter(calls), expected);
+    assert_eq!(calls.collect::<Vec<_>>(), expected);
 }

@@ -71,7 +71,7 @@ async fn statuses_and_errors() {
         .unwrap();
     let error = client!(search, SearchClient, SearchServer, SearchMock).get_hits(101).await;
     assert!(
-        matches!(error, Err(doudou_rt::client::ClientError::Service(it)) if it.body.code == 400)
+        matches!(error, Err(doudou_rt::client::ClientError::Service(failure)) if failure.body.code == 400)
     );
 }
 

@@ -74,7 +74,7 @@ fn a_habit_gets_one_message_with_its_line_and_cure() {
     ];
     for (source, severity, text) in inside.chain(around) {
         let all = diagnostics_of(configure(), &source.replace('§', "\n"));
-        let [found] = Vec::from_iter(all.iter())[..] else { panic!("{source}\n{all}") };
+        let [found] = all.iter().collect::<Vec<_>>()[..] else { panic!("{source}\n{all}") };
         let line = source.split_once('§').unwrap().0.matches('\n').count() + 2;
         assert!(all.locate(found.primary.0).contains(&format!(":{line}:")), "{all}");
         assert!(found.severity == severity && all.to_string().contains(text), "{all}");

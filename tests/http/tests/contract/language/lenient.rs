@@ -44,7 +44,7 @@ fn respelled(value: &Value, dice: &mut Dice) -> String {
     match value {
         Value::Number(_) | Value::Bool(_) if dice.one_in(2) => format!("\"{value}\""),
         Value::Array(items) => {
-            let items = Vec::from_iter(items.iter().map(|item| respelled(item, dice)));
+            let items: Vec<_> = items.iter().map(|item| respelled(item, dice)).collect();
             format!("[{}]", items.join(","))
         }
         Value::Object(members) => {
@@ -149,7 +149,8 @@ async fn a_time_without_an_offset_is_in_the_zone_of_the_database() {
         return;
     }
     let variables = [("DATABASE_URL", "sqlite::memory:"), ("DB_TIME_ZONE", "Europe/Berlin")];
-    let lookup = |name: &str| Some(variables.iter().find(|it| it.0 == name)?.1.to_owned());
+    let lookup =
+        |name: &str| Some(variables.iter().find(|variable| variable.0 == name)?.1.to_owned());
     let options = doudou_rt::db::Options::from_variables(lookup).unwrap();
     doudou_rt::db::Db::connect_with(options).await.unwrap();
     assert_eq!(time("at", r#""2024-07-01 10:00:00""#).await.unwrap(), "2024-07-01T10:00:00+02:00");

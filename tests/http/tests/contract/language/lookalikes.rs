@@ -54,7 +54,8 @@ fn only_the_mistake_gets_a_warning() {
     let mut failures = Vec::new();
     for &(method, items, text) in PAIRS {
         let both = format!("#[doudou_rt::service] pub trait T {{ {method}; }} {items}");
-        let [start, wrong, right, end] = Vec::from_iter(both.split(['«', '¦', '»']))[..] else {
+        let [start, wrong, right, end] = both.split(['«', '¦', '»']).collect::<Vec<_>>()[..]
+        else {
             panic!("{both}")
         };
         for (part, comment, count) in
@@ -62,9 +63,9 @@ fn only_the_mistake_gets_a_warning() {
         {
             let source = format!("{start}{part}{end} {comment}");
             let found = diagnostics_of(configure(), &source);
-            let is_expected = |it: &doudou_build::Diagnostic| {
-                it.severity == Severity::Warning
-                    && format!("{} {:?}", it.message, it.help).contains(text)
+            let is_expected = |diagnostic: &doudou_build::Diagnostic| {
+                diagnostic.severity == Severity::Warning
+                    && format!("{} {:?}", diagnostic.message, diagnostic.help).contains(text)
             };
             if found.iter().count() != count || !found.iter().all(is_expected) {
                 failures.push(format!("{source}\n{found}"));

@@ -88,7 +88,10 @@ fn each_mistake_gets_one_message_with_its_fix() {
         let source =
             format!("#[doudou_rt::service] {attributes} pub trait T {{ {method}; }} {items}");
         let all = crate::language::severity::diagnostics_of(configure(), &source);
-        let found: Vec<_> = all.iter().map(|it| (it.severity, &it.message, &it.help)).collect();
+        let found: Vec<_> = all
+            .iter()
+            .map(|diagnostic| (diagnostic.severity, &diagnostic.message, &diagnostic.help))
+            .collect();
         if found.len() != 1 || found[0].0 != severity || !format!("{found:?}").contains(text) {
             failures.push(format!("{source}\n{found:?}"));
         }
@@ -114,7 +117,8 @@ fn a_beginner_gets_the_cure() {
         ),
         ("impl Books", "dyn Books", "take a type parameter `S: Books`"),
     ] {
-        let (home, out) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let home = tempfile::tempdir().unwrap();
+        let out = tempfile::tempdir().unwrap();
         let source = home.path().join("src");
         std::fs::create_dir(&source).unwrap();
         for (file, text) in [

@@ -49,7 +49,8 @@ fn is_mistake(diagnostic: &doudou_build::Diagnostic) -> bool {
 
 /// Runs the generator on a source text. Returns the document, or the diagnostics of its mistakes.
 fn generate(builder: Builder, source: &str) -> Result<Value, Box<doudou_build::Diagnostics>> {
-    let (dir, out) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let out = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("svc.rs"), source).unwrap();
     match builder.root(dir.path()).out_dir(out.path()).try_compile("svc.rs") {
         Ok(output) if output.diagnostics.iter().any(is_mistake) => {

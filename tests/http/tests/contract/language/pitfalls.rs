@@ -30,7 +30,7 @@ fn diagnose(manifest: &str, attributes: &str, methods: &str, items: &str) -> Dia
 #[track_caller]
 fn assert_only(found: &Diagnostics, severity: Severity, expected: &str) {
     assert_eq!(found.iter().count(), usize::from(!expected.is_empty()), "{expected}\n{found}");
-    assert!(found.iter().all(|it| it.severity == severity), "{found}");
+    assert!(found.iter().all(|diagnostic| diagnostic.severity == severity), "{found}");
     assert!(found.to_string().contains(expected), "{expected}\n{found}");
 }
 

@@ -39,7 +39,7 @@ fn parts(pairs: &str) -> String {
     let parts = url::form_urlencoded::parse(pairs.as_bytes()).map(|(name, value)| {
         format!("--b\r\ncontent-disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n")
     });
-    Vec::from_iter(parts).concat() + "--b--\r\n"
+    parts.collect::<Vec<_>>().concat() + "--b--\r\n"
 }
 
 /// Sends the same fields in each way that a method can take them.

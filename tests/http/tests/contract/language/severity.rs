@@ -14,7 +14,8 @@ pub(crate) fn diagnostics(builder: Builder, signature: &str, items: &str) -> Dia
 
 /// Returns the diagnostics for a whole `svc.rs`.
 pub(crate) fn diagnostics_of(builder: Builder, source: &str) -> Diagnostics {
-    let (dir, out) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let out = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("svc.rs"), source).unwrap();
     match builder.root(dir.path()).out_dir(out.path()).try_compile("svc.rs") {
         Err(doudou_build::Error::Service(diagnostics)) => *diagnostics,

@@ -68,10 +68,13 @@ fn is_used(sent: &Value, received: &Value) -> bool {
 
 #[tokio::test]
 async fn a_body_has_one_meaning_in_every_spelling_and_service() {
-    let ([strict, lenient], mut dice) = (clients(), Dice::new(1));
-    let (mut compared, mut respelled) = (0, 0);
+    let [strict, lenient] = clients();
+    let mut dice = Dice::new(1);
+    let mut compared = 0;
+    let mut respelled = 0;
     for round in 0..4_000 {
-        let (route, sent) = ((round % COUNT).to_string(), body(&mut dice, 0));
+        let route = (round % COUNT).to_string();
+        let sent = body(&mut dice, 0);
         let expected = post(&strict, &route, &sent).await;
         let floats = with_floats(&sent, &mut dice);
         let has_same_meaning = round % COUNT < FIRST_WITH_FLOATS && floats != sent;

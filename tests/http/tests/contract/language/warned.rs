@@ -50,7 +50,7 @@ fn parts(heads: &[&str]) -> String {
     let parts = heads.iter().enumerate().map(|(number, head)| {
         format!("--b\r\nContent-Disposition: form-data; name={head}\r\n\r\nprivate{number}\r\n")
     });
-    String::from_iter(parts) + "--b--"
+    parts.collect::<String>() + "--b--"
 }
 
 #[tokio::test]

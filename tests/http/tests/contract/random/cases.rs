@@ -275,10 +275,7 @@ enums! {
 
 impl<A: Random, B: Random> Random for generics::svc::Either<A, B> {
     fn random(dice: &mut Dice) -> Self {
-        match bool::random(dice) {
-            true => Self::Left(A::random(dice)),
-            false => Self::Right(B::random(dice)),
-        }
+        if bool::random(dice) { Self::Left(A::random(dice)) } else { Self::Right(B::random(dice)) }
     }
 }
 

@@ -59,9 +59,10 @@ made! {
     };
     Ipv4Addr: |dice| Self::from(u32::random(dice));
     Ipv6Addr: |dice| Self::from(u128::random(dice));
-    IpAddr: |dice| match bool::random(dice) {
-        true => Ipv4Addr::random(dice).into(),
-        false => Ipv6Addr::random(dice).into(),
+    IpAddr: |dice| if bool::random(dice) {
+        Ipv4Addr::random(dice).into()
+    } else {
+        Ipv6Addr::random(dice).into()
     };
     NonZeroU32: |dice| Self::new(u32::random(dice)).unwrap_or(Self::MIN);
     NonZeroI8: |dice| Self::new(i8::random(dice)).unwrap_or(Self::MIN);

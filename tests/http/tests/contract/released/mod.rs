@@ -3,6 +3,7 @@
 //! The crates that own a stored format test that they still read its released files.
 
 mod api;
+#[allow(clippy::disallowed_names, reason = "the parameters keep their released names")]
 mod declarations;
 mod documents;
 pub(crate) mod service;

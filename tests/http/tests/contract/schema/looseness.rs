@@ -151,7 +151,7 @@ pub(crate) fn excuse(
     let stands_at =
         |names: &[&str]| names.contains(&pointer.rsplit('/').next().unwrap_or_default());
     let aliases =
-        ALIASES.iter().find(|(case, _)| *case == described.case).map_or(&[][..], |it| it.1);
+        ALIASES.iter().find(|(case, _)| *case == described.case).map_or(&[][..], |entry| entry.1);
     match (answer, now) {
         (Ok(()), Value::String(text)) if aliases.contains(&&**text) => Some(ALIAS),
         (Ok(()), _) if stands_at(aliases) => Some(ALIAS),
@@ -174,10 +174,14 @@ pub(crate) fn excuse(
             }
             let is_infinite = number.abs() > f32::MAX.into() && pointer.contains("/length/");
             let is_tag = now.is_u64() && stands_at(&["kind", "type", "event"]);
-            match is_buffered() {
-                true if is_infinite => Some(INFINITE_IN_A_BUFFER),
-                true if is_tag => Some(NUMBER_FOR_A_TAG),
-                _ => None,
+            if !is_buffered() {
+                None
+            } else if is_infinite {
+                Some(INFINITE_IN_A_BUFFER)
+            } else if is_tag {
+                Some(NUMBER_FOR_A_TAG)
+            } else {
+                None
             }
         }
         (Ok(()), Value::String(text)) => {
@@ -224,7 +228,7 @@ fn lacks_response_field(described: &Described, document: &Document, mutated: &Mu
         document.differences(&described.pointer(), &mutated.value, Direction::Request);
     let paths = document.root["paths"].as_object().unwrap().values();
     let operations = paths.flat_map(|path| path.as_object().unwrap().values());
-    let mut pending: Vec<&Value> = operations.map(|it| &it["requestBody"]).collect();
+    let mut pending: Vec<&Value> = operations.map(|operation| &operation["requestBody"]).collect();
     let mut in_requests = std::collections::BTreeSet::new();
     while let Some(value) = pending.pop() {
         pending.extend(value.as_array().into_iter().flatten());
@@ -235,7 +239,7 @@ fn lacks_response_field(described: &Described, document: &Document, mutated: &Mu
             pending.extend(document.root.pointer(&reference[1..]));
         }
     }
-    differences.iter().all(|it| it.ends_with("is a required property"))
+    differences.iter().all(|difference| difference.ends_with("is a required property"))
         && !in_requests.contains(&*described.pointer())
 }
 

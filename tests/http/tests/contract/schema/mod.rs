@@ -53,7 +53,9 @@ fn serialised_values_match_the_schema() {
 
 #[test]
 fn deserialisation_accepts_exactly_the_values_that_match_the_schema() {
-    let (mut read, mut refused, mut wrong) = (0, 0, BTreeMap::new());
+    let mut read = 0;
+    let mut refused = 0;
+    let mut wrong = BTreeMap::new();
     for_every_type(|described, documents, dice| {
         let words = Words::of(&documents[0].root);
         // Larger types get more rounds, so that mutations reach every part.
@@ -100,7 +102,8 @@ fn every_allowed_schema_mismatch_still_occurs() {
     for example in looseness::EXAMPLES {
         let described =
             all.iter().find(|one| (one.case, one.schema) == (example.case, example.schema));
-        let (described, document) = (described.unwrap(), &documents(example.case)[0]);
+        let described = described.unwrap();
+        let document = &documents(example.case)[0];
         // The outcome also depends on the rest of the value, such as the fields of a variant.
         let is_needed = (0..50).any(|seed| {
             let value = serde_json::from_str(&(described.write)(&mut Dice::new(seed))).unwrap();
@@ -161,17 +164,21 @@ fn declared(document: &Document) -> BTreeSet<String> {
     let all = document.root["components"]["schemas"].as_object().unwrap();
     // The schema of a variant has the name of its enum as a prefix.
     let is_enum = |schema: &Value| {
-        ["oneOf", "anyOf", "not", "maxProperties"].iter().any(|it| schema.get(it).is_some())
+        ["oneOf", "anyOf", "not", "maxProperties"]
+            .iter()
+            .any(|keyword| schema.get(keyword).is_some())
     };
     let is_variant = |name: &str| {
-        all.iter().any(|(other, it)| name != other && name.starts_with(other) && is_enum(it))
+        all.iter()
+            .any(|(other, schema)| name != other && name.starts_with(other) && is_enum(schema))
     };
     // A flattened enum leaves only its variants.
-    let is_constant = |it: &Value| {
-        it["const"].is_string() || it["enum"].as_array().is_some_and(|it| it.len() == 1)
+    let is_constant = |schema: &Value| {
+        schema["const"].is_string()
+            || schema["enum"].as_array().is_some_and(|values| values.len() == 1)
     };
-    let has_tag = |it: &Value| {
-        it["required"][0].as_str().is_some_and(|tag| is_constant(&it["properties"][tag]))
+    let has_tag = |schema: &Value| {
+        schema["required"][0].as_str().is_some_and(|tag| is_constant(&schema["properties"][tag]))
     };
     let problem = "#/components/schemas/Problem";
     let is_error = |name: &str| {

@@ -200,9 +200,10 @@ pub(crate) fn mutate(mut value: Value, words: &Words, dice: &mut Dice) -> Mutate
         Value::Object(members) if !dice.one_in(4) => member(members, copied, words, dice),
         Value::Array(items) if dice.one_in(2) => {
             let at = dice.below(items.len() + 1);
-            match dice.one_in(2) && at < items.len() {
-                true => drop(items.remove(at)),
-                false => items.insert(at, copied),
+            if dice.one_in(2) && at < items.len() {
+                drop(items.remove(at));
+            } else {
+                items.insert(at, copied);
             }
             None
         }

@@ -255,7 +255,7 @@ fn path_patterns_lists_and_bodies_can_be_tried_out() {
     let steps = ["version", "post_lists", "delete_note", "merge"].map(try_out).concat();
     let seen = server.open("/go-doudou/doc", &[&["--expect", "GET"][..], &texts(&steps)].concat());
     let answers = answers(&seen);
-    assert_eq!(answers.iter().map(|it| it.0).collect::<Vec<_>>(), ["200"; 4], "{seen}");
+    assert_eq!(answers.iter().map(|answer| answer.0).collect::<Vec<_>>(), ["200"; 4], "{seen}");
     assert!(answers[0].1.contains("version a/b "), "{seen}");
 }
 

@@ -20,7 +20,8 @@ pub(crate) async fn start(upstream: String) -> String {
 
 /// Forwards one request, and makes the server close the connection after it.
 async fn forward(client: TcpStream, upstream: String) -> io::Result<()> {
-    let (mut client, mut line) = (BufReader::new(client), String::new());
+    let mut client = BufReader::new(client);
+    let mut line = String::new();
     client.read_line(&mut line).await?;
     let Some((method, rest)) = line.split_once(&format!(" {PREFIX}/")) else {
         return client.write_all(b"HTTP/1.1 404 Not Found\r\nconnection: close\r\n\r\n").await;

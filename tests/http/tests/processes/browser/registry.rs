@@ -81,7 +81,8 @@ fn nodes_that_join_die_and_leave_are_seen_without_loading_the_page_anew() {
         )
     });
     reached(&page, &images[0]);
-    let (second, third) = (node("node-b", &seed), node("node-c", &seed));
+    let second = node("node-b", &seed);
+    let third = node("node-c", &seed);
     reached(&page, &images[1]);
     second.signal("KILL");
     reached(&page, &images[2]);
@@ -108,7 +109,7 @@ fn nodes_that_join_die_and_leave_are_seen_without_loading_the_page_anew() {
     let registry = registry(&first);
     assert_eq!((&registry["mode"], &registry["this"]), (&json!("micro"), &json!("node-a")));
     let states: Vec<_> =
-        registry["nodes"].as_array().unwrap().iter().map(|it| &it["state"]).collect();
+        registry["nodes"].as_array().unwrap().iter().map(|node| &node["state"]).collect();
     assert_eq!(states, ["alive", "dead", "left"], "{registry}");
     assert_eq!(registry["events"][0]["kind"], "left", "{registry}");
 }

@@ -80,9 +80,10 @@ impl Machine {
 #[track_caller]
 pub(crate) fn find(nodes: &[Program], hosts: &[&str]) {
     let urls: Vec<_> = hosts.iter().map(|host| format!("http://{host}:6060")).collect();
-    let (expected, start) = (urls.join(" "), Instant::now());
+    let expected = urls.join(" ");
+    let start = Instant::now();
     for node in nodes {
-        while node.log().lines().rev().find_map(|it| it.strip_prefix("endpoints: "))
+        while node.log().lines().rev().find_map(|line| line.strip_prefix("endpoints: "))
             != Some(&expected)
         {
             assert!(start.elapsed() < PATIENCE, "the endpoints never become {hosts:?}");

@@ -41,7 +41,7 @@ fn nodes_find_each_other_over_ipv6() {
     let Some(machines) = machines(VAGRANT) else { return };
     if std::net::UdpSocket::bind("[::]:0").is_ok() {
         set_up(&machines, "ip addr add fd00::$N/64 dev eth0 nodad");
-        let nodes = machines.each_ref().map(|it| it.node("GDD_MEM_SEED=fd00::1"));
+        let nodes = machines.each_ref().map(|machine| machine.node("GDD_MEM_SEED=fd00::1"));
         find(&nodes, &["[fd00::1]", "[fd00::2]"]);
     }
 }
@@ -60,7 +60,7 @@ fn a_host_name_that_resolves_to_loopback_is_not_used_for_gossip() {
 #[test]
 fn nodes_follow_a_network_that_comes_up_late_and_changes() {
     let Some(machines) = machines("") else { return };
-    let mut nodes = machines.each_ref().map(|it| it.node("GDD_MEM_SEED=10.0.0.1"));
+    let mut nodes = machines.each_ref().map(|machine| machine.node("GDD_MEM_SEED=10.0.0.1"));
     nodes[1].wait_for_log("waiting for an address, or set GDD_MEM_HOST");
     set_up(&machines, INTERNAL);
     find(&nodes, &BOTH);
@@ -130,7 +130,8 @@ fn a_node_configured_with_the_default_seed_port_may_start_last() {
 fn a_wrong_advertised_address_is_reported_on_both_sides() {
     let Some([a, b]) = machines(DOCKER) else { return };
     let fast = "GDD_MEM_PROBE_INTERVAL=300ms GDD_MEM_SYNC_INTERVAL=1s GDD_MEM_SEED=10.0.0.1";
-    let (mut a, mut b) = (a.node(fast), b.node(&format!("{fast} GDD_MEM_HOST=10.0.0.9")));
+    let mut a = a.node(fast);
+    let mut b = b.node(&format!("{fast} GDD_MEM_HOST=10.0.0.9"));
     a.wait_for_log("address 10.0.0.9:56199, but connects from 10.0.0.2; check GDD_MEM_HOST");
     b.wait_for_log("nothing arrives at its advertised address; set GDD_MEM_HOST");
     assert!(!b.log().contains("UDP"));
@@ -157,7 +158,8 @@ fn a_name_that_is_gone_has_no_endpoints_and_a_resolver_outage_keeps_them() {
     let Some([a, b]) = machines("echo 10.0.0.7 users >> hosts") else { return };
     // No name server listens on this machine.
     b.run("echo hosts: files dns > nsswitch.conf");
-    let mut nodes = [&a, &b].map(|it| it.node("GDD_MODE=mono NODE_DNS=http://users:6060"));
+    let mut nodes =
+        [&a, &b].map(|machine| machine.node("GDD_MODE=mono NODE_DNS=http://users:6060"));
     find(&nodes, &["10.0.0.7"]);
     a.run(": > hosts");
     b.run(": > hosts");

@@ -80,7 +80,10 @@ impl Node {
         let seen = |line: &str| {
             let mut words = line.split(' ').map(str::to_owned);
             let mut next = || words.next().unwrap();
-            let (name, state, past, drains) = (next(), next(), next(), next());
+            let name = next();
+            let state = next();
+            let past = next();
+            let drains = next();
             Seen { name, state, past, is_draining: drains == "draining" }
         };
         text.lines().map(seen).collect()

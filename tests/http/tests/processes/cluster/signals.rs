@@ -98,7 +98,7 @@ fn a_second_signal_ends_a_node_that_drains_at_once() {
     let mut b = Node::start("b", &[&a], &[("GDD_MEM_DRAIN", "1h")]);
     b.sees_alive(&["a", "b"]);
     b.signal("TERM");
-    a.waits_for("b draining", |members| members.iter().any(|it| it.is_draining));
+    a.waits_for("b draining", |members| members.iter().any(|member| member.is_draining));
     assert!(b.get("/ping").is_some(), "a draining node still serves");
     b.signal("TERM");
     assert_eq!(b.exit_code(), Some(1));

@@ -90,7 +90,8 @@ fn malformed_json_is_a_400_with_pointer_line_and_column() {
 fn another_content_type_is_a_415_that_says_what_to_send() {
     let example = Example::start();
     let mut wire = Wire::connect(&example.address);
-    let (json, form) = ("application/json", "application/x-www-form-urlencoded");
+    let json = "application/json";
+    let form = "application/x-www-form-urlencoded";
     for (line, content_type, body, wanted) in [
         ("POST /page/users", "", "{}", json),
         ("POST /page/users", form, "{}", json),

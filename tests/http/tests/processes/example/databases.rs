@@ -28,7 +28,8 @@ async fn database_url_selects_the_database_and_the_responses_are_equal() {
         assert!(wire.get("/go-doudou/prometheus").text.contains(metric));
         responses.map(|response| response.json())
     };
-    let (sqlite, name) = (responses_on("sqlite::memory:"), "SELECT name FROM users WHERE id = 2");
+    let sqlite = responses_on("sqlite::memory:");
+    let name = "SELECT name FROM users WHERE id = 2";
     for server in mysql_server::servers() {
         let database = server.database("example").await;
         assert_eq!(responses_on(&database.url), sqlite, "{}", server.name);
@@ -101,8 +102,8 @@ fn sslrootcert_replaces_the_roots_of_the_system() {
     needs!(Postgres);
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/tls");
     let server = postgres_server::encrypted();
-    let (authority, other) =
-        (format!("{folder}/authority.pem"), format!("{folder}/second.cert.pem"));
+    let authority = format!("{folder}/authority.pem");
+    let other = format!("{folder}/second.cert.pem");
     for (root, expected) in [
         ("system", "there is no such database"),
         (&authority, "there is no such database"),

@@ -165,7 +165,8 @@ fn a_user_and_a_password_close_the_management_and_not_the_service() {
         wire.answer().unwrap()
     };
     // admin:secret, admin:wrong, root:secret
-    let (right, wrong) = ("YWRtaW46c2VjcmV0", ["YWRtaW46d3Jvbmc=", "cm9vdDpzZWNyZXQ=", "%", ""]);
+    let right = "YWRtaW46c2VjcmV0";
+    let wrong = ["YWRtaW46d3Jvbmc=", "cm9vdDpzZWNyZXQ=", "%", ""];
     for (page, status) in
         [("doc", 200), ("openapi.json", 200), ("prometheus", 200), ("nothing", 404)]
     {

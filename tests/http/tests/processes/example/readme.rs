@@ -142,7 +142,9 @@ fn check(readme: &Path) -> usize {
         // The README shows only the start of the log.
         let shown = shown.trim_end().to_owned() + if step.is_curl() { "" } else { "…" };
         let [found, shown] = [found.trim_end(), &shown].map(without_times);
-        let (readme, line, command) = (readme.display(), step.line, &step.command);
+        let readme = readme.display();
+        let line = step.line;
+        let command = &step.command;
         assert!(
             is_as_shown(&found, &shown),
             "{readme}:{line}: {command}\n--- shown\n{shown}\n--- found\n{found}\n---"

@@ -11,7 +11,8 @@ fn spawn(files: &[(&str, &str)], variables: &str) -> Example {
     for (name, text) in files {
         fs::write(home.join(name), text).unwrap();
     }
-    let variables: Vec<_> = variables.split(' ').filter_map(|it| it.split_once('=')).collect();
+    let variables: Vec<_> =
+        variables.split(' ').filter_map(|assignment| assignment.split_once('=')).collect();
     Example::spawn(home, &variables)
 }
 

@@ -12,7 +12,8 @@ fn refusal(variables: &[(&str, &str)]) -> String {
     let mut example = Example::spawn(home(), variables);
     assert_eq!(example.exit_code(), Some(1), "{variables:?}");
     let errors = example.output("stderr");
-    let errors: String = errors.split_inclusive('\n').skip_while(|it| is_of_database(it)).collect();
+    let errors: String =
+        errors.split_inclusive('\n').skip_while(|line| is_of_database(line)).collect();
     assert!(errors.starts_with("Error: ") && errors.ends_with('\n'), "{errors}");
     errors
 }

@@ -61,7 +61,8 @@ fn stalled_readers_are_dropped_and_use_bounded_memory() {
     let target = Target::start(&[("GDD_WRITE_TIMEOUT", "1s")]);
     let mut other = Wire::connect(&target.address);
     assert!(other.ping());
-    let (files, memory) = (target.files(), target.forget_peak());
+    let files = target.files();
+    let memory = target.forget_peak();
     let slow: Vec<Wire> = (0..50)
         .map(|_| {
             let mut wire = Wire::connect(&target.address);

@@ -79,7 +79,8 @@ fn timed_sigterm_under_load_loses_no_request() {
     let known = Known::default();
     thread::scope(|scope| {
         for number in 0..CLIENTS {
-            let (address, known) = (&target.address, &known);
+            let address = &target.address;
+            let known = &known;
             scope.spawn(move || ask(address, number, known));
         }
         known.signal_in_the_middle(&target);
@@ -117,7 +118,9 @@ fn ask_by_frames(address: &str, known: &Known) {
         let Ok(mut frames) = Frames::try_connect(address, &[]) else { return };
         let window = frame(WINDOW_UPDATE, 0, 0, &(1_u32 << 30).to_be_bytes());
         let mut lives = frames.send(&window).is_ok();
-        let (mut open, mut next, mut goes_up_to) = (BTreeSet::new(), 1, None::<u32>);
+        let mut open = BTreeSet::new();
+        let mut next = 1;
+        let mut goes_up_to = None::<u32>;
         while lives {
             assert!(start.elapsed() < PATIENCE, "the server doesn't end");
             while goes_up_to.is_none() && open.len() < AT_ONCE {

@@ -65,7 +65,8 @@ fn exceeding_the_header_count_limit_is_a_431() {
 #[test]
 fn a_refused_head_is_explained_logged_and_counted() {
     let long = "s3cret".repeat(2000);
-    let (cookie, query) = (format!("cookie: a={long}"), format!("/ping?token={long}"));
+    let cookie = format!("cookie: a={long}");
+    let query = format!("/ping?token={long}");
     for mode in MODES {
         let mut target = Target::start(&[
             ("MODE", mode),
@@ -90,8 +91,8 @@ fn a_refused_head_is_explained_logged_and_counted() {
             assert!(start.elapsed() < PATIENCE, "a refusal is not logged");
             sleep(Duration::from_millis(5));
         }
-        let (log, metrics) =
-            (target.log(), curl_output(&[], &format!("{base}/go-doudou/prometheus")));
+        let log = target.log();
+        let metrics = curl_output(&[], &format!("{base}/go-doudou/prometheus"));
         for status in [400, 414, 431] {
             assert!(metrics.contains(&format!("{{status=\"{status}\"}} 2\n")), "{metrics}");
             assert_eq!(log.matches(&format!("status={status} error=")).count(), 2, "{log}");

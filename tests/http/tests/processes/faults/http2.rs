@@ -75,7 +75,8 @@ fn floods_of_small_frames_take_no_memory_whether_their_answers_are_read_or_not()
     let target = Target::start(&[("GDD_WRITE_TIMEOUT", "2s"), ("GDD_IDLE_TIMEOUT", "0")]);
     let mut other = Wire::connect(&target.address);
     assert!(other.ping());
-    let (files, before) = (target.files(), target.forget_peak());
+    let files = target.files();
+    let before = target.forget_peak();
     for piece in [frame(SETTINGS, 0, 0, &[0, 3, 0, 0, 0, 100]), frame(PING, 0, 0, b"doudou!!")] {
         let piece = piece.repeat(1000);
         for reads in [true, false] {

@@ -87,8 +87,10 @@ fn assert_secrets_are_hidden(is_verbose: bool) {
     ] {
         assert_eq!(log.matches(message).count(), per_case * cases.len(), "{message}");
     }
-    let leaks: Vec<_> =
-        log.lines().filter(|it| it.contains("s3cret") || it.contains("1903181512345")).collect();
+    let leaks: Vec<_> = log
+        .lines()
+        .filter(|line| line.contains("s3cret") || line.contains("1903181512345"))
+        .collect();
     assert!(leaks.is_empty(), "{leaks:#?}");
 }
 
@@ -127,7 +129,8 @@ fn a_failed_start_shows_no_pasted_key() {
 #[test]
 fn an_error_stays_readable_if_its_request_has_many_secrets() {
     let target = Target::start(&[]);
-    let users: Vec<_> = (0..1000).map(|it| format!(r#"{{"password":"s3cret{it}"}}"#)).collect();
+    let users: Vec<_> =
+        (0..1000).map(|number| format!(r#"{{"password":"s3cret{number}"}}"#)).collect();
     let url = format!("http://{}/repeat/brief/x", target.address);
     curl(&["-H", JSON, "-d", &format!("[{}]", users.join(","))], &url);
     let log = outputs(target);

@@ -36,7 +36,7 @@ fn nginx_with_its_defaults_reaches_the_health_but_not_the_pages() {
     let target = Target::start(&[]);
     let home = program::home(env!("CARGO_TARGET_TMPDIR"), "nginx");
     let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
-        .map(|it| format!("{it}_temp_path {it};"))
+        .map(|kind| format!("{kind}_temp_path {kind};"))
         .concat();
     let config = format!(
         "daemon off; master_process off; pid pid; events {{}} http {{ access_log off; {temporary} \

@@ -42,8 +42,8 @@ fn latin1_is_a_400_unless_the_parameter_is_unknown() {
 
 #[test]
 fn latin1_in_a_query_struct_is_a_400_and_a_real_replacement_character_is_not() {
-    let (single, list) =
-        (codec::query::<BTreeMap<String, String>>, codec::query::<BTreeMap<String, Vec<String>>>);
+    let single = codec::query::<BTreeMap<String, String>>;
+    let list = codec::query::<BTreeMap<String, Vec<String>>>;
     for query in [Some("a=%FC"), Some("a=%FC&a=b"), Some("%FC=a")] {
         assert!(detail(single(query)).ends_with("isn't UTF-8"));
         assert!(detail(list(query)).ends_with("isn't UTF-8"));

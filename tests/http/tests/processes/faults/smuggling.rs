@@ -18,7 +18,8 @@ fn answers(target: &Target, bytes: &[u8]) -> (Vec<u16>, bool) {
     // Probe whether the connection is still open. If it is closed, the write may fail.
     let _ = wire.send("GET /active HTTP/1.1\r\nHost: x\r\n\r\n");
     wire.finish();
-    let (mut statuses, mut lives) = (Vec::new(), false);
+    let mut statuses = Vec::new();
+    let mut lives = false;
     while let Some(answer) = wire.answer() {
         assert_ne!(answer.text, "smuggled", "{:?}", String::from_utf8_lossy(bytes));
         lives = answer.text.ends_with(" active");

@@ -74,10 +74,13 @@ impl Load {
     ) -> Self {
         let client = Client::builder("Pinger").discover(provider).balance(balance).build().unwrap();
         let client = PingerClient::from(client);
-        let (over, calls) = (Arc::<AtomicBool>::default(), Arc::<AtomicUsize>::default());
+        let over = Arc::<AtomicBool>::default();
+        let calls = Arc::<AtomicUsize>::default();
         let callers = (0..CALLERS)
             .map(|_| {
-                let (client, over, calls) = (client.clone(), over.clone(), calls.clone());
+                let client = client.clone();
+                let over = over.clone();
+                let calls = calls.clone();
                 runtime.spawn(async move {
                     let mut done = Vec::new();
                     while !over.load(Ordering::Relaxed) {

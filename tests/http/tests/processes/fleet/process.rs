@@ -87,7 +87,8 @@ impl Node {
 }
 
 fn spawn(name: &str, ip: &str, seeds: &str, work: u32) -> Program {
-    let (port, mem_port) = (PORT.to_string(), MEM_PORT.to_string());
+    let port = PORT.to_string();
+    let mem_port = MEM_PORT.to_string();
     let mut program = program::start(
         Command::new(env!("CARGO_BIN_EXE_fleet-node"))
             .args([name, &work.to_string()])

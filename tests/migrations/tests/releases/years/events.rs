@@ -216,7 +216,7 @@ impl Year {
                 Outcome::Refused(reason) => {
                     assert!(has_violations, "the command doesn't finish: {reason}");
                     self.story.push("the rows are corrected".to_owned());
-                    for id in Vec::from_iter(self.rows.keys().copied()) {
+                    for id in self.rows.keys().copied().collect::<Vec<_>>() {
                         let row = self.ordinary_row(&head);
                         self.database.run(&head.update(id, &row));
                         self.rows.insert(id, row);

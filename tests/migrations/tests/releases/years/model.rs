@@ -96,7 +96,8 @@ impl Year {
     /// Compares a table or a view with the model. A value that was read once must stay.
     pub(super) fn compare(&mut self, reader: &str, table: &str, fields: &[&Field]) {
         let names = fields.iter().map(|field| &*field.name);
-        let rows = self.database.select(&Vec::from_iter(["id"].into_iter().chain(names)), table);
+        let rows =
+            self.database.select(&["id"].into_iter().chain(names).collect::<Vec<_>>(), table);
         let ids: BTreeSet<i64> = rows.iter().map(|row| row[0].parse().unwrap()).collect();
         assert!(ids.iter().eq(self.rows.keys()), "{reader} finds the rows {ids:?}");
         for row in rows {
@@ -112,7 +113,10 @@ impl Year {
                 assert!(
                     expected.contains(&value),
                     "{reader} reads {stored} in {name} of row {id}, instead of {:?}",
-                    Vec::from_iter(expected.iter().map(|value| field.literal(value.as_deref())))
+                    expected
+                        .iter()
+                        .map(|value| field.literal(value.as_deref()))
+                        .collect::<Vec<_>>()
                 );
                 self.rows.get_mut(&id).unwrap().insert(field.fact, value);
             }
@@ -123,7 +127,7 @@ impl Year {
     pub(super) fn read(&mut self) {
         for build in self.live.clone() {
             let structs = &build.structs;
-            self.compare(&build.name, &structs.table, &Vec::from_iter(structs.written()));
+            self.compare(&build.name, &structs.table, &structs.written().collect::<Vec<_>>());
             for notes in build.tables.iter().filter(|table| table.name.starts_with("note")) {
                 assert!(!self.database.has_rows(&notes.name), "{} has rows", notes.name);
             }

@@ -60,10 +60,13 @@ impl Probe {
                 rejected_if(field.is_unique())
             }
             (Self::BelowCheck, Type::Number) => rejected_if(field.has_check),
-            (Self::OtherCase, Type::Text) => match field.ignores_case && kind != Kind::Postgres {
-                true => Effect::Stored,
-                false => Effect::NotFound,
-            },
+            (Self::OtherCase, Type::Text) => {
+                if field.ignores_case && kind != Kind::Postgres {
+                    Effect::Stored
+                } else {
+                    Effect::NotFound
+                }
+            }
             (Self::DeleteOwner, Type::Owner) => match field.on_delete {
                 Some("cascade") => Effect::NotFound,
                 Some("set null") => Effect::Became(None),
@@ -130,7 +133,7 @@ impl Year {
             return;
         }
         let id = self.dice.serial();
-        let mut allowed = Vec::from_iter(probe.effect(kind, field));
+        let mut allowed: Vec<_> = probe.effect(kind, field).into_iter().collect();
         if !is_promised {
             for earlier in self.builds.iter().filter(|other| other.serial < build.serial) {
                 let form = earlier.structs.field(field.fact);

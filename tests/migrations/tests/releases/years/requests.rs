@@ -23,7 +23,7 @@ impl Build {
         format!(
             "UPDATE {} SET {} WHERE id = {id}",
             self.structs.table,
-            Vec::from_iter(set).join(", ")
+            set.collect::<Vec<_>>().join(", ")
         )
     }
 
@@ -36,7 +36,7 @@ impl Build {
             Kind::MySql => "ON DUPLICATE KEY UPDATE",
             _ => "ON CONFLICT (id) DO UPDATE SET",
         };
-        format!("{} {clause} {}", self.insert(id, row), Vec::from_iter(set).join(", "))
+        format!("{} {clause} {}", self.insert(id, row), set.collect::<Vec<_>>().join(", "))
     }
 
     pub(super) fn delete(&self, id: i64) -> String {
@@ -82,9 +82,10 @@ impl Year {
         let readers = if is_converted { &self.builds } else { &self.live };
         let readers = readers.iter().chain(self.builds.last());
         let mut forms = readers.filter_map(|build| build.structs.field(field.fact));
-        match forms.all(|form| form.reads(value.as_deref())) {
-            true => value,
-            false => Some(field.ordinary(serial)),
+        if forms.all(|form| form.reads(value.as_deref())) {
+            value
+        } else {
+            Some(field.ordinary(serial))
         }
     }
 
@@ -110,7 +111,7 @@ impl Year {
             0 => build.upsert(self.database.kind, id, &row),
             1 => build.update(id, &row),
             _ => {
-                row = [self.dice.pick(&Vec::from_iter(row))].into();
+                row = [self.dice.pick(&row.into_iter().collect::<Vec<_>>())].into();
                 build.update(id, &row)
             }
         };

@@ -144,7 +144,7 @@ impl Field {
     }
 
     fn source(&self, kind: Kind, key: &str) -> String {
-        let mut attributes = Vec::from_iter(self.index.map(str::to_owned));
+        let mut attributes: Vec<_> = self.index.map(str::to_owned).into_iter().collect();
         let mut ty = match self.ty {
             Type::Number => integer(self.is_wide).to_owned(),
             Type::Owner => key.to_owned(),

@@ -49,7 +49,7 @@ fn compile(tables: &[Table]) -> Tables {
     };
     let shapes =
         tables.iter().zip([define::<0>, define::<1>, define::<2>]).map(|(table, define)| {
-            let fields = Vec::from_iter(table.columns.iter().map(field)).leak();
+            let fields = table.columns.iter().map(field).collect::<Vec<_>>().leak();
             &*Box::leak(Box::new(Shape::new(define, None, &DOMAIN, fields)))
         });
     tables_of(shapes.collect())

@@ -149,8 +149,8 @@ async fn export(db: &Db, id: i64, ticket_id: i64) {
         text
     };
     let (count, text) = tokio::join!(db.export_tenant(TABLES, id, output), read);
-    let lines = Vec::from_iter(text.lines().map(|line| line.parse::<Value>().unwrap()));
-    assert_eq!(count.unwrap(), BTreeSet::from_iter(text.lines()).len() as u64);
+    let lines: Vec<_> = text.lines().map(|line| line.parse::<Value>().unwrap()).collect();
+    assert_eq!(count.unwrap(), text.lines().collect::<BTreeSet<_>>().len() as u64);
     let counts = ["org", "account", "ticket", "comment", "label", "visit"]
         .map(|table| lines.iter().filter(|line| line["table"] == table).count());
     assert_eq!(counts, [1, 2, 2, 451, 211, 210], "{db:?}");

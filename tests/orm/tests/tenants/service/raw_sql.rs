@@ -113,7 +113,7 @@ impl Writer {
     /// Returns a query that lacks one of its conditions.
     fn faulty(&mut self) -> String {
         let sql = self.query(1);
-        let mut parts = Vec::from_iter(sql.split(['«', '»']));
+        let mut parts: Vec<_> = sql.split(['«', '»']).collect();
         let removed = 2 * self.random.random_range(0..parts.len() / 2) + 1;
         parts[removed] = "1 = 1";
         parts.concat()
@@ -134,7 +134,10 @@ pub(super) fn forms(list: &str, backend: Backend) -> std::vec::IntoIter<&str> {
         _ => 'm',
     };
     let lines = list.lines().filter_map(|line| line.split_once(' '));
-    Vec::from_iter(lines.filter(|(letters, _)| letters.contains(letter)).map(|(_, sql)| sql))
+    lines
+        .filter(|(letters, _)| letters.contains(letter))
+        .map(|(_, sql)| sql)
+        .collect::<Vec<_>>()
         .into_iter()
 }
 

@@ -147,7 +147,7 @@ fn wrong_messages(case: &Case, out: &Path) -> Vec<String> {
     let before = read("mistaken");
     let after = read("mended");
     let is_given =
-        |help: &str| before.lines().any(|it| it.contains("= help: ") && it.contains(help));
+        |help: &str| before.lines().any(|line| line.contains("= help: ") && line.contains(help));
     let absent = case.helps.iter().filter(|help| !is_given(help));
     let mut wrong: Vec<_> =
         absent.map(|help| format!("{name} lacks `{help}`:\n{before}")).collect();

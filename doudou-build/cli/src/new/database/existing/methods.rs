@@ -74,10 +74,13 @@ impl<'a> Site<'a> {
                     crates.resolve(scope, &segments_of(&ty.path))
                 && let Item::Struct(state) = &*crates.item(module, index)
             {
-                let is_db = |it: &&syn::Field| matches!(&it.ty, syn::Type::Path(ty) if ends_with(&ty.path, &["Db"]));
-                let mut fields = Vec::from_iter(
-                    state.fields.iter().filter(is_db).filter_map(|it| it.ident.as_ref()),
-                );
+                let is_db = |field: &&syn::Field| matches!(&field.ty, syn::Type::Path(ty) if ends_with(&ty.path, &["Db"]));
+                let mut fields: Vec<_> = state
+                    .fields
+                    .iter()
+                    .filter(is_db)
+                    .filter_map(|field| field.ident.as_ref())
+                    .collect();
                 let has_usual = fields.iter().any(|name| *name == "db");
                 fields.retain(|name| !has_usual || *name == "db");
                 let is_plain = state.fields.len() == 1 && compact(&state.fields).contains("pubdb:");
@@ -107,7 +110,10 @@ impl<'a> Site<'a> {
     }
 
     pub(super) fn is_protected(&self) -> bool {
-        self.declaration.attrs.iter().any(|it| ends_with(it.path(), &["security", "callers"]))
+        self.declaration
+            .attrs
+            .iter()
+            .any(|attribute| ends_with(attribute.path(), &["security", "callers"]))
     }
 
     /// Describes the methods that a table lacks. Returns `None` if an earlier run has added them.
@@ -149,19 +155,20 @@ impl<'a> Site<'a> {
         ] {
             let has_route = |method: &Method| match &method.path.segments[..] {
                 [Segment::Literal(first), rest @ ..] if method.verb == verb && first == name => {
-                    rest.len() == keys && rest.iter().all(|it| matches!(it, Segment::Param(_)))
+                    rest.len() == keys
+                        && rest.iter().all(|segment| matches!(segment, Segment::Param(_)))
                 }
                 _ => false,
             };
             let mut methods = self.service.methods.iter();
             if let Some(own) =
-                methods.find(|it| it.name == format!("{part}_{name}") || has_route(it))
+                methods.find(|method| method.name == format!("{part}_{name}") || has_route(method))
             {
                 output::line(format_args!("Kept your method `{}`", own.name));
                 resource.parts.retain(|other| *other != part);
             }
         }
-        Ok(Some(resource).filter(|it| it.parts.iter().any(|part| it.has(part))))
+        Ok(Some(resource).filter(|resource| resource.parts.iter().any(|part| resource.has(part))))
     }
 
     fn is_in_scope(&self, name: &str) -> bool {
@@ -175,10 +182,12 @@ impl<'a> Site<'a> {
             r"asyncfn(\w+)<T:[\w:]*Keyed>\(&self,query:[\w:]*Query<T>,token:Option<String>,size:Option<u32>,?\)->[\w:]*Result<([\w:]+)<T>,([\w:]+)>",
         );
         let items = self.crates.items().into_iter().filter(|(scope, _)| *scope == self.scope);
-        let code = String::from_iter(items.filter_map(|(_, item)| match &*item {
-            Item::Impl(block) if block.self_ty == self.block.self_ty => Some(compact(block)),
-            _ => None,
-        }));
+        let code: String = items
+            .filter_map(|(_, item)| match &*item {
+                Item::Impl(block) if block.self_ty == self.block.self_ty => Some(compact(block)),
+                _ => None,
+            })
+            .collect();
         let (_, [name, page, error]) = signature.captures(&code)?.extract();
         let [page, error] = [page, error].map(|path| {
             let definition = self.crates.resolve(self.scope, &paths::split(path));
@@ -232,8 +241,9 @@ impl<'a> Site<'a> {
             })?;
             journal.write(&self.child(&resource.module), &requests(resource, &dao))?;
             let own = self.crates.trees[self.home.tree].items(self.home.module);
-            let module =
-                own.iter().find(|item| matches!(&***item, Item::Mod(it) if it.content.is_none()));
+            let module = own
+                .iter()
+                .find(|item| matches!(&***item, Item::Mod(module) if module.content.is_none()));
             let start = module.or(own.first()).map_or(0, |item| item.span().byte_range().start);
             let gap = if module.is_some() { "" } else { "\n" };
             edits.push((
@@ -246,16 +256,20 @@ impl<'a> Site<'a> {
             let free = |name: &str| {
                 let mut name = name.to_owned();
                 while self.is_in_scope(&name)
-                    || items.iter().any(|it| ident(&it.1).is_some_and(|own| own.starts_with(&name)))
+                    || items.iter().any(|scoped_item| {
+                        ident(&scoped_item.1).is_some_and(|own| own.starts_with(&name))
+                    })
                 {
                     name.insert_str(0, "Crud");
                 }
                 name
             };
             let [page, error] = ["Page", "ApiError"].map(free);
-            let case = String::from_iter(
-                resource.case.iter().map(|it| format!("\n#[serde(rename_all = {it:?})]")),
-            );
+            let case: String = resource
+                .case
+                .iter()
+                .map(|case| format!("\n#[serde(rename_all = {case:?})]"))
+                .collect();
             let types = fill(
                 template!("tables/shared.rs.in"),
                 &[("Page", &page), ("Error", &error), ("case", &case)],
@@ -313,13 +327,14 @@ impl<'a> Site<'a> {
         journal: &mut Journal<'_>,
     ) -> Result<()> {
         let path = journal.package.folder().join("tests/api.rs");
-        let library = journal.package.targets_of("lib").next().map(|it| it.name.replace('-', "_"));
+        let library =
+            journal.package.targets_of("lib").next().map(|target| target.name.replace('-', "_"));
         let library = library.unwrap_or_default();
         let root = journal
             .package
             .targets_of("lib")
             .next()
-            .map(|it| TextFile::read(&it.src_path))
+            .map(|target| TextFile::read(&target.src_path))
             .transpose()?;
         let is_public = |code: &str| root.as_ref().is_some_and(|root| root.text.contains(code));
         let needs_auth = self.service.methods.iter().any(|method| !method.security.is_empty());
@@ -346,8 +361,10 @@ impl<'a> Site<'a> {
         let client = format!("{}Client", self.service.name);
         let found = TextFile::read(&path).ok().and_then(|file| {
             file.parse_rust().ok()?.items.into_iter().find_map(|item| match item {
-                Item::Fn(it) if compact(&it.sig) == format!("asyncfnconnect()->{client}") => {
-                    Some((file.text.len(), it))
+                Item::Fn(function)
+                    if compact(&function.sig) == format!("asyncfnconnect()->{client}") =>
+                {
+                    Some((file.text.len(), function))
                 }
                 _ => None,
             })

@@ -38,7 +38,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     let mut options = given.with_remembered(package.folder())?;
     let (names, source) = domain.complete(&arguments.tables, &options, &mut journal)?;
     options.local_time |= domain.has_local_time();
-    given.check(&Vec::from_iter(domain.tables.iter().map(|binding| binding.table.clone())))?;
+    given.check(&domain.tables.iter().map(|binding| binding.table.clone()).collect::<Vec<_>>())?;
     let mut recogniser = Recogniser::new(options, source, domain.zone());
     domain.mark_structs(&names, given, &mut recogniser, &mut journal)?;
 
@@ -76,7 +76,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
             })?;
         // All new methods have the access of the trait.
         let is_new = |new: &&Method| service.methods.iter().all(|old| old.name != new.name);
-        match extended.iter().flat_map(|it| &it.model.methods).find(is_new) {
+        match extended.iter().flat_map(|declared| &declared.model.methods).find(is_new) {
             Some(new) if !new.callers.is_empty() || !new.roles.is_empty() => {}
             Some(new) if !new.security.is_empty() && !new.anonymous => output::note(ANY_LOGIN),
             _ => output::note(UNPROTECTED),
@@ -96,7 +96,7 @@ fn remember(given: &Conventions, journal: &mut Journal<'_>) -> Result<()> {
     let mut given = given.clone();
     // This was meant for the named tables. It would make the deletes of later ones permanent.
     given.deleted.retain(|choice| !choice.is_none() || choice.table.is_some());
-    let changed = Vec::from_iter(given.settings().into_iter().map(|(key, _)| key));
+    let changed: Vec<_> = given.settings().into_iter().map(|(key, _)| key).collect();
     let all = given.with_remembered(package.folder())?.settings();
     for (key, value) in all.iter().filter(|(key, _)| changed.contains(key)) {
         let edited = journal.edit(&package.manifest_path, |file| {

@@ -80,25 +80,25 @@ impl Domain {
         self.tables = parsed.tables;
         self.tables
             .iter_mut()
-            .for_each(|it| it.table.name = it.table.name.replace(PREFIX, &prefix));
+            .for_each(|binding| binding.table.name = binding.table.name.replace(PREFIX, &prefix));
         Ok(())
     }
 
     /// Finds a table by its name, or by that of its struct or its module.
     pub(super) fn find(&self, wanted: &str) -> Option<&TableBinding> {
-        let is_alias = |it: &&TableBinding| {
-            it.layout.path.rsplit("::").next() == Some(wanted)
-                || it.module == wanted
-                || same_name(&name(&it.table), wanted)
+        let is_alias = |binding: &&TableBinding| {
+            binding.layout.path.rsplit("::").next() == Some(wanted)
+                || binding.module == wanted
+                || same_name(&name(&binding.table), wanted)
         };
         self.tables
             .iter()
-            .find(|it| name(&it.table) == wanted)
+            .find(|binding| name(&binding.table) == wanted)
             .or_else(|| self.tables.iter().find(is_alias))
     }
 
     pub(super) fn has_local_time(&self) -> bool {
-        self.tables.iter().flat_map(|it| &it.fields).any(|field| field.local_time)
+        self.tables.iter().flat_map(|binding| &binding.fields).any(|field| field.local_time)
     }
 
     /// Returns the time zone that the project declares, also if it has no URL.
@@ -131,14 +131,15 @@ impl Domain {
         journal: &mut Journal<'_>,
     ) -> Result<(Vec<String>, Option<Source>)> {
         let (mut names, missing): (Vec<_>, Vec<_>) =
-            tables.iter().cloned().partition(|it| self.find(it).is_some());
+            tables.iter().cloned().partition(|name| self.find(name).is_some());
         let Some(first) = missing.first() else {
             // Only the rows show the form of a time in a number or a text.
-            let is_unclear =
-                |it: &Column| is_timestamp(it) && matches!(it.ty, Type::Int { .. } | Type::Text);
-            let needs_rows = names.iter().filter_map(|it| self.find(it)).any(|it| {
-                it.table.columns.iter().any(is_unclear)
-                    || !has_soft_delete(it) && options.concern(&it.table)
+            let is_unclear = |column: &Column| {
+                is_timestamp(column) && matches!(column.ty, Type::Int { .. } | Type::Text)
+            };
+            let needs_rows = names.iter().filter_map(|name| self.find(name)).any(|binding| {
+                binding.table.columns.iter().any(is_unclear)
+                    || !has_soft_delete(binding) && options.concern(&binding.table)
             });
             let source = if needs_rows { self.connect(journal.package).ok() } else { None };
             return Ok((names, source));
@@ -154,16 +155,16 @@ impl Domain {
         if let Some(kept) = omitted.iter().find(|kept| missing.contains(&kept.table)) {
             return Err(failure!("can't serve `{}`: {}", kept.table, kept.reason));
         }
-        let all = Vec::from_iter(tables.iter().map(name));
-        let known = Vec::from_iter(&all);
+        let all: Vec<_> = tables.iter().map(name).collect();
+        let known: Vec<_> = all.iter().collect();
         // The existing structs show the prefix that the project omits.
-        let used = self
-            .tables
-            .iter()
-            .filter_map(|it| it.table.name.strip_prefix(&prefix)?.strip_suffix(&it.module));
+        let used = self.tables.iter().filter_map(|binding| {
+            binding.table.name.strip_prefix(&prefix)?.strip_suffix(&binding.module)
+        });
         let given = options.prefix.as_deref().or(used.max());
         let omitted = omitted_prefix(given.map(str::to_owned), &tables);
-        let wanted = missing.iter().map(|it| find_table(&known, it, &format!("{prefix}{omitted}")));
+        let wanted =
+            missing.iter().map(|name| find_table(&known, name, &format!("{prefix}{omitted}")));
         let wanted = wanted.collect::<Result<Vec<_>>>()?;
         keep_with_references(&mut tables, &wanted);
         tables.retain(|table| self.tables.iter().all(|own| name(&own.table) != name(table)));
@@ -180,11 +181,12 @@ impl Domain {
         let edits =
             update_for_rows(&self.path, &prefix, &parsed, &tables, None, optional, &omitted);
         if let Some(edit) = list_as_external(&self.path, &prefix, &tables) {
-            match edit.before.as_ref() == Some(&edit.after) {
-                true => {
-                    edit.changes.iter().for_each(|it| output::warning(it.trim_start_matches("! ")));
-                }
-                false => journal.write(&edit.path, &edit.after)?,
+            if edit.before.as_ref() == Some(&edit.after) {
+                edit.changes
+                    .iter()
+                    .for_each(|change| output::warning(change.trim_start_matches("! ")));
+            } else {
+                journal.write(&edit.path, &edit.after)?;
             }
         }
         for edit in edits.context("can't generate the structs")? {
@@ -208,8 +210,10 @@ impl Domain {
         journal: &mut Journal<'_>,
     ) -> Result<()> {
         for binding @ TableBinding { table, .. } in &self.tables {
-            let is_wanted =
-                wanted.iter().filter_map(|it| self.find(it)).any(|it| it.module == binding.module);
+            let is_wanted = wanted
+                .iter()
+                .filter_map(|name| self.find(name))
+                .any(|found| found.module == binding.module);
             let is_asked = is_wanted && !has_soft_delete(binding) && given.concern(table);
             if !is_asked && !self.added.contains(&name(table)) {
                 continue;
@@ -231,7 +235,8 @@ impl Domain {
             for marker in markers {
                 // An embedded struct may belong to other tables too, so it stays as it is.
                 let access = &binding.fields[marker.at].access;
-                let is_own = |it: &&syn::Field| it.ident.as_ref().is_some_and(|own| own == access);
+                let is_own =
+                    |field: &&syn::Field| field.ident.as_ref().is_some_and(|own| own == access);
                 let Some(field) = item.fields.iter().find(is_own) else { break };
                 insertions.push(attributes::above(&field.vis, &marker.attribute()));
                 marker.report(table);
@@ -260,7 +265,8 @@ pub(super) fn check_soft_delete(binding: &TableBinding, recogniser: &mut Recogni
             return Err(failure!("its soft delete writes UTC; put `local_time` beside `deleted`"));
         }
     } else if let Some(at) = recogniser.candidates(table).concat().first() {
-        let (table, column) = (name(table), &table.columns[*at].name);
+        let column = &table.columns[*at].name;
+        let table = name(table);
         return Err(failure!(
             "`{}` seems to mark soft-deleted rows; put `#[dd(deleted)]` on that field, or pass \
              `--deleted {table}.{column}` to have it added, or else `--deleted {table}.none`",
@@ -326,7 +332,8 @@ pub(super) fn add_serde(resource: &mut Resource, journal: &mut Journal<'_>) -> R
                 let lines = previous_end..written.span().byte_range().end;
                 previous_end = lines.end;
                 let name = written.ident.to_token_stream().to_string();
-                let Some(field) = resource.fields.iter_mut().find(|it| it.ident == name) else {
+                let Some(field) = resource.fields.iter_mut().find(|field| field.ident == name)
+                else {
                     continue;
                 };
                 if attributes::is_skipped(&written.attrs) {

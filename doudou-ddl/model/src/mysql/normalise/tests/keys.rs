@@ -36,8 +36,8 @@ fn redundant_index_options_are_removed() {
 
 #[test]
 fn the_order_of_parts_is_kept_where_the_server_keeps_it() {
-    let (declared, plain) =
-        ("CREATE TABLE t (`a` int, key k (a desc))", "CREATE TABLE t (`a` int, key k (a))");
+    let declared = "CREATE TABLE t (`a` int, key k (a desc))";
+    let plain = "CREATE TABLE t (`a` int, key k (a))";
     for server in [mysql57(), mariadb103()] {
         assert_same(declared, plain, &server);
     }
@@ -125,8 +125,8 @@ fn mariadb_restricts_instead_of_setting_a_default() {
 fn a_foreign_key_adds_an_index_unless_one_covers_it() {
     for server in all() {
         let made = |body: &str| indexes(body, &server);
-        let (a, ab) =
-            ("foreign key (a) references p (x)", "foreign key (a, b) references p (x, y)");
+        let a = "foreign key (a) references p (x)";
+        let ab = "foreign key (a, b) references p (x, y)";
         assert_eq!(made(&format!("constraint f {a}")), ["f"]);
         assert_eq!(made(&format!("constraint f {a}, key k (a, b)")), ["k"]);
         assert_eq!(made(&format!("constraint f {a}, key k (b, a)")), ["f", "k"]);

@@ -33,6 +33,7 @@ fn version(server: &Server) -> String {
 
 #[track_caller]
 fn assert_same(declared: &str, shown: &str, server: &Server) {
-    let (one, other) = (normalised(declared, server), normalised(shown, server));
+    let one = normalised(declared, server);
+    let other = normalised(shown, server);
     assert_eq!(one, other, "{}:\n{declared}\n{shown}", version(server));
 }

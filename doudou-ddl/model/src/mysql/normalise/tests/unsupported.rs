@@ -9,7 +9,7 @@ fn messages(create: &str, server: &Server) -> Vec<String> {
     let table = read_table(create).unwrap_or_else(|error| panic!("{create}: {error}"));
     unsupported(&table, server)
         .into_iter()
-        .map(|it| format!("{}: {}", it.table, it.message))
+        .map(|problem| format!("{}: {}", problem.table, problem.message))
         .collect()
 }
 
@@ -115,6 +115,6 @@ fn mariadb_refuses_an_ngram_index_on_a_column_that_a_foreign_key_rewrites() {
         );
         let found = messages(&create, &mariadb118());
         assert_eq!(found.len(), count, "{found:?}");
-        assert!(found.iter().all(|it| it.ends_with("leave the column out of the index")));
+        assert!(found.iter().all(|message| message.ends_with("leave the column out of the index")));
     }
 }

@@ -157,7 +157,8 @@ pub(super) async fn clear_table(connection: &mut Connection, table: &str) -> Res
         // While a trigger is left, writes fail without the copy.
         let drops =
             found.keys().rev().map(|name| format!("DROP TRIGGER IF EXISTS {}; ", identifier(name)));
-        let sql = format!("{}DROP TABLE IF EXISTS {}", String::from_iter(drops), identifier(&copy));
+        let sql =
+            format!("{}DROP TABLE IF EXISTS {}", drops.collect::<String>(), identifier(&copy));
         if let Some(moved) = triggers(connection, &copy).await.keys().next() {
             return Err(format!(
                 "pt-online-schema-change has moved the trigger `{moved}` to `{copy}`; if the tool no \

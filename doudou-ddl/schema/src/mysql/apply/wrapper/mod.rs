@@ -116,7 +116,8 @@ pub(crate) async fn run(connection: &mut Connection, statement: &Statement) -> R
     let cleared = leftovers::clear_table(connection, table).await;
     let status = status.map_err(|error| format!("can't run `{program}`: {error}"))?;
     if !status.success() {
-        let rest = String::from_iter(cleared.err().map(|problem| format!("; {problem}")));
+        let rest: String =
+            cleared.err().map(|problem| format!("; {problem}")).into_iter().collect();
         return Err(format!("`{program}` failed ({status}); its output is above{rest}"));
     }
     cleared?;

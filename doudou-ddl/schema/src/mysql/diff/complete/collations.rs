@@ -48,7 +48,7 @@ pub(super) fn choose(
     chooser.count_uses(entries, actual);
     let mut texts = BTreeMap::new();
     for (at, entry) in entries.iter_mut().enumerate() {
-        texts.extend(chooser.table(entry).into_iter().map(|(column, it)| ((at, column), it)));
+        texts.extend(chooser.table(entry).into_iter().map(|(column, text)| ((at, column), text)));
     }
     let ties = chooser.ties(entries, actual, &mut texts);
     spread(&mut texts, &ties);
@@ -84,14 +84,16 @@ fn is_in_unique_key(table: &Table, column: &Column) -> bool {
 impl Chooser<'_> {
     /// Returns the collation that the server gives a table.
     fn of_table(&self, table: &Table) -> String {
-        let (charset, collation) = (&table.options.charset, &table.options.collation);
+        let charset = &table.options.charset;
+        let collation = &table.options.collation;
         let database = &self.defaults.database;
         effective_collation(charset.as_deref(), collation.as_deref(), database, self.server)
     }
 
     /// Returns the collation that the server gives a column.
     fn of_column(&self, table: &Table, column: &Column) -> String {
-        let (charset, collation) = (column.charset.as_deref(), column.collation.as_deref());
+        let charset = column.charset.as_deref();
+        let collation = column.collation.as_deref();
         effective_collation(charset, collation, &self.of_table(table), self.server)
     }
 
@@ -133,7 +135,8 @@ impl Chooser<'_> {
 
     /// Chooses the collation of a table, and returns those of its text columns by position.
     fn table(&self, Entry { table, old }: &mut Entry<'_, '_>) -> Vec<(usize, Text)> {
-        let (options, implied) = (&table.options, self.of_table(table));
+        let options = &table.options;
+        let implied = self.of_table(table);
         let of_table =
             Self::stated(options.charset.as_ref(), options.collation.as_ref(), implied.clone());
         let is_utf8mb4 = matches!(of_table, Stated::Utf8mb4);
@@ -154,28 +157,33 @@ impl Chooser<'_> {
             old.filter(|_| has_renames).and_then(|old| renames::of_columns(table, old).ok());
         let renames = renames.map(|(pending, _)| pending).unwrap_or_default();
         let existing = |column: &Column| {
-            let name = match renames.iter().find(|it| it.to == column.name) {
+            let name = match renames.iter().find(|rename| rename.to == column.name) {
                 Some(rename) => &rename.from,
-                None if renames.iter().any(|it| same_name(&it.from, &column.name)) => return None,
+                None if renames.iter().any(|rename| same_name(&rename.from, &column.name)) => {
+                    return None;
+                }
                 None => &column.name,
             };
-            let before = old.as_ref()?.column(name).filter(|it| it.ty.has_charset())?;
+            let before = old.as_ref()?.column(name).filter(|column| column.ty.has_charset())?;
             Some(self.of_column(old.as_ref()?, before))
         };
         let text = |column: &Column| {
-            let (charset, collation) = (column.charset.as_ref(), column.collation.as_ref());
+            let charset = column.charset.as_ref();
+            let collation = column.collation.as_ref();
             let stated = Self::stated(charset, collation, self.of_column(table, column));
             let existing = existing(column);
-            let (is_new, inherits) = (existing.is_none(), matches!(stated, Stated::Nothing));
+            let is_new = existing.is_none();
+            let inherits = matches!(stated, Stated::Nothing);
             let is_utf8mb4 = is_utf8mb4 || !inherits;
             let (collation, is_open) = match (stated, &of_table, existing) {
                 (Stated::Collation(stated), ..) => (stated, false),
                 (Stated::Nothing, Stated::Collation(stated), _) => (stated.clone(), false),
-                (.., Some(it))
-                    if inherits && (it == inherited || self.is_inherited(&inherited, &it))
-                        || self.keeps(is_utf8mb4, &it) =>
+                (.., Some(current))
+                    if inherits
+                        && (current == inherited || self.is_inherited(&inherited, &current))
+                        || self.keeps(is_utf8mb4, &current) =>
                 {
-                    (it, false)
+                    (current, false)
                 }
                 _ => {
                     let implied = if inherits { &inherited } else { &self.defaults.utf8mb4 };
@@ -185,7 +193,10 @@ impl Chooser<'_> {
             Text { collation, is_open, is_utf8mb4, is_chosen_now: is_new && is_open }
         };
         let columns = table.columns.iter().enumerate();
-        columns.filter(|(_, it)| it.ty.has_charset()).map(|(at, it)| (at, text(it))).collect()
+        columns
+            .filter(|(_, column)| column.ty.has_charset())
+            .map(|(at, column)| (at, text(column)))
+            .collect()
     }
 
     /// Maps each column to those that need the same collation: the other side of a foreign key, and
@@ -198,8 +209,9 @@ impl Chooser<'_> {
     ) -> BTreeMap<Place, Vec<Place>> {
         let key_of = |table: &Table| self.server.table_key(&table.name);
         let declared: HashMap<_, _> =
-            entries.iter().enumerate().map(|(at, it)| (key_of(&it.table), at)).collect();
-        let existing: HashMap<_, _> = actual.tables.iter().map(|it| (key_of(it), it)).collect();
+            entries.iter().enumerate().map(|(at, entry)| (key_of(&entry.table), at)).collect();
+        let existing: HashMap<_, _> =
+            actual.tables.iter().map(|table| (key_of(table), table)).collect();
         let place = |at: usize, name: &str| {
             let mut columns = entries[at].table.columns.iter();
             Some((at, columns.position(|column| same_name(&column.name, name))?))
@@ -225,8 +237,9 @@ impl Chooser<'_> {
                         tie(own, place(parent, referenced));
                     } else if let Some(text) = own.and_then(|own| texts.get_mut(&own)) {
                         let parent = parent.as_ref().and_then(|name| existing.get(name));
-                        let known =
-                            parent.and_then(|it| Some(self.of_column(it, it.column(referenced)?)));
+                        let known = parent.and_then(|table| {
+                            Some(self.of_column(table, table.column(referenced)?))
+                        });
                         // A table that can't be seen most likely has the server's choice.
                         text.follow(known.as_deref().unwrap_or(self.implied(text.is_utf8mb4)));
                     }
@@ -242,7 +255,8 @@ impl Text {
     fn follow(&mut self, collation: &str) -> bool {
         let follows = self.is_open && (!self.is_utf8mb4 || collation.starts_with("utf8mb4_"));
         if follows {
-            (self.collation, self.is_open) = (collation.to_owned(), false);
+            self.collation = collation.to_owned();
+            self.is_open = false;
         }
         follows
     }
@@ -257,7 +271,7 @@ fn spread(texts: &mut BTreeMap<Place, Text>, ties: &BTreeMap<Place, Vec<Place>>)
         let mut pending = vec![source];
         while let Some(place) = pending.pop() {
             let follows =
-                |other: &&Place| texts.get_mut(other).is_some_and(|it| it.follow(&collation));
+                |other: &&Place| texts.get_mut(other).is_some_and(|text| text.follow(&collation));
             pending.extend(ties[place].iter().filter(follows));
         }
     }

@@ -43,7 +43,7 @@ pub(super) fn adopt_names(Entry { table, old }: &mut Entry<'_, '_>) {
             table.to_mut().foreign_keys[at].name.clone_from(&copy.name);
         }
     }
-    let existing = Vec::from_iter(old.checks.iter().filter_map(|check| check.name.as_ref()));
+    let existing: Vec<_> = old.checks.iter().filter_map(|check| check.name.as_ref()).collect();
     for &copy in &existing {
         let mut names = table.checks.iter().map(|check| check.name.as_ref());
         let is_original = |name: &String| !existing.contains(&name) && was_called(copy, name);

@@ -49,8 +49,9 @@ pub fn complete<'a>(
     let existing = actual.matcher(server);
     // In a chain of renames, the table with the declared name is not the one that is meant.
     let renames = renames::of_tables(&declared.tables, &actual.tables).renames;
-    let old_names: HashMap<_, _> = renames.iter().map(|it| (&it.to, &it.from)).collect();
-    let vacated: BTreeSet<_> = renames.iter().map(|it| &it.from).collect();
+    let old_names: HashMap<_, _> =
+        renames.iter().map(|rename| (&rename.to, &rename.from)).collect();
+    let vacated: BTreeSet<_> = renames.iter().map(|rename| &rename.from).collect();
     let by_name = crate::mysql::model::by_name(&actual.tables);
     let entry = |table: &'a Table| {
         let old = match old_names.get(&table.name) {
@@ -62,7 +63,7 @@ pub fn complete<'a>(
         // A struct without an engine never gives up transactions for the server's default.
         let engine = old
             .and_then(|old| old.options.engine.as_ref())
-            .filter(|it| *it == "InnoDB" && **it != server.engine);
+            .filter(|engine| *engine == "InnoDB" && **engine != server.engine);
         if changing == Changing::Tables && table.options.engine.is_none() && engine.is_some() {
             table.to_mut().options.engine = engine.cloned();
         }

@@ -166,7 +166,7 @@ impl Conversion {
         let arms = self.invalid.iter().map(|invalid| format!("WHEN {invalid} THEN {if_invalid} "));
         format!(
             "CASE WHEN {column} IS NULL THEN NULL {}ELSE {if_valid} END",
-            String::from_iter(arms)
+            arms.collect::<String>()
         )
     }
 }

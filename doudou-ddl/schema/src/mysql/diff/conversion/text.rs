@@ -96,9 +96,11 @@ fn to_text(source: &Source<'_>, to: &Column) -> Conversion {
                 .invalid_if(format!("NOT ({} <=> {name})", bytes(&whole)));
     } else if !fits::charset_has_room(source.column, to) {
         let lacking = format!("with characters that {charset} doesn't have");
-        conversion.what = match fits::type_has_room(source.column, to, source.server) {
-            false if !conversion.may_reject() => format!("{}, or {lacking}", conversion.what),
-            _ => format!("rows {lacking}"),
+        let has_room = fits::type_has_room(source.column, to, source.server);
+        conversion.what = if has_room || conversion.may_reject() {
+            format!("rows {lacking}")
+        } else {
+            format!("{}, or {lacking}", conversion.what)
         };
     }
     let changed = differ(&conversion.value, name);
@@ -148,7 +150,7 @@ fn to_members(source: &Source<'_>, to: &Column, members: &[String]) -> Conversio
         let held = members.iter().map(|member| string(member));
         let held = held
             .map(|member| format!(", IF(FIND_IN_SET({member}, RTRIM({text})), {member}, NULL)"));
-        let value = format!("CONCAT_WS(','{})", String::from_iter(held));
+        let value = format!("CONCAT_WS(','{})", held.collect::<String>());
         // Digits that are no member would be taken for a mask of positions.
         Conversion::new(&value)
             .invalid_if(format!("{value} = '' AND NOT ({})", is_not_like(name, " *[-+]?[0-9]+ *")))

@@ -24,9 +24,10 @@ pub(super) fn convert(source: &Source<'_>, ty: &ColumnType) -> Option<Conversion
     let mut conversion = Conversion::new(&value).changes_if(format!("{value} <> {exact}"));
     conversion = match (source.family, ty) {
         _ if is_parsed => {
-            let pattern = match is_clock {
-                true => format!("-?[1-7]?{CLOCK}"),
-                false => format!("{DAY}([ T]{CLOCK})?|{DIGITS}"),
+            let pattern = if is_clock {
+                format!("-?[1-7]?{CLOCK}")
+            } else {
+                format!("{DAY}([ T]{CLOCK})?|{DIGITS}")
             };
             let written = format!("LEFT({}, CHAR_LENGTH({name}))", utf8(&exact));
             conversion.changes_if(differ(&written, name)).invalid_if(is_not_like(name, &pattern))

@@ -17,8 +17,9 @@ pub(crate) fn admit(
     if plan.is_empty() {
         return Ok(());
     }
-    let (node, is_allowed) = (&connection.session.node, connection.allows_unsafe_topology);
-    let mut warnings = Vec::from_iter(node.admit(is_allowed)?);
+    let node = &connection.session.node;
+    let is_allowed = connection.allows_unsafe_topology;
+    let mut warnings: Vec<_> = node.admit(is_allowed)?.into_iter().collect();
 
     if node.is_read_only {
         warnings.push(refuse_or_warn(
@@ -38,7 +39,8 @@ pub(crate) fn admit_tables(
     plan: &Plan,
     desired: &Schema,
 ) -> Result<(), Error> {
-    let (node, is_allowed) = (&connection.session.node, connection.allows_unsafe_topology);
+    let node = &connection.session.node;
+    let is_allowed = connection.allows_unsafe_topology;
     let mut warnings = Vec::new();
     let mut report = |problem: &str, way_out: &str| {
         refuse_or_warn(is_allowed, problem, way_out).map(|warning| warnings.push(warning))
@@ -47,9 +49,10 @@ pub(crate) fn admit_tables(
         let cluster = if node.galera.is_some() { "Galera" } else { "Group Replication" };
         let server = connection.server();
         for table in
-            desired.tables.iter().filter(|it| is_reshaped(&server.table_key(&it.name), plan))
+            desired.tables.iter().filter(|table| is_reshaped(&server.table_key(&table.name), plan))
         {
-            let (name, table) = (&table.name, canonical(table, server));
+            let name = &table.name;
+            let table = canonical(table, server);
             if table.options.engine.as_deref() != Some("InnoDB") {
                 let problem = format!("{cluster} doesn't replicate the rows of `{name}`");
                 report(&problem, "use the engine InnoDB")?;
@@ -60,7 +63,8 @@ pub(crate) fn admit_tables(
         }
     }
     warnings.into_iter().for_each(|warning| connection.warn(warning));
-    let needs_lock = |it: &&Statement| is_lossy(it) || connection.steps.is_locked(it);
+    let needs_lock =
+        |statement: &&Statement| is_lossy(statement) || connection.steps.is_locked(statement);
     match plan.statements.iter().find(needs_lock) {
         Some(statement) => admit_lock(connection, &format!("the change of `{}`", statement.table)),
         None => Ok(()),

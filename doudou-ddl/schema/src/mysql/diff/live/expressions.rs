@@ -22,7 +22,8 @@ pub(crate) async fn respell(
     let canonical = |table: &mut Table| -> BTreeSet<String> {
         expressions(table).into_iter().map(|sql| canonical_expression(sql)).collect()
     };
-    let (new, old) = (canonical(declared), canonical(&mut actual.clone()));
+    let new = canonical(declared);
+    let old = canonical(&mut actual.clone());
     if old.is_empty() || new.is_subset(&old) {
         return Ok(());
     }
@@ -49,7 +50,8 @@ pub(super) async fn respell_partitions(
     let (Some(clause), Some(old)) = (&mut declared.partitioning, &actual.partitioning) else {
         return Ok(());
     };
-    let (new, old) = (canonical_expression(clause), canonical_expression(old));
+    let new = canonical_expression(clause);
+    let old = canonical_expression(old);
     let (Some(key), Some(old_key)) = (sql::first_group(&new), sql::first_group(&old)) else {
         return Ok(());
     };
@@ -80,7 +82,7 @@ async fn evaluate_lists(connection: &mut Connection, clause: &mut String) -> Res
     let original = clause.clone();
     let lists = original.split(" values in").skip(1).filter_map(sql::first_group);
     let lists: Vec<_> =
-        lists.filter(|it| it.contains(['(', '*', '+']) || it.contains("null")).collect();
+        lists.filter(|list| list.contains(['(', '*', '+']) || list.contains("null")).collect();
     let query =
         |list| format!("SELECT CONCAT_WS(',', IF(CONCAT({list}) IS NULL, 'null', NULL), {list})");
     let queries: Vec<_> = lists.iter().map(query).collect();

@@ -24,7 +24,8 @@ pub(super) fn checked_column_problem(
     server: &Server,
 ) -> Option<String> {
     let is_forbidden = writes_columns(key) && (!server.is_mariadb() || server.mariadb(10, 11, 5));
-    let is_checked = |name: &&String| table.checks.iter().any(|it| uses(&it.expression, name));
+    let is_checked =
+        |name: &&String| table.checks.iter().any(|check| uses(&check.expression, name));
     let name = key.columns.iter().filter(|_| is_forbidden).find(is_checked)?;
     Some(format!("its action changes `{name}`, which a check uses: remove the action or the check"))
 }
@@ -34,18 +35,20 @@ pub(super) fn generated_column_problem(
     key: &ForeignKey,
     server: &Server,
 ) -> Option<String> {
-    let excludes_stored = match server.is_mariadb() {
-        true => writes_columns(key) && server.mariadb(10, 11, 5),
-        false => writes_columns(key) || key.on_delete == Some(Action::Cascade),
+    let excludes_stored = if server.is_mariadb() {
+        writes_columns(key) && server.mariadb(10, 11, 5)
+    } else {
+        writes_columns(key) || key.on_delete == Some(Action::Cascade)
     };
     table.columns.iter().find_map(|column| {
-        let (name, generated) = (&column.name, column.generated.as_ref()?);
-        let is_key = key.columns.iter().any(|it| same_name(it, name));
+        let name = &column.name;
+        let generated = column.generated.as_ref()?;
+        let is_key = key.columns.iter().any(|column| same_name(column, name));
         if is_key && !generated.stored && !server.is_mariadb() {
             return Some(format!("`{name}` is a virtual column: add `stored`"));
         }
-        let depends =
-            generated.stored && key.columns.iter().any(|it| uses(&generated.expression, it));
+        let depends = generated.stored
+            && key.columns.iter().any(|column| uses(&generated.expression, column));
         (is_key && writes_columns(key) || depends && excludes_stored)
             .then(|| format!("its action affects the generated column `{name}`: remove the action"))
     })
@@ -60,7 +63,7 @@ pub(super) fn lost_index_problem(
 ) -> Option<String> {
     // The key of an undeclared table still has the old names of renamed columns.
     let mut renamed = new.columns.iter().filter_map(|column| column.renamed_from.as_ref());
-    if renamed.any(|name| key.references.iter().any(|it| same_name(it, name))) {
+    if renamed.any(|name| key.references.iter().any(|referenced| same_name(referenced, name))) {
         return None;
     }
     index_problem(key, new).filter(|_| index_problem(key, old).is_none()).or_else(|| {
@@ -71,7 +74,8 @@ pub(super) fn lost_index_problem(
 
 /// Returns the reason why a table can't be on either side of a foreign key.
 pub(super) fn storage_problem(table: &Table) -> Option<String> {
-    let (name, engine) = (&table.name, table.options.engine.as_deref()?);
+    let name = &table.name;
+    let engine = table.options.engine.as_deref()?;
     if ignores_foreign_keys(engine) {
         return Some(format!("`{name}` uses {engine}, which has no foreign keys: use InnoDB"));
     }
@@ -106,7 +110,8 @@ pub(crate) fn column_problem(table: &Table, key: &ForeignKey, parent: &Table) ->
 }
 
 fn index_problem(key: &ForeignKey, parent: &Table) -> Option<String> {
-    let (name, columns) = (&parent.name, key.references.join(", "));
+    let name = &parent.name;
+    let columns = key.references.join(", ");
     let indexed = leading_indexes(key, parent).next().is_some();
     (!indexed).then(|| format!("`{name}` has no index on ({columns}): add a unique index"))
 }
@@ -135,6 +140,6 @@ fn leading_indexes<'a>(key: &ForeignKey, parent: &'a Table) -> impl Iterator<Ite
             && key
                 .references
                 .iter()
-                .all(|name| columns.next().is_some_and(|it| same_name(it, name)))
+                .all(|name| columns.next().is_some_and(|column| same_name(column, name)))
     })
 }

@@ -138,7 +138,8 @@ fn declared_among(inexpressible: &[Kept], desired: &Schema, server: &Server) -> 
 
 /// Returns the declared tables that the plan creates or changes.
 fn changed(plan: &Plan, declared: &Schema, server: &Server) -> Vec<Table> {
-    let names: BTreeSet<_> = plan.statements.iter().map(|it| server.table_key(&it.table)).collect();
+    let names: BTreeSet<_> =
+        plan.statements.iter().map(|statement| server.table_key(&statement.table)).collect();
     declared
         .tables
         .iter()
@@ -192,7 +193,7 @@ async fn count_rows(
             // Otherwise the sizes may be a day old.
             queries.push("SET information_schema_stats_expiry = 0".to_owned());
         }
-        let names = Vec::from_iter(existing).join(", ");
+        let names = existing.into_iter().collect::<Vec<_>>().join(", ");
         queries.push(format!(
             "SELECT table_name, table_rows, data_length + index_length \
              FROM information_schema.tables \

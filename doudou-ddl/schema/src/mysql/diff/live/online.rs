@@ -213,8 +213,8 @@ impl Connection {
     async fn try_statement(&mut self, table: &Altered, statement: &Statement) -> Option<Finding> {
         let is_mariadb = self.server().is_mariadb();
         let (_, all) = split_alter(zone::without_setting(statement)).filter(|_| statement.alter)?;
-        let clauses =
-            Vec::from_iter(all.iter().filter_map(|clause| for_copy(clause, table, is_mariadb)));
+        let clauses: Vec<_> =
+            all.iter().filter_map(|clause| for_copy(clause, table, is_mariadb)).collect();
         // MySQL rejects `LOCK=NONE` for a statement without clauses, but not for foreign keys.
         if clauses.is_empty() {
             let algorithm = if is_mariadb { NO_COPY } else { IN_PLACE };

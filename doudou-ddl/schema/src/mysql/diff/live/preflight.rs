@@ -29,14 +29,16 @@ pub(crate) fn check(
     for statement in &plan.statements {
         let objects = changed.entry(server.table_key(&statement.table)).or_default();
         let renames = statement.effect() == Effect::Rename;
-        let changes = statement.changes.iter().filter(|it| it.sign() != Sign::Remove && !renames);
+        let changes =
+            statement.changes.iter().filter(|change| change.sign() != Sign::Remove && !renames);
         objects.extend(changes.map(Change::object));
     }
-    let changes = |table: &str, object| changed.get(table).is_some_and(|it| it.contains(&object));
+    let changes =
+        |table: &str, object| changed.get(table).is_some_and(|objects| objects.contains(&object));
     let changes_storage =
         |table: &str| changes(table, Object::Engine) || changes(table, Object::Partitions);
     let unreadable: BTreeSet<_> =
-        inspected.inexpressible.iter().map(|it| server.table_key(&it.table)).collect();
+        inspected.inexpressible.iter().map(|kept| server.table_key(&kept.table)).collect();
 
     // MariaDB scopes check names to their table, and from 12.1 on foreign key names too.
     let key_owners = owners(&tables, !server.mariadb(12, 1, 0), |table| {
@@ -49,8 +51,8 @@ pub(crate) fn check(
 
     let is_altered = |table: &&Table| changed.contains_key(&server.table_key(&table.name));
     let altered = declared.tables.iter().filter(is_altered);
-    let mut conflicts =
-        Vec::from_iter(altered.filter_map(|table| garbled_text(table, existing(table)?, server)));
+    let mut conflicts: Vec<_> =
+        altered.filter_map(|table| garbled_text(table, existing(table)?, server)).collect();
     for (name, table) in &tables {
         let mut report = |message| conflicts.push(Conflict { table: name.clone(), message });
         let is_new = changes(name, Object::Table);
@@ -73,7 +75,7 @@ pub(crate) fn check(
                 table
                     .columns
                     .iter()
-                    .filter_map(|it| default_problem(it, old))
+                    .filter_map(|column| default_problem(column, old))
                     .for_each(&mut report);
             }
         }
@@ -145,7 +147,7 @@ fn resulting_tables(
 ) -> BTreeMap<String, Table> {
     let by_name = |table: &Table| (server.table_key(&table.name), canonical(table, server));
     let mut tables: BTreeMap<_, _> = actual.tables.iter().map(by_name).collect();
-    for statement in plan.statements.iter().filter(|it| it.effect() == Effect::Drop) {
+    for statement in plan.statements.iter().filter(|statement| statement.effect() == Effect::Drop) {
         tables.remove(&statement.table);
     }
     let mut declared: Vec<_> = declared.tables.iter().map(by_name).collect();
@@ -190,14 +192,17 @@ fn kept_partition_problems(table: &Table, server: &Server) -> Vec<String> {
     }
     let advice =
         "the table's partitions are kept unless `partition_by` replaces them (\"\" for none)";
-    partitioning_problems(table, server).iter().map(|it| format!("{it}; {advice}")).collect()
+    partitioning_problems(table, server)
+        .iter()
+        .map(|problem| format!("{problem}; {advice}"))
+        .collect()
 }
 
 /// Returns the reason why MySQL's binary log forbids adding `column` to the table `old`.
 fn default_problem(column: &Column, old: &Table) -> Option<String> {
     let Some(DefaultValue::Expression(sql)) = &column.default else { return None };
     let exists =
-        column.renamed_from.iter().chain([&column.name]).any(|it| old.column(it).is_some());
+        column.renamed_from.iter().chain([&column.name]).any(|name| old.column(name).is_some());
     let calls = ["uuid()", "uuid_short()", "rand(", "random_bytes(", "sysdate("];
     (!exists && calls.iter().any(|call| sql.contains(call))).then(|| {
         format!(

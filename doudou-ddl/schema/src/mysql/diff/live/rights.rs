@@ -57,7 +57,7 @@ pub(crate) async fn check(
         );
         Some(Refusal { table: statement.table.clone(), message })
     });
-    let refusals = Vec::from_iter(refusals);
+    let refusals: Vec<_> = refusals.collect();
     if refusals.is_empty() { Ok(()) } else { Err(Error::Definitions(refusals)) }
 }
 

@@ -35,7 +35,8 @@ pub(crate) fn keep_implicit<'a>(
                     old.column(&column.name).zip(implied.column(&column.name))
                 && (&old.default, old.on_update) == (&implied.default, implied.on_update)
             {
-                (column.default, column.on_update) = (old.default.clone(), old.on_update);
+                column.default = old.default.clone();
+                column.on_update = old.on_update;
             }
         }
     }

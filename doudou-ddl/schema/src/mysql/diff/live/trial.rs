@@ -41,7 +41,8 @@ pub(crate) async fn respell(
 ) -> Result<(Vec<Table>, Vec<Refusal>), Error> {
     let server = connection.server().clone();
     let existing = actual.matcher(&server);
-    let (mut respelled, mut refusals) = (Vec::new(), Vec::new());
+    let mut respelled = Vec::new();
+    let mut refusals = Vec::new();
     for (result, declared) in try_each(connection, tables).await?.into_iter().zip(tables) {
         let shown = result.unwrap_or_else(|refusal| {
             refusals.push(refusal);
@@ -157,7 +158,7 @@ fn as_temporary(declared: &Table, server: &Server) -> Table {
     table.partitioning = None;
     // These two formats limit the key length to 767 bytes.
     table.options.row_format.take_if(|format| {
-        !["COMPACT", "REDUNDANT"].iter().any(|it| it.eq_ignore_ascii_case(format))
+        !["COMPACT", "REDUNDANT"].iter().any(|row_format| row_format.eq_ignore_ascii_case(format))
     });
     table.options.more.retain(|(name, _)| name == "CONNECTION");
     table.indexes = with_implicit_indexes(declared, server);

@@ -53,9 +53,8 @@ pub(crate) async fn check(
             continue;
         };
         let table = &canonical(table, server);
-        let stored = Vec::from_iter(
-            table.columns.iter().filter(|column| is_stored_again(column, table, table)),
-        );
+        let stored: Vec<_> =
+            table.columns.iter().filter(|column| is_stored_again(column, table, table)).collect();
         if !stored.is_empty()
             && let Some(change) =
                 outcome(connection, &restore, table, &stored, &[], options).await?.changes.first()
@@ -82,13 +81,13 @@ pub(crate) async fn choose(
 ) -> Result<(), Error> {
     let old = &canonical(old, connection.server());
     let new = &canonical(new, connection.server());
-    let stored =
-        Vec::from_iter(old.columns.iter().filter(|column| is_stored_again(column, old, new)));
+    let stored: Vec<_> =
+        old.columns.iter().filter(|column| is_stored_again(column, old, new)).collect();
     let hidden = hidden_expressions(old, new);
     let alters = |statement: &&mut Statement| {
         statement.table == new.name && statement.effect() == Effect::Alter && !statement.is_update()
     };
-    let mut statements = Vec::from_iter(plan.statements.iter_mut().filter(alters));
+    let mut statements: Vec<_> = plan.statements.iter_mut().filter(alters).collect();
     let has_generated = !stored.is_empty() || !hidden.is_empty();
     for statement in &mut statements {
         correct_clock(connection, statement, [old, new], has_generated);
@@ -137,7 +136,9 @@ fn correct_clock(
     [old, new]: [&Table; 2],
     has_generated: bool,
 ) {
-    let Some(clock) = connection.session.clock.as_ref().filter(|it| it.is_wrong) else { return };
+    let Some(clock) = connection.session.clock.as_ref().filter(|clock| clock.is_wrong) else {
+        return;
+    };
     let is_changed = |column: &&Column| {
         statement.changes.iter().any(|change| change.object() == Object::Column(&column.name))
     };
@@ -154,9 +155,12 @@ fn correct_clock(
                     && change.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0))
             })
     };
-    let gets_clock = |column: &&Column| match old.columns.iter().any(|old| succeeds(column, old)) {
-        true => replaces_null(column),
-        false => reads_clock(column),
+    let gets_clock = |column: &&Column| {
+        if old.columns.iter().any(|old| succeeds(column, old)) {
+            replaces_null(column)
+        } else {
+            reads_clock(column)
+        }
     };
     let Some(stamp) = new.columns.iter().filter(is_changed).find(gets_clock) else { return };
     let mut changed = old.columns.iter().chain(&new.columns).filter(is_changed);
@@ -251,7 +255,7 @@ async fn outcome(
             differ(&name, &value, &column.ty)
         ))
     };
-    let counts = Vec::from_iter(stored.iter().filter_map(count));
+    let counts: Vec<_> = stored.iter().filter_map(count).collect();
     let mut queries = [&[set_zone.to_owned()], &*counts].concat();
     queries.extend(hidden.iter().map(|sql| format!("SELECT SUM(CRC32({sql})) FROM {table}")));
     queries.push(connection.restore_zone());

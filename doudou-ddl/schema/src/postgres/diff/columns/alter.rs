@@ -70,7 +70,8 @@ impl Diff<'_> {
         {
             // A rewrite would fire no triggers, but a view or a policy forbids it, and subscribers
             // wouldn't get its rows.
-            let (column, stored) = (identifier(name), identifier(&old.stored));
+            let column = identifier(name);
+            let stored = identifier(&old.stored);
             let sql = format!("UPDATE {} SET {column} = {fill} WHERE {column} IS NULL", table.name);
             let filled = Change::new(Object::Column(name), Edit::FillNulls(fill.clone()));
             self.add(at, Step::new(Slot::Tables, sql, [filled]).work(Work::Scan));
@@ -110,7 +111,7 @@ impl Diff<'_> {
             string(&column.stored)
         );
         let rows = self.facts.ask(&query).into_iter().flatten().flatten();
-        for sql in Vec::from_iter(rows.map(|row| row.value().to_owned())) {
+        for sql in rows.map(|row| row.value().to_owned()).collect::<Vec<_>>() {
             let changed = Change::new(
                 Object::Column(&column.name),
                 Edit::Step("its trigger is compiled again".into()),
@@ -127,8 +128,11 @@ impl Diff<'_> {
         fill: Option<&str>,
         alter: &mut Alter,
     ) {
-        let (name, conversion) = (&new.name, self.conversion(table, old, new));
-        let spell = |it: &Column| format!("{}{}", it.ty.sql, write::collate(it.collation.as_ref()));
+        let name = &new.name;
+        let conversion = self.conversion(table, old, new);
+        let spell = |column: &Column| {
+            format!("{}{}", column.ty.sql, write::collate(column.collation.as_ref()))
+        };
         let changed = Change::new(
             Object::Column(name),
             Edit::Type {
@@ -139,9 +143,10 @@ impl Diff<'_> {
             },
         );
         let blocked = self.blocked(&changed, Needed::ColumnType(table, old));
-        let changed = match conversion.is_exact {
-            true => changed,
-            false => self.losses(at, table, [old, new], &conversion, changed),
+        let changed = if conversion.is_exact {
+            changed
+        } else {
+            self.losses(at, table, [old, new], &conversion, changed)
         };
         if fill.is_some() || changed.risk == Risk::LosesData {
             for publication in self.publications(table) {
@@ -195,7 +200,8 @@ impl Diff<'_> {
         changed: Change,
     ) -> Change {
         let column = identifier(&old.stored);
-        if let Some(labels) = new.ty.enumeration.as_ref().and_then(|it| self.compared.enums.get(it))
+        if let Some(labels) =
+            new.ty.enumeration.as_ref().and_then(|name| self.compared.enums.get(name))
         {
             let field = self.options.field(&self.pair(at).0.name.name, &new.name);
             let stored =
@@ -205,7 +211,7 @@ impl Diff<'_> {
             let former = renames
                 .filter(|(_, new)| stored.is_some_and(|stored| !stored.contains(new)))
                 .map(|(old, _)| old);
-            let labels = label_list(&Vec::from_iter(labels.iter().chain(former).cloned()));
+            let labels = label_list(&labels.iter().chain(former).cloned().collect::<Vec<_>>());
             let query = count_where(
                 table,
                 &format!("NOT {} <@ ARRAY[{labels}]::text[]", conversion.labels(&column)),
@@ -241,9 +247,10 @@ impl Diff<'_> {
 
     /// Returns the second column of a count, for a value before and after its change.
     fn example(&self, [before, after]: &[String; 2]) -> String {
-        match self.options.shows_values {
-            true => format!(", min(concat({before}, '{}', {after}))", wording::ARROW),
-            false => String::new(),
+        if self.options.shows_values {
+            format!(", min(concat({before}, '{}', {after}))", wording::ARROW)
+        } else {
+            String::new()
         }
     }
 
@@ -258,7 +265,7 @@ impl Diff<'_> {
         let (wanted, table) = self.pair(at);
         let table = table?;
         let sql = &new.generated.as_ref()?.expression.text;
-        let names = BTreeSet::from_iter(expression::columns(sql));
+        let names: BTreeSet<_> = expression::columns(sql).into_iter().collect();
         let inputs = names.iter().filter_map(|name| wanted.column(name));
         let inputs: Vec<_> =
             inputs.map(|input| Some([table.column(&input.name)?, input])).collect::<Option<_>>()?;
@@ -303,11 +310,12 @@ impl Diff<'_> {
         change: &mut Change,
     ) -> Option<String> {
         let stake = self.stake(&table.name, count_nulls(table, old), "rows with NULL");
-        let default = new.default.as_ref().filter(|it| !is_same_default(None, Some(it)));
+        let default = new.default.as_ref().filter(|default| !is_same_default(None, Some(default)));
         let field = self.options.field(&table.name.name, &new.name);
         let reads_zero = !field.is_some_and(is_parsed_text);
-        let default =
-            default.map(|it| self.local_default(&new.ty, &it.text).unwrap_or(it.text.clone()));
+        let default = default.map(|default| {
+            self.local_default(&new.ty, &default.text).unwrap_or(default.text.clone())
+        });
         let fill = default.or_else(|| self.zero(new).filter(|_| reads_zero));
         let is_fillable = stake.rows? > 0 && new.generated.is_none() && new.counter.is_none();
         let fill = fill.filter(|_| is_fillable);
@@ -348,14 +356,16 @@ impl Diff<'_> {
 
     /// Sets `NOT NULL`. A validated check spares the scan under the strong lock.
     pub(super) fn require(&mut self, at: usize, column: &str, required: Change, alter: &mut Alter) {
-        let ((table, _), name) = (self.pair(at), identifier(column));
+        let (table, _) = self.pair(at);
+        let name = identifier(column);
         let set = format!("ALTER COLUMN {name} SET NOT NULL");
-        let is_counter = table.column(column).is_some_and(|it| it.counter.is_some());
+        let is_counter = table.column(column).is_some_and(|column| column.counter.is_some());
         if is_counter || !self.is_online(at) {
             alter.work = alter.work.max(Work::Scan);
             return alter.push(set, [required]);
         }
-        let position = table.columns.iter().position(|it| it.name == column).unwrap_or_default();
+        let position =
+            table.columns.iter().position(|candidate| candidate.name == column).unwrap_or_default();
         let check = conventional(&format!("{LEFTOVER}null_{position}"), &table.name.name, "check");
         let check = identifier(&check);
         let add = format!("ADD CONSTRAINT {check} CHECK ({name} IS NOT NULL) NOT VALID");
@@ -391,7 +401,8 @@ impl Diff<'_> {
         retypes: bool,
         alter: &mut Alter,
     ) {
-        let (was, is) = (old.default.as_ref(), new.default.as_ref());
+        let was = old.default.as_ref();
+        let is = new.default.as_ref();
         let differs = !is_same_default(was, is);
         if new.generated.is_some() || !differs && !retypes {
             return;

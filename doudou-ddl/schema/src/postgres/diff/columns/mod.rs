@@ -46,7 +46,8 @@ impl Diff<'_> {
             return;
         }
         for rename in &self.compared.pairs[at].renames {
-            let (from, to) = (identifier(&rename.from), identifier(&rename.to));
+            let from = identifier(&rename.from);
+            let to = identifier(&rename.to);
             let sql = format!("ALTER TABLE {} RENAME COLUMN {from} TO {to}", new.name);
             let edit = Edit::Rename { from: rename.from.clone() };
             self.add(
@@ -72,7 +73,7 @@ impl Diff<'_> {
                 (Some(old), None) => self.add_column(at, old, column, &mut alter),
                 (None, _) => {}
             }
-            comments.push((column, existing.map_or("", |it| &it.comment)));
+            comments.push((column, existing.map_or("", |column| &column.comment)));
         }
         self.states[at].is_locked |= alter.work == Work::Rewrite;
         for (column, change) in std::mem::take(&mut alter.required) {
@@ -85,7 +86,7 @@ impl Diff<'_> {
         }
         alter.after.into_iter().for_each(|step| self.add(at, step));
         for (Column { name, comment, .. }, old) in
-            comments.into_iter().filter(|(it, old)| it.comment != *old)
+            comments.into_iter().filter(|(column, old)| column.comment != *old)
         {
             let target = format!("COLUMN {}.{}", new.name, identifier(name));
             self.comment(at, Slot::Tables, &target, Some(name), [old, comment]);
@@ -113,7 +114,7 @@ impl Diff<'_> {
         let (new, _) = self.pair(at);
         // A generated column must go before those that it is computed from.
         let mut columns: Vec<_> =
-            table.columns.iter().filter(|it| !(it.is_inherited && follows)).collect();
+            table.columns.iter().filter(|column| !(column.is_inherited && follows)).collect();
         columns.sort_by_key(|column| column.generated.is_none());
         for column in columns {
             let wanted = new.column(&column.name);
@@ -177,7 +178,7 @@ impl Diff<'_> {
             ));
         }
         let is_volatile = column.default.as_ref().is_some_and(|default| self.is_volatile(default));
-        let is_virtual = column.generated.as_ref().is_some_and(|it| !it.is_stored);
+        let is_virtual = column.generated.as_ref().is_some_and(|generated| !generated.is_stored);
         if is_computed && !is_virtual || is_volatile || column.ty.is_domain {
             alter.work = Work::Rewrite;
         } else if is_virtual && column.is_required {

@@ -16,12 +16,13 @@ impl Compared {
         loop {
             let wanted = self.positions();
             let is_found = |table: &mut Table| {
-                table.bound.is_some() && table.parents.iter().any(|it| wanted.contains_key(it))
+                table.bound.is_some()
+                    && table.parents.iter().any(|parent| wanted.contains_key(parent))
             };
             for old in self.catalog.tables.extract_if(.., is_found) {
                 let mut new = Table { columns: Vec::new(), borrows_columns: true, ..old.clone() };
-                new.indexes.retain(|it| {
-                    it.parent.is_none() && it.is_valid && !it.name.starts_with(LEFTOVER)
+                new.indexes.retain(|index| {
+                    index.parent.is_none() && index.is_valid && !index.name.starts_with(LEFTOVER)
                 });
                 self.pairs.push(Pair { new, old: Some(old), declared: None, renames: Vec::new() });
             }
@@ -35,7 +36,8 @@ impl Compared {
         let mut waiting = std::mem::take(&mut self.pairs);
         while !waiting.is_empty() {
             let names: HashSet<Name> = waiting.iter().map(|pair| pair.new.name.clone()).collect();
-            let is_ready = |pair: &mut Pair| !pair.new.parents.iter().any(|it| names.contains(it));
+            let is_ready =
+                |pair: &mut Pair| !pair.new.parents.iter().any(|parent| names.contains(parent));
             let before = self.pairs.len();
             self.pairs.extend(waiting.extract_if(.., is_ready));
             if self.pairs.len() == before {
@@ -50,9 +52,10 @@ impl Compared {
     /// Marks the inherited columns, and gives each partition the indexes of its parent.
     pub(super) fn inherit(&mut self, declared: &[declared::Table], prune: bool) {
         let positions = self.positions();
-        let others: HashMap<_, _> = self.catalog.tables.iter().map(|it| (&it.name, it)).collect();
+        let others: HashMap<_, _> =
+            self.catalog.tables.iter().map(|table| (&table.name, table)).collect();
         let mut taken: HashSet<Name> =
-            self.pairs.iter().flat_map(|it| index_names(&it.new)).collect();
+            self.pairs.iter().flat_map(|pair| index_names(&pair.new)).collect();
         for at in 0..self.pairs.len() {
             let (earlier, [pair, ..]) = self.pairs.split_at_mut(at) else { continue };
             let table = &mut pair.new;
@@ -61,9 +64,11 @@ impl Compared {
                 table.partition_key = pair.old.as_ref().and_then(|old| old.partition_key.clone());
             }
             for name in table.parents.clone() {
-                let wanted = positions.get(&name).and_then(|at| earlier.get(*at)).map(|it| &it.new);
+                let wanted =
+                    positions.get(&name).and_then(|at| earlier.get(*at)).map(|pair| &pair.new);
                 let Some(parent) = wanted.or(others.get(&name).copied()) else {
-                    let (table, parent) = (table.name.label(&self.home), name.label(&self.home));
+                    let table = table.name.label(&self.home);
+                    let parent = name.label(&self.home);
                     let message = format!("its parent `{parent}` doesn't exist: declare it");
                     self.conflicts.push(Conflict { table, message });
                     continue;
@@ -74,13 +79,14 @@ impl Compared {
                     let is_free = |name: &Name| {
                         let owner = self.catalog.relations.get(name);
                         !taken.contains(name)
-                            && owner.is_none_or(|it| {
-                                pair.old.as_ref().is_some_and(|old| old.oid == *it)
+                            && owner.is_none_or(|oid| {
+                                pair.old.as_ref().is_some_and(|old| old.oid == *oid)
                             })
                     };
                     let names = (0..).map(|taken| inherited_name(&table.name, index, taken));
                     let name = names.into_iter().find(is_free).unwrap_or_default();
-                    let (role, shape) = (index.role, index.shape.clone());
+                    let role = index.role;
+                    let shape = index.shape.clone();
                     let index = Index { role, shape, is_inherited: true, ..Index::default() };
                     table.indexes.push(Index { name: name.name.clone(), ..index });
                     taken.insert(name);
@@ -95,7 +101,9 @@ impl Compared {
         for at in (0..self.pairs.len()).rev() {
             let (earlier, [pair, ..]) = self.pairs.split_at_mut(at) else { continue };
             let table = &mut pair.new;
-            for parent in table.parents.iter().filter_map(|it| earlier.get(*positions.get(it)?)) {
+            for parent in
+                table.parents.iter().filter_map(|parent| earlier.get(*positions.get(parent)?))
+            {
                 let checks = || parent.new.checks.iter().filter(|check| !check.no_inherit);
                 table.checks.retain(|own| !checks().any(|check| check.name == own.name));
                 if table.bound.is_some() {
@@ -106,7 +114,7 @@ impl Compared {
                 }
             }
             let mut own: Vec<_> =
-                table.indexes.iter().filter(|it| !it.is_inherited).cloned().collect();
+                table.indexes.iter().filter(|index| !index.is_inherited).cloned().collect();
             table.indexes.retain(|index| {
                 let twin = own.iter().position(|own| index.is_inherited && own.is_like(index));
                 twin.map(|at| own.remove(at)).is_none()

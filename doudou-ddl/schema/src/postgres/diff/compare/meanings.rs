@@ -30,12 +30,13 @@ fn expressions<'a>(
 ) -> Vec<(&'a mut Sql, Option<String>)> {
     let mut all = Vec::new();
     for column in &mut table.columns {
-        let generated = column.generated.as_mut().map(|it| &mut it.expression);
+        let generated = column.generated.as_mut().map(|generated| &mut generated.expression);
         all.extend(
             column.default.as_mut().or(generated).map(|sql| (sql, Some(column.name.clone()))),
         );
     }
-    let shapes = table.indexes.iter_mut().map(|it| &mut it.shape).chain(&mut table.partition_key);
+    let shapes =
+        table.indexes.iter_mut().map(|index| &mut index.shape).chain(&mut table.partition_key);
     all.extend(shapes.flat_map(Shape::expressions_mut).map(|sql| (sql, None)));
     all.extend(table.checks.iter_mut().map(|check| (&mut check.condition, None)));
     if let Some((bound, key)) = table.bound.as_mut().zip(key.filter(|key| key.method != "hash")) {
@@ -59,7 +60,8 @@ fn questions<'a>(pair: &'a mut Pair, key: Option<&Shape>) -> Vec<(&'a mut Sql, S
         (column.name.clone(), stays.then(|| column.ty.sql.clone()))
     });
     let types: HashMap<String, Option<String>> = types.collect();
-    let (mut all, existing) = (expressions(&mut pair.new, key), expressions(old, key));
+    let mut all = expressions(&mut pair.new, key);
+    let existing = expressions(old, key);
     if all.iter().all(|new| existing.contains(new)) {
         return Vec::new();
     }
@@ -78,24 +80,28 @@ fn questions<'a>(pair: &'a mut Pair, key: Option<&Shape>) -> Vec<(&'a mut Sql, S
         };
         Some(explain(&format!("({sql}){cast}"), if used.is_empty() { "" } else { &from }))
     };
-    all.into_iter().filter_map(|(sql, column)| query(sql, column).map(|it| (sql, it))).collect()
+    all.into_iter()
+        .filter_map(|(sql, column)| query(sql, column).map(|query| (sql, query)))
+        .collect()
 }
 
 impl Compared {
     pub(super) async fn resolve_meanings(&mut self, session: &mut Session) -> Result<(), Fault> {
         let keys = self.pairs.iter().map(|pair| &pair.new).chain(&self.catalog.tables);
-        let keys = keys.filter_map(|it| Some((it.name.clone(), it.partition_key.clone()?)));
+        let keys =
+            keys.filter_map(|table| Some((table.name.clone(), table.partition_key.clone()?)));
         let keys: HashMap<_, _> = keys.collect();
         let mut asked = Vec::new();
         for pair in &mut self.pairs {
             let key = pair.new.parents.first().and_then(|parent| keys.get(parent));
-            let (table, fresh) = (pair.new.name.label(&self.home), fresh_expressions(pair));
+            let table = pair.new.name.label(&self.home);
+            let fresh = fresh_expressions(pair);
             for (sql, query) in questions(pair, key) {
                 let fresh_in = fresh.contains(&sql.text).then(|| table.clone());
                 asked.push((sql, query, fresh_in));
             }
         }
-        let queries: BTreeSet<&String> = asked.iter().map(|it| &it.1).collect();
+        let queries: BTreeSet<&String> = asked.iter().map(|question| &question.1).collect();
         let queries: Vec<String> = queries.into_iter().cloned().collect();
         let results = session.try_all(&queries).await?;
         let results = results.into_iter().map(|result| result.map(|plan| output(&plan)));
@@ -122,7 +128,8 @@ fn fresh_expressions(pair: &Pair) -> Vec<String> {
         let all = table.indexes.iter().flat_map(|index| index.shape.expressions());
         all.map(|sql| sql.text.clone()).collect()
     };
-    let (mut fresh, existing) = (of(&pair.new), pair.old.as_ref().map(of).unwrap_or_default());
+    let mut fresh = of(&pair.new);
+    let existing = pair.old.as_ref().map(of).unwrap_or_default();
     fresh.retain(|text| !existing.contains(text));
     fresh
 }

@@ -65,7 +65,10 @@ pub(crate) fn scope<'a>(
         kind: queries::IS_TABLE,
         namespaces: Some(namespaces.map(names::clip).chain([home]).collect()),
         prefix,
-        names: tables.map(|name| names::clip(name)).filter(|it| !it.starts_with(prefix)).collect(),
+        names: tables
+            .map(|name| names::clip(name))
+            .filter(|name| !name.starts_with(prefix))
+            .collect(),
     }
 }
 
@@ -76,7 +79,8 @@ pub(crate) async fn compare(
     options: &Options,
     home: String,
 ) -> Result<Compared, Fault> {
-    let (mut kept, mut conflicts) = (Vec::new(), Vec::new());
+    let mut kept = Vec::new();
+    let mut conflicts = Vec::new();
     let matched = pair_tables(declared, &catalog.tables, &home);
     let is_managed = managed(declared, &catalog.tables, &matched, options, &home);
     let dropped = matched.prune(is_managed, options, &mut kept, &mut conflicts);
@@ -168,7 +172,8 @@ fn pair_tables(declared: &[declared::Table], existing: &[Table], home: &str) -> 
         (name.label(home), table.renamed_from.as_ref().map(|old| name.beside(old).label(home)))
     });
     let labels: Vec<_> = labels.collect();
-    let names: Vec<_> = labels.iter().map(|it| matching::Name::new(&it.0, it.1.as_ref())).collect();
+    let names: Vec<_> =
+        labels.iter().map(|label| matching::Name::new(&label.0, label.1.as_ref())).collect();
     let existing: Vec<_> = existing.iter().map(|table| table.name.label(home)).collect();
     let existing: Vec<_> = existing.iter().map(String::as_str).collect();
     matching::Tables::pair(&names, &existing, Case::Sensitive)
@@ -188,8 +193,9 @@ fn managed<'a>(
     let namespaces: BTreeSet<_> = scope(declared, "", home).namespaces.unwrap_or_default();
     let paired: HashSet<_> =
         matched.sources.iter().flatten().map(|at| &existing[*at].name).collect();
-    let parents =
-        declared.iter().flat_map(|it| it.partition_of.iter().map(|it| &it.0).chain(&it.inherits));
+    let parents = declared.iter().flat_map(|table| {
+        table.partition_of.iter().map(|partition_of| &partition_of.0).chain(&table.inherits)
+    });
     let parents: HashSet<_> = parents.map(|name| Name::of(name, home)).collect();
     let by_name: HashMap<_, _> = existing.iter().map(|table| (&table.name, table)).collect();
     move |at| {

@@ -12,7 +12,8 @@ type Renames = HashMap<String, String>;
 
 impl Compared {
     pub(super) fn rename_tables(&mut self) {
-        let names = self.pairs.iter().filter_map(|it| Some((&it.old.as_ref()?.name, &it.new.name)));
+        let names =
+            self.pairs.iter().filter_map(|pair| Some((&pair.old.as_ref()?.name, &pair.new.name)));
         let names =
             names.filter(|(old, new)| old != new).map(|(old, new)| (old.clone(), new.clone()));
         let renames: HashMap<Name, Name> = names.collect();
@@ -29,7 +30,8 @@ impl Compared {
     pub(super) fn rename_columns(&mut self) {
         let mut all: HashMap<Name, Renames> = HashMap::new();
         for pair in &mut self.pairs {
-            let (new, Some(old)) = (&pair.new, &mut pair.old) else { continue };
+            let Some(old) = &mut pair.old else { continue };
+            let new = &pair.new;
             // A parent renames the column in its children too.
             let inherited = old.parents.iter().filter_map(|parent| all.get(parent)).flatten();
             let mut renames: Renames = inherited.map(|(a, b)| (a.clone(), b.clone())).collect();
@@ -40,14 +42,18 @@ impl Compared {
                 let is_own = old.column(&column.stored).is_some_and(|old| !old.is_inherited);
                 matching::Name::new(&column.name, is_own.then_some(&column.stored))
             });
-            let (label, declared) = (new.name.label(&self.home), declared.collect::<Vec<_>>());
+            let label = new.name.label(&self.home);
+            let declared = declared.collect::<Vec<_>>();
             let differs = |a: usize, b: usize| {
-                let (new, old) = (&new.columns[a], &old.columns[b]);
+                let new = &new.columns[a];
+                let old = &old.columns[b];
                 (&new.ty.sql, new.is_required) != (&old.ty.sql, old.is_required)
             };
             match matching::Columns::pair(&label, &declared, &existing, Case::Sensitive, differs) {
                 Ok(columns) => {
-                    renames.extend(columns.renames().map(|it| (it.from.clone(), it.to.clone())));
+                    renames.extend(
+                        columns.renames().map(|rename| (rename.from.clone(), rename.to.clone())),
+                    );
                     pair.renames = columns.steps("doudou_swap");
                     self.kept.extend(columns.kept);
                 }
@@ -73,12 +79,15 @@ fn rename(name: &mut String, renames: &Renames) {
 }
 
 fn rename_in(table: &mut Table, renames: &Renames) {
-    let (mut names, mut expressions) = (Vec::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut expressions = Vec::new();
     for column in &mut table.columns {
         names.push(&mut column.name);
-        expressions.extend(column.generated.as_mut().map(|it| &mut it.expression));
+        expressions.extend(column.generated.as_mut().map(|generated| &mut generated.expression));
     }
-    for shape in table.indexes.iter_mut().map(|it| &mut it.shape).chain(&mut table.partition_key) {
+    for shape in
+        table.indexes.iter_mut().map(|index| &mut index.shape).chain(&mut table.partition_key)
+    {
         for part in &mut shape.parts {
             match &mut part.key {
                 PartKey::Column(name) => names.push(name),
@@ -92,7 +101,9 @@ fn rename_in(table: &mut Table, renames: &Renames) {
         names.extend(key.reference.columns.iter_mut().chain(&mut key.reference.on_delete_sets));
     }
     names.into_iter().for_each(|name| rename(name, renames));
-    for sql in expressions.into_iter().chain(table.checks.iter_mut().map(|it| &mut it.condition)) {
+    for sql in
+        expressions.into_iter().chain(table.checks.iter_mut().map(|check| &mut check.condition))
+    {
         sql.text = expression::rename(&sql.text, |name| renames.get(name).cloned());
     }
 }

@@ -13,7 +13,9 @@ use crate::postgres::session::{Fault, Session};
 impl Compared {
     pub(super) async fn resolve_types(&mut self, session: &mut Session) -> Result<(), Fault> {
         let columns = self.pairs.iter().flat_map(|pair| &pair.new.columns);
-        let texts = columns.filter(|it| it.ty.enumeration.is_none()).map(|it| it.ty.sql.clone());
+        let texts = columns
+            .filter(|column| column.ty.enumeration.is_none())
+            .map(|column| column.ty.sql.clone());
         let texts: BTreeSet<String> = texts.collect();
         let queries = texts.iter().flat_map(|sql| {
             [
@@ -34,7 +36,8 @@ impl Compared {
                     // Another column's enum may be created by this plan.
                     let element = sql.trim_end_matches("[]");
                     let mut enums = self.enums.keys();
-                    let found = enums.find(|it| it.label(&self.home) == element.replace('"', ""));
+                    let found =
+                        enums.find(|name| name.label(&self.home) == element.replace('"', ""));
                     (found.map(|name| Type::of_enum(name.clone(), element != sql)))
                         .ok_or_else(|| fault.message.clone())
                 }

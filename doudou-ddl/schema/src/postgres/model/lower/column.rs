@@ -15,11 +15,11 @@ impl Lower<'_> {
             ("srid", declared.srid.is_some()),
             ("extra", declared.extra.is_some()),
         ];
-        for (attribute, _) in lacking.iter().filter(|it| it.1) {
+        for (attribute, _) in lacking.iter().filter(|attribute| attribute.1) {
             self.refuse(format!("column `{name}`: PostgreSQL has no `{attribute}`: remove it"));
         }
         let unused = [("charset", declared.charset.is_some()), ("zerofill", declared.zerofill)];
-        for (attribute, _) in unused.iter().filter(|it| it.1) {
+        for (attribute, _) in unused.iter().filter(|attribute| attribute.1) {
             self.ignore(&format!("`{attribute}` of the column `{name}`"));
         }
         let ty = column_type(self.table, declared);
@@ -27,16 +27,17 @@ impl Lower<'_> {
         let is_text = rust_type(&ty.sql) == declared::Type::Text;
         let collation =
             declared.collation.as_ref().or(self.table.collation.as_ref().filter(|_| is_text));
-        let is_key = self.table.primary_key.iter().any(|key| key.columns().any(|it| it == name));
+        let is_key =
+            self.table.primary_key.iter().any(|key| key.columns().any(|column| column == name));
         Column {
             name: clip(name).to_owned(),
             stored: clip(declared.renamed_from.as_ref().unwrap_or(name)).to_owned(),
             collation: collation
-                .and_then(|it| self.collation(it, name))
-                .filter(|it| it != "default"),
+                .and_then(|collation| self.collation(collation, name))
+                .filter(|collation| collation != "default"),
             is_required: !declared.nullable
                 || is_key
-                || declared.auto.is_some_and(|it| it != Auto::Serial),
+                || declared.auto.is_some_and(|auto| auto != Auto::Serial),
             default: declared
                 .default
                 .as_ref()
@@ -93,13 +94,15 @@ impl Lower<'_> {
         let sequence = bits
             .ok_or_else(|| format!("`auto` needs an integer type, not `{}`", ty.sql))
             .and_then(|bits| Sequence::read(options, &self.name, bits))
-            .and_then(|it| match kind == Auto::Serial || Some(it.bits) == bits {
-                true => Ok(Some(it)),
-                false => {
+            .and_then(|sequence| {
+                if kind == Auto::Serial || Some(sequence.bits) == bits {
+                    Ok(Some(sequence))
+                } else {
                     Err("an identity has its column's type: remove `AS` from `sequence`".into())
                 }
             });
-        let sequence = self.or_refuse(sequence.map_err(|it| format!("column `{name}`: {it}")))?;
+        let sequence =
+            self.or_refuse(sequence.map_err(|problem| format!("column `{name}`: {problem}")))?;
         Some(Counter { kind, sequence })
     }
 

@@ -34,7 +34,7 @@ impl Custom {
     /// Whether an expression calls such a function, or has such a type in a cast or a column.
     pub(super) fn is_used(&self, table: &Table, sql: &str) -> bool {
         let names =
-            |sql: &str| Vec::from_iter(tokens(sql).iter().filter_map(|word| word.token.name()));
+            |sql: &str| tokens(sql).iter().filter_map(|word| word.token.name()).collect::<Vec<_>>();
         let is_type = |name: &String| self.types.contains(name);
         let is_column = |name: &String| table.columns.iter().any(|column| column.name == *name);
         let inputs = table.columns.iter().filter(|column| mentions(sql, &column.name));

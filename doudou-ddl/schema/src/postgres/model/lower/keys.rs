@@ -98,9 +98,9 @@ impl Lower<'_> {
             ("`invisible`", declared.invisible),
             ("`key_block_size`", declared.key_block_size.is_some()),
             ("the prefix", has_prefix && role == Role::Plain),
-            ("`desc`", role.is_constraint() && declared.parts.iter().any(|it| it.descending)),
+            ("`desc`", role.is_constraint() && declared.parts.iter().any(|part| part.descending)),
         ];
-        for (property, _) in unused.iter().filter(|it| it.1) {
+        for (property, _) in unused.iter().filter(|property| property.1) {
             self.ignore(&format!("{property} of the index `{name}`"));
         }
         if declared.nulls_not_distinct {
@@ -108,7 +108,7 @@ impl Lower<'_> {
         }
         let method = declared.method.as_ref().filter(|_| role == Role::Plain);
         let shape = Shape {
-            method: self.clause(method.map_or("btree", |it| it)).to_ascii_lowercase(),
+            method: self.clause(method.map_or("btree", |method| method)).to_ascii_lowercase(),
             parts: declared.parts.iter().map(|part| self.part(part, role, table)).collect(),
             include: clipped(&declared.include),
             nulls_not_distinct: declared.nulls_not_distinct,
@@ -138,13 +138,15 @@ impl Lower<'_> {
             }
         };
         let (IndexKey::Column(key) | IndexKey::Expression(key)) = &declared.key;
-        let implied = table.column(key).map(|it| it.collation.as_deref().unwrap_or("default"));
+        let implied =
+            table.column(key).map(|column| column.collation.as_deref().unwrap_or("default"));
         let collation = declared.collation.as_ref().and_then(|name| self.collation(name, key));
         part.collation = collation.filter(|name| Some(&**name) != implied);
         part.ops = declared.ops.as_ref().map(|sql| read::operator_class(self.clause(sql)));
         if !role.is_constraint() {
             part.descending = declared.descending;
-            part.nulls_first = declared.nulls.map_or(part.descending, |it| it == Nulls::First);
+            part.nulls_first =
+                declared.nulls.map_or(part.descending, |nulls| nulls == Nulls::First);
         }
         part
     }

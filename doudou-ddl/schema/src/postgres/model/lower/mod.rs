@@ -83,12 +83,19 @@ impl Lower<'_> {
 
     fn table(mut self, key_names: Vec<String>) -> Table {
         let declared = self.table;
-        let parents = declared.partition_of.iter().map(|it| &it.0).chain(&declared.inherits);
+        let parents = declared
+            .partition_of
+            .iter()
+            .map(|partition_of| &partition_of.0)
+            .chain(&declared.inherits);
         let mut table = Table {
             name: self.name.clone(),
             comment: declared.comment.clone(),
             columns: declared.columns.iter().map(|column| self.column(column)).collect(),
-            bound: declared.partition_of.as_ref().map(|it| read::bound(self.clause(&it.1))),
+            bound: declared
+                .partition_of
+                .as_ref()
+                .map(|partition_of| read::bound(self.clause(&partition_of.1))),
             parents: parents.map(|parent| Name::of(parent, self.home)).collect(),
             is_unlogged: declared.is_unlogged,
             parameters: self.parameters(),
@@ -97,7 +104,8 @@ impl Lower<'_> {
         };
         if let Some(sql) = declared.partition_by.as_ref().filter(|sql| !sql.is_empty()) {
             let key = read::shape(&self.expression(sql));
-            table.partition_key = key.filter(|it| ["range", "list", "hash"].contains(&&*it.method));
+            table.partition_key =
+                key.filter(|key| ["range", "list", "hash"].contains(&&*key.method));
             if table.partition_key.is_none() {
                 self.ignore(&format!("`partition_by = \"{sql}\"`"));
             }
@@ -107,7 +115,7 @@ impl Lower<'_> {
             ("`charset`", &declared.charset),
             ("`row_format`", &declared.row_format),
         ];
-        storage.iter().filter(|it| it.1.is_some()).for_each(|it| self.ignore(it.0));
+        storage.iter().filter(|option| option.1.is_some()).for_each(|option| self.ignore(option.0));
         self.keys(&mut table, key_names);
         table
     }
@@ -119,9 +127,10 @@ impl Lower<'_> {
         let (own, others): (Parameters, _) = (read::parameters(sql).into_iter())
             .partition(|(name, _)| PREFIXES.iter().any(|prefix| name.starts_with(prefix)));
         for (name, value) in others {
-            match name.starts_with("encrypt") && value.to_ascii_lowercase().starts_with('y') {
-                true => self.refuse(format!("PostgreSQL has no option `{name}`: remove it")),
-                false => self.ignore(&format!("the option `{name}`")),
+            if name.starts_with("encrypt") && value.to_ascii_lowercase().starts_with('y') {
+                self.refuse(format!("PostgreSQL has no option `{name}`: remove it"));
+            } else {
+                self.ignore(&format!("the option `{name}`"));
             }
         }
         own

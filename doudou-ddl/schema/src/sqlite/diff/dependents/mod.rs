@@ -88,7 +88,8 @@ impl<'a> Dependents<'a> {
     /// Returns the objects that use a table, also through views.
     fn of(&self, table: &str) -> (Vec<&Object<'a>>, Sources) {
         let mut pending = vec![table.to_ascii_lowercase()];
-        let (mut found, mut sources) = (BTreeSet::<usize>::new(), Sources::new());
+        let mut found = BTreeSet::<usize>::new();
+        let mut sources = Sources::new();
         while let Some(name) = pending.pop() {
             for &at in self.users.get(&name).into_iter().flatten() {
                 if found.insert(at) && matches!(self.objects[at].kind, Kind::View) {
@@ -126,7 +127,7 @@ impl<'a> Dependents<'a> {
     /// Checks that nothing needs these tables, but their own triggers.
     pub(super) fn check_drops(&self, tables: &BTreeSet<&String>) -> Result<(), Error> {
         for table in tables {
-            let stays = |it: &&Object<'_>| !matches!(&it.kind, Kind::Trigger { table } if tables.contains(table));
+            let stays = |object: &&Object<'_>| !matches!(&object.kind, Kind::Trigger { table } if tables.contains(table));
             if let Some(object) = self.direct(table).find(stays) {
                 return Err(conflict(
                     table,
@@ -158,29 +159,35 @@ impl<'a> Dependents<'a> {
         let uses = |object: &Object<'_>, column: &str| object.uses(column, &sources, self.catalog);
         let layout = |table: &Definition<'_>| -> Vec<_> {
             let is_generated = |key| table.rule(key, definition::Kind::Generated).is_some();
-            table.columns.iter().map(|it| (it.key.clone(), is_generated(&it.key))).collect()
+            table
+                .columns
+                .iter()
+                .map(|column| (column.key.clone(), is_generated(&column.key)))
+                .collect()
         };
         let itself = [table.to_ascii_lowercase()].into();
         let mut guards = Vec::new();
         for &object in &users {
             let refuse = |problem: String| Err(refusal(table, object, &problem));
             let uses_all = object.uses_layout(&sources);
-            let mut dropped = old.columns.iter().filter(|it| new.column(&it.key).is_none());
-            if let Some(column) = dropped.find(|it| uses(object, &it.key)) {
+            let mut dropped = old.columns.iter().filter(|column| new.column(&column.key).is_none());
+            if let Some(column) = dropped.find(|column| uses(object, &column.key)) {
                 return refuse(format!("uses the column `{}`, which would be dropped", column.key));
             }
             if uses_all && layout(old) != layout(new) {
                 return refuse("relies on the number and order of the columns".to_owned());
             }
             for listed in object.inserts(&itself).flatten() {
-                let mut missing = new.required().filter(|it| !listed.contains(it));
-                if let Some(column) = missing.find(|it| !old.required().any(|old| old == *it)) {
+                let mut missing = new.required().filter(|column| !listed.contains(column));
+                if let Some(column) =
+                    missing.find(|column| !old.required().any(|old| old == *column))
+                {
                     return refuse(format!("inserts rows without the required column `{column}`"));
                 }
             }
             let is_index = matches!(object.kind, Kind::Index { .. });
-            let reads = |it: &&Converted<'_>| {
-                uses_all || object.interprets(&it.old.key, &sources, self.catalog)
+            let reads = |column: &&Converted<'_>| {
+                uses_all || object.interprets(&column.old.key, &sources, self.catalog)
             };
             for column in converted.iter().filter(reads) {
                 if !is_index && column.affects(&object.tokens) {
@@ -193,7 +200,8 @@ impl<'a> Dependents<'a> {
             }
         }
         if let Some(moved) = moved {
-            let by_rowid = users.into_iter().filter(|it| ROWID.iter().any(|name| uses(it, name)));
+            let by_rowid =
+                users.into_iter().filter(|object| ROWID.iter().any(|name| uses(object, name)));
             for object in by_rowid.chain(&self.unattached) {
                 let reason = "it may refer to the rowids of this table; drop it for this sync";
                 let at_stake = rows_where(table, &moved, "rows whose rowid would change");

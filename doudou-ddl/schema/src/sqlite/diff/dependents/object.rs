@@ -61,7 +61,7 @@ impl<'a> Object<'a> {
         let (title, kind) = match (&*module, option("content")) {
             ("fts4" | "fts5", Some(content)) => {
                 let mut columns: Vec<_> =
-                    columns.iter().filter_map(|it| it.first().copied().map(key)).collect();
+                    columns.iter().filter_map(|column| column.first().copied().map(key)).collect();
                 columns.extend(option("languageid").filter(|_| !columns.is_empty()));
                 let rowid = option("content_rowid").unwrap_or_else(|| "rowid".to_owned());
                 ("full-text index", Kind::Index { content, columns, rowid })
@@ -125,7 +125,7 @@ impl<'a> Object<'a> {
     ) -> bool {
         let is_on_source = match &self.kind {
             Kind::Index { columns, rowid, .. } => {
-                return rowid == column || columns.iter().any(|it| it == column);
+                return rowid == column || columns.iter().any(|indexed| indexed == column);
             }
             Kind::Trigger { table } => sources.contains(table),
             _ => false,
@@ -174,7 +174,9 @@ impl<'a> Object<'a> {
 /// Returns the lower-case names at the places of a statement where a table or an index can be.
 fn relations(tokens: &[&str]) -> Vec<String> {
     // For each open parenthesis, whether a comma continues a list of tables.
-    let (mut in_from, mut found, mut expected) = (vec![false], Vec::new(), false);
+    let mut in_from = vec![false];
+    let mut found = Vec::new();
+    let mut expected = false;
     for (at, token) in tokens.iter().enumerate() {
         let upper = token.to_ascii_uppercase();
         // A schema name precedes the table.
@@ -182,7 +184,7 @@ fn relations(tokens: &[&str]) -> Vec<String> {
             continue;
         }
         found.extend(expected.then(|| key(token)));
-        let list = in_from.last().is_some_and(|it| *it);
+        let list = in_from.last().is_some_and(|is_in_from| *is_in_from);
         match &*upper {
             "(" => in_from.push(expected),
             ")" => drop(in_from.pop()),
@@ -213,7 +215,8 @@ fn names_any(tokens: &[&str], sources: &Sources) -> bool {
 fn is_other(tokens: &[&str], qualifier: &str, sources: &Sources, catalog: &Catalog) -> bool {
     let aliases =
         (1..tokens.len()).filter(|at| column_at(tokens, *at).as_deref() == Some(qualifier));
-    let tables = aliases.filter_map(|at| tokens[..at].iter().rfind(|it| !is(Some(it), &["AS"])));
+    let tables =
+        aliases.filter_map(|at| tokens[..at].iter().rfind(|token| !is(Some(token), &["AS"])));
     let tables = tables.map(|token| key(token)).chain([qualifier.to_owned()]);
     let tables: Vec<_> = tables.filter(|name| catalog.contains_key(name)).collect();
     !tables.is_empty() && !tables.iter().any(|name| sources.contains(name))
@@ -231,10 +234,12 @@ fn has_star(tokens: &[&str]) -> bool {
 /// Whether a view may refer to the columns of a result by their positions.
 fn is_positional(view: &[&str]) -> bool {
     let is_number = |token: &str| token.starts_with(|c: char| c.is_ascii_digit());
-    let sorting = view.iter().position(|it| is(Some(it), &["BY"])).unwrap_or(view.len());
+    let sorting = view.iter().position(|token| is(Some(token), &["BY"])).unwrap_or(view.len());
     has(view, &["UNION", "INTERSECT", "EXCEPT"])
         || is(view.get(3), &["("])
-        || view[sorting..].windows(2).any(|it| is(it.first(), &["BY", ","]) && is_number(it[1]))
+        || view[sorting..]
+            .windows(2)
+            .any(|pair| is(pair.first(), &["BY", ","]) && is_number(pair[1]))
 }
 
 /// Whether the column at `at` is an item of a view's result, under its own name.

@@ -84,7 +84,7 @@ async fn check_placement(
     let refusals = hazards
         .iter()
         .filter_map(|(problem, cure)| super::citus::refuse(options, problem, cure).err());
-    match &*Vec::from_iter(refusals) {
+    match &*refusals.collect::<Vec<_>>() {
         [] => Ok(()),
         refusals => Err(Error::Schema(refusals.join("\n"))),
     }
@@ -94,7 +94,8 @@ async fn check_placement(
 /// schema.
 fn beside(target: &Options, database: &str) -> Options {
     let mut other = target.clone();
-    (other.database, other.schema) = (database.to_owned(), None);
+    other.database = database.to_owned();
+    other.schema = None;
     other
 }
 
@@ -103,7 +104,9 @@ fn beside(target: &Options, database: &str) -> Options {
 async fn run(target: &Options, sql: String) -> Result<()> {
     let mut opened = match postgres::open(&beside(target, "postgres")).await {
         Ok(opened) => opened,
-        Err(_) => postgres::open(target).await.map_err(|it| Error::Connection(it.to_string()))?,
+        Err(_) => {
+            postgres::open(target).await.map_err(|error| Error::Connection(error.to_string()))?
+        }
     };
     let result = opened.connection.execute(AssertSqlSafe(sql)).await;
     result.map(drop).map_err(|error| match error.as_database_error() {

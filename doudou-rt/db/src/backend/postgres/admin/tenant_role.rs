@@ -39,7 +39,7 @@ pub(super) async fn limit(
             .query(DOING, &policies::missing_statements(table, role))
             .await
             .map_err(failed)?;
-        let statements = Vec::from_iter(rows.into_iter().flatten().flatten());
+        let statements: Vec<_> = rows.into_iter().flatten().flatten().collect();
         if !applies {
             left.extend(statements);
         } else if !statements.is_empty() {

@@ -57,7 +57,8 @@ pub(super) fn decode(mut bytes: &[u8], element: &Type) -> Result<String, &'stati
     let wire = Wire::of(element).ok_or(MALFORMED)?;
     let [dimensions, _, _] = words(&mut bytes)?;
     let lengths = (0..dimensions).map(|_| words(&mut bytes).map(|[length, _]| length));
-    let (lengths, mut text) = (lengths.collect::<Result<Vec<_>, _>>()?, String::new());
+    let lengths = lengths.collect::<Result<Vec<_>, _>>()?;
+    let mut text = String::new();
     write_rows(&mut bytes, if lengths.is_empty() { &[0] } else { &lengths }, wire, &mut text)?;
     Ok(text)
 }

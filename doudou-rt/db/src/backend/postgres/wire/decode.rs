@@ -37,7 +37,7 @@ pub(in super::super) fn decode<'a>(
         Wire::Float8 => Content::Float(f64::from_be_bytes(exactly(bytes)?)),
         Wire::Text | Wire::Json | Wire::Bytea => Content::Bytes(bytes),
         Wire::Padded => Content::Bytes(
-            &bytes[..bytes.iter().rposition(|it| *it != b' ').map_or(0, |at| at + 1)],
+            &bytes[..bytes.iter().rposition(|byte| *byte != b' ').map_or(0, |at| at + 1)],
         ),
         Wire::Jsonb => Content::Bytes(bytes.strip_prefix(&[1]).ok_or(MALFORMED)?),
         Wire::Uuid => Content::Uuid(bytes.try_into().map_err(|_| MALFORMED)?),
@@ -64,7 +64,9 @@ fn interval(bytes: &[u8]) -> Result<i64, &'static str> {
     }
     let micros = i64::from_be_bytes(exactly(&bytes[..8])?);
     let days = i64::from(i32::from_be_bytes(exactly(&bytes[8..12])?));
-    days.checked_mul(MICROSECONDS_PER_DAY).and_then(|it| it.checked_add(micros)).ok_or(OUT_OF_RANGE)
+    days.checked_mul(MICROSECONDS_PER_DAY)
+        .and_then(|day_micros| day_micros.checked_add(micros))
+        .ok_or(OUT_OF_RANGE)
 }
 
 fn address(bytes: &[u8]) -> Result<String, &'static str> {

@@ -85,12 +85,12 @@ pub(super) fn text(text: &str, wire: Wire<'_>, out: &mut Vec<u8>) -> Option<()> 
             integer(text.parse().ok()?, wire, out)?;
         }
         Wire::Float4 | Wire::Float8 => {
-            float(text.parse().ok().filter(|it: &f64| it.is_finite())?, wire, out)?;
+            float(text.parse().ok().filter(|number: &f64| number.is_finite())?, wire, out)?;
         }
         Wire::Numeric => numeric::encode(text, out)?,
         Wire::Uuid => out.extend(text.parse::<uuid::Uuid>().ok()?.as_bytes()),
         Wire::Date => {
-            let time = parse_date_time(text).ok().filter(|it| it.time() == NaiveTime::MIN)?;
+            let time = parse_date_time(text).ok().filter(|time| time.time() == NaiveTime::MIN)?;
             out.extend(i32::try_from((time - EPOCH).num_days()).ok()?.to_be_bytes());
         }
         Wire::Timestamp { has_zone } => {

@@ -17,7 +17,8 @@ pub(super) fn encode(text: &str, out: &mut Vec<u8>) -> Option<()> {
     if whole.is_empty() || !all().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
-    let (before, after) = (whole.len().div_ceil(4), fraction.len().div_ceil(4));
+    let before = whole.len().div_ceil(4);
+    let after = fraction.len().div_ceil(4);
     let count = i16::try_from(before + after).ok()?;
     out.extend(count.to_be_bytes());
     out.extend((i16::try_from(before).ok()? - 1).to_be_bytes());
@@ -33,7 +34,8 @@ pub(super) fn encode(text: &str, out: &mut Vec<u8>) -> Option<()> {
 
 pub(super) fn decode(bytes: &[u8]) -> Option<String> {
     let ([_, weight, sign, scale], digits) = bytes.as_chunks::<2>().0.split_first_chunk()?;
-    let (weight, scale) = (i32::from(i16::from_be_bytes(*weight)), u16::from_be_bytes(*scale));
+    let weight = i32::from(i16::from_be_bytes(*weight));
+    let scale = u16::from_be_bytes(*scale);
     let mut text = String::from(match u16::from_be_bytes(*sign) {
         0 => "",
         NEGATIVE => "-",

@@ -12,7 +12,8 @@ doudou_rt::include_tables!(mod dao, "migration_tables");
 async fn release(db: &Db) -> db::Result<()> {
     use crate as bookshop;
 
-    let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));
+    let name = env!("CARGO_PKG_NAME");
+    let version = env!("CARGO_PKG_VERSION");
     db.release(bookshop::dao::TABLES, name, version).await?;
     Ok(())
 }

@@ -118,7 +118,8 @@ async fn mark_keys(db: &Db) {
 #[tokio::test]
 async fn a_change_of_an_account_leaves_no_marks_for_which_an_older_instance_refuses_a_key() {
     for db in databases().await {
-        let (sessions, id) = (of_accounts(&db), new_account(&db, "ada", "").await);
+        let sessions = of_accounts(&db);
+        let id = new_account(&db, "ada", "").await;
         let key = sessions.create_key(id, "a", &[], HOUR).await.unwrap();
         let has_marks = async || details(&db).await[0].get("marks").is_some();
         assert!(!has_marks().await);
@@ -161,7 +162,8 @@ async fn a_change_of_an_account_does_not_keep_others_from_logging_in() {
     // SQLite has one writer at a time.
     for db in databases().await.into_iter().skip(1) {
         let sessions = of_accounts(&db);
-        let (ada, eve) = (new_account(&db, "ada", "a").await, new_account(&db, "eve", "e").await);
+        let ada = new_account(&db, "ada", "a").await;
+        let eve = new_account(&db, "eve", "e").await;
         let change = db.transaction(async |inside| {
             let row: Account = inside.patch(ada, account::NAME.set("ida")).await?;
             inside.update(&Account { is_admin: true, ..row }).await?;
@@ -249,13 +251,14 @@ async fn accounts_can_be_written_without_a_privilege_for_the_table_of_logins() {
 async fn with_the_edition_a_key_with_scopes_passes_only_methods_that_ask_for_one() {
     let routes = bookshop::reports::api::ROUTES.iter().chain(bookshop::apps::api::ROUTES);
     let strict = routes.filter(|route| **route == route.refusing_scoped_keys());
-    assert_eq!(Vec::from_iter(strict.map(|route| route.name)), ["post_reports"]);
+    assert_eq!(strict.map(|route| route.name).collect::<Vec<_>>(), ["post_reports"]);
     // Only the endpoint of MCP is exempt, and not a method with its name.
     static STRICT: Route =
         Route::new("mcp", "GET", "/").secured(&[KEY], &[]).refusing_scoped_keys();
     static SCOPED: Route = ANY.scoped(&["read"]);
     let db = Db::test(bookshop::dao::TABLES).await;
-    let (sessions, id) = (of_accounts(&db), new_account(&db, "ada", "").await);
+    let sessions = of_accounts(&db);
+    let id = new_account(&db, "ada", "").await;
     for (scopes, expected) in [(&["read"][..], [200, 403, 200]), (&[], [200, 200, 403])] {
         let key = sessions.create_key(id, "a", scopes, HOUR).await.unwrap();
         for (route, expected) in [&ANY, &STRICT, &SCOPED].into_iter().zip(expected) {
@@ -267,9 +270,8 @@ async fn with_the_edition_a_key_with_scopes_passes_only_methods_that_ask_for_one
 #[tokio::test]
 async fn one_check_stops_every_use_of_a_disabled_account() {
     let db = Db::test(bookshop::dao::TABLES).await;
-    let sessions = of_accounts(&db).with_check(|account| match account.is_admin {
-        true => Err(Error::forbidden("disabled")),
-        false => Ok(()),
+    let sessions = of_accounts(&db).with_check(|account| {
+        if account.is_admin { Err(Error::forbidden("disabled")) } else { Ok(()) }
     });
     let id = new_account(&db, "ada", "").await;
     let key = sessions.create_key(id, "a", &[], HOUR).await.unwrap();

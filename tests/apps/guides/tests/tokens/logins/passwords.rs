@@ -154,7 +154,7 @@ async fn neither_a_foreign_page_nor_waiting_sign_ups_keep_the_owner_out() {
         );
     }
     // Each is polled once, and so keeps its place in the queue.
-    let mut sign_ups = Vec::from_iter((0..20).map(|_| Box::pin(passwords.hash(RIGHT))));
+    let mut sign_ups: Vec<_> = (0..20).map(|_| Box::pin(passwords.hash(RIGHT))).collect();
     sign_ups.retain_mut(|sign_up| sign_up.now_or_never().is_none());
     assert_eq!(log_in(&passwords, "192.0.2.1", "ada", RIGHT).await, 200);
 }

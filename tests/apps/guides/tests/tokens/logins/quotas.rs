@@ -138,7 +138,8 @@ async fn timed_a_crowd_shares_statements_and_is_no_outage() {
         let rate = Rate::new(1, Duration::from_hours(24)).burst(2);
         let quota = || Quota::new(&db, "crowd", rate).with_timeout(Duration::from_secs(5));
         let replicas = [quota(), quota(), quota()];
-        let checks = (0..3000).flat_map(|key| replicas.iter().map(move |it| it.check(key)));
+        let checks =
+            (0..3000).flat_map(|key| replicas.iter().map(move |replica| replica.check(key)));
         let results = join_all(checks).await;
         assert_eq!(fallbacks("crowd").await, 0.0, "a batch has timed out on {:?}", db.backend());
         for own in results.chunks(3) {
@@ -175,9 +176,10 @@ async fn a_request_that_one_quota_rejects_uses_up_no_other() {
             second.check("ada").await.map(|()| customer)
         });
         let server = OrdersServer::new(orders::App, limited);
-        let client = match is_served {
-            true => doudou_rt::client::Client::new(&crate::tokens::serve(server).await).unwrap(),
-            false => testing::client(server),
+        let client = if is_served {
+            doudou_rt::client::Client::new(&crate::tokens::serve(server).await).unwrap()
+        } else {
+            testing::client(server)
         };
         let token = Jwt::test().issue(&serde_json::json!({"sub": "ada", "scope": "orders:read"}));
         let client = OrdersClient::from(client).with_bearer(&token.unwrap());
@@ -197,7 +199,8 @@ async fn a_request_that_one_quota_rejects_uses_up_no_other() {
 #[tokio::test]
 async fn a_read_that_the_server_delays_rejects_nothing_within_the_burst() {
     for server in doudou_test_support::mysql_server::servers() {
-        let (home, away) = (server.database("home").await, server.database("away").await);
+        let home = server.database("home").await;
+        let away = server.database("away").await;
         let near = Db::connect(&home.url).await.unwrap();
         near.sync(bookshop::dao::TABLES).await.unwrap();
         let view = format!(

@@ -114,7 +114,7 @@ async fn a_token_is_used_once_except_in_its_grace_period() {
         let ada = new_account(&db, "ada", "").await;
         let first = sessions.start(&db.get(ada).await.unwrap()).await.unwrap();
         let renewed = join_all((0..8).map(|_| sessions.renew(&first.refresh_token))).await;
-        let renewed = Vec::from_iter(renewed.into_iter().map(Result::unwrap));
+        let renewed: Vec<_> = renewed.into_iter().map(Result::unwrap).collect();
         let retried = replica(&db).renew(&first.refresh_token).await.unwrap();
         for tokens in &renewed {
             assert_eq!(tokens.refresh_token, retried.refresh_token);
@@ -133,7 +133,9 @@ async fn a_token_is_used_once_except_in_its_grace_period() {
         .unwrap();
         let first = strict.start(&db.get(ada).await.unwrap()).await.unwrap();
         let renewed = join_all((0..8).map(|_| strict.renew(&first.refresh_token))).await;
-        let [winner] = &Vec::from_iter(renewed.iter().flatten())[..] else { panic!("{renewed:?}") };
+        let [winner] = &renewed.iter().flatten().collect::<Vec<_>>()[..] else {
+            panic!("{renewed:?}")
+        };
         assert_eq!(statuses(&sessions, &winner.access_token).await, [401; 3]);
 
         let link = async || sessions.single_use(ada, "reset", HOUR).await;

@@ -146,8 +146,8 @@ async fn each_message_passes_the_steps_and_layers_once() {
     assert_eq!(send(site.list()).await.0, 429);
 
     let (_, metrics) = send(site.http("GET /go-doudou/prometheus")).await;
-    let counts =
-        Vec::from_iter(metrics.lines().filter(|line| line.starts_with("http_requests_total")));
+    let counts: Vec<_> =
+        metrics.lines().filter(|line| line.starts_with("http_requests_total")).collect();
     let count = |part: &str| -> u32 {
         let lines = counts.iter().filter(|line| line.contains(part));
         lines.map(|line| line.rsplit(' ').next().unwrap().parse::<u32>().unwrap()).sum()

@@ -30,7 +30,7 @@ async fn run(mut command: Command) -> String {
 /// Runs Python or Node.js with the installed clients. `URLS` has the endpoints of the `replicas`.
 async fn interpret(program: &str, arguments: &[&str], replicas: &[Site]) -> String {
     let tools = target().join("tools/mcp");
-    let urls = Vec::from_iter(replicas.iter().map(|site| format!("{}/mcp", site.url)));
+    let urls: Vec<_> = replicas.iter().map(|site| format!("{}/mcp", site.url)).collect();
     let mut command = Command::new(tools.join("venv/bin").join(program));
     command.args(arguments).current_dir(tools);
     command.env("URLS", urls.join(" ")).env("CALLS", CALLS).env("no_proxy", "*");

@@ -117,7 +117,10 @@ async fn a_response_that_cannot_be_sent_as_declared_is_a_500() {
         ResponsesClient::from(testing::client(ResponsesServer::new(Results(results.clone()))));
     for (case, result) in (0..).zip(results) {
         let found = client.get_outcome(case).await;
-        assert!(matches!(found, Err(ClientError::Problem(it)) if it.status == 500), "{result:?}");
+        assert!(
+            matches!(found, Err(ClientError::Problem(problem)) if problem.status == 500),
+            "{result:?}"
+        );
     }
 }
 

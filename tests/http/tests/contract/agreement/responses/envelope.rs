@@ -107,7 +107,8 @@ async fn results_and_errors_have_the_envelope_that_the_document_describes() {
     let get = |path| server.raw("GET", path);
     let remove = || server.raw("DELETE", "/books/1");
     let add = |body: &str| with_json(server.raw("POST", "/books"), body);
-    let (one, failure) = ("get /books/{id}", "get /failure");
+    let one = "get /books/{id}";
+    let failure = "get /failure";
     #[rustfmt::skip]
     let cases = [
         (get("/books/1"), one, r#"200 {"code":0,"msg":"ok","data":{"id":1,"title":"Emma"}}"#),

@@ -30,8 +30,8 @@ impl Service for Fixed {
             _ => self,
         };
         let headers = headers.lines().filter_map(|line| line.split_once(": "));
-        let response =
-            headers.fold(http::Response::builder(), |it, (name, value)| it.header(name, value));
+        let response = headers
+            .fold(http::Response::builder(), |builder, (name, value)| builder.header(name, value));
         response.status(status).body(body.into()).unwrap()
     }
 }
@@ -94,7 +94,7 @@ async fn an_undeclared_redirect_is_followed_unless_it_leads_to_a_page() {
     {
         let server = Running::start(Fixed(302, location, Vec::new())).await;
         let text = ResponsesClient::new(&server.url()).unwrap().get_text().await;
-        assert_eq!(text.ok().map(|it| it.text).as_deref(), expected);
+        assert_eq!(text.ok().map(|body| body.text).as_deref(), expected);
     }
 }
 

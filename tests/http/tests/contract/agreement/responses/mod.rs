@@ -32,7 +32,8 @@ impl Raw {
         let client = reqwest::Client::builder().no_proxy().no_gzip();
         let client = client.redirect(reqwest::redirect::Policy::none()).build().unwrap();
         let response = client.execute(request.build().unwrap()).await.unwrap();
-        let (status, headers) = (response.status().as_u16(), response.headers().clone());
+        let status = response.status().as_u16();
+        let headers = response.headers().clone();
         Self { status, headers, body: response.text().await.unwrap() }
     }
 

@@ -9,7 +9,9 @@ pub(super) fn generate() -> (String, String) {
         // Locations that fit into one request share a method, which saves compile time.
         let (bodies, shared): (Vec<_>, Vec<_>) =
             row.locations(true).into_iter().partition(|name| ["part", "body"].contains(name));
-        for locations in bodies.chunks(1).chain([&shared[..]]).filter(|it| !it.is_empty()) {
+        for locations in
+            bodies.chunks(1).chain([&shared[..]]).filter(|locations| !locations.is_empty())
+        {
             source.push(&format!("{}_{number}", locations[0]), row, locations);
         }
     }
@@ -52,9 +54,10 @@ impl Source {
             "reply" => format!("crate::language::matrix::parse({:?})", row.valid[0]),
             first => first.to_owned(),
         };
-        let (output, result) = match locations.contains(&"reply") {
-            true => (format!("Reply<{ty}>"), format!("Reply {{ value: {value} }}")),
-            false => (ty.clone(), value),
+        let (output, result) = if locations.contains(&"reply") {
+            (format!("Reply<{ty}>"), format!("Reply {{ value: {value} }}"))
+        } else {
+            (ty.clone(), value)
         };
         let path = if locations.contains(&"path") { "/{in_path}" } else { "" };
         self.declarations += &format!(

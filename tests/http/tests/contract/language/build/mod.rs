@@ -45,7 +45,8 @@ pub(crate) fn generate(package: &Path, out: &Path) -> io::Result<()> {
     services.push((WITH_EDITION.to_owned(), unions::source("#[lenient]", unions::COUNT)));
     let mut modules = String::new();
     for (name, source) in services {
-        let (svc, api) = (out.join(&name).join("svc.rs"), out.join(format!("{name}_svc.rs")));
+        let svc = out.join(&name).join("svc.rs");
+        let api = out.join(format!("{name}_svc.rs"));
         fs::create_dir_all(out.join(&name))?;
         fs::write(&svc, source)?;
         let builder = doudou_build::configure().root(out).out_dir(out);

@@ -56,7 +56,8 @@ pub(crate) fn source(attributes: &str, count: usize) -> String {
             ["A", "B", "C"].map(|name| format!("{name} {}", variant(&mut numbers, index)));
         (index.to_string(), variants.join(","))
     });
-    let (mut types, mut methods) = (String::new(), String::new());
+    let mut types = String::new();
+    let mut methods = String::new();
     for (name, variants) in
         random.chain(NAMED.map(|(name, variants)| (name.into(), variants.into())))
     {

@@ -36,7 +36,7 @@ fn check(cases: &[Value], requests: &[Receiver<Received>], outcomes: Vec<Value>)
     assert_eq!(outcomes.len(), cases.len());
     let mut failures = String::new();
     for ((case, requests), outcome) in cases.iter().zip(requests).zip(outcomes) {
-        let requests = Vec::from_iter(requests.try_iter());
+        let requests: Vec<_> = requests.try_iter().collect();
         let outcome =
             if outcome == "failed" && requests.is_empty() { json!("refused") } else { outcome };
         let is_expected = |request: &Received| {
@@ -46,9 +46,8 @@ fn check(cases: &[Value], requests: &[Receiver<Received>], outcomes: Vec<Value>)
                 && headers.all(|(name, value)| json!(request.headers.get(name)) == *value)
                 && request.headers.contains_key("idempotency-key") == (case["call"] == "charge")
         };
-        let keys = BTreeSet::from_iter(
-            requests.iter().map(|request| request.headers.get("idempotency-key")),
-        );
+        let keys: BTreeSet<_> =
+            requests.iter().map(|request| request.headers.get("idempotency-key")).collect();
         if outcome != case["outcome"]
             || requests.len() != case["responses"].as_array().map_or(0, Vec::len)
             || !requests.iter().all(is_expected)
@@ -114,7 +113,7 @@ mod typescript {
             .map(|(url, case)| json!({"url": url, "call": case["call"], "args": case["args"]}));
         let node =
             Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("tools/validate/venv/bin/node");
-        let calls = json!(Vec::from_iter(calls)).to_string();
+        let calls = json!(calls.into_iter().collect::<Vec<_>>()).to_string();
         let output =
             Command::new(node).args(["run.mjs", &calls]).current_dir(&folder).output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -41,10 +41,12 @@ fn read(stream: &TcpStream) -> Option<Received> {
     let mut lines =
         reader.by_ref().lines().map_while(Result::ok).take_while(|line| !line.is_empty());
     let line = lines.next()?.replace(" HTTP/1.1", "");
-    let headers = BTreeMap::from_iter(lines.map(|line| {
-        let (name, value) = line.split_once(':').unwrap();
-        (name.to_lowercase(), value.trim().to_owned())
-    }));
+    let headers: BTreeMap<_, _> = lines
+        .map(|line| {
+            let (name, value) = line.split_once(':').unwrap();
+            (name.to_lowercase(), value.trim().to_owned())
+        })
+        .collect();
     let length = headers.get("content-length").map_or(0, |length| length.parse().unwrap());
     Some(Received { line, headers, body: std::io::read_to_string(reader.take(length)).unwrap() })
 }

@@ -20,7 +20,7 @@ pub trait Forms {
         #[body(media_type = ["application/json", "multipart/form-data"])] pet: Option<Pet>,
         photos: Vec<Upload>,
     ) -> Result<String> {
-        Ok(format!("{:?} {}", pet.map(|it| it.name), photos.len()))
+        Ok(format!("{:?} {}", pet.map(|pet| pet.name), photos.len()))
     }
 
     async fn post_owner(

@@ -18,7 +18,8 @@ fn generate(home: &TempDir, (file, source): (&str, &str), path: &str) -> Result<
 
 #[test]
 fn the_client_of_the_kitchen_sink_is_as_blessed() {
-    let (out, golden) = (tempdir().unwrap(), in_package("cases/kitchen_sink/api.ts"));
+    let out = tempdir().unwrap();
+    let golden = in_package("cases/kitchen_sink/api.ts");
     let is_blessing = std::env::var_os("DOUDOU_BLESS").is_some();
     let path = if is_blessing { golden.clone() } else { out.path().join("api.ts") };
     let builder = configure().root(in_package("cases")).module("crate::svc").out_dir(out.path());

@@ -56,9 +56,9 @@ fn the_examples_of_the_manual_print_what_their_comments_say() {
     let served = Served::start(compiled());
     let script = std::fs::read_to_string(compiled().join("manual.js")).unwrap();
     let script = script.replace("http://localhost:6060", &served.url);
-    let (printed, source) =
-        (node(compiled(), &["--input-type=module", "--eval", &script]), manual());
+    let printed = node(compiled(), &["--input-type=module", "--eval", &script]);
+    let source = manual();
     let comments = source.lines().filter_map(|line| Some(line.split_once("; // ")?.1));
     assert!(!printed.is_empty());
-    assert_eq!(Vec::from_iter(printed.lines()), Vec::from_iter(comments));
+    assert_eq!(printed.lines().collect::<Vec<_>>(), comments.collect::<Vec<_>>());
 }

@@ -21,7 +21,8 @@ pub(super) fn node(folder: &Path, arguments: &[&str]) -> String {
     let mut command = Command::new(tool("venv/bin/node"));
     let output = command.args(arguments).current_dir(folder).env_remove("FORCE_COLOR").output();
     let output = output.expect("`tests/run typescript` installs Node.js");
-    let [out, errors] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+    let [out, errors] =
+        [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     assert!(output.status.success(), "in {}:\n{out}{errors}", folder.display());
     out
 }
@@ -62,7 +63,7 @@ fn write_clients(folder: &Path) {
             .name(name)
             .typescript(&path)
             .try_compile(source)
-            .map_err(|it| it.to_string())
+            .map_err(|error| error.to_string())
             .unwrap();
         fs::read_to_string(path).unwrap()
     };
@@ -94,10 +95,11 @@ fn write_clients(folder: &Path) {
 /// and the client's own names. An enum is both a type and a value in TypeScript.
 fn with_colliding_types(source: &str, client: &str) -> String {
     let (_, shared) = client.split_once("// The rest of this file").unwrap();
-    let words = BTreeSet::from_iter(shared.split(|c: char| !c.is_ascii_alphanumeric()));
+    let words: BTreeSet<_> = shared.split(|c: char| !c.is_ascii_alphanumeric()).collect();
     let words = words.into_iter().filter(|word| word.starts_with(char::is_alphabetic));
     let derive = "#[derive(serde::Serialize, serde::Deserialize)]";
-    let (mut types, mut fields) = (String::new(), String::new());
+    let mut types = String::new();
+    let mut fields = String::new();
     for (index, word) in words.filter(|word| !["super", "Problem"].contains(word)).enumerate() {
         types += &format!("{derive} pub enum r#{word} {{ A }}\n");
         fields += &format!("#[serde(rename = {word:?})] pub f{index}: words::r#{word},\n");

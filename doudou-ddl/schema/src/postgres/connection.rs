@@ -26,7 +26,7 @@ use crate::plan::{
 };
 
 /// The wait for a lock. It is below `deadlock_timeout`, so that no request fails as a victim.
-const ATTEMPT: Duration = Duration::from_millis(250);
+const LOCK_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// A connection to a PostgreSQL database.
 ///
@@ -145,7 +145,7 @@ impl Connection {
     pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
         self.session.begin("READ COMMITTED").await.map_err(|fault| fault.during(doing))?;
         let triggers = if self.session.is_citus { citus::sql::ALLOW_TRIGGERS } else { "" };
-        let sql = format!("{triggers}{}; {sql}; COMMIT", apply::lock_timeout(ATTEMPT));
+        let sql = format!("{triggers}{}; {sql}; COMMIT", apply::lock_timeout(LOCK_ATTEMPT_TIMEOUT));
         match self.session.query(&sql).await {
             Ok(rows) => Ok(Some(rows.iter().map(Row::texts).collect())),
             Err(fault) => {
@@ -166,7 +166,8 @@ impl Connection {
         if locks.is_empty() {
             return Ok(None);
         }
-        self.attempt(doing, &format!("{locks} {}; {sql}", apply::lock_timeout(ATTEMPT))).await
+        let set_timeout = apply::lock_timeout(LOCK_ATTEMPT_TIMEOUT);
+        self.attempt(doing, &format!("{locks} {set_timeout}; {sql}")).await
     }
 
     pub(crate) async fn blocking_work(
@@ -449,7 +450,7 @@ impl Connection {
             server: &self.options,
             is_begun: is_single,
             allowed: &apply.allow,
-            patience: self.lock_wait_timeout,
+            lock_wait_timeout: self.lock_wait_timeout,
             progress,
         };
         let report = run.all(&steps).await;

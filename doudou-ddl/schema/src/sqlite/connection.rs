@@ -23,7 +23,7 @@ use crate::plan::{
 };
 
 /// The default wait for other connections.
-const WAIT: Duration = Duration::from_secs(30);
+const DEFAULT_BUSY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// `SQLITE_BUSY`.
 const BUSY: u32 = 5;
@@ -79,7 +79,8 @@ fn model(tables: &[Table]) -> Result<Schema, Error> {
 impl Connection {
     /// SQLite has one lock, so the longer wait counts.
     pub(crate) async fn open(url: &str, waits: Waits) -> Result<Self, Error> {
-        let handle = Handle::Own(open(url, waits.run.max(waits.table).unwrap_or(WAIT)).await?);
+        let busy_timeout = waits.run.max(waits.table).unwrap_or(DEFAULT_BUSY_TIMEOUT);
+        let handle = Handle::Own(open(url, busy_timeout).await?);
         Ok(Self { handle, renamed: BTreeMap::new(), basis: Box::default() })
     }
 
@@ -243,7 +244,7 @@ impl Connection {
     }
 
     pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement, &str) -> String) -> String {
-        script::write(plan, &self.basis, &self.renamed, WAIT, show)
+        script::write(plan, &self.basis, &self.renamed, DEFAULT_BUSY_TIMEOUT, show)
     }
 
     pub(crate) fn take_warnings(&mut self) -> Vec<String> {

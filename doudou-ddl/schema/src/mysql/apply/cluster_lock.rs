@@ -20,11 +20,11 @@ use crate::mysql::sql::string;
 use crate::plan::{Error, Holder};
 
 /// The interval of renewals, and of the attempts of a waiting run.
-const BEAT: Duration = Duration::from_millis(400);
+const RENEWAL_INTERVAL: Duration = Duration::from_millis(400);
 /// The seconds without a renewal after which another run takes over.
-const MISSED: u32 = 15;
+const TAKEOVER_SECONDS: u32 = 15;
 /// The time for which a drop waits until the row is gone.
-const PARTING: Duration = Duration::from_secs(2);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 
 const NOW: &str = "(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(3)) DIV 1000)";
 const NO_SUCH_TABLE: u16 = 1146;
@@ -71,7 +71,7 @@ pub(crate) async fn take(
         "UPDATE {LOCKS} SET behind = behind + 1, beat = {NOW} \
          WHERE name = 'sync' AND ABS({NOW} - beat) >= 1000; \
          DELETE FROM {LOCKS} WHERE name = 'sync' \
-         AND (behind >= {MISSED} OR {has_node_lock} AND holder LIKE {neighbour}); \
+         AND (behind >= {TAKEOVER_SECONDS} OR {has_node_lock} AND holder LIKE {neighbour}); \
          INSERT INTO {LOCKS} VALUES ('sync', {own}, {NOW}, 0)"
     );
     while let Some(mut failure) = connection.query(attempt.clone()).await.error {
@@ -93,7 +93,7 @@ pub(crate) async fn take(
         {
             return Err(Error::Locked { holder, waited: wait });
         }
-        sleep(BEAT).await;
+        sleep(RENEWAL_INTERVAL).await;
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Error::LockUnavailable(error.to_string()))?;
@@ -114,7 +114,7 @@ async fn renew(options: ConnectOptions, holder: String, stopped: oneshot::Receiv
                 format!("UPDATE {LOCKS} SET behind = 0, beat = {NOW} {row}"),
             )
             .await;
-            sleep(BEAT).await;
+            sleep(RENEWAL_INTERVAL).await;
         }
     };
     tokio::select! {
@@ -123,13 +123,13 @@ async fn renew(options: ConnectOptions, holder: String, stopped: oneshot::Receiv
     }
     let release = async {
         while !send(&mut connection, &options, format!("DELETE FROM {LOCKS} {row}")).await {
-            sleep(BEAT).await;
+            sleep(RENEWAL_INTERVAL).await;
         }
         if let Some(connection) = connection {
             let _ = connection.into_driver().0.close().await;
         }
     };
-    let _ = timeout(PARTING, release).await;
+    let _ = timeout(RELEASE_TIMEOUT, release).await;
 }
 
 /// Returns whether a statement has succeeded. Otherwise the next one gets a new connection.

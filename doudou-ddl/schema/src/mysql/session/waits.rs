@@ -1,7 +1,7 @@
 //! Keeps the waits for locks short.
 //!
 //! A statement that waits for a table makes all later requests wait behind it. So it gives up after
-//! [`ATTEMPT`], lets the requests pass, and tries again.
+//! [`LOCK_ATTEMPT_TIMEOUT`], lets the requests pass, and tries again.
 
 use std::time::{Duration, Instant};
 
@@ -12,18 +12,18 @@ use super::Connection;
 use crate::mysql::sql::{identifier, string};
 
 /// The shortest wait that MySQL can be set to.
-const ATTEMPT: Duration = Duration::from_secs(1);
-const PAUSE: Duration = Duration::from_millis(500);
+const LOCK_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 impl Connection {
-    /// Runs statements that each wait at most one [`ATTEMPT`] for a lock.
+    /// Runs statements that each wait at most one [`LOCK_ATTEMPT_TIMEOUT`] for a lock.
     pub(crate) async fn query_briefly(&mut self, sql: &str) -> Answer {
-        self.query_waiting(sql, ATTEMPT).await
+        self.query_waiting(sql, LOCK_ATTEMPT_TIMEOUT).await
     }
 
     async fn query_waiting(&mut self, sql: &str, wait: Duration) -> Answer {
         let usual = session::lock_wait_seconds(self.options().lock_wait_timeout, self.server());
-        let short = usual.min(wait.max(ATTEMPT).as_secs());
+        let short = usual.min(wait.max(LOCK_ATTEMPT_TIMEOUT).as_secs());
         // MariaDB waits for the children of a table within InnoDB. A proxy may reject the settings.
         let set = format!("SET lock_wait_timeout = {short}, innodb_lock_wait_timeout = {short}");
         self.query(set).await;
@@ -61,9 +61,9 @@ impl Connection {
         // An index build takes a lock at its end too, and the time before that is no wait.
         let start = Instant::now();
         while answer.error.as_ref().is_some_and(error::is_busy)
-            && start.elapsed() + ATTEMPT < self.options().lock_wait_timeout
+            && start.elapsed() + LOCK_ATTEMPT_TIMEOUT < self.options().lock_wait_timeout
         {
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
             answer = self.query_briefly(sql).await;
         }
         answer

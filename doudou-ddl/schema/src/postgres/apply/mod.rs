@@ -1,7 +1,8 @@
 //! Runs the steps of a plan, one transaction after another.
 //!
 //! A statement that waits for a lock makes all later requests wait behind it. So each transaction
-//! takes its locks first, gives up after [`ATTEMPT`], lets the requests pass, and tries again.
+//! takes its locks first, gives up after [`LOCK_ATTEMPT_TIMEOUT`], lets the requests pass, and
+//! tries again.
 //!
 //! No progress is stored: after a failure, the next run plans from the catalogue.
 
@@ -25,7 +26,7 @@ use crate::plan::{
 
 /// The longest time for which a waiting statement blocks requests. It is below the default of
 /// `deadlock_timeout`, so that a request never fails as the victim of a deadlock.
-const ATTEMPT: Duration = Duration::from_millis(500);
+const LOCK_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(super) struct Run<'a> {
     pub(super) session: &'a mut Session,
@@ -34,7 +35,7 @@ pub(super) struct Run<'a> {
     pub(super) is_begun: bool,
     pub(super) allowed: &'a [Allow],
     /// The time for which a transaction keeps trying to get its locks.
-    pub(super) patience: Duration,
+    pub(super) lock_wait_timeout: Duration,
     pub(super) progress: &'a mut dyn Progress,
 }
 
@@ -106,7 +107,7 @@ impl Run<'_> {
 
     /// Runs a group whose first step has the number `first`. Returns the time of each step.
     async fn with_retries(&mut self, group: &[Step], first: usize) -> Result<Vec<Duration>, Stop> {
-        let deadline = Instant::now() + self.patience;
+        let deadline = Instant::now() + self.lock_wait_timeout;
         let mut attempts = 0;
         loop {
             let result = match group {
@@ -118,7 +119,7 @@ impl Run<'_> {
                     if fault.is_about_locks() && Instant::now() < deadline =>
                 {
                     attempts += 1;
-                    tokio::time::sleep(ATTEMPT / 2 * attempts.min(8)).await;
+                    tokio::time::sleep(LOCK_ATTEMPT_TIMEOUT / 2 * attempts.min(8)).await;
                 }
                 result => return result,
             }
@@ -197,7 +198,7 @@ impl Run<'_> {
         result
     }
 
-    /// Takes the locks of a transaction within one [`ATTEMPT`].
+    /// Takes the locks of a transaction within one [`LOCK_ATTEMPT_TIMEOUT`].
     async fn lock_tables(&mut self, group: &[Step], attempts: u32) -> Result<(), Fault> {
         let mut wanted = BTreeMap::new();
         for step in group {
@@ -218,10 +219,10 @@ impl Run<'_> {
         if attempts % 2 == 1 {
             locks.reverse();
         }
-        let attempt = ATTEMPT.min(self.patience);
+        let attempt = LOCK_ATTEMPT_TIMEOUT.min(self.lock_wait_timeout);
         // This lock blocks no request, and only a long wait for it cancels an autovacuum.
         for (name, _) in &locks {
-            self.lock_table(name, TableLock::ShareUpdateExclusive, self.patience).await?;
+            self.lock_table(name, TableLock::ShareUpdateExclusive, self.lock_wait_timeout).await?;
         }
         let deadline = Instant::now() + attempt;
         for (name, lock) in locks.iter().filter(|lock| lock.1 > TableLock::ShareUpdateExclusive) {

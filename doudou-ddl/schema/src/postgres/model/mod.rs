@@ -115,7 +115,7 @@ pub(crate) struct Table {
     pub(crate) foreign_keys: Vec<ForeignKey>,
     pub(crate) partition_key: Option<Shape>,
     /// The values of a partition.
-    pub(crate) bound: Option<Bound>,
+    pub(crate) bound: Option<PartitionBound>,
     pub(crate) parents: Vec<Name>,
     pub(crate) is_unlogged: bool,
     pub(crate) parameters: Parameters,
@@ -267,14 +267,14 @@ pub(crate) struct Reference {
 
 /// The values of a partition.
 #[derive(Debug, Clone)]
-pub(crate) struct Bound {
+pub(crate) struct PartitionBound {
     /// The SQL after `FOR VALUES`, or `DEFAULT`.
     pub(crate) text: String,
     /// The values in the brackets, in order.
     pub(crate) values: Vec<Sql>,
 }
 
-impl PartialEq for Bound {
+impl PartialEq for PartitionBound {
     fn eq(&self, other: &Self) -> bool {
         self.values == other.values
     }

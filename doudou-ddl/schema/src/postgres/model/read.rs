@@ -1,6 +1,6 @@
 //! Reads the clauses that the catalogue prints, and that attributes state, as SQL.
 
-use super::{Bound, Parameters, Part, PartKey, Shape, Sql};
+use super::{Parameters, Part, PartKey, PartitionBound, Shape, Sql};
 use crate::declared::Deferral;
 pub(crate) use crate::postgres::cursor::without_brackets;
 use crate::postgres::cursor::{Cursor, read};
@@ -126,7 +126,7 @@ pub(crate) fn parameters(sql: &str) -> Parameters {
 }
 
 /// Reads the values of a partition: `FROM (1) TO (9)`, `IN ('a')`, `WITH (…)` or `DEFAULT`.
-pub(crate) fn bound(sql: &str) -> Bound {
+pub(crate) fn bound(sql: &str) -> PartitionBound {
     read(sql, |mut cursor| {
         cursor.eat(&["for", "values"]);
         let text = cursor.text().to_owned();
@@ -143,7 +143,7 @@ pub(crate) fn bound(sql: &str) -> Bound {
                 }));
             }
         }
-        Bound { text, values }
+        PartitionBound { text, values }
     })
 }
 

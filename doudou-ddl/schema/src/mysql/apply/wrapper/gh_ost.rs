@@ -8,7 +8,7 @@ use crate::mysql::session::Connection;
 use crate::mysql::sql::identifier;
 
 /// More than the longest time between two heartbeats that gh-ost accepts.
-const HEARTBEAT: Duration = Duration::from_millis(1200);
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_millis(1200);
 
 /// Returns the name of the copy (`gho`) or of the changelog (`ghc`) of a table.
 pub(crate) fn name(table: &str, suffix: &str) -> String {
@@ -26,7 +26,7 @@ pub(super) async fn is_copying(connection: &mut Connection, table: &str) -> bool
     let query =
         format!("SELECT value FROM {} WHERE hint = 'heartbeat'", identifier(&name(table, "ghc")));
     let Some(first) = connection.rows(query.clone()).await.pop() else { return false };
-    tokio::time::sleep(HEARTBEAT).await;
+    tokio::time::sleep(HEARTBEAT_TIMEOUT).await;
     connection.rows(query).await.pop().is_some_and(|second| second.text(0) != first.text(0))
 }
 

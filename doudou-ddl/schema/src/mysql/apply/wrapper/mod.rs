@@ -20,7 +20,7 @@ use crate::mysql::sql::identifier;
 use crate::plan::{Conflict, Cost, Error, Statement, TableLock, Work, Wrapper, split_alter};
 
 /// The time between two looks at the running tool.
-const POLL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 const IS_UTC: &str = "SELECT 1 FROM DUAL WHERE @@global.time_zone IN ('+00:00', 'UTC') \
                       OR @@global.time_zone = 'SYSTEM' AND @@system_time_zone = 'UTC'";
@@ -168,7 +168,7 @@ async fn supervise(
         if let Some(status) = status {
             return Ok(status);
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

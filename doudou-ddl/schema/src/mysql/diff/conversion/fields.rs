@@ -1,7 +1,7 @@
 //! Finds the values that a column holds, but that its field can't read.
 
 use super::text::{is_not_like, list, utf8};
-use super::{Family, Source, family};
+use super::{Family, SourceColumn, family};
 use crate::declared::Type;
 use crate::declared::reading::{self, UUID};
 use crate::mysql::diff::table::Pair;
@@ -17,7 +17,7 @@ pub(in crate::mysql::diff) fn reads_zero(pair: &Pair<'_>, column: &Column) -> bo
 /// Returns the condition under which the field of `to` can't read a converted value.
 pub(super) fn unreadable(
     pair: &Pair<'_>,
-    source: &Source<'_>,
+    source: &SourceColumn<'_>,
     to: &Column,
     value: &str,
 ) -> Option<String> {

@@ -102,7 +102,7 @@ fn family(ty: &ColumnType) -> Family {
 }
 
 /// The column that is converted.
-struct Source<'a> {
+struct SourceColumn<'a> {
     /// Its quoted name.
     name: &'a str,
     column: &'a Column,
@@ -174,7 +174,7 @@ impl Conversion {
 /// Returns the conversion of a column of `pair`.
 pub(super) fn convert(pair: &Pair<'_>, from: &Column, to: &Column) -> Conversion {
     let name = &super::labels::renamed_value(pair, from, to);
-    let source = Source { name, column: from, family: family(&from.ty), server: pair.server };
+    let source = SourceColumn { name, column: from, family: family(&from.ty), server: pair.server };
     if effect(from, to, pair.server) == Effect::Replaces {
         let emptied = Conversion::new("NULL").changes_if("TRUE").named("rows that hold a value");
         let has_value = to.nullable || to.default.is_some() || reads_zero(pair, to);

@@ -2,7 +2,7 @@
 
 use super::fits::whole_range;
 use super::text::{differ, is_not_like, utf8};
-use super::{Conversion, Family, Source, rounded};
+use super::{Conversion, Family, SourceColumn, rounded};
 use crate::mysql::model::ColumnType;
 
 /// A number without an exponent that a `DECIMAL(65,30)` holds.
@@ -10,7 +10,7 @@ const NUMBER: &str = " *[-+]?([0-9]{1,35}|[0-9]{0,35}[.][0-9]{1,30}) *";
 /// Such a number as the server writes it.
 const PLAIN: &str = "0|-?[1-9][0-9]*([.][0-9]+)?|0[.][0-9]+|-0[.][0-9]*[1-9][0-9]*";
 
-pub(super) fn convert(source: &Source<'_>, ty: &ColumnType) -> Option<Conversion> {
+pub(super) fn convert(source: &SourceColumn<'_>, ty: &ColumnType) -> Option<Conversion> {
     let name = source.name;
     match (source.family, ty) {
         (Family::Exact, _) => {
@@ -71,7 +71,7 @@ fn from_exact(number: &str, scale: u8, ty: &ColumnType) -> Option<Conversion> {
     })
 }
 
-fn from_float(source: &Source<'_>, ty: &ColumnType) -> Option<Conversion> {
+fn from_float(source: &SourceColumn<'_>, ty: &ColumnType) -> Option<Conversion> {
     let exact = format!("({} + 0e0)", source.name);
     let read = shortest(source.name, &source.column.ty);
     let value = match ty {

@@ -1,7 +1,7 @@
 //! Conversions to text, and to the types that the server makes from text: bytes, enums, sets, JSON,
 //! and MariaDB's UUIDs and addresses.
 
-use super::{Conversion, Family, Source, collated, fits, number, rounded};
+use super::{Conversion, Family, SourceColumn, collated, fits, number, rounded};
 use crate::mysql::model::{Column, ColumnType};
 use crate::mysql::sql::string;
 
@@ -29,7 +29,7 @@ pub(super) fn list(members: &[String]) -> String {
     members.iter().map(|member| string(member)).collect::<Vec<_>>().join(", ")
 }
 
-pub(super) fn convert(source: &Source<'_>, to: &Column) -> Option<Conversion> {
+pub(super) fn convert(source: &SourceColumn<'_>, to: &Column) -> Option<Conversion> {
     use ColumnType as T;
     let name = source.name;
     let is_text = matches!(source.family, Family::Text | Family::Members);
@@ -79,7 +79,7 @@ pub(super) fn convert(source: &Source<'_>, to: &Column) -> Option<Conversion> {
     Some(conversion)
 }
 
-fn to_text(source: &Source<'_>, to: &Column) -> Conversion {
+fn to_text(source: &SourceColumn<'_>, to: &Column) -> Conversion {
     let name = source.name;
     let charset = fits::charset(to).unwrap_or("utf8mb4");
     let whole = format!("CONVERT({name} USING {charset})");
@@ -109,13 +109,13 @@ fn to_text(source: &Source<'_>, to: &Column) -> Conversion {
 
 /// Rejects the values that are too long for a `TEXT` or `BLOB`. The servers don't cut those at the
 /// limit: they may keep only the remainder of the length.
-fn uncut(value: &str, to: &Column, source: &Source<'_>) -> Conversion {
+fn uncut(value: &str, to: &Column, source: &SourceColumn<'_>) -> Conversion {
     let most = fits::bytes(to, source.server).unwrap_or_default();
     Conversion { why: format!("rows longer than {most} bytes").into(), ..Conversion::new(value) }
         .invalid_if(format!("LENGTH({value}) > {most}"))
 }
 
-fn to_bytes(source: &Source<'_>, to: &Column) -> Option<Conversion> {
+fn to_bytes(source: &SourceColumn<'_>, to: &Column) -> Option<Conversion> {
     let name = source.name;
     let whole = bytes(name);
     let mut conversion = match to.ty {
@@ -136,7 +136,7 @@ fn to_bytes(source: &Source<'_>, to: &Column) -> Option<Conversion> {
     Some(conversion.changes_if(changed))
 }
 
-fn to_members(source: &Source<'_>, to: &Column, members: &[String]) -> Conversion {
+fn to_members(source: &SourceColumn<'_>, to: &Column, members: &[String]) -> Conversion {
     let name = source.name;
     let text = collated(name, to);
     let all = list(members);
@@ -159,7 +159,7 @@ fn to_members(source: &Source<'_>, to: &Column, members: &[String]) -> Conversio
     conversion.changes_if(changed)
 }
 
-fn to_json(source: &Source<'_>) -> Conversion {
+fn to_json(source: &SourceColumn<'_>) -> Conversion {
     let text = utf8(source.name);
     let conversion = Conversion { why: "rows with invalid JSON".into(), ..Conversion::new(&text) }
         .invalid_if(format!("NOT JSON_VALID({text})"));

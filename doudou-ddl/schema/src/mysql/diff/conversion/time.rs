@@ -1,7 +1,7 @@
 //! Conversions to dates and times, and the effect of time zones.
 
 use super::text::{differ, is_not_like, utf8};
-use super::{Conversion, Family, Source, rounded};
+use super::{Conversion, Family, SourceColumn, rounded};
 use crate::mysql::model::ColumnType;
 
 const DAY: &str = "[0-9]{4}[-/][0-9]{1,2}[-/][0-9]{1,2}";
@@ -9,7 +9,7 @@ const CLOCK: &str = "[0-9]{1,2}:[0-5][0-9](:[0-5][0-9]([.][0-9]{1,6})?)?";
 /// A day without separators, and optionally its time.
 const DIGITS: &str = "[1-9][0-9]{7}([0-9]{6})?";
 
-pub(super) fn convert(source: &Source<'_>, ty: &ColumnType) -> Option<Conversion> {
+pub(super) fn convert(source: &SourceColumn<'_>, ty: &ColumnType) -> Option<Conversion> {
     let name = source.name;
     let is_clock = matches!(ty, ColumnType::Time(_));
     let finest = if is_clock { ColumnType::Time(6) } else { ColumnType::DateTime(6) };
@@ -70,7 +70,7 @@ pub(super) fn local(value: &str, zones: &str) -> String {
 /// conversion runs in the first, as the ORM does, and only a `TIMESTAMP` follows the reader's zone.
 pub(super) fn in_zone(
     conversion: Conversion,
-    source: &Source<'_>,
+    source: &SourceColumn<'_>,
     ty: &ColumnType,
     zones: &str,
 ) -> Conversion {

@@ -1,6 +1,7 @@
 //! Finds the values that a column holds, but that its field can't read.
 
-use super::text::{is_not_like, list, utf8};
+use super::strings::{is_not_like, utf8};
+use super::text::list;
 use super::{Family, SourceColumn, family};
 use crate::declared::Type;
 use crate::declared::reading::{self, UUID};

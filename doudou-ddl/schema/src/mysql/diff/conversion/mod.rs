@@ -13,6 +13,7 @@
 mod fields;
 mod fits;
 mod number;
+mod strings;
 mod text;
 mod time;
 
@@ -215,14 +216,16 @@ pub(super) fn shown(pair: &Pair<'_>, value: &str, ty: &ColumnType) -> String {
         _ if family(ty) == Family::Bytes => format!("CONCAT('0x', HEX({value}))"),
         _ => value.to_owned(),
     };
-    format!("COALESCE({}, 'NULL')", text::utf8(&text))
+    format!("COALESCE({}, 'NULL')", strings::utf8(&text))
 }
 
 /// Returns the condition under which two values of the type `ty` differ.
 pub(crate) fn differ(one: &str, other: &str, ty: &ColumnType) -> String {
     match ty {
-        ColumnType::Char(_) => text::differ(&format!("RTRIM({one})"), &format!("RTRIM({other})")),
-        _ if ty.has_charset() => text::differ(one, other),
+        ColumnType::Char(_) => {
+            strings::differ(&format!("RTRIM({one})"), &format!("RTRIM({other})"))
+        }
+        _ if ty.has_charset() => strings::differ(one, other),
         _ => format!("NOT ({one} <=> {other})"),
     }
 }

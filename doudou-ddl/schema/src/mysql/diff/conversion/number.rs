@@ -1,7 +1,7 @@
 //! Conversions to numbers.
 
 use super::fits::whole_range;
-use super::text::{differ, is_not_like, utf8};
+use super::strings::{differ, is_not_like, utf8};
 use super::{Conversion, Family, SourceColumn, rounded};
 use crate::mysql::model::ColumnType;
 

@@ -1,29 +1,10 @@
 //! Conversions to text, and to the types that the server makes from text: bytes, enums, sets, JSON,
 //! and MariaDB's UUIDs and addresses.
 
+use super::strings::{bytes, differ, is_not_like, utf8};
 use super::{Conversion, Family, SourceColumn, collated, fits, number, rounded};
 use crate::mysql::model::{Column, ColumnType};
 use crate::mysql::sql::string;
-
-/// Returns any value as text in the session's charset.
-pub(super) fn utf8(value: &str) -> String {
-    format!("CONVERT({value} USING utf8mb4)")
-}
-
-fn bytes(value: &str) -> String {
-    format!("CAST({value} AS BINARY)")
-}
-
-/// Returns the condition under which two texts differ in any character, or only one is `NULL`.
-pub(super) fn differ(one: &str, other: &str) -> String {
-    format!("NOT ({} <=> {})", bytes(&utf8(one)), bytes(&utf8(other)))
-}
-
-/// Returns the condition under which a regular expression doesn't match all of a value.
-pub(super) fn is_not_like(value: &str, pattern: &str) -> String {
-    // Alone, `$` would also match before a final line break.
-    format!("CONCAT({}, '!') NOT REGEXP '^({pattern})!$'", utf8(value))
-}
 
 pub(super) fn list(members: &[String]) -> String {
     members.iter().map(|member| string(member)).collect::<Vec<_>>().join(", ")

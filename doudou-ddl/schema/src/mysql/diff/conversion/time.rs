@@ -1,6 +1,6 @@
 //! Conversions to dates and times, and the effect of time zones.
 
-use super::text::{differ, is_not_like, utf8};
+use super::strings::{differ, is_not_like, utf8};
 use super::{Conversion, Family, SourceColumn, rounded};
 use crate::mysql::model::ColumnType;
 

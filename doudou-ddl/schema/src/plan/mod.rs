@@ -8,6 +8,7 @@ mod cost;
 mod error;
 pub(crate) mod options;
 mod policy;
+mod refusal;
 pub mod rendered;
 mod run;
 pub(crate) mod wording;

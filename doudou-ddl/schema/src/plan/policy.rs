@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use super::{
     Allow, ApplyOptions, AtStake, Cause, Change, Edit, Error, Object, Options, Plan, RefusedChange,
-    Risk, Sign, rendered,
+    Risk, Sign, refusal, rendered,
 };
 
 impl Plan {
@@ -99,7 +99,7 @@ impl Change {
     #[must_use]
     pub fn is_refused(&self, allowed: &[Allow]) -> bool {
         let is_blocked = self.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0));
-        needs_permission(self.risk, is_blocked)
+        refusal::needs_permission(self.risk, is_blocked)
             && !self.allow.is_some_and(|allow| self.is_permitted || allowed.contains(&allow))
     }
 
@@ -171,45 +171,10 @@ impl Change {
     /// Returns advice for a refused change that no permission overrides.
     #[must_use]
     pub fn advice(&self) -> &'static str {
-        advice(self.at_stake.as_ref().map(|stake| (stake.rows, stake.cause.clone())))
-    }
-}
-
-/// `is_blocked` says that rows are at stake, or that they have not been counted.
-pub(super) fn needs_permission(risk: Risk, is_blocked: bool) -> bool {
-    match risk {
-        Risk::Safe | Risk::Rebuild => false,
-        Risk::MayFail => is_blocked,
-        Risk::LosesData => true,
-    }
-}
-
-/// Returns the advice for a number of rows and their cause.
-pub(super) fn advice(stake: Option<(Option<u64>, Cause)>) -> &'static str {
-    match stake {
-        Some((None, _)) => "the rows must be counted first; fix the cause and run again",
-        Some((_, Cause::Computed)) => "change the column's type or expression, or fix the rows",
-        Some((rows, Cause::NewColumn(inner, _))) if *inner == Cause::Computed => {
-            advice(Some((rows, *inner)))
+        match &self.at_stake {
+            Some(stake) => refusal::advice(stake.rows, &stake.cause),
+            None => refusal::FIX_ROWS,
         }
-        Some((_, Cause::NewColumn(..))) => {
-            "add the column as an `Option` without a default first, fill it, then add the rest"
-        }
-        Some((_, Cause::Mentions(_))) => {
-            "drop these objects, run again, and create them anew; if they don't need it, pass \
-             `--ignore-mentions`"
-        }
-        Some((_, Cause::Dependents(_))) => "drop these objects, run again, and create them anew",
-        Some((_, Cause::Unalterable)) => {
-            "declare it under a new name, copy the values, then remove the old one"
-        }
-        Some((_, Cause::Inconvertible)) => {
-            "fix the rows first, or add a field with another name and a `fill` that converts them"
-        }
-        Some((_, Cause::NoValue)) => {
-            "say what they get with `#[dd(fill = \"…\")]`, or make the field an `Option`"
-        }
-        Some((_, Cause::Values(_))) | None => "fix the rows first",
     }
 }
 

@@ -4,7 +4,7 @@
 //! equality, and [`Change::advice`] recovers the cause from its text. No other rule reads it.
 
 use super::wording::SUCH_AS;
-use super::{Allow, Cause, Estimate, Kept, Risk, Sign, policy};
+use super::{Allow, Cause, Estimate, Kept, Risk, Sign, refusal};
 
 /// The statements that make a database match the structs.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -81,14 +81,17 @@ impl Change {
     #[must_use]
     pub fn is_refused(&self, allowed: &[Allow]) -> bool {
         let is_blocked = self.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0));
-        policy::needs_permission(self.risk, is_blocked)
+        refusal::needs_permission(self.risk, is_blocked)
             && !self.allow.is_some_and(|allow| allowed.contains(&allow))
     }
 
     /// Returns advice for a refused change that no permission overrides.
     #[must_use]
     pub fn advice(&self) -> &'static str {
-        policy::advice(self.at_stake.as_ref().map(|stake| (stake.rows, Cause::read(&stake.what))))
+        match &self.at_stake {
+            Some(stake) => refusal::advice(stake.rows, &Cause::read(&stake.what)),
+            None => refusal::FIX_ROWS,
+        }
     }
 }
 

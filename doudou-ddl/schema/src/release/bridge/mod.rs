@@ -52,6 +52,7 @@
 mod additions;
 mod aliases;
 mod changes;
+mod creation;
 mod drops;
 mod fills;
 mod order;

@@ -3,6 +3,7 @@
 //! constraints.
 
 use super::additions::is_constrained;
+use super::creation::create;
 use super::state::TableDiff;
 use super::{Bridge, Situation};
 use crate::declared::{Column, Table};
@@ -29,7 +30,7 @@ pub(super) fn superseded(
         "this would undo a change for {later}; run that version, or release this code under a higher version number"
     ));
     let Some(actual) = actual else {
-        let mut bridge = super::tables::create(situation, own);
+        let mut bridge = create(situation, own);
         let mut applied =
             situation.facts.records.versions.iter().filter(|version| version.was_applied());
         if !situation.has_ancestor || applied.any(|version| version.table(own).is_some()) {

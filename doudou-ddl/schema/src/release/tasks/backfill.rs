@@ -1,20 +1,18 @@
 //! Runs a backfill: updates the existing rows of a table in batches, each in a short transaction.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use doudou_connect::Replicas;
 
 use super::replicas::Throttle;
+use super::status::{PROGRESS_INTERVAL, status};
 use crate::Connection;
 use crate::declared::{Column, Table};
 use crate::dialect::Dialect;
 use crate::plan::{Error, Progress};
-use crate::release::model::difference::rough;
 
 /// The maximum number of rows that a backfill updates in one transaction.
 const BATCH: u64 = 1000;
-/// The interval between two progress messages of a backfill.
-pub(crate) const REPORT: Duration = Duration::from_secs(5);
 
 /// A batched update that sets `column` to `value` in each row that matches `condition`. Both are
 /// SQL expressions, which may use the table's columns.
@@ -116,7 +114,7 @@ impl Backfill {
             after = dialect.bound(&names, &last, true);
             done += size;
             size = BATCH.min(size * 2);
-            if reported.elapsed() >= REPORT {
+            if reported.elapsed() >= PROGRESS_INTERVAL {
                 if total.is_none() {
                     total = connection.count(&estimate).await?;
                 }
@@ -133,30 +131,5 @@ impl Backfill {
             }
         }
         Ok(false)
-    }
-}
-
-/// Formats a backfill's progress message. `total` is an estimated row count, so `done` can exceed
-/// it.
-fn status(done: u64, total: u64, elapsed: Duration) -> String {
-    if done >= total {
-        return format!("{done} rows are done");
-    }
-    let left = rough(elapsed.mul_f64((total - done) as f64 / done as f64));
-    format!("{done} of about {total} rows are done ({}%), about {left} left", done * 100 / total)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_time_left_follows_the_rate_so_far() {
-        let minute = Duration::from_mins(1);
-        assert_eq!(
-            status(1000, 4000, minute),
-            "1000 of about 4000 rows are done (25%), about 3 min left"
-        );
-        assert_eq!(status(5000, 4000, minute), "5000 rows are done");
     }
 }

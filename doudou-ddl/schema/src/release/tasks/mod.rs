@@ -4,6 +4,7 @@ mod backfill;
 pub(crate) mod operations;
 mod rehearsal;
 pub(crate) mod replicas;
+mod status;
 
 use doudou_connect::Replicas;
 

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use doudou_connect::settings::BACKFILL_REPLICAS;
 use doudou_connect::{Replicas, Target};
 
-use super::backfill::REPORT;
+use super::status::PROGRESS_INTERVAL;
 use crate::Connection;
 use crate::declared::names::STEPS;
 use crate::plan::{Error, Progress, Waits};
@@ -73,7 +73,7 @@ impl<'a> Throttle<'a> {
                     progress.noted(&format!(
                         "{doing}: paused until the replica {target} catches up{cause}"
                     ));
-                    report = Instant::now() + REPORT;
+                    report = Instant::now() + PROGRESS_INTERVAL;
                     // Keep the connection to the primary alive while waiting, because the server
                     // closes idle sessions.
                     primary.query(doing, "SELECT 1").await?;

@@ -14,17 +14,11 @@ impl Plan {
     pub fn drops_or_renames(&self) -> bool {
         let additions = Additions::of(self.changes_by_table());
         self.changes_by_table().any(|(table, change)| {
-            change.allow.is_some()
+            let loses_values = change.allow.is_some();
+            loses_values
                 || !change.lost_constraints.is_empty()
                 || !additions.dropped_by(table, change).is_empty()
-                || match (&change.edit, &change.object) {
-                    // PostgreSQL's old index makes way for its successor.
-                    (Edit::Rename { from }, Object::Index(_)) => {
-                        !additions.has(table, Object::Index(from))
-                    }
-                    (Edit::Rename { .. } | Edit::Relabel { .. }, _) => true,
-                    _ => false,
-                }
+                || additions.is_lasting_rename(table, change)
         })
     }
 }
@@ -35,61 +29,107 @@ pub fn count_drops<'a>(
     changes: impl Iterator<Item = (&'a str, &'a Change)> + Clone,
 ) -> BTreeMap<&'a str, usize> {
     let additions = Additions::of(changes.clone());
-    let is_whole =
-        |change: &Change| change.object == Object::Table && change.sign() == Sign::Remove;
-    let gone = changes.clone().filter(|(_, change)| is_whole(change)).map(|(table, _)| table);
-    let gone: HashSet<_> = gone.collect();
+    let dropped_tables: HashSet<&str> =
+        changes.clone().filter(|(_, change)| drops_table(change)).map(|(table, _)| table).collect();
+
     let mut seen = HashSet::new();
     let mut counts = BTreeMap::new();
-    for (table, change) in
-        changes.filter(|(table, change)| is_whole(change) || !gone.contains(table))
-    {
-        for (kind, name) in additions.dropped_by(table, change) {
-            if seen.insert((table, kind, name)) {
-                *counts.entry(kind).or_default() += 1;
+    for (table, change) in changes {
+        if dropped_tables.contains(table) && !drops_table(change) {
+            continue;
+        }
+        for object in additions.dropped_by(table, change) {
+            if seen.insert(object) {
+                *counts.entry(object.kind).or_default() += 1;
             }
         }
     }
     counts
 }
 
-/// The word for the kind of an object, and its name if it has one.
-type Named<'a> = (&'a str, Option<&'a str>);
+fn drops_table(change: &Change) -> bool {
+    change.object == Object::Table && change.sign() == Sign::Remove
+}
 
-/// The indexes and constraints that a plan creates, with their tables.
-struct Additions<'a>(HashSet<(&'a str, Named<'a>)>);
+/// The identity of an object within a plan.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct ObjectKey<'a> {
+    table: &'a str,
+    /// The word for its kind, such as `index`.
+    kind: &'a str,
+    /// `None` for an object without a name, such as the primary key.
+    name: Option<&'a str>,
+}
+
+impl<'a> ObjectKey<'a> {
+    fn new(table: &'a str, object: Object<&'a str>) -> Self {
+        let (kind, name) = object.kind_and_name();
+        Self { table, kind, name }
+    }
+}
+
+/// The indexes and constraints that a plan creates. They tell a replacement from a drop.
+struct Additions<'a>(HashSet<ObjectKey<'a>>);
 
 impl<'a> Additions<'a> {
+    /// Collects the additions among changes, each of which comes with its table.
     fn of(changes: impl Iterator<Item = (&'a str, &'a Change)>) -> Self {
-        let added = changes.filter(|(_, change)| {
-            matches!(change.edit, Edit::Add(_) | Edit::Index { to: Some(_), .. })
-                && !matches!(change.object, Object::Table | Object::Column(_))
-        });
-        Self(added.map(|(table, change)| (table, change.object().kind_and_name())).collect())
+        let mut added = HashSet::new();
+        for (table, change) in changes {
+            let creates = matches!(change.edit, Edit::Add(_) | Edit::Index { to: Some(_), .. });
+            let holds_values = matches!(change.object, Object::Table | Object::Column(_));
+            if creates && !holds_values {
+                added.insert(ObjectKey::new(table, change.object()));
+            }
+        }
+        Self(added)
     }
 
-    fn has(&self, table: &'a str, object: Object<&'a str>) -> bool {
-        let (kind, name) = object.kind_and_name();
+    /// Whether the plan creates an object of this kind and name on the table.
+    fn contains(&self, table: &'a str, object: Object<&'a str>) -> bool {
+        let mut key = ObjectKey::new(table, object);
         // SQLite stores the name of an index behind that of its table.
-        let short = name.and_then(|name| name.strip_prefix(table)?.strip_prefix('.'));
-        self.0.contains(&(table, (kind, short.or(name))))
+        if let Some(name) = key.name
+            && let Some(rest) = name.strip_prefix(table)
+            && let Some(unqualified) = rest.strip_prefix('.')
+        {
+            key.name = Some(unqualified);
+        }
+        self.0.contains(&key)
     }
 
-    /// Returns what a change drops, unless the plan creates it again.
-    fn dropped_by(&self, table: &'a str, change: &'a Change) -> Vec<Named<'a>> {
+    /// Returns the objects that a change drops, unless the plan creates them again.
+    fn dropped_by(&self, table: &'a str, change: &'a Change) -> Vec<ObjectKey<'a>> {
         let object = change.object();
+        let key = ObjectKey::new(table, object);
         match &change.edit {
-            Edit::Drop(_) | Edit::Index { to: None, .. } if !self.has(table, object) => {
+            Edit::Drop(_) | Edit::Index { to: None, .. } if !self.contains(table, object) => {
                 match object {
-                    Object::Attached(title) => vec![("other object", Some(title))],
-                    _ => vec![object.kind_and_name()],
+                    Object::Attached(title) => {
+                        vec![ObjectKey { table, kind: "other object", name: Some(title) }]
+                    }
+                    _ => vec![key],
                 }
             }
-            Edit::Check { to: None, .. } => vec![("check", object.kind_and_name().1)],
-            Edit::Constraints { dropped } => {
-                dropped.iter().map(|name| ("constraint", Some(&**name))).collect()
-            }
+            // This check is part of a column, so it goes by the column's name.
+            Edit::Check { to: None, .. } => vec![ObjectKey { kind: "check", ..key }],
+            Edit::Constraints { dropped } => dropped
+                .iter()
+                .map(|name| ObjectKey { table, kind: "constraint", name: Some(name.as_str()) })
+                .collect(),
             _ => Vec::new(),
+        }
+    }
+
+    /// Whether a change renames an object or a label, other than to free the name for a new index.
+    fn is_lasting_rename(&self, table: &'a str, change: &'a Change) -> bool {
+        match (&change.edit, &change.object) {
+            // PostgreSQL's old index makes way for its successor.
+            (Edit::Rename { from }, Object::Index(_)) => {
+                !self.contains(table, Object::Index(from.as_str()))
+            }
+            (Edit::Rename { .. } | Edit::Relabel { .. }, _) => true,
+            _ => false,
         }
     }
 }
@@ -99,45 +139,48 @@ impl Change {
     #[must_use]
     pub fn is_refused(&self, allowed: &[Allow]) -> bool {
         let is_blocked = self.at_stake.as_ref().is_some_and(|stake| stake.rows != Some(0));
-        refusal::needs_permission(self.risk, is_blocked)
-            && !self.allow.is_some_and(|allow| self.is_permitted || allowed.contains(&allow))
+        let has_permission =
+            self.allow.is_some_and(|allow| self.is_permitted || allowed.contains(&allow));
+        refusal::needs_permission(self.risk, is_blocked) && !has_permission
     }
 
     /// Returns the count beyond which a script must not lose values. A drop is reviewed with all
     /// its rows, unless it had none.
     #[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
     pub(crate) fn limited_loss(&self) -> Option<&AtStake> {
-        self.at_stake.as_ref().filter(|stake| match self.allow {
-            Some(Allow::Drop) => stake.rows == Some(0),
-            allow => allow.is_some(),
-        })
+        let stake = self.at_stake.as_ref()?;
+        let is_limited = match self.allow? {
+            Allow::Drop => stake.rows == Some(0),
+            Allow::DataLoss => true,
+        };
+        if is_limited { Some(stake) } else { None }
     }
 
     /// Whether the change can take away a value, a name or a rule.
     #[must_use]
     pub fn is_destructive(&self) -> bool {
-        self.allow.is_some()
-            || match &self.edit {
-                Edit::Drop(_) | Edit::Rename { .. } | Edit::Relabel { .. } | Edit::FillNulls(_) => {
-                    true
-                }
-                Edit::Index { from, .. } => from.is_some(),
-                Edit::Check { from, .. } | Edit::Expression { from, .. } => from.is_some(),
-                Edit::Suspend(replacement) => replacement.is_some(),
-                Edit::Constraints { dropped } => !dropped.is_empty(),
-                Edit::Set { .. } => matches!(self.object, Object::PrimaryKey | Object::Check(_)),
-                Edit::Add(_)
-                | Edit::Move { .. }
-                | Edit::Type { .. }
-                | Edit::Collation { .. }
-                | Edit::Default { .. }
-                | Edit::Nullability { .. }
-                | Edit::NotNull { .. }
-                | Edit::Attribute(_)
-                | Edit::Restore(_)
-                | Edit::Verify(_)
-                | Edit::Step(_) => false,
-            }
+        if self.allow.is_some() {
+            return true;
+        }
+        match &self.edit {
+            Edit::Drop(_) | Edit::Rename { .. } | Edit::Relabel { .. } | Edit::FillNulls(_) => true,
+            Edit::Index { from, .. } => from.is_some(),
+            Edit::Check { from, .. } | Edit::Expression { from, .. } => from.is_some(),
+            Edit::Suspend(replacement) => replacement.is_some(),
+            Edit::Constraints { dropped } => !dropped.is_empty(),
+            Edit::Set { .. } => matches!(self.object, Object::PrimaryKey | Object::Check(_)),
+            Edit::Add(_)
+            | Edit::Move { .. }
+            | Edit::Type { .. }
+            | Edit::Collation { .. }
+            | Edit::Default { .. }
+            | Edit::Nullability { .. }
+            | Edit::NotNull { .. }
+            | Edit::Attribute(_)
+            | Edit::Restore(_)
+            | Edit::Verify(_)
+            | Edit::Step(_) => false,
+        }
     }
 
     /// Returns the name by which the drop of this object alone is allowed: `table`, `table.name`,
@@ -150,11 +193,16 @@ impl Change {
 
     /// Returns the [path](Self::path) without and with the kind of the object.
     pub(crate) fn paths(&self, table: &str) -> [String; 2] {
-        let (kind, name) = self.object().kind_and_name();
-        let words = kind.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+        if self.object == Object::Table {
+            return [table.to_owned(), table.to_owned()];
+        }
+
+        // A path is typed on the command line, so `foreign key` becomes `foreign-key`.
+        let (kind_text, name) = self.object().kind_and_name();
+        let words = kind_text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
         let kind = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("-");
+
         match name {
-            _ if self.object == Object::Table => [table.to_owned(), table.to_owned()],
             Some(name) => [format!("{table}.{name}"), format!("{table}.{kind}:{name}")],
             None => [format!("{table}.{kind}"), format!("{table}.{kind}")],
         }
@@ -181,7 +229,7 @@ impl Change {
 /// Returns the changes that lack their permission, or that rows block.
 #[must_use]
 pub fn refused(plan: &Plan, allowed: &[Allow]) -> Vec<RefusedChange> {
-    changes(plan, |_, change| change.is_refused(allowed))
+    select_changes(plan, |_, change| change.is_refused(allowed))
 }
 
 /// Checks a plan that was made under the lock, before its first statement runs.
@@ -190,41 +238,59 @@ pub fn refused(plan: &Plan, allowed: &[Allow]) -> Vec<RefusedChange> {
 /// A change is [`refused`], is riskier than what was confirmed, or is not in the saved plan.
 pub fn admit(plan: &Plan, options: &Options, apply: &ApplyOptions) -> Result<(), Error> {
     if let Some(reviewed) = &options.reviewed_sql {
-        let others = plan.statements.iter().filter(|one| !reviewed.contains(&one.sql));
-        Error::unless_saved(others.map(|statement| format!("+ {}", statement.sql)).collect())?;
+        let unreviewed =
+            plan.statements.iter().filter(|statement| !reviewed.contains(&statement.sql));
+        Error::unless_saved(unreviewed.map(|statement| format!("+ {}", statement.sql)).collect())?;
     }
+
     let refused = refused(plan, &apply.allow);
     if !refused.is_empty() {
         return Err(Error::Refused(refused));
     }
+
     let Some(confirmed) = &apply.confirmed else { return Ok(()) };
-    let riskier = changes(plan, |table, change| is_riskier(table, &change.render(), confirmed));
+    let riskier =
+        select_changes(plan, |table, change| is_riskier(table, &change.render(), confirmed));
     if riskier.is_empty() { Ok(()) } else { Err(Error::Graver(riskier)) }
 }
 
-fn changes(plan: &Plan, is: impl Fn(&str, &Change) -> bool) -> Vec<RefusedChange> {
+/// Returns the changes that `is_selected` accepts, in the form that an error reports. It is called
+/// with the table and the change.
+fn select_changes(plan: &Plan, is_selected: impl Fn(&str, &Change) -> bool) -> Vec<RefusedChange> {
     plan.changes_by_table()
-        .filter(|(table, change)| is(table, change))
+        .filter(|(table, change)| is_selected(table, change))
         .map(|(table, change)| RefusedChange { table: table.to_owned(), change: change.render() })
         .collect()
 }
 
-/// Whether a change carries a risk that the confirmed plan did not have. A drop is
-/// confirmed with all its rows, and any other loss only with those that were counted.
+/// Whether a change carries a risk that the confirmed plan did not have.
 fn is_riskier(table: &str, change: &rendered::Change, confirmed: &rendered::Plan) -> bool {
-    let rows = |change: &rendered::Change| {
-        change.at_stake.as_ref().and_then(|stake| stake.rows).unwrap_or(0)
-    };
-    let known = |statement: &rendered::Statement| {
-        statement.table == table
-            && statement.changes.iter().any(|known| {
-                known.sign == change.sign
-                    && known.object == change.object
-                    && known.reason == change.reason
-                    && known.risk >= change.risk
-                    && (rows(change) <= rows(known)
-                        || rows(known) > 0 && change.allow != Some(Allow::DataLoss))
-            })
-    };
-    change.risk > Risk::Rebuild && !confirmed.statements.iter().any(known)
+    if change.risk <= Risk::Rebuild {
+        return false;
+    }
+    let statements = confirmed.statements.iter().filter(|statement| statement.table == table);
+    let mut confirmed_changes = statements.flat_map(|statement| &statement.changes);
+    !confirmed_changes.any(|confirmed_change| covers(confirmed_change, change))
+}
+
+/// Whether the confirmation of one change extends to another change of the same table.
+///
+/// A drop is confirmed with all its rows, unless it had none. Any other loss is confirmed only with
+/// the rows that were counted.
+fn covers(confirmed: &rendered::Change, change: &rendered::Change) -> bool {
+    let is_same_change = confirmed.sign == change.sign
+        && confirmed.object == change.object
+        && confirmed.reason == change.reason;
+    if !is_same_change || change.risk > confirmed.risk {
+        return false;
+    }
+
+    let confirmed_rows = counted_rows(confirmed);
+    let may_grow = confirmed_rows > 0 && change.allow != Some(Allow::DataLoss);
+    may_grow || counted_rows(change) <= confirmed_rows
+}
+
+/// Returns the number of rows at stake, or 0 if there is no count.
+fn counted_rows(change: &rendered::Change) -> u64 {
+    change.at_stake.as_ref().and_then(|stake| stake.rows).unwrap_or(0)
 }

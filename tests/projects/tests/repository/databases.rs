@@ -18,7 +18,18 @@ const SELECTORS: [(&str, &[&str]); 8] = [
     ("doudou-ddl-codegen", &["parse", "parse/manifest"]),
     ("doudou-jobs", &["store/dialect"]),
     ("doudou-model", &["", "kind"]),
-    ("doudou-schema", &["", "connection", "storage"]),
+    (
+        "doudou-schema",
+        &[
+            "",
+            "connection",
+            "connection/describe",
+            "connection/query",
+            "connection/server",
+            "connection/zone",
+            "storage",
+        ],
+    ),
 ];
 
 /// Parts of identifiers, with the folder of the database that they name.

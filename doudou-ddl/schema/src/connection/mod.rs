@@ -1,24 +1,23 @@
 //! One connection over all databases: the place that selects one.
+//!
+//! This file opens it, and plans and applies changes. `describe` reads the existing tables, `query`
+//! runs other SQL, and `zone` deals with time zones.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{BuildHasher as _, RandomState};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use doudou_connect::Target;
 
 use crate::Kind;
-use crate::declared::names::is_ours;
-use crate::declared::{Column, Described, Table, TableName};
-use crate::dialect::{Dialect, Rows};
+use crate::declared::Table;
+use crate::dialect::Dialect;
 pub(crate) use crate::mysql::model::Mapping;
-use crate::mysql::model::{Flavor, Schema};
 pub use crate::plan::Waits;
 use crate::plan::{
-    AdvisoryLock, ApplyOptions, Blocking, Cost, Error, Holder, Kept, Options, Plan, Progress,
-    Report, Statement, Wrapper,
+    AdvisoryLock, ApplyOptions, Blocking, Cost, Error, Holder, Options, Plan, Progress, Report,
+    Statement, Wrapper,
 };
-use crate::storage::Storage as _;
 
 /// A connection that reads and changes the tables of one database.
 #[derive(Debug)]
@@ -48,6 +47,14 @@ macro_rules! each {
     };
 }
 
+// A macro is visible only in the modules that are declared after it.
+mod describe;
+mod query;
+mod server;
+mod zone;
+
+pub use server::Server;
+
 /// Keeps other runs away from a database until it is dropped.
 #[must_use]
 pub struct Guard {
@@ -57,35 +64,6 @@ pub struct Guard {
 impl fmt::Debug for Guard {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Guard").finish_non_exhaustive()
-    }
-}
-
-/// The properties of a server. It is displayed as its product and version.
-#[derive(Debug, Clone)]
-#[cfg_attr(feature = "serde", derive(serde::Serialize), serde(untagged))]
-pub enum Server {
-    /// MySQL or MariaDB.
-    MySql(Box<crate::mysql::model::Server>),
-    /// PostgreSQL.
-    Postgres {
-        /// The major and the minor version.
-        version: (u32, u32),
-    },
-}
-
-impl fmt::Display for Server {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::MySql(server) => {
-                let name = match server.flavor {
-                    Flavor::MySql => "MySQL",
-                    Flavor::MariaDb => "MariaDB",
-                };
-                let (major, minor, patch) = server.version;
-                write!(f, "{name} {major}.{minor}.{patch}")
-            }
-            Self::Postgres { version: (major, minor) } => write!(f, "PostgreSQL {major}.{minor}"),
-        }
     }
 }
 
@@ -143,6 +121,7 @@ impl Connection {
         expect(unused_variables, clippy::unused_async)
     )]
     async fn is_reached_by(&mut self, other: &Target) -> Result<bool, Error> {
+        // This session takes a lock with a random name, and a session through `other` looks for it.
         let nonce = RandomState::new().hash_one(());
         match (self, other) {
             #[cfg(feature = "mysql")]
@@ -191,14 +170,9 @@ impl Connection {
         }
     }
 
+    /// Returns the database's SQL for zero-downtime migrations.
     pub(crate) fn dialect(&self) -> &'static dyn Dialect {
         each!(self, own => own.dialect())
-    }
-
-    /// Runs statements, and returns the rows of the last. Returns `None` if another session held a
-    /// lock for too long. `doing` names the work in an error.
-    pub(crate) async fn attempt(&mut self, doing: &str, sql: &str) -> Result<Option<Rows>, Error> {
-        each!(self, own => own.attempt(doing, sql).await)
     }
 
     /// Fails or warns if a proxy denies a migration the session that it needs. On PostgreSQL, all its
@@ -225,132 +199,6 @@ impl Connection {
             return crate::mysql::diff::live::cluster::admit_lock(&mut own.0, work);
         }
         Ok(())
-    }
-
-    /// Returns a warning if the clock of other sessions or the newest rows contradict the time zone.
-    #[doc(hidden)]
-    pub async fn zone_mismatch(&mut self) -> Option<String> {
-        match self {
-            #[cfg(feature = "mysql")]
-            Self::MySql(own) => own.zone_mismatch().await,
-            #[cfg(feature = "postgres")]
-            Self::Postgres(own) => own.zone_mismatch().await,
-            #[cfg(feature = "sqlite")]
-            Self::Sqlite(_) => None,
-        }
-    }
-
-    /// Returns SQL with the clock of the declared time zone, if the server's is in another one.
-    #[cfg_attr(not(feature = "mysql"), allow(clippy::unused_self))]
-    pub(crate) fn with_clock(&self, sql: String) -> String {
-        #[cfg(feature = "mysql")]
-        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
-        if let Self::MySql(own) = self {
-            return own.0.with_clock(sql);
-        }
-        sql
-    }
-
-    /// Describes a conversion in an expression that [`with_clock`](Self::with_clock) can't correct.
-    #[cfg_attr(not(feature = "mysql"), allow(unused_variables, clippy::unused_self))]
-    pub(crate) fn wrong_conversion(&self, sql: &str) -> Option<String> {
-        #[cfg(feature = "mysql")]
-        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
-        if let Self::MySql(own) = self {
-            return own.0.wrong_conversion(sql);
-        }
-        None
-    }
-
-    /// Describes a conversion of the clock that [`with_clock`](Self::with_clock) replaces.
-    #[cfg_attr(not(feature = "mysql"), allow(unused_variables, clippy::unused_self))]
-    pub(crate) fn double_shift(&self, sql: &str) -> Option<String> {
-        #[cfg(feature = "mysql")]
-        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
-        if let Self::MySql(own) = self {
-            return own.0.double_shift(sql);
-        }
-        None
-    }
-
-    /// Whether the server converts this session's times to another zone than UTC.
-    #[cfg_attr(not(feature = "mysql"), allow(clippy::unused_self))]
-    pub(crate) fn converts_times(&self) -> bool {
-        #[cfg(feature = "mysql")]
-        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
-        if let Self::MySql(own) = self {
-            return !own.0.is_in_utc();
-        }
-        false
-    }
-
-    /// Whether a zone is declared, but a trigger computes a field's time in that of the writer.
-    pub(crate) fn follows_writers_zone(&self, is_instant: bool) -> bool {
-        #[cfg(feature = "mysql")]
-        #[allow(irrefutable_let_patterns, reason = "MySQL may be the only database")]
-        if let Self::MySql(own) = self {
-            return own.0.follows_writers_zone();
-        }
-        !is_instant && !self.like_writers().is_empty()
-    }
-
-    /// Returns the statements that make those after them compute values as the service's writes do.
-    pub(crate) fn like_writers(&self) -> String {
-        #[cfg(feature = "postgres")]
-        #[allow(irrefutable_let_patterns, reason = "PostgreSQL may be the only database")]
-        if let Self::Postgres(own) = self {
-            return own.zone_of_writers();
-        }
-        String::new()
-    }
-
-    /// Runs statements, and returns the rows of the last. They wait only briefly for a lock, and are
-    /// then repeated from the first. `doing` names the work in an error.
-    ///
-    /// # Errors
-    /// A statement fails, or another session holds a lock for 30 s. No transaction and no
-    /// `LOCK TABLES` stays open.
-    pub async fn query(&mut self, doing: &str, sql: &str) -> Result<Rows, Error> {
-        const PATIENCE: Duration = Duration::from_secs(30);
-        let start = Instant::now();
-        while start.elapsed() < PATIENCE {
-            if let Some(rows) = self.attempt(doing, sql).await? {
-                return Ok(rows);
-            }
-            tokio::time::sleep(Duration::from_millis(250)).await;
-            #[cfg(feature = "postgres")]
-            #[allow(irrefutable_let_patterns, reason = "PostgreSQL may be the only database")]
-            if let Self::Postgres(own) = self
-                && let Some(rows) = own.attempt_after_vacuum(doing, sql).await?
-            {
-                return Ok(rows);
-            }
-        }
-        let message =
-            "another session holds a lock; end its long transaction, and run again".into();
-        Err(Error::Server { doing: doing.to_owned(), code: None, message })
-    }
-
-    /// Returns the first value of a query as a number, or `None` if it has no row.
-    pub(crate) async fn count(&mut self, query: &str) -> Result<Option<u64>, Error> {
-        let rows = self.query("counting rows", query).await?;
-        Ok(rows.into_iter().flatten().flatten().next().and_then(|count| count.parse().ok()))
-    }
-
-    /// Returns the names of the tables that the account can see, as a plan has them, without
-    /// doudou's own.
-    ///
-    /// # Errors
-    /// The query fails.
-    pub async fn table_names(&mut self) -> Result<BTreeSet<String>, Error> {
-        let rows = self.query("reading the tables", self.dialect().columns()).await?;
-        let names = rows.into_iter().filter_map(|row| row.into_iter().next()?);
-        Ok(names.filter(|name| !is_ours(name)).collect())
-    }
-
-    /// Whether a table or a view has this name.
-    pub(crate) async fn exists(&mut self, name: &TableName) -> Result<bool, Error> {
-        Ok(!self.query("reading the tables", &self.dialect().exists(name)).await?.is_empty())
     }
 
     /// Takes the lock of [`apply`](Self::apply) for a sync of several plans. On a server, a second
@@ -387,11 +235,12 @@ impl Connection {
             #[cfg(feature = "mysql")]
             Self::MySql(own) => own.0.measure_costs(wrapper),
             #[allow(unreachable_patterns, reason = "MySQL may be the only database")]
-            _ => wrapper.map_or(Ok(()), |_| {
-                Err(Error::Unsupported(
+            _ => match wrapper {
+                Some(_wrapper) => Err(Error::Unsupported(
                     "`--alter-wrapper` needs MySQL or MariaDB: leave it out".into(),
-                ))
-            }),
+                )),
+                None => Ok(()),
+            },
         }
     }
 
@@ -424,12 +273,6 @@ impl Connection {
             #[allow(unreachable_patterns, reason = "MySQL may be the only database")]
             _ => Vec::new(),
         }
-    }
-
-    /// Returns the SQL type of a described column.
-    #[must_use]
-    pub fn column_type(&self, table: &Table, column: &Column) -> String {
-        self.kind().sql_type(table, column)
     }
 
     /// Returns the statements of the latest plan that would block writes while they scan or copy a
@@ -466,6 +309,8 @@ impl Connection {
         self.apply_with(AdvisoryLock::Take, tables, options, apply, progress).await
     }
 
+    /// Like [`apply`](Self::apply). `lock` says whether to take the lock, which the caller may hold
+    /// already.
     pub(crate) async fn apply_with(
         &mut self,
         lock: AdvisoryLock,
@@ -495,99 +340,12 @@ impl Connection {
         }
     }
 
-    /// Returns the tables with the prefix as declarations, in the spelling of `declared` wherever
-    /// that means the same.
-    ///
-    /// # Errors
-    /// A query fails.
-    #[cfg_attr(not(any(feature = "mysql", feature = "sqlite")), expect(unused_variables))]
-    pub async fn describe(
-        &mut self,
-        declared: &[Table],
-        prefix: &str,
-        mapping: Mapping,
-    ) -> Result<Described, Error> {
-        let mut described = match self {
-            #[cfg(feature = "mysql")]
-            Self::MySql(own) => own.describe(declared, prefix, mapping).await,
-            #[cfg(feature = "postgres")]
-            Self::Postgres(own) => own.describe(declared, prefix).await,
-            #[cfg(feature = "sqlite")]
-            Self::Sqlite(own) => own.describe(declared, prefix, mapping).await,
-        }?;
-        described.tables.retain(|table| !is_ours(&table.name));
-        described.approximate.retain(|table| !is_ours(table));
-        Ok(described)
-    }
-
-    /// Returns the views with the prefix as if they were tables.
-    #[cfg_attr(not(any(feature = "mysql", feature = "sqlite")), expect(unused_variables))]
-    pub(crate) async fn views(
-        &mut self,
-        prefix: &str,
-        mapping: Mapping,
-    ) -> Result<Described, Error> {
-        match self {
-            #[cfg(feature = "mysql")]
-            Self::MySql(own) => own.views(prefix, mapping).await,
-            #[cfg(feature = "postgres")]
-            Self::Postgres(own) => own.views(prefix).await,
-            #[cfg(feature = "sqlite")]
-            Self::Sqlite(own) => own.views(prefix, mapping).await,
-        }
-    }
-
-    /// Like [`describe`](Self::describe), with the default column types of the declared tables.
-    pub(crate) async fn describe_like(
-        &mut self,
-        declared: &[Table],
-        prefix: &str,
-    ) -> Result<Described, Error> {
-        let is_wide = declared.iter().any(|table| table.has_wide_columns);
-        self.describe(declared, prefix, if is_wide { Mapping::Wide } else { Mapping::Narrow }).await
-    }
-
-    /// Returns a script that creates the tables with the prefix, and the tables that it omits.
-    ///
-    /// # Errors
-    /// A query fails.
-    pub async fn definitions(&mut self, prefix: &str) -> Result<(String, Vec<Kept>), Error> {
-        each!(self, own => own.definitions(prefix).await)
-    }
-
-    /// Returns the tables with the prefix in the released model, and the tables that it omits.
-    ///
-    /// # Errors
-    /// The model can't describe this kind of database, or a query fails.
-    #[cfg_attr(not(feature = "mysql"), expect(unused_variables))]
-    pub async fn inspect(&mut self, prefix: &str) -> Result<(Schema, Vec<Kept>), Error> {
-        match self {
-            #[cfg(feature = "mysql")]
-            Self::MySql(own) => own.inspect(prefix).await,
-            #[allow(unreachable_patterns, reason = "MySQL may be the only database")]
-            _ => Err(Error::Unsupported(
-                "`inspect --format json` needs MySQL or MariaDB: use `sql` or `rust`".into(),
-            )),
-        }
-    }
-
     /// Returns the session that holds the lock of [`apply`](Self::apply), or `None` if it is free.
     ///
     /// # Errors
     /// The database doesn't show it, or the query fails.
     pub async fn lock_status(&mut self) -> Result<Option<Holder>, Error> {
         each!(self, own => own.lock_status().await)
-    }
-
-    /// Returns the id and the statement of each session that is changing a table, as far as the
-    /// account may see it. The statement of a killed sync may still run, without the lock.
-    ///
-    /// # Errors
-    /// The query fails.
-    pub async fn running_changes(&mut self) -> Result<Vec<(String, String)>, Error> {
-        let Some(query) = self.dialect().running_changes() else { return Ok(Vec::new()) };
-        let rows = self.query("reading the sessions", query).await?;
-        Ok(rows.into_iter().filter_map(|mut row| Some((row.remove(0)?, row.pop()??))).collect())
     }
 
     /// Returns the statements with which a script warns that it runs in another database than

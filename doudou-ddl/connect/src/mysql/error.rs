@@ -2,12 +2,14 @@
 
 use sqlx::mysql::MySqlDatabaseError;
 
-use super::relay;
 use crate::Error;
 use crate::network;
 
 /// The driver's message, and the relay's, for a server without TLS.
 pub(super) const NO_TLS: &str = "server does not support TLS";
+
+/// The SQLSTATE of errors that come from the TLS relay itself, and not from the server.
+pub(super) const RELAY_FAILURE: &str = "08R01";
 
 /// `ER_NO_SUCH_TABLE`.
 pub(super) const NO_SUCH_TABLE: u16 = 1146;
@@ -61,7 +63,7 @@ pub fn of_statement(error: &sqlx::Error) -> String {
 
 /// Describes an error and suggests a fix.
 pub fn describe(error: &sqlx::Error) -> String {
-    if let Some(message) = relay::failure(error) {
+    if let Some(message) = relay_failure(error) {
         return message.to_owned();
     }
     if let (Some(code), Some(error)) = (code(error), error.as_database_error()) {
@@ -78,6 +80,12 @@ pub fn describe(error: &sqlx::Error) -> String {
         }
         error => network::describe(error),
     }
+}
+
+/// Returns the message of an error that the TLS relay reported.
+fn relay_failure(error: &sqlx::Error) -> Option<&str> {
+    let error = error.as_database_error()?;
+    if error.code()? == RELAY_FAILURE { Some(error.message()) } else { None }
 }
 
 fn describe_server_error(code: u16, message: &str) -> String {

@@ -8,7 +8,8 @@ use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use super::{ConnectOptions, Tls, error};
+use super::error::{self, RELAY_FAILURE};
+use super::{ConnectOptions, Tls};
 use crate::relay::{self, Handshake, Keepalives, Relay, Route, Stream};
 
 /// The first bytes of the packets that end or redirect a login.
@@ -30,7 +31,6 @@ const LONGEST: usize = 1 << 16;
 
 /// The relay's errors have the code of a server that shuts down, and an SQL state of their own.
 const FAILURE_CODE: u16 = 1053;
-const FAILURE_STATE: &str = "08R01";
 
 /// Returns `driver`, changed to connect through the relay for `options`.
 pub(super) fn route(
@@ -51,12 +51,6 @@ pub(super) fn route(
     })?;
     let driver = driver.host("127.0.0.1").port(relay.port).ssl_mode(MySqlSslMode::Disabled);
     Ok(driver.username(&ticket(&relay.token, options)))
-}
-
-/// Returns the message of an error that the relay reported.
-pub(super) fn failure(error: &sqlx::Error) -> Option<&str> {
-    let error = error.as_database_error()?;
-    (error.code()? == FAILURE_STATE).then(|| error.message())
 }
 
 /// Returns the user name for the driver: the token and the account. The relay needs the password,
@@ -114,7 +108,7 @@ impl Handshake for Login {
         match result.await.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into())) {
             Ok(server) => server,
             Err(cause) => {
-                let text = format!("#{FAILURE_STATE}{}", error::describe(&cause.into()));
+                let text = format!("#{RELAY_FAILURE}{}", error::describe(&cause.into()));
                 let packet = [&[ERR][..], &FAILURE_CODE.to_le_bytes(), text.as_bytes()].concat();
                 client.write(&packet).await.ok().and(None)
             }

@@ -3,7 +3,7 @@
 use doudou_model::postgres::names::identifier;
 use sqlx::error::DatabaseError;
 
-use super::{Options, relay};
+use super::Options;
 use crate::network;
 
 /// The error text for a server that doesn't support TLS. sqlx and the TLS relay use the same text.
@@ -12,6 +12,9 @@ pub(super) const NO_TLS: &str = "server does not support TLS";
 /// SQLSTATE codes. A connection pooler reports every rejected login as a protocol violation.
 pub(super) const PROTOCOL_VIOLATION: &str = "08P01";
 pub(super) const NOT_AUTHORIZED: &str = "28000";
+
+/// The SQLSTATE of errors that come from the TLS relay itself, and not from the server.
+pub(super) const RELAY_FAILURE: &str = "08R01";
 
 /// Fragments of the error messages with which `PgBouncer` reports a temporary condition, after
 /// which a login can be retried.
@@ -41,7 +44,7 @@ pub enum Retryability {
 impl Retryability {
     pub(super) fn of(error: &sqlx::Error) -> Self {
         let is_away =
-            ["57P01", "57P02", "57P03", relay::FAILURE_STATE].map(|state| has_state(error, state));
+            ["57P01", "57P02", "57P03", RELAY_FAILURE].map(|state| has_state(error, state));
         let pooler_says = |texts: &[&str]| {
             let message = error.to_string();
             has_state(error, PROTOCOL_VIOLATION)
@@ -72,7 +75,7 @@ pub fn describe(error: &sqlx::Error) -> String {
     let state = server.code().unwrap_or_default();
     let message = server.message();
     let advice = match &*state {
-        relay::FAILURE_STATE => return message.to_owned(),
+        RELAY_FAILURE => return message.to_owned(),
         "28P01" => "the password is wrong, or there is no such role",
         NOT_AUTHORIZED => {
             "the role must exist and have LOGIN, and a line of the server's pg_hba.conf must \

@@ -12,13 +12,10 @@ use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use super::error;
+use super::error::{self, RELAY_FAILURE};
 use super::options::{Host, Options};
 use super::tls::Mode;
 use crate::relay::{self, Handshake, Relay, Route, Stream, TOKEN_LENGTH};
-
-/// The SQLSTATE of errors that come from the TLS relay itself, and not from the server.
-pub(super) const FAILURE_STATE: &str = "08R01";
 
 pub(super) const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 /// Maximum size in bytes of a `StartupMessage` that the server accepts.
@@ -57,7 +54,7 @@ impl Handshake for Startup {
                 Ok(server) => return Some(server),
                 Err(cause) => error::describe(&cause),
             };
-        let fields = format!("SFATAL\0C{FAILURE_STATE}\0M{cause}\0\0");
+        let fields = format!("SFATAL\0C{RELAY_FAILURE}\0M{cause}\0\0");
         let message = [b"E", &framed(fields.as_bytes())[..]].concat();
         client.write_all(&message).await.ok().and(None)
     }

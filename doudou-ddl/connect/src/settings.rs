@@ -13,7 +13,8 @@ pub const WINDOWS: RangeInclusive<Duration> =
     Duration::from_secs(1)..=Duration::from_hours(24 * 365);
 
 /// The limits of `DB_REPLICA_MAX_LAG`. The cookie of a bookmark lasts as long as the upper one.
-const LAGS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_mins(5);
+const REPLICA_LAG_LIMITS: RangeInclusive<Duration> =
+    Duration::from_secs(1)..=Duration::from_mins(5);
 
 const SWITCH: &str = "`true` or `false`";
 const MILLIS: &str = "a whole number of milliseconds";
@@ -113,7 +114,7 @@ settings! {
         "replicas for which a backfill pauses; shown without the passwords"),
     ("DB_REPLICAS", "database URLs, separated by spaces or commas", "", REPLICAS: Replicas = replicas,
         "read replicas for `db.replica()`; shown without the passwords"),
-    ("DB_REPLICA_MAX_LAG", "a time from 1s to 5m", "10s", REPLICA_MAX_LAG: Duration = |text| time(text, &LAGS, "1s to 5m, such as 30s"),
+    ("DB_REPLICA_MAX_LAG", "a time from 1s to 5m", "10s", REPLICA_MAX_LAG: Duration = |text| time(text, &REPLICA_LAG_LIMITS, "1s to 5m, such as 30s"),
         "replication lag beyond which a read replica is not used"),
     ("DB_TENANT_ROLE", "a role of PostgreSQL", "", TENANT_ROLE: String = text,
         "turns on row-level security for a tenant's raw SQL"),

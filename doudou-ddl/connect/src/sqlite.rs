@@ -14,7 +14,7 @@ const READONLY: u8 = 8;
 const CANTOPEN: u8 = 14;
 
 /// The pause between two attempts to get an exclusive lock.
-const PAUSE: Duration = Duration::from_millis(5);
+const LOCK_RETRY_DELAY: Duration = Duration::from_millis(5);
 
 /// Returns the driver's options for a URL, and the journal mode that the URL asks for.
 fn parse(url: &str) -> Result<(SqliteConnectOptions, Option<&'static str>), Error> {
@@ -107,7 +107,7 @@ pub async fn open(url: &str, wait: Duration) -> Result<SqliteConnection, Error> 
     let actual = loop {
         match set_journal_mode(&mut connection, mode).await {
             Err(error) if code(&error) == Some(BUSY) && start.elapsed() < wait => {
-                tokio::time::sleep(PAUSE).await;
+                tokio::time::sleep(LOCK_RETRY_DELAY).await;
             }
             result => break result.map_err(explain)?,
         }

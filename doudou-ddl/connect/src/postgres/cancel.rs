@@ -12,7 +12,8 @@ use super::{Opened, Options, dial};
 
 /// The code that takes the place of the protocol version.
 const CODE: u32 = 80_877_102;
-const LIMIT: Duration = Duration::from_secs(1);
+/// The time limit for sending the request and for the server to handle it.
+const CANCEL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The means to cancel the running statement of one connection.
 pub struct CancelRequest {
@@ -39,7 +40,7 @@ impl CancelRequest {
             socket.flush().await.ok()?;
             socket.read_u8().await.err()
         };
-        let _ = tokio::time::timeout(LIMIT, exchange).await;
+        let _ = tokio::time::timeout(CANCEL_TIMEOUT, exchange).await;
     }
 }
 

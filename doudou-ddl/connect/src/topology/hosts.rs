@@ -18,7 +18,7 @@ const LOGINS: usize = 6;
 
 /// The time for which an address counts as a load balancer after it has led to both roles. A single
 /// server that becomes writable between two logins looks the same, so this must end.
-const BALANCER_MEMORY: Duration = Duration::from_mins(1);
+const BALANCER_DETECTION_TTL: Duration = Duration::from_mins(1);
 
 /// An address with the means to log in there.
 pub trait Host: Clone + Send + Sync + 'static {
@@ -109,7 +109,7 @@ async fn open_only<H: Host>(host: &H) -> Result<(H::Connection, Rank), H::Failur
             }
             return Ok((connection, rank));
         }
-        let is_recent = |seen: &Instant| seen.elapsed() < BALANCER_MEMORY;
+        let is_recent = |seen: &Instant| seen.elapsed() < BALANCER_DETECTION_TTL;
         if logins == LOGINS && !balancers().get(&host.key()).is_some_and(is_recent) {
             return Ok((connection, rank));
         }

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// The shortest wait that counts as silence. The caller's limit may be below `connect_timeout`.
-const SILENCE: Duration = Duration::from_millis(800);
+const NO_ANSWER_THRESHOLD: Duration = Duration::from_millis(800);
 /// The interval at which a silent host is probed.
 const PROBE_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -34,7 +34,7 @@ pub(super) async fn watch<T, E>(
 ) -> Result<T, E> {
     let mut wait = Wait { host, start: Some(Instant::now()) };
     let answer = login.await;
-    wait.start.take_if(|start| answer.is_ok() || start.elapsed() < SILENCE);
+    wait.start.take_if(|start| answer.is_ok() || start.elapsed() < NO_ANSWER_THRESHOLD);
     answer
 }
 
@@ -48,7 +48,7 @@ impl Drop for Wait {
     fn drop(&mut self) {
         match self.start {
             None => _ = silent().remove(&self.host),
-            Some(start) if start.elapsed() < SILENCE => {}
+            Some(start) if start.elapsed() < NO_ANSWER_THRESHOLD => {}
             Some(_) => _ = silent().insert(std::mem::take(&mut self.host), Instant::now()),
         }
     }

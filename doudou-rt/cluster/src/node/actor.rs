@@ -22,28 +22,28 @@ use crate::protocol::{Clock, Core};
 use crate::{Event, Members, Record, Registry, Seed};
 
 /// Maximum inputs of each kind handled between timer checks.
-const BATCH: usize = 64;
+const BATCH_SIZE: usize = 64;
 
 /// Maximum delay of timers while datagrams are backlogged.
 const MAX_TIMER_DELAY: Duration = Duration::from_millis(100);
 
 /// A timer that is later than this indicates that the process was paused.
-const STALL: Duration = Duration::from_millis(250);
+const STALL_THRESHOLD: Duration = Duration::from_millis(250);
 
 /// Minimum interval between publications of the member list.
 const PUBLISH_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Time for which a node with seeds delays publishing that it is alone. Calls wait meanwhile.
-const ALONE: Duration = Duration::from_secs(2);
+const ALONE_PUBLISH_DELAY: Duration = Duration::from_secs(2);
 
 /// Minimum interval between writes of the snapshot file.
-const SAVE: Duration = Duration::from_secs(2);
+const SNAPSHOT_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Maximum duration of a graceful leave.
-pub(super) const LEAVE: Duration = Duration::from_secs(1);
+pub(super) const LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Maximum size of a UDP datagram, in bytes.
-const DATAGRAM: usize = 65_535;
+const MAX_DATAGRAM_SIZE: usize = 65_535;
 
 /// A command to a running node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -99,17 +99,21 @@ pub(super) async fn run<S: Sockets>(
     let advertiser = Advertiser::start(node.sockets.clone(), &node.config, node.is_ipv6).await;
     let address = SocketAddr::new(advertiser.ip(), node.advertised_port());
     log::address(node, advertiser.host(), address);
-    let record = Record { unready: !*registry.watch_ready().borrow(), ..node.record.clone() };
+
+    let is_ready = *registry.watch_ready().borrow();
+    let record = Record { unready: !is_ready, ..node.record.clone() };
     let core = core(node, record.clone(), address)?;
     let mut actor = Actor::new(node, registry, core, record, advertiser);
     actor.look_up_name();
     if let Some(file) = node.config.snapshot.clone() {
-        actor.remember(file).await;
+        actor.load_snapshot(file).await;
     }
     actor.advertise();
     actor.core.start();
+
+    // The loop repeats when the node moves to another port, which needs a new acceptor.
     loop {
-        let (requests, incoming) = mpsc::channel(BATCH);
+        let (requests, incoming) = mpsc::channel(BATCH_SIZE);
         let acceptor = node.acceptor.clone();
         let port = node.port.borrow().clone();
         tokio::select! {
@@ -124,6 +128,7 @@ pub(super) async fn run<S: Sockets>(
     }
 }
 
+/// A running node: the protocol, and the state of the I/O around it.
 struct Actor<'a, S: Sockets> {
     node: &'a Node<S>,
     registry: &'a Registry,
@@ -133,10 +138,13 @@ struct Actor<'a, S: Sockets> {
     buffer: Vec<u8>,
     /// Time since which due timers have waited behind datagrams.
     late_since: Option<Instant>,
+    /// The member list that was last published to the registry.
     published: Option<Arc<Members>>,
+    /// Events that wait for the next publication.
     events: Vec<Event>,
     /// Whether any input was handled since the last publication.
-    has_worked: bool,
+    has_new_input: bool,
+    /// Earliest time of the next publication.
     publish_at: Instant,
     /// A member list without peers is not published before this time.
     alone_until: Option<Instant>,
@@ -144,10 +152,13 @@ struct Actor<'a, S: Sockets> {
     /// Time of the next check of the routes.
     review_at: Instant,
     load: Load,
+    /// Time of the next update of the weight, if the weight follows the load.
     weigh_at: Option<Instant>,
+    /// Deadline of the leave, once it has begun.
     leave_until: Option<Instant>,
     /// Members last written to the snapshot file.
     saved: Vec<(SocketAddr, String)>,
+    /// Earliest time of the next write of the snapshot file.
     save_at: Instant,
     has_failed_to_save: bool,
     /// Whether another node waits for the borrowed seed port.
@@ -164,19 +175,21 @@ impl<'a, S: Sockets> Actor<'a, S> {
     ) -> Self {
         let now = Instant::now();
         let settings = &node.config.settings;
+        let alone_until =
+            if settings.seeds.is_empty() { None } else { Some(now + ALONE_PUBLISH_DELAY) };
         Self {
             node,
             registry,
             core,
             record,
             spawner: Spawner::new(node, settings.timing.tcp_timeout),
-            buffer: vec![0; DATAGRAM],
+            buffer: vec![0; MAX_DATAGRAM_SIZE],
             late_since: None,
             published: None,
             events: Vec::new(),
-            has_worked: true,
+            has_new_input: true,
             publish_at: now,
-            alone_until: (!settings.seeds.is_empty()).then(|| now + ALONE),
+            alone_until,
             advertiser,
             review_at: now + address::REVIEW,
             load: Load::default(),
@@ -189,6 +202,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
         }
     }
 
+    /// Runs the event loop until the node has left, or until another node claims its port.
     async fn work(
         &mut self,
         mut incoming: mpsc::Receiver<Request>,
@@ -196,75 +210,103 @@ impl<'a, S: Sockets> Actor<'a, S> {
     ) {
         let udp = self.core.transport().udp.clone();
         let mut alarm = pin!(sleep(Duration::ZERO));
-        let mut is_commanded = true;
-        let mut is_ready = self.registry.watch_ready();
+        let mut is_command_channel_open = true;
+        let mut readiness = self.registry.watch_ready();
         loop {
-            let unready = !*is_ready.borrow_and_update();
-            if std::mem::replace(&mut self.record.unready, unready) != unready {
+            let is_unready = !*readiness.borrow_and_update();
+            if self.record.unready != is_unready {
+                self.record.unready = is_unready;
                 self.announce_record();
             }
+
+            // Start the exchanges and lookups that the protocol has queued.
             self.spawner.begin(self.core.transport());
             self.publish();
-            let is_over = self.leave_until.is_some_and(|end| Instant::now() >= end);
-            if is_over || self.core.has_left() || self.is_port_claimed {
+
+            let has_leave_timed_out = self.leave_until.is_some_and(|end| Instant::now() >= end);
+            if has_leave_timed_out || self.core.has_left() || self.is_port_claimed {
                 return;
             }
-            alarm.as_mut().reset(self.next());
+
+            alarm.as_mut().reset(self.next_wake_time());
             tokio::select! {
                 biased;
                 ready = S::readable(&udp) => if let Err(error) = ready {
                     tracing::warn!(target: TARGET, %error, "couldn't poll the gossip socket");
-                    sleep(STALL).await;
+                    sleep(STALL_THRESHOLD).await;
                 },
                 Some(request) = incoming.recv() => self.serve(request),
-                Some(end) = self.spawner.tasks.join_next() => self.take(end),
-                command = commands.recv(), if is_commanded => match command {
+                Some(result) = self.spawner.tasks.join_next() => self.handle_task_result(result),
+                command = commands.recv(), if is_command_channel_open => match command {
                     Some(command) => self.handle_command(command),
-                    None => is_commanded = false,
+                    None => is_command_channel_open = false,
                 },
-                _ = is_ready.changed() => {}
+                _ = readiness.changed() => {}
                 () = alarm.as_mut() => {}
             }
+
             // Handle input before timers: an ack may have arrived in time while the process was
             // paused.
-            let is_stalled = self.is_late_by(STALL);
+            let is_stalled = self.are_timers_late_by(STALL_THRESHOLD);
             if is_stalled {
                 // Let the runtime poll the sockets.
                 yield_now().await;
             }
-            let mut all_taken = self.receive();
-            for _ in 0..BATCH {
-                let Ok(request) = incoming.try_recv() else { break };
-                self.serve(request);
+            let mut is_socket_drained = self.receive_batch();
+            self.handle_queued_input(&mut incoming, commands);
+            if is_stalled && !is_socket_drained {
+                is_socket_drained = self.receive_backlog();
             }
-            for _ in 0..BATCH {
-                let Some(end) = self.spawner.tasks.try_join_next() else { break };
-                self.take(end);
-            }
-            while let Ok(command) = commands.try_recv() {
-                self.handle_command(command);
-            }
-            for _ in 0..if is_stalled { BATCH } else { 0 } {
-                all_taken = all_taken || self.receive();
-            }
-            if all_taken || self.has_waited() {
+
+            if is_socket_drained || self.may_wake_despite_backlog() {
                 self.late_since = None;
                 self.wake();
             } else {
                 yield_now().await;
             }
-            self.has_worked = true;
+            self.has_new_input = true;
         }
     }
 
+    /// Handles the requests, task results and commands that are ready, without waiting for more.
+    fn handle_queued_input(
+        &mut self,
+        incoming: &mut mpsc::Receiver<Request>,
+        commands: &mut mpsc::Receiver<Command>,
+    ) {
+        for _ in 0..BATCH_SIZE {
+            let Ok(request) = incoming.try_recv() else { break };
+            self.serve(request);
+        }
+        for _ in 0..BATCH_SIZE {
+            let Some(result) = self.spawner.tasks.try_join_next() else { break };
+            self.handle_task_result(result);
+        }
+        while let Ok(command) = commands.try_recv() {
+            self.handle_command(command);
+        }
+    }
+
+    /// Handles the datagrams that piled up while the process was paused, in a limited number of
+    /// batches. Returns `false` if more may be waiting.
+    fn receive_backlog(&mut self) -> bool {
+        for _ in 0..BATCH_SIZE {
+            if self.receive_batch() {
+                return true;
+            }
+        }
+        false
+    }
+
     /// Handles a batch of datagrams. Returns `false` if more may be waiting.
-    fn receive(&mut self) -> bool {
-        for _ in 0..BATCH {
+    fn receive_batch(&mut self) -> bool {
+        for _ in 0..BATCH_SIZE {
             match S::try_receive(&self.core.transport().udp, &mut self.buffer) {
                 Ok((length, from)) => {
                     let datagram = self.buffer.get(..length).unwrap_or_default();
                     let from = to_canonical(from);
                     if is_claim(from, datagram) {
+                        // Only a node without a configured port has borrowed the seed port.
                         self.is_port_claimed = self.node.config.port == 0
                             && self.node.local_addr().port() == Seed::PORT;
                     } else {
@@ -279,6 +321,8 @@ impl<'a, S: Sockets> Actor<'a, S> {
         false
     }
 
+    /// Responds to a TCP request: either a peer's question to the application, or a request of the
+    /// protocol.
     fn serve(&mut self, Request { from, frame, answer }: Request) {
         if let Some(question) = self.node.questions.read(&frame) {
             // An answer may be large, and must not delay failure detection.
@@ -286,6 +330,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
             spawn_blocking(move || answer.send(questions.answer(from.ip(), &frame, &question)));
             return;
         }
+
         // Update the address first, because the response carries it.
         self.advertiser.add_peer(from.ip(), || self.core.is_authentic(&frame));
         self.advertise();
@@ -293,14 +338,17 @@ impl<'a, S: Sockets> Actor<'a, S> {
         let _ = answer.send(self.core.requested(from, &frame));
     }
 
-    fn take(&mut self, end: Result<Outcome, tokio::task::JoinError>) {
-        match end {
+    /// Passes on the result of a background task. Peers, seeds and lookups can each change the
+    /// address that this node advertises.
+    fn handle_task_result(&mut self, result: Result<Outcome, tokio::task::JoinError>) {
+        match result {
             Ok(Outcome::Answered(id, peer, answer)) => {
                 self.core.answered(id, answer.as_deref().map_err(|error| *error));
                 self.advertiser.add_peer(peer.ip(), || answer.is_ok());
                 self.advertise();
             }
             Ok(Outcome::LookedUp(id, found)) => {
+                // Update the address first, because the join requests carry it.
                 self.advertiser.add_seeds(found.as_deref().unwrap_or_default());
                 self.advertise();
                 self.core.looked_up(id, found);
@@ -310,7 +358,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
                 self.advertise();
                 self.look_up_name();
             }
-            Ok(Outcome::Saved(end)) => self.note_saved(end.as_ref().err()),
+            Ok(Outcome::Saved(written)) => self.note_saved(written.as_ref().err()),
             Err(error) => tracing::error!(target: TARGET, %error, "a cluster task failed"),
         }
     }
@@ -323,13 +371,14 @@ impl<'a, S: Sockets> Actor<'a, S> {
             }
             Command::Leave => {
                 self.core.leave();
-                self.leave_until.get_or_insert_with(|| Instant::now() + LEAVE);
+                self.leave_until.get_or_insert_with(|| Instant::now() + LEAVE_TIMEOUT);
             }
             #[cfg(all(test, feature = "test-util"))]
             Command::Panic => panic!("injected by a test"),
         }
     }
 
+    /// Runs the protocol's timers and updates the weight, if they are due.
     fn wake(&mut self) {
         let now = self.core_now();
         if self.core.next_wake().is_some_and(|due| due <= now) {
@@ -346,50 +395,61 @@ impl<'a, S: Sockets> Actor<'a, S> {
         }
     }
 
+    /// Returns the current time on the protocol's clock.
     fn core_now(&self) -> Duration {
         self.node.started.elapsed()
     }
 
-    fn is_late_by(&self, time: Duration) -> bool {
+    /// Returns whether the protocol's next timer is overdue by more than `margin`.
+    fn are_timers_late_by(&self, margin: Duration) -> bool {
         let now = self.core_now();
-        self.core.next_wake().is_some_and(|due| due + time < now)
+        self.core.next_wake().is_some_and(|due| due + margin < now)
     }
 
-    /// Returns whether timers should run despite a datagram backlog.
-    fn has_waited(&mut self) -> bool {
-        if !self.is_late_by(Duration::ZERO) {
+    /// Returns whether [`wake`](Self::wake) may run although datagrams are waiting. Overdue timers
+    /// wait for the datagrams, which may hold acks, but only for [`MAX_TIMER_DELAY`].
+    fn may_wake_despite_backlog(&mut self) -> bool {
+        if !self.are_timers_late_by(Duration::ZERO) {
             return true;
         }
-        self.late_since.get_or_insert_with(Instant::now).elapsed() > MAX_TIMER_DELAY
+        let late_since = self.late_since.get_or_insert_with(Instant::now);
+        late_since.elapsed() > MAX_TIMER_DELAY
     }
 
-    /// Returns the next wake-up time.
-    fn next(&self) -> Instant {
-        let core = self.core.next_wake().map(|due| self.node.started + due);
-        let publish = self.has_worked.then_some(self.publish_at);
-        let alone = self.alone_until.filter(|_| self.published.is_none());
-        let times = [core, publish, alone, self.weigh_at, self.leave_until];
-        let first = times.into_iter().flatten().min();
-        first.unwrap_or_else(|| Instant::now() + address::REFRESH)
+    /// Returns the time at which the event loop must run again, even without input.
+    fn next_wake_time(&self) -> Instant {
+        let protocol_timer = self.core.next_wake().map(|due| self.node.started + due);
+        let next_publication = if self.has_new_input { Some(self.publish_at) } else { None };
+        let first_publication = if self.published.is_none() { self.alone_until } else { None };
+
+        let deadlines =
+            [protocol_timer, next_publication, first_publication, self.weigh_at, self.leave_until];
+        let earliest = deadlines.into_iter().flatten().min();
+        earliest.unwrap_or_else(|| Instant::now() + address::REFRESH)
     }
 
-    /// Publishes changes to the registry, at a limited rate.
+    /// Logs new events, and publishes changes to the registry at a limited rate.
     fn publish(&mut self) {
         let events = self.core.take_events();
-        let own = self
-            .published
-            .as_ref()
-            .map_or(&self.node.config.settings.name, |published| &published.this);
+        // The node may have renamed itself after a name conflict.
+        let own_name = match &self.published {
+            Some(published) => &published.this,
+            None => &self.node.config.settings.name,
+        };
         for event in &events {
-            log::event(event, own, self.node);
+            log::event(event, own_name, self.node);
         }
         self.events.extend(events);
+
         let now = Instant::now();
-        if !self.has_worked && self.alone_until.is_none() || now < self.publish_at {
+        // A member list that is being held back can become due without any input.
+        let may_have_changes = self.has_new_input || self.alone_until.is_some();
+        if !may_have_changes || now < self.publish_at {
             return;
         }
-        self.has_worked = false;
+        self.has_new_input = false;
         self.publish_at = now + PUBLISH_INTERVAL;
+
         let unsent = self.core.transport().unsent;
         self.node.stats.set(self.core.counters(), unsent);
         self.publish_members(now);
@@ -397,34 +457,40 @@ impl<'a, S: Sockets> Actor<'a, S> {
         self.registry.set_join_status(self.core.join_status());
     }
 
+    /// Saves and publishes the member list and the events, if there are changes. At startup, a list
+    /// without peers is held back, so that calls wait for the join instead of failing.
     fn publish_members(&mut self, now: Instant) {
         let members = self.core.members();
-        if let Some(end) = self.alone_until {
-            if members.active().count() < 2 && now < end {
+        if let Some(alone_until) = self.alone_until {
+            // The list includes this node.
+            let is_alone = members.active().count() < 2;
+            if is_alone && now < alone_until {
                 return;
             }
             self.alone_until = None;
         }
-        self.save(&members);
-        let is_same =
+
+        self.save_snapshot(&members);
+
+        let is_unchanged =
             self.published.as_ref().is_some_and(|published| Arc::ptr_eq(published, &members));
-        if !is_same || !self.events.is_empty() {
+        if !is_unchanged || !self.events.is_empty() {
             self.published = Some(members.clone());
             self.registry.publish(members, self.events.drain(..));
         }
     }
 
     /// Loads join candidates from the snapshot file.
-    async fn remember(&mut self, file: PathBuf) {
+    async fn load_snapshot(&mut self, file: PathBuf) {
         let shown = file.display().to_string();
         let read = spawn_blocking(move || snapshot::read(&file)).await;
         match read.unwrap_or_else(|error| Err(error.into())) {
             Ok(addresses) => {
                 if !addresses.is_empty() {
-                    self.alone_until.get_or_insert_with(|| Instant::now() + ALONE);
+                    self.alone_until.get_or_insert_with(|| Instant::now() + ALONE_PUBLISH_DELAY);
                 }
                 self.advertiser.add_seeds(&addresses);
-                self.core.remember(addresses);
+                self.core.set_snapshot_peers(addresses);
             }
             Err(error) => tracing::warn!(
                 target: TARGET, file = shown, %error, "couldn't read the GDD_MEM_SNAPSHOT file"
@@ -433,7 +499,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
     }
 
     /// Saves the active peers if they changed. An empty list never overwrites the file.
-    fn save(&mut self, members: &Members) {
+    fn save_snapshot(&mut self, members: &Members) {
         let Some(file) = self.node.config.snapshot.clone() else { return };
         if Instant::now() < self.save_at {
             return;
@@ -442,16 +508,20 @@ impl<'a, S: Sockets> Actor<'a, S> {
         if others.is_empty() || others == self.saved {
             return;
         }
+
         self.saved.clone_from(&others);
-        self.save_at = Instant::now() + SAVE;
+        self.save_at = Instant::now() + SNAPSHOT_INTERVAL;
         self.spawner.spawn(async move {
             let written = spawn_blocking(move || snapshot::write(&file, &others)).await;
             Outcome::Saved(written.unwrap_or_else(|error| Err(error.into())))
         });
     }
 
+    /// Handles the result of writing the snapshot file. Only the first of consecutive failures is
+    /// logged.
     fn note_saved(&mut self, error: Option<&std::io::Error>) {
         if let Some(error) = error {
+            // The peers now count as changed, so the write is retried.
             self.saved.clear();
             if !self.has_failed_to_save {
                 tracing::warn!(target: TARGET, %error, "couldn't write the GDD_MEM_SNAPSHOT file");

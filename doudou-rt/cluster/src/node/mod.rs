@@ -245,7 +245,7 @@ impl RunningNode {
     pub async fn leave(mut self) {
         // Sending fails only if the node has already stopped.
         let _ = self.commands.send(Command::Leave).await;
-        let _ = timeout(actor::LEAVE * 2, self.task.join_next()).await;
+        let _ = timeout(actor::LEAVE_TIMEOUT * 2, self.task.join_next()).await;
     }
 
     /// Announces that the node is draining. Returns the time to wait before leaving, which is zero

@@ -8,6 +8,7 @@ use std::time::Duration;
 use foca::{Member, Message, State, Timer};
 use rand::Rng;
 
+use super::probe::TcpPing;
 use super::swim::{self, Action, Outbox, Swim};
 use super::{Clock, Core, FETCH_DELAY, Transport};
 use crate::MemberState;
@@ -35,7 +36,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     fn mirror_updates(&mut self) {
         let applied = mem::take(&mut self.tapped.lock().applied);
         let now = self.clock.now();
-        let at = self.wall();
+        let at = self.wall_time();
         let own = self.id.key;
         for member in applied.iter().filter(|member| member.id().key != own) {
             let before = self.roster.get(member.id().key).map(|known| known.id.clone());
@@ -67,11 +68,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                     self.probes.begin(to.clone(), number, packet.clone(), &mut self.counters);
                     self.diagnose_probes();
                 }
-                match &mut self.capture {
-                    Some((id, captured @ None))
-                        if *id == to && matches!(message, Some(Message::Ack(_))) =>
+                match &mut self.tcp_ping {
+                    Some(TcpPing { sender, ack: ack @ None })
+                        if *sender == to && matches!(message, Some(Message::Ack(_))) =>
                     {
-                        *captured = Some(packet);
+                        *ack = Some(packet);
                     }
                     _ => self.send(to.addr, &packet),
                 }
@@ -86,9 +87,10 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             Action::Alone => {
                 self.timers.clear();
                 self.probes.end();
-                self.joining.at = self.clock.now() + self.jitter(Duration::from_millis(500));
+                self.joining.next_attempt_at =
+                    self.clock.now() + self.jitter(Duration::from_millis(500));
             }
-            Action::Together => self.joining.has_joined(),
+            Action::Together => self.joining.record_join(),
             Action::Dead => {
                 self.timers.clear();
                 self.probes.end();
@@ -111,7 +113,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                     return;
                 }
             }
-            Timer::SendIndirectProbe { probed_id, .. } => self.ping_by_stream(probed_id),
+            Timer::SendIndirectProbe { probed_id, .. } => self.ping_over_tcp(probed_id),
             _ => {}
         }
         let suspect = match &timer {
@@ -135,7 +137,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if now < self.next_death_announcement {
             return;
         }
-        self.next_death_announcement = now + super::TICK;
+        self.next_death_announcement = now + super::EXPIRY_INTERVAL;
         let dead = Member::new(id.clone(), known.incarnation, State::Down);
         let incarnation = self.incarnation();
         let active = self.roster.active().take(super::leave::MAX_NOTIFIED);

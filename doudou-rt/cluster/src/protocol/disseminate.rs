@@ -60,7 +60,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.records.put(digest, bytes.into(), Arc::new(record));
         self.roster.changed = true;
         self.announce();
-        self.refresh();
+        self.update_gauges();
         Ok(())
     }
 
@@ -164,7 +164,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 if let (Some(known), Some(before)) = (known, before)
                     && self.record_of(known).is_some_and(|after| after != before)
                 {
-                    let at = self.wall();
+                    let at = self.wall_time();
                     let member = known.id.name.clone();
                     let event = Event { at, member, kind: EventKind::Updated };
                     self.roster.push_event(event);
@@ -226,7 +226,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     fn pulls(&self) -> usize {
         let is_pull = |asked: &RequestKind| matches!(asked, RequestKind::Pull(_));
-        self.exchanges.count(self.clock.now(), AGAIN, is_pull)
+        self.exchanges.count_recent(self.clock.now(), AGAIN, is_pull)
     }
 
     /// Fetches due records: a few from their owners, or a batch from a random peer.
@@ -242,14 +242,14 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let due = self.records.due(now, now + AGAIN, BATCH);
         if due.len() > FROM_OWNERS.min(free) {
             let keys = due.into_iter().map(|(key, _)| key).collect();
-            if let Some(other) = self.any_active() {
+            if let Some(other) = self.random_active_peer() {
                 self.pull_from(&other, keys);
             }
             return;
         }
         for (key, tries) in due {
             let owner = self.roster.get(key).filter(|known| known.state.is_active() && tries == 0);
-            let from = owner.map(|known| known.id.clone()).or_else(|| self.any_active());
+            let from = owner.map(|known| known.id.clone()).or_else(|| self.random_active_peer());
             if let Some(from) = from {
                 self.pull_from(&from, vec![key]);
             }

@@ -1,4 +1,4 @@
-//! Outgoing TCP exchanges.
+//! Outgoing TCP exchanges. Each is one request and its response on a new connection.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use rand::Rng;
 
+use super::io::Channel;
+use super::sync::SyncState;
 use super::{Clock, Core, ExchangeError, ExchangeId, Transport};
 use crate::protocol::wire::{Answer, Id, Kind, Rejected, Request, nonce_of};
 
@@ -15,74 +17,86 @@ const MAX_PENDING: usize = 64;
 /// Pending exchanges by id.
 #[derive(Debug, Default)]
 pub(super) struct Exchanges {
-    running: BTreeMap<ExchangeId, Exchange>,
-    next: u64,
+    pending: BTreeMap<ExchangeId, Exchange>,
+    last_id: u64,
 }
 
 /// An exchange awaiting its response.
 #[derive(Debug)]
 pub(super) struct Exchange {
-    pub(super) asked: RequestKind,
+    pub(super) kind: RequestKind,
     pub(super) to: SocketAddr,
     /// The request's nonce, to which the response is bound.
     nonce: Vec<u8>,
-    began: Duration,
+    started_at: Duration,
+}
+
+impl Exchange {
+    fn age(&self, now: Duration) -> Duration {
+        now.saturating_sub(self.started_at)
+    }
 }
 
 /// The purpose of an exchange.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum RequestKind {
+    /// Join the cluster, or reconnect to a lost member.
     Join,
+    /// Start a periodic sync by comparing state hashes.
     Compare,
+    /// Deliver the state that a comparison showed the peer to lack.
     Push,
     /// Fetch the records of these members.
     Pull(Vec<u64>),
+    /// Retry a probe that got no ack over UDP.
     Ping(Id),
     /// Identify a probed member that responded without an ack.
     Identify(Id),
     /// Check whether the holder of a contested name is alive.
     Holder(Id),
     /// Claim this node's name from a rival. `is_accepted` is whether peers accept the rival.
-    Claim {
-        rival: Id,
-        is_accepted: bool,
-    },
+    Claim { rival: Id, is_accepted: bool },
     /// Check a member that a peer reports as dead.
     VerifyDeath(Id),
+    /// Announce this node's departure.
     Leave,
 }
 
 impl Exchanges {
-    /// Counts the matching exchanges that started within `span`.
-    pub(super) fn count(
+    /// Counts the pending exchanges that are younger than `max_age` and whose kind matches.
+    pub(super) fn count_recent(
         &self,
         now: Duration,
-        span: Duration,
-        is: impl Fn(&RequestKind) -> bool,
+        max_age: Duration,
+        matches: impl Fn(&RequestKind) -> bool,
     ) -> usize {
-        let recent = |exchange: &&Exchange| now.saturating_sub(exchange.began) < span;
-        self.running.values().filter(recent).filter(|exchange| is(&exchange.asked)).count()
+        self.pending
+            .values()
+            .filter(|exchange| exchange.age(now) < max_age && matches(&exchange.kind))
+            .count()
     }
 
-    /// Returns whether a join to `addr` is pending and started within `span`.
-    pub(super) fn is_joining(&self, now: Duration, span: Duration, addr: SocketAddr) -> bool {
-        let mut running = self.running.values();
-        running.any(|exchange| {
-            exchange.to == addr
-                && exchange.asked == RequestKind::Join
-                && now.saturating_sub(exchange.began) < span
+    /// Returns whether a join request to `addr` is pending and younger than `max_age`.
+    pub(super) fn has_recent_join(
+        &self,
+        now: Duration,
+        max_age: Duration,
+        addr: SocketAddr,
+    ) -> bool {
+        self.pending.values().any(|exchange| {
+            exchange.to == addr && exchange.kind == RequestKind::Join && exchange.age(now) < max_age
         })
     }
 
     /// Abandons all pending exchanges.
     pub(super) fn clear(&mut self) {
-        self.running.clear();
+        self.pending.clear();
     }
 
     /// Allocates an id for an exchange or lookup.
-    pub(super) fn next(&mut self) -> u64 {
-        self.next += 1;
-        self.next
+    pub(super) fn next_id(&mut self) -> u64 {
+        self.last_id += 1;
+        self.last_id
     }
 }
 
@@ -92,50 +106,63 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         &mut self,
         to: SocketAddr,
         request: &Request,
-        asked: RequestKind,
+        kind: RequestKind,
     ) -> bool {
-        if self.exchanges.running.len() >= MAX_PENDING {
+        if self.exchanges.pending.len() >= MAX_PENDING {
             return false;
         }
+
         let frame = self.envelope.seal(Kind::Request, &[], &request.encode(), &mut self.rng);
-        let id = ExchangeId(self.exchanges.next());
+        let id = ExchangeId(self.exchanges.next_id());
         let nonce = nonce_of(&frame).to_vec();
-        let exchange = Exchange { asked, to, nonce, began: self.clock.now() };
-        self.exchanges.running.insert(id, exchange);
+        let exchange = Exchange { kind, to, nonce, started_at: self.clock.now() };
+        self.exchanges.pending.insert(id, exchange);
+
         self.counters.frames_sent += 1;
         self.counters.frame_bytes_sent += frame.len() as u64;
         self.transport.exchange(id, to, frame);
         true
     }
 
-    /// Handles the result of an exchange.
-    pub(crate) fn answered(&mut self, id: ExchangeId, answer: Result<&[u8], ExchangeError>) {
-        let Some(exchange) = self.exchanges.running.remove(&id) else { return };
+    /// Handles the result of an exchange: the response frame, or the reason why there is none. An
+    /// exchange that has expired or was abandoned is ignored.
+    pub(crate) fn answered(&mut self, id: ExchangeId, result: Result<&[u8], ExchangeError>) {
+        let Some(exchange) = self.exchanges.pending.remove(&id) else { return };
         if !self.is_listening() {
             return;
         }
-        match answer {
-            Ok(frame) => {
-                self.counters.frames_received += 1;
-                self.counters.frame_bytes_received += frame.len() as u64;
-                let opened = self.envelope.open(Kind::Answer, &exchange.nonce, frame);
-                let answer = opened
-                    .and_then(|content| Answer::decode(&content).map_err(|_| Rejected::Decode));
-                match answer {
-                    Ok(answer) => self.on_response(exchange, answer),
-                    Err(why) => {
-                        self.reject(why, exchange.to);
-                        self.on_exchange_failed(exchange, ExchangeError::Broken);
-                    }
-                }
-            }
+
+        match result {
+            Ok(frame) => self.on_response_frame(exchange, frame),
             Err(error) => self.on_exchange_failed(exchange, error),
         }
-        self.refresh();
+        self.update_gauges();
     }
 
+    /// Counts and decodes a response frame. An invalid frame fails the exchange.
+    fn on_response_frame(&mut self, exchange: Exchange, frame: &[u8]) {
+        self.counters.frames_received += 1;
+        self.counters.frame_bytes_received += frame.len() as u64;
+
+        match self.decode_response(&exchange, frame) {
+            Ok(answer) => self.on_response(exchange, answer),
+            Err(why) => {
+                self.reject(why, exchange.to);
+                self.on_exchange_failed(exchange, ExchangeError::Broken);
+            }
+        }
+    }
+
+    /// Opens the envelope of a response, which is bound to its request, and decodes the content.
+    fn decode_response(&self, exchange: &Exchange, frame: &[u8]) -> Result<Answer, Rejected> {
+        let content = self.envelope.open(Kind::Answer, &exchange.nonce, frame)?;
+        Answer::decode(&content).map_err(|_| Rejected::Decode)
+    }
+
+    /// Passes a response to the part of the protocol that sent the request. A response of the wrong
+    /// kind fails the exchange.
     fn on_response(&mut self, exchange: Exchange, answer: Answer) {
-        match (&exchange.asked, answer) {
+        match (&exchange.kind, answer) {
             (
                 RequestKind::Join | RequestKind::Compare | RequestKind::Push,
                 Answer::Sync { from, verdict, seen, members, digests, records },
@@ -145,7 +172,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                     self.on_exchange_failed(exchange, ExchangeError::Broken);
                     return;
                 }
-                self.synced(&exchange, &from, verdict, seen, members, &digests, records);
+                let theirs = SyncState { members, digests, records };
+                self.on_sync_response(&exchange, &from, verdict, seen, theirs);
             }
             (RequestKind::Pull(keys), Answer::Records { records }) => self.pulled(keys, records),
             // A live member withholds the ack if it has a new generation or lists this node as dead.
@@ -153,13 +181,14 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 self.start_exchange(id.addr, &Request::Who, RequestKind::Identify(id.clone()));
             }
             (RequestKind::Ping(_), Answer::Pong { packet }) => {
-                if let Err(why) = self.handle_packet(&packet, true) {
+                if let Err(why) = self.handle_packet(&packet, Channel::Tcp) {
                     self.reject(why, exchange.to);
                 }
             }
             (RequestKind::Holder(holder), Answer::Who { from }) => {
                 self.holder_answered(holder, from.id);
             }
+            // The node at that address has not joined, so it holds no name.
             (RequestKind::Holder(holder), Answer::Done) => self.holder_silent(holder),
             (RequestKind::Claim { rival, is_accepted }, answer) => {
                 self.claim_answered(rival, *is_accepted, &answer);
@@ -172,13 +201,15 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
+    /// Passes a failure to the part of the protocol that sent the request.
     fn on_exchange_failed(&mut self, exchange: Exchange, error: ExchangeError) {
-        match exchange.asked {
-            RequestKind::Join => self.join_failed(exchange.to, error),
+        match exchange.kind {
+            RequestKind::Join => self.on_join_failed(exchange.to, error),
             RequestKind::Compare | RequestKind::Push => self.counters.syncs_failed += 1,
             RequestKind::Pull(keys) => self.pull_failed(&keys),
             RequestKind::Holder(holder) => self.holder_silent(&holder),
             RequestKind::Claim { rival, is_accepted } => self.claim_failed(&rival, is_accepted),
+            // These only back up messages over UDP, whose timers decide what happens next.
             RequestKind::VerifyDeath(_)
             | RequestKind::Identify(_)
             | RequestKind::Ping(_)
@@ -186,22 +217,28 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
-    /// Times out exchanges that the transport never completed.
+    /// Times out exchanges that the transport never completed. The limit is well above the
+    /// transport's own timeout, which normally ends an exchange first.
     pub(super) fn expire_exchanges(&mut self) {
         let now = self.clock.now();
-        let timeout = self.settings.timing.tcp_timeout * 2 + super::TICK;
-        let is_over = |exchange: &Exchange| now.saturating_sub(exchange.began) >= timeout;
-        let running = self.exchanges.running.iter();
-        let over = running.filter(|(_, exchange)| is_over(exchange)).map(|(id, _)| *id);
-        for id in over.collect::<Vec<_>>() {
-            if let Some(exchange) = self.exchanges.running.remove(&id) {
+        let timeout = self.settings.timing.tcp_timeout * 2 + super::EXPIRY_INTERVAL;
+        let expired: Vec<ExchangeId> = self
+            .exchanges
+            .pending
+            .iter()
+            .filter(|(_, exchange)| exchange.age(now) >= timeout)
+            .map(|(id, _)| *id)
+            .collect();
+
+        for id in expired {
+            if let Some(exchange) = self.exchanges.pending.remove(&id) {
                 self.on_exchange_failed(exchange, ExchangeError::TimedOut);
             }
         }
     }
 
     /// Retries an unanswered probe over TCP, in case UDP is blocked or lossy.
-    pub(super) fn ping_by_stream(&mut self, id: &Id) {
+    pub(super) fn ping_over_tcp(&mut self, id: &Id) {
         if let Some(packet) = self.probes.unanswered(id) {
             let request = Request::Ping { packet: packet.to_vec() };
             self.start_exchange(id.addr, &request, RequestKind::Ping(id.clone()));

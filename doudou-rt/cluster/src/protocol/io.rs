@@ -16,6 +16,13 @@ pub(crate) trait Transport {
     fn look_up(&mut self, id: LookupId, host: &str, port: u16);
 }
 
+/// The way by which a packet of foca arrived.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Channel {
+    Udp,
+    Tcp,
+}
+
 /// Identifies an exchange within a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct ExchangeId(pub(crate) u64);

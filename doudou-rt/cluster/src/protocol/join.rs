@@ -13,46 +13,49 @@ use rand::Rng;
 use super::diagnose::join_problem;
 use super::exchanges::RequestKind;
 use super::{Clock, Core, ExchangeError, LookupId, Transport};
-use crate::protocol::wire::{Purpose, Request};
+use crate::protocol::wire::Purpose;
 use crate::{JoinFailure, MemberState, Seed};
 
 const TARGET: &str = "doudou_rt::registry::core::join";
 
 /// Interval between reconnection attempts (±25 %), and the maximum backoff of an isolated node.
-const REJOIN: Duration = Duration::from_secs(10);
+const RECONNECT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Initial backoff of an isolated node.
 const FIRST_BACKOFF: Duration = Duration::from_millis(500);
+
+/// Number of failed attempts beyond which [`Core::retry_join`] backs off.
+const MAX_IMMEDIATE_RETRIES: u32 = 8;
 
 /// Expected number of nodes that contact a lost member per interval.
 const RECONNECTING_NODES: usize = 6;
 
 /// Maximum concurrent join requests.
-const PARALLEL: usize = 3;
+const MAX_PARALLEL_JOINS: usize = 3;
 
-/// Requests older than this no longer count towards [`PARALLEL`].
-const SLOW: Duration = Duration::from_secs(4);
+/// Requests older than this no longer count towards [`MAX_PARALLEL_JOINS`].
+const SLOW_JOIN_THRESHOLD: Duration = Duration::from_secs(4);
 
 /// Maximum addresses tried per attempt while isolated. Otherwise `MAX_CONTACTS` applies.
 const MAX_CONTACTS_ALONE: usize = 12;
 const MAX_CONTACTS: usize = 3;
 
 /// Maximum number of remembered address aliases.
-const ALIASES: usize = 256;
+const MAX_ALIASES: usize = 256;
 
 /// Maximum addresses considered per seed.
-const ADDRESSES: usize = 256;
+const MAX_ADDRESSES_PER_SEED: usize = 256;
 
 /// The state of join attempts.
 #[derive(Debug)]
 pub(super) struct Joining {
-    /// Time of the next attempt.
-    pub(super) at: Duration,
+    pub(super) next_attempt_at: Duration,
     /// Consecutive attempts that found no peer.
     failures: u32,
-    /// Addresses not yet contacted in this attempt. At most `left` more are contacted.
-    waiting: VecDeque<SocketAddr>,
-    left: usize,
+    /// Addresses not yet contacted in this attempt.
+    candidates: VecDeque<SocketAddr>,
+    /// Number of candidates that this attempt may still contact.
+    contacts_left: usize,
     /// The hosts that are looked up in this attempt.
     look_ups: BTreeMap<LookupId, String>,
     /// The addresses of the seeds in this attempt, as opposed to those of lost members.
@@ -62,34 +65,35 @@ pub(super) struct Joining {
     /// Whether this node has been a member under its name.
     pub(super) was_member: bool,
     /// Addresses from the snapshot file. Cleared by the first join.
-    remembered: Vec<SocketAddr>,
+    snapshot_peers: Vec<SocketAddr>,
 }
 
 impl Joining {
-    pub(super) fn new(at: Duration) -> Self {
+    pub(super) fn new(first_attempt_at: Duration) -> Self {
         Self {
-            at,
+            next_attempt_at: first_attempt_at,
             failures: 0,
-            waiting: VecDeque::new(),
-            left: 0,
+            candidates: VecDeque::new(),
+            contacts_left: 0,
             look_ups: BTreeMap::new(),
             seeds: BTreeSet::new(),
             aliases: BTreeMap::new(),
             was_member: false,
-            remembered: Vec::new(),
+            snapshot_peers: Vec::new(),
         }
     }
 
     /// Records a successful join.
-    pub(super) fn has_joined(&mut self) {
+    pub(super) fn record_join(&mut self) {
         self.failures = 0;
         self.was_member = true;
-        self.remembered.clear();
+        self.snapshot_peers.clear();
     }
 
     /// Records that a member responds at `addr`, which may differ from its advertised address.
-    pub(super) fn has_alias(&mut self, addr: SocketAddr, key: u64) {
-        if self.aliases.len() >= ALIASES {
+    /// Later attempts skip `addr` while that member is active.
+    pub(super) fn record_alias(&mut self, addr: SocketAddr, key: u64) {
+        if self.aliases.len() >= MAX_ALIASES {
             self.aliases.pop_first();
         }
         self.aliases.insert(addr, key);
@@ -97,151 +101,215 @@ impl Joining {
 }
 
 impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
-    /// Starts a join attempt with seeds and lost members.
-    pub(super) fn attempt(&mut self) {
-        let active = self.roster.active_len();
-        let is_alone = active == 0;
-        self.joining.waiting.clear();
+    /// Starts a join attempt with seeds and lost members, and schedules the next one.
+    pub(super) fn start_join_attempt(&mut self) {
+        let is_alone = self.roster.active_len() == 0;
+        self.joining.candidates.clear();
         self.joining.look_ups.clear();
         self.joining.seeds.clear();
-        self.joining.left = if is_alone { MAX_CONTACTS_ALONE } else { MAX_CONTACTS };
-        if is_alone || self.is_chosen(1) {
-            for seed in self.settings.seeds.clone() {
-                match seed.host.parse::<IpAddr>() {
-                    Ok(ip) => self.consider_seed(SocketAddr::new(ip, seed.port)),
-                    Err(_) => {
-                        let id = LookupId(self.exchanges.next());
-                        self.joining.look_ups.insert(id, seed.host.clone());
-                        self.transport.look_up(id, &seed.host, seed.port);
-                    }
-                }
-            }
-        }
+
         if is_alone {
-            for addr in self.joining.remembered.clone() {
-                self.consider_seed(addr);
-            }
+            self.prepare_isolated_attempt();
+        } else {
+            self.prepare_reconnection_attempt();
         }
-        let dead = self.roster.down().filter(|known| known.state == MemberState::Dead);
-        let mut dead: Vec<_> = dead.map(|known| known.id.addr).collect();
-        if is_alone || self.is_chosen(dead.len()) {
-            for _ in 0..if is_alone { PARALLEL } else { 1 } {
-                if !dead.is_empty() {
-                    let chosen = self.below(dead.len());
-                    self.consider(dead.swap_remove(chosen));
-                }
-            }
+        self.contact_candidates();
+    }
+
+    /// Queues the candidates of a node without peers: all seeds, the peers of its previous run, and
+    /// a few dead members.
+    fn prepare_isolated_attempt(&mut self) {
+        self.joining.contacts_left = MAX_CONTACTS_ALONE;
+        self.queue_configured_seeds();
+        for addr in self.joining.snapshot_peers.clone() {
+            self.queue_seed(addr);
         }
-        let pause = if is_alone { self.backoff() } else { self.around(REJOIN) };
-        self.joining.at = self.clock.now() + pause;
-        if is_alone {
-            self.joining.failures = self.joining.failures.saturating_add(1);
+        self.queue_random(self.dead_addresses(), MAX_PARALLEL_JOINS);
+
+        // The attempt counts as failed until a join resets the count.
+        self.schedule_join_with_backoff();
+        self.joining.failures = self.joining.failures.saturating_add(1);
+    }
+
+    /// Queues the candidates of a node that has peers. Seeds and dead members may belong to another
+    /// partition, but only a few nodes of the cluster need to contact them.
+    fn prepare_reconnection_attempt(&mut self) {
+        self.joining.contacts_left = MAX_CONTACTS;
+        // All seeds together count as one lost member.
+        if self.is_chosen_to_reconnect(1) {
+            self.queue_configured_seeds();
         }
-        self.contact();
+
+        let dead = self.dead_addresses();
+        if self.is_chosen_to_reconnect(dead.len()) {
+            self.queue_random(dead, 1);
+        }
+
+        self.schedule_regular_join();
     }
 
     /// Adds addresses from a previous run, which are tried with the seeds until the first join.
-    pub(crate) fn remember(&mut self, addresses: Vec<SocketAddr>) {
-        self.joining.remembered = addresses;
+    pub(crate) fn set_snapshot_peers(&mut self, addresses: Vec<SocketAddr>) {
+        self.joining.snapshot_peers = addresses;
     }
 
     /// Decides randomly whether this node contacts one of `lost` members in this round.
-    fn is_chosen(&mut self, lost: usize) -> bool {
+    ///
+    /// The probability falls as the cluster grows, so that about [`RECONNECTING_NODES`] nodes
+    /// contact each lost member.
+    fn is_chosen_to_reconnect(&mut self, lost: usize) -> bool {
         let active = self.roster.active_len().max(1);
-        self.below(active) < lost.saturating_mul(RECONNECTING_NODES)
+        self.random_below(active) < lost.saturating_mul(RECONNECTING_NODES)
     }
 
-    /// Returns an exponential backoff with jitter.
-    fn backoff(&mut self) -> Duration {
-        let most = (FIRST_BACKOFF * (1 << self.joining.failures.min(5))).min(REJOIN);
-        most / 4 + self.jitter(most * 3 / 4)
+    /// Returns the addresses of the members that died, without those that left gracefully.
+    fn dead_addresses(&self) -> Vec<SocketAddr> {
+        self.roster
+            .down()
+            .filter(|peer| peer.state == MemberState::Dead)
+            .map(|peer| peer.id.addr)
+            .collect()
     }
 
-    /// Applies ±25 % of jitter.
-    pub(super) fn around(&mut self, time: Duration) -> Duration {
-        time * 3 / 4 + self.jitter(time / 2)
+    /// Queues up to `count` randomly chosen `addresses`.
+    fn queue_random(&mut self, mut addresses: Vec<SocketAddr>, count: usize) {
+        for _ in 0..count {
+            if addresses.is_empty() {
+                break;
+            }
+            let index = self.random_below(addresses.len());
+            self.queue_candidate(addresses.swap_remove(index));
+        }
     }
 
-    /// Handles the result of a seed lookup.
+    /// Queues the seeds that are IP addresses, and starts a DNS lookup for each of the others.
+    /// [`looked_up`](Self::looked_up) queues those later.
+    fn queue_configured_seeds(&mut self) {
+        for seed in self.settings.seeds.clone() {
+            match seed.host.parse::<IpAddr>() {
+                Ok(ip) => self.queue_seed(SocketAddr::new(ip, seed.port)),
+                Err(_) => {
+                    let id = LookupId(self.exchanges.next_id());
+                    self.joining.look_ups.insert(id, seed.host.clone());
+                    self.transport.look_up(id, &seed.host, seed.port);
+                }
+            }
+        }
+    }
+
+    /// Handles the result of a seed lookup. The lookups of earlier attempts are ignored.
     pub(crate) fn looked_up(&mut self, id: LookupId, addresses: Result<Vec<SocketAddr>, String>) {
         let Some(host) = self.joining.look_ups.remove(&id) else { return };
         if !self.is_listening() {
             return;
         }
+
         match addresses {
             Ok(addresses) => {
-                for address in addresses.into_iter().take(ADDRESSES) {
-                    self.consider_seed(address);
+                for address in addresses.into_iter().take(MAX_ADDRESSES_PER_SEED) {
+                    self.queue_seed(address);
                 }
-                self.contact();
+                self.contact_candidates();
             }
-            Err(error) => {
-                self.note_join_failure(JoinFailure {
-                    cause: format!("seed {host} does not resolve: {error}"),
-                    advice: "start that node, or check GDD_MEM_SEED",
-                    is_rejection: false,
-                });
-                if let Some(times) = self.throttle.allow("look-up", self.clock.now()) {
-                    tracing::warn!(
-                        target: TARGET,
-                        %host, %error, times,
-                        "a seed does not resolve, retrying; check GDD_MEM_SEED"
-                    );
-                }
-            }
+            Err(error) => self.report_unresolved_seed(&host, &error),
         }
-        self.refresh();
+        self.update_gauges();
     }
 
-    fn consider_seed(&mut self, addr: SocketAddr) {
+    /// Reports a failed lookup in the join status and, at a limited rate, in the log.
+    fn report_unresolved_seed(&mut self, host: &str, error: &str) {
+        self.note_join_failure(JoinFailure {
+            cause: format!("seed {host} does not resolve: {error}"),
+            advice: "start that node, or check GDD_MEM_SEED",
+            is_rejection: false,
+        });
+        if let Some(times) = self.throttle.allow("look-up", self.clock.now()) {
+            tracing::warn!(
+                target: TARGET,
+                %host, %error, times,
+                "a seed does not resolve, retrying; check GDD_MEM_SEED"
+            );
+        }
+    }
+
+    /// Queues a candidate and marks it as a seed, so that a failure to reach it appears in the join
+    /// status.
+    fn queue_seed(&mut self, addr: SocketAddr) {
+        // Members advertise IPv4 addresses in their canonical form, not mapped to IPv6.
         let addr = SocketAddr::new(addr.ip().to_canonical(), addr.port());
         self.joining.seeds.insert(addr);
-        self.consider(addr);
+        self.queue_candidate(addr);
     }
 
-    /// Queues a candidate at a random position, unless it is already an active member.
-    fn consider(&mut self, addr: SocketAddr) {
-        // A member may have released the default seed port to another node.
-        let is_there =
-            |member: SocketAddr| addr.port() != Seed::PORT || member.port() == Seed::PORT;
-        let is_own = addr == self.id.addr
-            || (self.joining.aliases.get(&addr) == Some(&self.id.key) && is_there(self.id.addr));
+    /// Queues a candidate at a random position, unless it is unusable, already being tried, or the
+    /// address of this node or of an active member.
+    fn queue_candidate(&mut self, addr: SocketAddr) {
+        if self.is_own_address(addr) || addr.port() == 0 {
+            return;
+        }
+
         // An unresponsive address must not occupy all parallel slots.
-        let is_asked = self.exchanges.is_joining(self.clock.now(), SLOW, addr);
-        if is_own || is_asked || addr.port() == 0 || self.joining.waiting.contains(&addr) {
+        let is_pending =
+            self.exchanges.has_recent_join(self.clock.now(), SLOW_JOIN_THRESHOLD, addr);
+        if is_pending || self.joining.candidates.contains(&addr) {
             return;
         }
+
         if !self.allows(addr.ip()) {
-            self.note_join_failure(JoinFailure {
-                cause: format!("seed {addr} is outside GDD_MEM_CIDRS_ALLOWED"),
-                advice: "add its network, or check GDD_MEM_SEED",
-                is_rejection: false,
-            });
-            if let Some(times) = self.throttle.allow("seed", self.clock.now()) {
-                tracing::warn!(
-                    target: TARGET, %addr, times,
-                    "skipping a seed outside GDD_MEM_CIDRS_ALLOWED"
-                );
-            }
+            self.report_disallowed_seed(addr);
             return;
         }
-        let alias = self.joining.aliases.get(&addr).and_then(|key| self.roster.get(*key));
-        let alias = alias.filter(|known| is_there(known.id.addr));
-        if alias.is_some_and(|known| known.state.is_active()) || self.roster.is_active_at(addr) {
+        if self.is_alias_of_active_peer(addr) || self.roster.is_active_at(addr) {
             return;
         }
-        let index = self.below(self.joining.waiting.len() + 1);
-        self.joining.waiting.insert(index, addr);
+
+        let index = self.random_below(self.joining.candidates.len() + 1);
+        self.joining.candidates.insert(index, addr);
     }
 
-    /// Sends join requests to the next candidates.
-    pub(super) fn contact(&mut self) {
+    /// Returns whether `addr` is this node's advertised address, or an alias of it.
+    fn is_own_address(&self, addr: SocketAddr) -> bool {
+        if addr == self.id.addr {
+            return true;
+        }
+        self.joining.aliases.get(&addr) == Some(&self.id.key)
+            && is_alias_current(addr, self.id.addr)
+    }
+
+    /// Returns whether an active peer has responded at `addr` before, and should still be there.
+    fn is_alias_of_active_peer(&self, addr: SocketAddr) -> bool {
+        let Some(key) = self.joining.aliases.get(&addr) else { return false };
+        let Some(peer) = self.roster.get(*key) else { return false };
+        is_alias_current(addr, peer.id.addr) && peer.state.is_active()
+    }
+
+    /// Reports an address outside the allowed networks in the join status and, at a limited rate,
+    /// in the log.
+    fn report_disallowed_seed(&mut self, addr: SocketAddr) {
+        self.note_join_failure(JoinFailure {
+            cause: format!("seed {addr} is outside GDD_MEM_CIDRS_ALLOWED"),
+            advice: "add its network, or check GDD_MEM_SEED",
+            is_rejection: false,
+        });
+        if let Some(times) = self.throttle.allow("seed", self.clock.now()) {
+            tracing::warn!(
+                target: TARGET, %addr, times,
+                "skipping a seed outside GDD_MEM_CIDRS_ALLOWED"
+            );
+        }
+    }
+
+    /// Sends join requests to the next candidates, within the limits of this attempt and of
+    /// concurrent requests.
+    pub(super) fn contact_candidates(&mut self) {
         let now = self.clock.now();
-        while self.joining.left > 0
-            && self.exchanges.count(now, SLOW, |asked| *asked == RequestKind::Join) < PARALLEL
+        let is_join = |kind: &RequestKind| *kind == RequestKind::Join;
+        while self.joining.contacts_left > 0
+            && self.exchanges.count_recent(now, SLOW_JOIN_THRESHOLD, is_join) < MAX_PARALLEL_JOINS
         {
-            let Some(addr) = self.joining.waiting.pop_front() else { break };
-            self.joining.left -= 1;
+            let Some(addr) = self.joining.candidates.pop_front() else { break };
+            self.joining.contacts_left -= 1;
+
             let request = self.sync_request(Purpose::Join);
             if !self.start_exchange(addr, &request, RequestKind::Join) {
                 break;
@@ -251,78 +319,77 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     /// Ends the attempt after a successful join.
     pub(super) fn on_joined(&mut self) {
-        self.joining.waiting.clear();
-        self.joining.has_joined();
-        self.attempt_after_a_while();
+        self.joining.candidates.clear();
+        self.joining.record_join();
+        self.schedule_regular_join();
     }
 
-    /// Schedules the next attempt after `pause`.
-    pub(super) fn attempt_in(&mut self, pause: Duration) {
-        self.joining.at = self.clock.now() + pause;
-    }
-
-    /// Schedules the next join attempt immediately, or with backoff after repeated failures.
-    pub(super) fn attempt_again(&mut self) {
-        let pause = if self.joining.failures > 8 { self.backoff() } else { Duration::ZERO };
-        self.attempt_in(pause);
-    }
-
-    /// Schedules the next attempt at the regular interval.
-    pub(super) fn attempt_after_a_while(&mut self) {
-        let pause = self.around(REJOIN);
-        self.attempt_in(pause);
-    }
-
-    /// Schedules the next attempt with backoff.
-    pub(super) fn attempt_later(&mut self) {
-        let pause = self.backoff();
-        self.attempt_in(pause);
-    }
-
-    pub(super) fn join_failed(&mut self, addr: SocketAddr, error: ExchangeError) {
+    /// Reports a join request that got no valid response, and contacts the next candidates.
+    pub(super) fn on_join_failed(&mut self, addr: SocketAddr, error: ExchangeError) {
         self.counters.syncs_failed += 1;
         let (cause, advice) = join_problem(error, addr.port());
         if self.joining.seeds.contains(&addr) {
             self.note_join_failure(JoinFailure {
                 cause: format!("seed {addr}: {cause}"),
                 advice,
+                // A peer with another key or cluster label closes the connection.
                 is_rejection: error == ExchangeError::Broken,
             });
         }
+
         // Throttle each cause separately, so that one seed does not hide the problem of another.
         if self.roster.active_len() == 0
             && let Some(times) = self.throttle.allow(advice, self.clock.now())
         {
             tracing::warn!(target: TARGET, %addr, times, "couldn't join: {cause}; {advice}; retrying");
         }
-        self.contact();
+
+        self.contact_candidates();
     }
 
-    /// Runs extra gossip rounds so that a join spreads quickly.
-    pub(super) fn spread(&mut self) {
-        let rounds = (self.roster.active_len() + 1).ilog2() + 1;
+    /// Schedules the next attempt after `delay`.
+    pub(super) fn schedule_join(&mut self, delay: Duration) {
+        self.joining.next_attempt_at = self.clock.now() + delay;
+    }
+
+    /// Schedules the next attempt immediately, or with backoff after repeated failures.
+    pub(super) fn retry_join(&mut self) {
+        if self.joining.failures > MAX_IMMEDIATE_RETRIES {
+            self.schedule_join_with_backoff();
+        } else {
+            self.schedule_join(Duration::ZERO);
+        }
+    }
+
+    /// Schedules the next attempt at the regular interval.
+    pub(super) fn schedule_regular_join(&mut self) {
+        let delay = self.with_jitter(RECONNECT_INTERVAL);
+        self.schedule_join(delay);
+    }
+
+    /// Schedules the next attempt with exponential backoff. The delay is a random 25 % to 100 % of
+    /// a limit that doubles with each failed attempt.
+    pub(super) fn schedule_join_with_backoff(&mut self) {
+        // Five doublings already exceed `RECONNECT_INTERVAL`.
+        let doublings = self.joining.failures.min(5);
+        let limit = (FIRST_BACKOFF * (1 << doublings)).min(RECONNECT_INTERVAL);
+        let delay = limit / 4 + self.jitter(limit * 3 / 4);
+        self.schedule_join(delay);
+    }
+
+    /// Runs extra gossip rounds so that a join spreads quickly. Their number grows with the
+    /// logarithm of the cluster size.
+    pub(super) fn gossip_join(&mut self) {
+        let members = self.roster.active_len() + 1;
+        let rounds = members.ilog2() + 1;
         for _ in 0..rounds {
             let _ = self.swim(|foca, outbox| foca.gossip(outbox));
         }
     }
+}
 
-    /// Builds a push/pull request.
-    pub(super) fn sync_request(&self, purpose: Purpose) -> Request {
-        let mut members = Vec::new();
-        let mut digests = Vec::new();
-        let mut records = Vec::new();
-        if purpose == Purpose::Join {
-            members = self.updates();
-            digests = self.digests();
-            records.extend(self.records.body(self.id.key));
-        }
-        Request::Sync {
-            from: self.hello(),
-            purpose,
-            known: self.known_hash(),
-            members,
-            digests,
-            records,
-        }
-    }
+/// Returns whether a member that responded at `alias`, and now advertises `advertised`, should
+/// still be there. It may have released the default seed port to another node.
+fn is_alias_current(alias: SocketAddr, advertised: SocketAddr) -> bool {
+    alias.port() != Seed::PORT || advertised.port() == Seed::PORT
 }

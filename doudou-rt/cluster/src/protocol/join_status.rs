@@ -6,10 +6,11 @@ use std::time::{Duration, SystemTime};
 
 use rand::Rng;
 
+use super::roster::Peer;
 use super::{Clock, Core, Transport};
 
 /// Time for which a failed join is reported. A node that keeps failing retries sooner.
-const REPORT_TIME: Duration = Duration::from_secs(30);
+const FAILURE_LIFETIME: Duration = Duration::from_secs(30);
 
 /// Maximum number of rejected nodes that are reported.
 const MAX_REJECTED: usize = 16;
@@ -82,10 +83,10 @@ impl fmt::Display for RejectedJoin {
 pub(super) struct JoinLog {
     has_joined: bool,
     failure: Option<Recent<JoinFailure>>,
-    /// Each has the address of its latest sender.
-    rejections: Vec<(SocketAddr, Recent<RejectedJoin>)>,
+    rejections: Vec<Rejection>,
 }
 
+/// A value that is reported for [`FAILURE_LIFETIME`] after its latest occurrence.
 #[derive(Debug)]
 struct Recent<T> {
     value: T,
@@ -95,7 +96,26 @@ struct Recent<T> {
 
 impl<T> Recent<T> {
     fn has_expired(&self, now: Duration) -> bool {
-        now >= self.at + REPORT_TIME
+        now >= self.at + FAILURE_LIFETIME
+    }
+}
+
+/// The rejected joins from one IP address that have the same cause.
+#[derive(Debug)]
+struct Rejection {
+    latest_sender: SocketAddr,
+    report: Recent<RejectedJoin>,
+}
+
+impl Rejection {
+    /// Returns whether the active `peer` appears to be the rejected node, which has joined since.
+    fn is_resolved_by(&self, peer: &Peer) -> bool {
+        if peer.id.addr == self.latest_sender {
+            return true;
+        }
+        // An unreadable sender's port is unknown. If the new member is another node of its machine,
+        // the next rejection comes soon.
+        peer.id.addr.ip() == self.latest_sender.ip() && peer.since_now >= self.report.at
     }
 }
 
@@ -106,36 +126,39 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let is_joined = self.roster.active_len() > 0;
         let log = &mut self.join_log;
         log.has_joined |= is_joined;
+
         log.failure.take_if(|failure| is_joined || failure.has_expired(now));
-        log.rejections.retain(|(sender, rejection)| {
-            let has_joined = self.roster.active().any(|member| {
-                // An unreadable sender's port is unknown. If the new member is another node of its
-                // machine, the next rejection comes soon.
-                let is_new = member.id.addr.ip() == sender.ip() && member.since_now >= rejection.at;
-                is_new || member.id.addr == *sender
-            });
+        log.rejections.retain(|rejection| {
+            let has_joined = self.roster.active().any(|peer| rejection.is_resolved_by(peer));
             // A seed also contacts itself.
-            !has_joined && *sender != self.id.addr && !rejection.has_expired(now)
+            let is_own = rejection.latest_sender == self.id.addr;
+            !has_joined && !is_own && !rejection.report.has_expired(now)
         });
+
         let state = match &log.failure {
             Some(failure) => JoinState::Failed(failure.value.clone()),
             None if is_joined => JoinState::Joined,
             None => JoinState::Alone,
         };
-        let rejected = log.rejections.iter().map(|(_, rejection)| rejection.value.clone());
-        JoinStatus { state, has_joined: log.has_joined, rejected: rejected.collect() }
+        let rejected =
+            log.rejections.iter().map(|rejection| rejection.report.value.clone()).collect();
+        JoinStatus { state, has_joined: log.has_joined, rejected }
     }
 
     /// Records why this node couldn't join.
     pub(super) fn note_join_failure(&mut self, failure: JoinFailure) {
         let now = self.clock.now();
+        let was_rejected = self
+            .join_log
+            .failure
+            .as_ref()
+            .is_some_and(|previous| previous.value.is_rejection && !previous.has_expired(now));
+
         // One seed that is down must not hide that another one rejects this node.
-        let is_outweighed = self.join_log.failure.as_ref().is_some_and(|known| {
-            known.value.is_rejection && !failure.is_rejection && !known.has_expired(now)
-        });
-        if !is_outweighed {
-            self.join_log.failure = Some(Recent { value: failure, at: now });
+        if was_rejected && !failure.is_rejection {
+            return;
         }
+        self.join_log.failure = Some(Recent { value: failure, at: now });
     }
 
     /// Records that this node has rejected another. `sender` is its gossip address if its request
@@ -147,18 +170,19 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         advice: &'static str,
     ) {
         let from = sender.ip();
-        let at = self.clock.now();
-        let since = self.wall();
+        let now = self.clock.now();
+        let since = self.wall_time();
+
         let rejections = &mut self.join_log.rejections;
-        let known = rejections
-            .iter_mut()
-            .find(|(_, known)| known.value.from == from && known.value.cause == cause);
-        if let Some((latest_sender, known)) = known {
-            *latest_sender = sender;
-            known.at = at;
+        let repeated = rejections.iter_mut().find(|rejection| {
+            rejection.report.value.from == from && rejection.report.value.cause == cause
+        });
+        if let Some(rejection) = repeated {
+            rejection.latest_sender = sender;
+            rejection.report.at = now;
         } else if rejections.len() < MAX_REJECTED {
             let value = RejectedJoin { from, cause, advice, since };
-            rejections.push((sender, Recent { value, at }));
+            rejections.push(Rejection { latest_sender: sender, report: Recent { value, at: now } });
         }
     }
 }

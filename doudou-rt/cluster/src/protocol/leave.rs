@@ -50,12 +50,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let sent = if is_alone { ANNOUNCE_AT.len() } else { 0 };
         self.leaving = Some(Leaving { began: self.clock.now(), sent });
         self.roster.changed = true;
-        self.since = self.wall();
+        self.since = self.wall_time();
         self.timers.clear();
         if is_alone {
             return;
         }
-        if let Some(other) = self.any_active() {
+        if let Some(other) = self.random_active_peer() {
             // Also notify one peer over TCP, in case UDP is blocked.
             self.start_exchange(
                 other.addr,

@@ -50,7 +50,7 @@ use self::join::Joining;
 use self::join_status::JoinLog;
 use self::leave::Leaving;
 use self::names::Names;
-use self::probe::Probes;
+use self::probe::{Probes, TcpPing};
 use self::record::RecordError;
 use self::records::Records;
 use self::roster::Roster;
@@ -68,7 +68,7 @@ pub(crate) use io::{Clock, ExchangeError, ExchangeId, LookupId, Transport};
 const TARGET: &str = "doudou_rt::registry::core";
 
 /// Interval between expiry passes.
-const TICK: Duration = Duration::from_secs(1);
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Time to wait for a new member's record before fetching it.
 const FETCH_DELAY: Duration = Duration::from_millis(200);
@@ -99,7 +99,7 @@ pub(crate) struct Core<T, C, R> {
     /// The node's first generation.
     origin: u64,
     /// The highest generation seen for this node's name.
-    seen: u64,
+    seen_generation: u64,
     /// Time of the node's last state change.
     since: SystemTime,
     /// The version of this node's record.
@@ -113,7 +113,7 @@ pub(crate) struct Core<T, C, R> {
     /// Whether foca says that this node was declared dead.
     is_declared_dead: bool,
     /// Captures the ack for a peer that pinged over TCP.
-    capture: Option<(Id, Option<Vec<u8>>)>,
+    tcp_ping: Option<TcpPing>,
 
     roster: Roster,
     records: Records,
@@ -154,17 +154,19 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let origin = clock.unix_millis();
         let now = clock.now();
         let Some(id) = Id::new(&settings.name, address, origin) else {
+            // `Id::new` doesn't say which part is invalid, so try the address with a valid name.
             return Err(match Id::new("a", address, origin) {
                 Some(_) => CoreError::Name(settings.name.as_ref().to_owned()),
                 None => CoreError::Address(address),
             });
         };
+
         let tapped = Tapped::default();
         let foca = swim::swim(id.clone(), &settings, StdRng::from_rng(&mut rng), &tapped);
         let mut core = Self {
             envelope: Envelope::of(&settings),
             origin,
-            seen: origin,
+            seen_generation: origin,
             since: SystemTime::UNIX_EPOCH + Duration::from_millis(origin),
             version: 0,
             foca,
@@ -172,7 +174,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             timers: Timers::default(),
             sized_for: 1,
             is_declared_dead: false,
-            capture: None,
+            tcp_ping: None,
             roster: Roster::default(),
             records: Records::default(),
             probes: Probes::default(),
@@ -185,7 +187,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             leaving: None,
             is_started: false,
             sync_at: None,
-            tick_at: now + TICK,
+            tick_at: now + EXPIRY_INTERVAL,
             next_death_announcement: now,
             members: None,
             counters: Counters::default(),
@@ -207,10 +209,10 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
         self.is_started = true;
         let now = self.clock.now();
-        self.tick_at = now + TICK;
-        self.joining.at = now;
-        self.sync_at = self.next_sync();
-        self.refresh();
+        self.tick_at = now + EXPIRY_INTERVAL;
+        self.joining.next_attempt_at = now;
+        self.sync_at = self.next_sync_time();
+        self.update_gauges();
         self.wake();
     }
 
@@ -222,9 +224,17 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if let Some(leaving) = &self.leaving {
             return leaving.next();
         }
-        let own = [Some(self.tick_at), Some(self.joining.at), self.sync_at, self.names.renew_at];
-        let pull = self.next_pull();
-        own.into_iter().chain([pull, self.timers.next(), self.reports.check_at]).flatten().min()
+
+        let deadlines = [
+            Some(self.tick_at),
+            Some(self.joining.next_attempt_at),
+            self.sync_at,
+            self.names.renew_at,
+            self.next_pull(),
+            self.timers.next(),
+            self.reports.check_at,
+        ];
+        deadlines.into_iter().flatten().min()
     }
 
     /// Runs due timers. Deliver pending datagrams first.
@@ -236,16 +246,13 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             self.continue_leave();
             return;
         }
+
         let now = self.clock.now();
-        // After a pause, postpone the timers so that unread acks cause no false suspicions.
-        if let Some(late) = self.timers.next().and_then(|next| now.checked_sub(next))
-            && late > self.settings.timing.probe_interval / 2
-        {
-            self.timers.shift(late);
-        }
+        self.postpone_timers_after_pause(now);
         while let Some(timer) = self.timers.pop(now) {
             self.run_timer(timer);
         }
+
         if self.reports.check_at.is_some_and(|at| at <= now) {
             self.check_reports();
         }
@@ -253,32 +260,46 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             self.names.renew_at = None;
             self.renew_now(self.id.addr);
         }
-        if self.joining.at <= now {
-            self.attempt();
+        if self.joining.next_attempt_at <= now {
+            self.start_join_attempt();
         }
         if self.sync_at.is_some_and(|at| at <= now) {
-            self.sync();
+            self.start_sync();
         }
         self.pull();
         if self.tick_at <= now {
-            self.tick_at = now + TICK;
+            self.tick_at = now + EXPIRY_INTERVAL;
             self.tick();
         }
-        self.refresh();
+        self.update_gauges();
     }
 
-    /// Changes the advertised address and starts a new generation.
-    pub(crate) fn set_address(&mut self, address: SocketAddr) {
-        let is_one = Id::new(&self.id.name, address, 0).filter(|id| id.addr != self.id.addr);
-        if let Some(Id { addr, .. }) = is_one.filter(|_| self.leaving.is_none()) {
-            tracing::info!(
-                target: TARGET, from = %self.id.addr, to = %addr,
-                "the address of this node has changed"
-            );
-            self.renew_now(addr);
-            self.attempt_in(Duration::ZERO);
-            self.refresh();
+    /// Postpones foca's timers if they are so late that the process must have been paused, so that
+    /// unread acks cause no false suspicions.
+    fn postpone_timers_after_pause(&mut self, now: Duration) {
+        let Some(due) = self.timers.next() else { return };
+        let lateness = now.saturating_sub(due);
+        if lateness > self.settings.timing.probe_interval / 2 {
+            self.timers.shift(lateness);
         }
+    }
+
+    /// Changes the advertised address, starts a new generation and schedules a join. Does nothing
+    /// if the address is unchanged or can't be advertised, or if the node is leaving.
+    pub(crate) fn set_address(&mut self, address: SocketAddr) {
+        // `Id::new` validates the address and brings it into its canonical form.
+        let Some(Id { addr, .. }) = Id::new(&self.id.name, address, 0) else { return };
+        if addr == self.id.addr || self.leaving.is_some() {
+            return;
+        }
+
+        tracing::info!(
+            target: TARGET, from = %self.id.addr, to = %addr,
+            "the address of this node has changed"
+        );
+        self.renew_now(addr);
+        self.schedule_join(Duration::ZERO);
+        self.update_gauges();
     }
 
     /// Returns the member list. The same `Arc` is returned until the list changes.
@@ -289,24 +310,25 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if let Some(members) = &self.members {
             return members.clone();
         }
-        let members = Arc::new(Members { all: self.listed(), this: self.id.name.clone() });
+        let members = Arc::new(Members { all: self.list_members(), this: self.id.name.clone() });
         self.members = Some(members.clone());
         members
     }
 
-    fn listed(&self) -> Vec<crate::Member> {
+    /// Returns this node, its active peers and those that recently died or left, sorted by name.
+    fn list_members(&self) -> Vec<crate::Member> {
         let now = self.clock.now();
-        let timeout = self.settings.timing.dead_timeout;
-        let others = self.roster.iter().filter(|known| {
-            known.state.is_active() || now.saturating_sub(known.since_now) < timeout
+        let dead_timeout = self.settings.timing.dead_timeout;
+        let listed_peers = self.roster.iter().filter(|peer| {
+            peer.state.is_active() || now.saturating_sub(peer.since_now) < dead_timeout
         });
-        let others = others.map(|known| crate::Member {
-            name: known.id.name.clone(),
-            address: known.id.addr,
-            generation: known.id.generation,
-            state: known.state,
-            since: known.since,
-            record: self.record_of(known),
+        let others = listed_peers.map(|peer| crate::Member {
+            name: peer.id.name.clone(),
+            address: peer.id.addr,
+            generation: peer.id.generation,
+            state: peer.state,
+            since: peer.since,
+            record: self.record_of(peer),
         });
         let own = crate::Member {
             name: self.id.name.clone(),
@@ -316,6 +338,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             since: self.since,
             record: self.records.get(self.id.key).and_then(|held| held.record.clone()),
         };
+
         let mut all: Vec<_> = others.chain([own]).collect();
         all.sort_unstable_by(|one, other| one.name.cmp(&other.name));
         all
@@ -339,33 +362,45 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let now = self.clock.now();
         self.expire_exchanges();
         self.names.forget(now);
+        self.expire_members(now);
+
+        let roster = &self.roster;
+        let own_key = self.id.key;
+        self.records.forget(now, |key| key == own_key || roster.get(key).is_some());
+    }
+
+    /// Removes members that died or left: first from the published list, and later from the roster.
+    fn expire_members(&mut self, now: Duration) {
         let timing = &self.settings.timing;
-        let listed = timing.dead_timeout;
-        let remembered = swim::remembered(timing);
+        let listed_for = timing.dead_timeout;
+        let dead_kept_for = swim::remembered(timing);
         // Keep a departed member while peers may still mention it.
-        let left = listed.max(timing.sync_interval * 3);
+        let left_kept_for = listed_for.max(timing.sync_interval * 3);
         let is_crowded = self.roster.down_len() > 1024.max(2 * self.roster.active_len());
+
         let mut expired = Vec::new();
-        for known in self.roster.down() {
-            let age = now.saturating_sub(known.since_now);
-            // Invalidate the cached list, which still shows this member.
-            self.members.take_if(|_| age >= listed && age < listed + TICK * 2);
-            let is_over = match known.state {
-                MemberState::Left => age >= left,
-                _ => age >= remembered || (is_crowded && age >= listed),
+        for peer in self.roster.down() {
+            let age = now.saturating_sub(peer.since_now);
+            if age >= listed_for && age < listed_for + EXPIRY_INTERVAL * 2 {
+                // Invalidate the cached list, which still shows this member.
+                self.members = None;
+            }
+
+            let has_expired = match peer.state {
+                MemberState::Left => age >= left_kept_for,
+                _ => age >= dead_kept_for || (is_crowded && age >= listed_for),
             };
-            if is_over {
-                expired.push(known.id.clone());
+            if has_expired {
+                expired.push(peer.id.clone());
             }
         }
+
         for id in expired {
             self.forget(id);
         }
-        let roster = &self.roster;
-        let own = self.id.key;
-        self.records.forget(now, |key| key == own || roster.get(key).is_some());
     }
 
+    /// Removes a member that is down from foca and from the roster, with its record.
     fn forget(&mut self, id: Id) {
         let key = id.key;
         // foca only removes members that are down.
@@ -390,8 +425,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.roster.get(key).is_none()
     }
 
-    /// Updates the gauges.
-    fn refresh(&mut self) {
+    /// Updates the metrics that show the current state, as opposed to counting events.
+    fn update_gauges(&mut self) {
         self.counters.backlog_updates = self.foca.updates_backlog() as u64;
         self.counters.backlog_news = self.foca.custom_broadcast_backlog() as u64;
         self.counters.records_pending = self.records.pending() as u64;
@@ -405,10 +440,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.is_started && self.leaving.is_none()
     }
 
+    /// Returns whether `ip` is in the networks of `GDD_MEM_CIDRS_ALLOWED`.
     fn allows(&self, ip: IpAddr) -> bool {
         self.settings.allowed.allows(ip)
     }
 
+    /// Returns whether the active members, including this node, have reached the member limit.
     fn is_full(&self) -> bool {
         self.roster.active_len() + 1 >= self.settings.max_members
     }
@@ -424,25 +461,31 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         );
     }
 
-    fn wall(&self) -> SystemTime {
+    fn wall_time(&self) -> SystemTime {
         SystemTime::UNIX_EPOCH + Duration::from_millis(self.clock.unix_millis())
     }
 
     /// Returns a random number below `end`.
-    fn below(&mut self, end: usize) -> usize {
+    fn random_below(&mut self, end: usize) -> usize {
         (self.rng.next_u64() % (end as u64).max(1)) as usize
     }
 
-    /// Returns a random duration below `most`.
-    fn jitter(&mut self, most: Duration) -> Duration {
-        most.mul_f64((self.rng.next_u32() >> 8) as f64 / f64::from(1 << 24))
+    /// Returns a random duration below `limit`.
+    fn jitter(&mut self, limit: Duration) -> Duration {
+        // 24 random bits, as a fraction from 0 to just below 1.
+        let fraction = (self.rng.next_u32() >> 8) as f64 / f64::from(1 << 24);
+        limit.mul_f64(fraction)
     }
 
-    /// Picks a random active peer.
-    fn any_active(&mut self) -> Option<Id> {
+    /// Applies ±25 % of jitter.
+    fn with_jitter(&mut self, time: Duration) -> Duration {
+        time * 3 / 4 + self.jitter(time / 2)
+    }
+
+    fn random_active_peer(&mut self) -> Option<Id> {
         let count = self.roster.active_len();
-        let chosen = self.below(count);
-        self.roster.active().nth(chosen).map(|known| known.id.clone())
+        let index = self.random_below(count);
+        self.roster.active().nth(index).map(|peer| peer.id.clone())
     }
 }
 

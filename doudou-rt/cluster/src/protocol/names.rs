@@ -159,8 +159,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             name = %holder.name, at = %holder.addr, refused = %claimant.addr, times,
             "duplicate node name; the refused node needs a suffix, or its own GDD_MEM_NAME"
         );
-        let event =
-            Event { at: self.wall(), member: holder.name.clone(), kind: EventKind::Conflicted };
+        let event = Event {
+            at: self.wall_time(),
+            member: holder.name.clone(),
+            kind: EventKind::Conflicted,
+        };
         self.roster.push_event(event);
     }
 
@@ -179,7 +182,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     /// Handles another identity that has this node's name.
     pub(super) fn on_duplicate_name(&mut self, rival: &Id) {
-        self.seen = self.seen.max(rival.generation);
+        self.seen_generation = self.seen_generation.max(rival.generation);
         let is_later = rival.win_addr_conflict(&self.id);
         if rival.addr == self.id.addr {
             // A previous run of this node, whose clock was ahead.
@@ -196,7 +199,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// be ignored without knowing why.
     pub(super) fn notify_old_holder(&mut self, old: &Id, new: &Id) {
         let active = self.roster.active_len().max(1);
-        if self.below(active) < NOTIFYING_NODES {
+        if self.random_below(active) < NOTIFYING_NODES {
             let rival = Member::alive(new.clone());
             let packet = gossip(&self.id, self.incarnation(), old, &rival);
             self.send(old.addr, &packet);
@@ -218,7 +221,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if from.id.key != own.id.key || from.id.addr == own.id.addr {
             return Answer::Who { from: own };
         }
-        self.seen = self.seen.max(from.id.generation);
+        self.seen_generation = self.seen_generation.max(from.id.generation);
         let yields = (own.origin, own.id.addr) > (from.origin, from.id.addr);
         if yields {
             self.go_passive(Some(from.id.addr));
@@ -234,7 +237,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 if *yields {
                     self.note_conflict(rival, &self.id.clone());
                     if is_accepted {
-                        self.seen = self.seen.max(from.id.generation);
+                        self.seen_generation = self.seen_generation.max(from.id.generation);
                         self.supersede(rival);
                     }
                 } else {
@@ -254,7 +257,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     /// Moves to a generation above that of a rival that peers accept.
     fn supersede(&mut self, rival: &Id) {
-        if rival.win_addr_conflict(&self.id) || self.seen > self.id.generation {
+        if rival.win_addr_conflict(&self.id) || self.seen_generation > self.id.generation {
             self.renew();
         }
     }
@@ -262,7 +265,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// Gives up membership after losing a name conflict, and retries, with a suffix if allowed.
     fn go_passive(&mut self, holder: Option<SocketAddr>) {
         self.counters.name_conflicts += 1;
-        let at = self.wall();
+        let at = self.wall_time();
         let name = self.id.name.clone();
         let event = Event { at, member: name.clone(), kind: EventKind::Conflicted };
         let may_rename = self.settings.on_conflict == OnConflict::Suffix;
@@ -293,7 +296,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.reset(id);
         self.roster.push_event(event);
         if may_rename {
-            self.attempt_again();
+            self.retry_join();
         } else {
             self.note_join_failure(JoinFailure {
                 cause: format!("{}: {name}", NAME_TAKEN.cause),
@@ -303,9 +306,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             self.names.passive_until = self.clock.now() + PASSIVE;
             if was_member {
                 // Wait until all peers have accepted the other node.
-                self.attempt_after_a_while();
+                self.schedule_regular_join();
             } else {
-                self.attempt_later();
+                self.schedule_join_with_backoff();
             }
         }
     }
@@ -325,7 +328,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             end -= 1;
         }
         let name = format!("{}{suffix}", name.get(..end).unwrap_or_default());
-        self.seen = 0;
+        self.seen_generation = 0;
         let generation = self.clock.unix_millis();
         Id::new(&name, self.id.addr, generation).unwrap_or_else(|| self.id.clone())
     }
@@ -346,7 +349,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let rng = StdRng::from_rng(&mut self.rng);
         self.foca = swim::swim(id.clone(), &self.settings, rng, &self.tapped);
         self.id = id;
-        self.since = self.wall();
+        self.since = self.wall_time();
         self.sized_for = 1;
         self.timers.clear();
         self.probes.end();
@@ -415,13 +418,13 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     }
 
     pub(super) fn renew_now(&mut self, addr: SocketAddr) {
-        let next = self.id.generation.max(self.seen).saturating_add(1);
+        let next = self.id.generation.max(self.seen_generation).saturating_add(1);
         let generation = next.max(self.clock.unix_millis());
         let id = Id { addr, ..self.id.with_generation(generation) };
         self.names.renewals.push_back(self.clock.now());
         self.names.renew_at = None;
         self.counters.rejoins += 1;
-        self.seen = generation;
+        self.seen_generation = generation;
         self.id = id.clone();
         self.timers.clear();
         self.probes.end();

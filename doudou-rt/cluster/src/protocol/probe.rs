@@ -5,6 +5,7 @@ use std::time::Duration;
 use foca::{Header, Message};
 
 use super::counters::Counters;
+use super::io::Channel;
 use crate::protocol::wire::Id;
 
 /// Maximum health score.
@@ -36,6 +37,13 @@ pub(super) enum AckPath {
     Stream,
 }
 
+/// A ping that arrived over TCP and is being handled. Its ack goes into the response, instead of a
+/// datagram.
+pub(super) struct TcpPing {
+    pub(super) sender: Id,
+    pub(super) ack: Option<Vec<u8>>,
+}
+
 impl Probes {
     /// Scores the previous probe and starts tracking a new one.
     pub(super) fn begin(&mut self, id: Id, number: u8, packet: Vec<u8>, counters: &mut Counters) {
@@ -65,14 +73,13 @@ impl Probes {
     }
 
     /// Records a packet if it acknowledges the current probe.
-    pub(super) fn record_ack(&mut self, header: &Header<Id>, is_stream: bool) {
+    pub(super) fn record_ack(&mut self, header: &Header<Id>, channel: Channel) {
         let Some(probe) = &mut self.current else { return };
         let by = match &header.message {
             Message::Ack(number) if header.src == probe.id && *number == probe.number => {
-                if is_stream {
-                    AckPath::Stream
-                } else {
-                    AckPath::Datagram
+                match channel {
+                    Channel::Udp => AckPath::Datagram,
+                    Channel::Tcp => AckPath::Stream,
                 }
             }
             Message::ForwardedAck { origin, probe_number }

@@ -4,11 +4,14 @@ use std::borrow::Cow;
 use std::net::SocketAddr;
 
 use bytes::{Buf, BufMut};
-use foca::{Member, Message, State};
+use foca::{Header, Member, Message, State};
 use rand::Rng;
 
 use super::diagnose::Diagnosis;
+use super::io::Channel;
+use super::probe::TcpPing;
 use super::swim::{self, LEFT};
+use super::sync::SyncState;
 use super::{Clock, Core, Transport};
 use crate::protocol::wire::{
     Answer, Hello, Id, Kind, Rejected, Request, decode_header, decode_member, nonce_of,
@@ -18,6 +21,14 @@ const TARGET: &str = "doudou_rt::registry::core::hear";
 
 /// With this many members down, deaths of unknown members are ignored.
 const MAX_UNKNOWN_DEAD: usize = 512;
+
+/// A received packet, split after its membership updates.
+struct FilteredPacket<'a> {
+    /// The header and the admitted updates.
+    for_foca: Cow<'a, [u8]>,
+    /// The record broadcasts that followed the updates.
+    broadcasts: Vec<&'a [u8]>,
+}
 
 impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// Handles an untrusted datagram.
@@ -30,15 +41,16 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if let Err(why) = self.handle_datagram(from, datagram) {
             self.reject(why, from);
         }
-        self.refresh();
+        self.update_gauges();
     }
 
+    /// Checks the sender and the envelope of a datagram, and handles the packet inside.
     fn handle_datagram(&mut self, from: SocketAddr, datagram: &[u8]) -> Result<(), Rejected> {
         if !self.allows(from.ip()) {
             return Err(Rejected::Cidr);
         }
         let packet = self.envelope.open(Kind::Datagram, &[], datagram)?;
-        self.handle_packet(&packet, false)
+        self.handle_packet(&packet, Channel::Udp)
     }
 
     /// Returns whether a request frame comes from a node of this cluster.
@@ -53,16 +65,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
         self.counters.frames_received += 1;
         self.counters.frame_bytes_received += frame.len() as u64;
-        let answer = self.answer(from, frame);
-        let sealed = match answer {
-            Ok(answer) => {
-                let bound = nonce_of(frame);
-                let content = answer.encode();
-                let sealed = self.envelope.seal(Kind::Answer, bound, &content, &mut self.rng);
-                self.counters.frames_sent += 1;
-                self.counters.frame_bytes_sent += sealed.len() as u64;
-                Some(sealed)
-            }
+
+        let response = match self.answer(from, frame) {
+            Ok(answer) => Some(self.seal_response(&answer, frame)),
             Err(why) => {
                 self.reject(why, from);
                 // The other reasons don't show that the sender is a node.
@@ -73,21 +78,33 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 None
             }
         };
-        self.refresh();
-        sealed
+        self.update_gauges();
+        response
     }
 
-    fn answer(&mut self, from: SocketAddr, frame: &[u8]) -> Result<Answer, Rejected> {
-        if !self.allows(from.ip()) {
+    /// Encodes and counts a response frame, which is bound to the nonce of its request.
+    fn seal_response(&mut self, answer: &Answer, request_frame: &[u8]) -> Vec<u8> {
+        let nonce = nonce_of(request_frame);
+        let content = answer.encode();
+        let frame = self.envelope.seal(Kind::Answer, nonce, &content, &mut self.rng);
+
+        self.counters.frames_sent += 1;
+        self.counters.frame_bytes_sent += frame.len() as u64;
+        frame
+    }
+
+    /// Checks and decodes a request frame, and carries out the request. `remote` is the address of
+    /// the connection, which may differ from the address that the sender advertises.
+    fn answer(&mut self, remote: SocketAddr, frame: &[u8]) -> Result<Answer, Rejected> {
+        if !self.allows(remote.ip()) {
             return Err(Rejected::Cidr);
         }
         let content = self.envelope.open(Kind::Request, &[], frame)?;
         let request = Request::decode(&content).map_err(|_| Rejected::Decode)?;
-        if let Request::Sync { from: sender, .. } = &request {
-            self.diagnose_sender(&sender.id, from);
-        }
+
         match request {
             Request::Sync { from, purpose, known, members, digests, records } => {
+                self.diagnose_sender(&from.id, remote);
                 if !self.allows(from.id.addr.ip()) {
                     return Err(Rejected::Cidr);
                 }
@@ -95,20 +112,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 if self.clock.now() < self.names.passive_until {
                     return Ok(Answer::Done);
                 }
-                Ok(self.answer_sync(&from, purpose, known, members, &digests, records))
+                let theirs = SyncState { members, digests, records };
+                Ok(self.answer_sync(&from, purpose, known, theirs))
             }
             Request::Pull { keys } => Ok(Answer::Records { records: self.bodies(&keys) }),
-            Request::Ping { packet } => {
-                let header = decode_header(&*packet).map_err(|_| Rejected::Decode)?;
-                if header.dst.key == self.id.key {
-                    self.inbound.tcp_ping = Some(self.clock.now());
-                }
-                self.diagnose_sender(&header.src, from);
-                self.capture = Some((header.src, None));
-                let result = self.handle_packet(&packet, true);
-                let captured = self.capture.take().and_then(|(_, packet)| packet);
-                result.map(|()| Answer::Pong { packet: captured.unwrap_or_default() })
-            }
+            Request::Ping { packet } => self.answer_ping(remote, &packet),
             // A node holds its name only once it has joined.
             Request::Who if self.joining.was_member => Ok(Answer::Who { from: self.hello() }),
             Request::Who => Ok(Answer::Done),
@@ -120,6 +128,24 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             }
             Request::Claim { from } => Ok(self.answer_claim(&from)),
         }
+    }
+
+    /// Handles a ping that arrived over TCP. The response holds foca's ack, or is empty if foca
+    /// sent none.
+    fn answer_ping(&mut self, remote: SocketAddr, packet: &[u8]) -> Result<Answer, Rejected> {
+        let header = decode_header(packet).map_err(|_| Rejected::Decode)?;
+        if header.dst.key == self.id.key {
+            self.inbound.tcp_ping = Some(self.clock.now());
+        }
+        self.diagnose_sender(&header.src, remote);
+
+        // While this is set, foca's ack is stored in it instead of being sent over UDP.
+        self.tcp_ping = Some(TcpPing { sender: header.src, ack: None });
+        let result = self.handle_packet(packet, Channel::Tcp);
+        let ack = self.tcp_ping.take().and_then(|ping| ping.ack);
+
+        result?;
+        Ok(Answer::Pong { packet: ack.unwrap_or_default() })
     }
 
     /// Returns this node's identity for a TCP message.
@@ -136,28 +162,27 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     }
 
     /// Filters a packet's updates, passes them to foca, and handles its record broadcasts.
-    pub(super) fn handle_packet(&mut self, packet: &[u8], is_stream: bool) -> Result<(), Rejected> {
+    pub(super) fn handle_packet(
+        &mut self,
+        packet: &[u8],
+        channel: Channel,
+    ) -> Result<(), Rejected> {
         if packet.len() > swim::packet_size(&self.settings) {
             return Err(Rejected::Size);
         }
-        let mut rest = packet;
-        let header = decode_header(&mut rest).map_err(|_| Rejected::Decode)?;
+        let mut body = packet;
+        let header = decode_header(&mut body).map_err(|_| Rejected::Decode)?;
+
         if header.src.key == self.id.key {
             if header.src != self.id {
                 self.on_duplicate_name(&header.src);
             }
             return Ok(());
         }
-        let named = match &header.message {
-            Message::PingReq { target: id, .. }
-            | Message::IndirectAck { target: id, .. }
-            | Message::IndirectPing { origin: id, .. }
-            | Message::ForwardedAck { origin: id, .. } => Some(id),
-            _ => None,
-        };
-        if [Some(&header.src), named].into_iter().flatten().any(|id| !self.allows(id.addr.ip())) {
+        if !self.allows_addresses_in(&header) {
             return Err(Rejected::Cidr);
         }
+        // The packet is for another node or for another generation of this one.
         if header.dst != self.id {
             self.counters.misdirected += 1;
             return Ok(());
@@ -168,7 +193,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if !self.accepts(&header.src) {
             return Ok(());
         }
-        if !is_stream {
+
+        if channel == Channel::Udp {
             self.inbound.datagram = Some(self.clock.now());
         }
         match header.message {
@@ -178,75 +204,102 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             _ => {}
         }
 
-        let head = packet.len() - rest.len();
-        let mut kept = Vec::new();
-        let mut count = 0_u16;
-        let mut is_complete = true;
-        if header.message != Message::Broadcast && rest.len() >= 2 {
-            for _ in 0..rest.get_u16() {
-                let before = rest;
-                let member = decode_member(&mut rest).map_err(|_| Rejected::Decode)?;
-                let bytes = before.get(..before.len() - rest.len()).unwrap_or_default();
-                if self.admits(&member) && !self.defers_death(&member) {
-                    kept.put_slice(bytes);
-                    count += 1;
-                } else {
-                    is_complete = false;
-                }
-            }
-        }
-        let (updates, items) = packet.split_at(packet.len() - rest.len());
-        let items = split(items).ok_or(Rejected::Decode)?;
-        let updates = if is_complete {
-            Cow::Borrowed(updates)
-        } else {
-            let mut updates = packet.get(..head).unwrap_or_default().to_vec();
-            updates.put_u16(count);
-            updates.extend(kept);
-            Cow::Owned(updates)
-        };
-
-        self.probes.record_ack(&header, is_stream);
-        if let Err(error) = self.swim(|foca, outbox| foca.handle_data(&updates, outbox)) {
+        let FilteredPacket { for_foca, broadcasts } = self.filter_packet(packet, &header, body)?;
+        self.probes.record_ack(&header, channel);
+        if let Err(error) = self.swim(|foca, outbox| foca.handle_data(&for_foca, outbox)) {
             tracing::debug!(target: TARGET, %error, from = ?header.src, "couldn't handle a packet");
         }
+
         // Ignore broadcasts from dead senders, as foca ignores their updates.
         if self.roster.has(&header.src) {
-            for item in items {
-                self.handle_broadcast(item);
+            for broadcast in broadcasts {
+                self.handle_broadcast(broadcast);
             }
         }
         Ok(())
     }
 
-    /// Whether a membership update is passed on to foca.
+    /// Returns whether the sender, and the third node of an indirect probe, are in the allowed
+    /// networks.
+    fn allows_addresses_in(&self, header: &Header<Id>) -> bool {
+        if !self.allows(header.src.addr.ip()) {
+            return false;
+        }
+        match &header.message {
+            Message::PingReq { target: id, .. }
+            | Message::IndirectAck { target: id, .. }
+            | Message::IndirectPing { origin: id, .. }
+            | Message::ForwardedAck { origin: id, .. } => self.allows(id.addr.ip()),
+            _ => true,
+        }
+    }
+
+    /// Removes the updates that foca must not see from a packet, and splits off its broadcasts.
+    ///
+    /// `body` is the part of `packet` after the header. It holds the number of updates as a `u16`,
+    /// the updates, and then the broadcasts. A `Broadcast` message has only the broadcasts.
+    fn filter_packet<'a>(
+        &mut self,
+        packet: &'a [u8],
+        header: &Header<Id>,
+        body: &[u8],
+    ) -> Result<FilteredPacket<'a>, Rejected> {
+        let header_len = packet.len() - body.len();
+        let mut rest = body;
+        let mut kept_bytes = Vec::new();
+        let mut kept_count = 0_u16;
+        let mut has_removed_any = false;
+        if header.message != Message::Broadcast && rest.len() >= 2 {
+            for _ in 0..rest.get_u16() {
+                let before = rest;
+                let member = decode_member(&mut rest).map_err(|_| Rejected::Decode)?;
+                let encoded = before.get(..before.len() - rest.len()).unwrap_or_default();
+                if self.admits(&member) && !self.defers_death(&member) {
+                    kept_bytes.put_slice(encoded);
+                    kept_count += 1;
+                } else {
+                    has_removed_any = true;
+                }
+            }
+        }
+
+        let (header_and_updates, broadcast_bytes) = packet.split_at(packet.len() - rest.len());
+        let broadcasts = split_broadcasts(broadcast_bytes).ok_or(Rejected::Decode)?;
+        if !has_removed_any {
+            return Ok(FilteredPacket { for_foca: Cow::Borrowed(header_and_updates), broadcasts });
+        }
+
+        let mut rebuilt = packet.get(..header_len).unwrap_or_default().to_vec();
+        rebuilt.put_u16(kept_count);
+        rebuilt.extend(kept_bytes);
+        Ok(FilteredPacket { for_foca: Cow::Owned(rebuilt), broadcasts })
+    }
+
+    /// Returns whether a membership update may be passed on to foca. It also reacts to what the
+    /// update shows: a duplicate of this node's name, or that a dead member had left gracefully.
     fn admits(&mut self, member: &Member<Id>) -> bool {
         let id = member.id();
         let is_down = member.state() == State::Down;
         if id.key == self.id.key {
-            // Without this check, two nodes with the same name would keep declaring each other
-            // dead.
-            if *id != self.id {
-                self.seen = self.seen.max(id.generation);
-                if !is_down {
-                    self.on_duplicate_name(id);
-                }
-            }
-            return *id == self.id && !(is_down && self.defers_own_death());
+            return self.admits_own_name(member);
         }
         if !self.allows(id.addr.ip()) {
             self.reject(Rejected::Cidr, id.addr);
             return false;
         }
+
         if is_down && member.incarnation() == LEFT {
             self.roster.has_left(id);
         }
-        let is_known = self.roster.get(id.key).is_some();
+        if self.roster.get(id.key).is_some() {
+            return true;
+        }
+
         // Otherwise nodes that evict dead members would gossip the same deaths back and forth.
-        if !is_known && is_down && self.roster.down_len() >= MAX_UNKNOWN_DEAD {
+        if is_down && self.roster.down_len() >= MAX_UNKNOWN_DEAD {
             return false;
         }
-        if !is_known && self.is_full() {
+        if self.is_full() {
             if !is_down {
                 self.reject(Rejected::Full, id.addr);
             }
@@ -255,9 +308,28 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         true
     }
 
+    /// Like [`admits`](Self::admits), for an update that has this node's name.
+    fn admits_own_name(&mut self, member: &Member<Id>) -> bool {
+        let id = member.id();
+        let is_down = member.state() == State::Down;
+        if *id != self.id {
+            self.seen_generation = self.seen_generation.max(id.generation);
+            if !is_down {
+                self.on_duplicate_name(id);
+            }
+        }
+
+        // Without this check, two nodes with the same name would keep declaring each other dead.
+        // It compares again, because `on_duplicate_name` may have renewed this node's identity.
+        if *id != self.id {
+            return false;
+        }
+        !(is_down && self.defers_own_death())
+    }
+
     /// Returns the push/pull updates that should change the local state.
-    pub(super) fn admitted(&mut self, updates: Vec<Member<Id>>) -> Vec<Member<Id>> {
-        let mut taken = Vec::new();
+    pub(super) fn admitted_updates(&mut self, updates: Vec<Member<Id>>) -> Vec<Member<Id>> {
+        let mut admitted = Vec::new();
         for update in updates {
             if !self.admits(&update) {
                 continue;
@@ -268,42 +340,50 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 self.notify_dead(id.clone());
                 continue;
             }
-            let known = self.roster.get(id.key);
-            match known.filter(|known| known.id == *id) {
-                Some(known) if !known.state.is_active() => {
-                    // The peer lists as alive a member that is dead here. Prompt that member to
-                    // rejoin.
-                    if update.state() != State::Down {
-                        self.notify_dead(update.id().clone());
-                    }
+
+            let known = self.roster.get(id.key).filter(|peer| peer.id == *id);
+            let Some(known) = known else {
+                // This is a new member or another generation. foca decides which generation wins.
+                admitted.push(update);
+                continue;
+            };
+
+            if !known.state.is_active() {
+                // The peer lists as alive a member that is dead here. Prompt that member to rejoin.
+                if update.state() != State::Down {
+                    self.notify_dead(id.clone());
                 }
-                Some(known) => {
-                    let is_later = update.incarnation() > known.incarnation;
-                    match update.state() {
-                        State::Down => taken.push(update),
-                        State::Alive if is_later => taken.push(update),
-                        State::Suspect if update.incarnation() >= known.incarnation => {
-                            taken.push(update);
-                        }
-                        _ => {}
-                    }
-                }
-                None => taken.push(update),
+                continue;
+            }
+
+            // As in SWIM, a suspicion overrides `Alive` with the same incarnation.
+            let overrides_known = match update.state() {
+                State::Alive => update.incarnation() > known.incarnation,
+                State::Suspect => update.incarnation() >= known.incarnation,
+                State::Down => true,
+            };
+            if overrides_known {
+                admitted.push(update);
             }
         }
-        taken
+        admitted
     }
 }
 
-/// Splits length-prefixed broadcast items. Returns `None` if they are malformed.
-fn split(mut items: &[u8]) -> Option<Vec<&[u8]>> {
-    let mut split = Vec::new();
-    while !items.is_empty() {
-        let (len, rest) = items.split_first_chunk::<2>()?;
-        let len = usize::from(u16::from_be_bytes(*len));
-        let (item, rest) = rest.split_at_checked(len).filter(|_| len != 0)?;
-        split.push(item);
-        items = rest;
+/// Splits broadcasts, each of which starts with its length as a big-endian `u16`. Returns `None` if
+/// one is empty or truncated.
+fn split_broadcasts(mut bytes: &[u8]) -> Option<Vec<&[u8]>> {
+    let mut broadcasts = Vec::new();
+    while !bytes.is_empty() {
+        let (prefix, after_prefix) = bytes.split_first_chunk::<2>()?;
+        let len = usize::from(u16::from_be_bytes(*prefix));
+        if len == 0 {
+            return None;
+        }
+
+        let (broadcast, rest) = after_prefix.split_at_checked(len)?;
+        broadcasts.push(broadcast);
+        bytes = rest;
     }
-    Some(split)
+    Some(broadcasts)
 }

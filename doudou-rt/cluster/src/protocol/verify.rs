@@ -12,6 +12,7 @@ use foca::{Identity, Member, Message, State};
 use rand::Rng;
 
 use super::exchanges::RequestKind;
+use super::io::Channel;
 use super::swim::{self, LEFT};
 use super::wire::{Hello, Id, Request};
 use super::{Clock, Core, Transport};
@@ -114,7 +115,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let now = self.clock.now();
         let span = self.settings.timing.tcp_timeout;
         let is_check = |asked: &RequestKind| matches!(asked, RequestKind::VerifyDeath(_));
-        self.exchanges.count(now, span, is_check) < MAX_TCP_CHECKS
+        self.exchanges.count_recent(now, span, is_check) < MAX_TCP_CHECKS
             && self.start_exchange(id.addr, &Request::Who, RequestKind::VerifyDeath(id.clone()))
     }
 
@@ -127,7 +128,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         // Pass the response to foca as a packet of that member, which may have a new generation.
         let message = self.probes.number(expected).map_or(Message::Gossip, Message::Ack);
         let packet = super::wire::message(found.id, found.incarnation, self.id.clone(), message);
-        if let Err(why) = self.handle_packet(&packet, true) {
+        if let Err(why) = self.handle_packet(&packet, Channel::Tcp) {
             self.reject(why, expected.addr);
         }
     }

@@ -11,7 +11,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let member = Member::alive(peer.id.clone());
         let held = peer.records.get(peer.id.key).unwrap();
         self.records.put(held.digest, held.bytes.clone(), held.record.clone().unwrap());
-        self.roster.apply(&member, self.wall(), self.clock.now());
+        self.roster.apply(&member, self.wall_time(), self.clock.now());
         self.roster.events.clear();
         self.swim(|foca, outbox| foca.apply_many([member].into_iter(), false, outbox)).unwrap();
     }

@@ -13,7 +13,7 @@ use crate::protocol::wire::{
 /// Returns the state that rejected input must not change.
 fn state(net: &mut Net, node: usize) -> String {
     let core = net.core(node);
-    format!("{:?} {}", core.members(), core.known_hash())
+    format!("{:?} {}", core.members(), core.state_hash())
 }
 
 #[test]

@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use doudou_model::declared::Action;
 
+use super::draft::Draft;
 use super::problem::Problem;
-use super::table::Draft;
 
 /// Warns of each `on_delete` that changes rows, if the parent has `#[dd(deleted)]`.
 pub(super) fn check(drafts: &[Draft], problems: &mut Vec<Problem>) {

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use doudou_build::syntax::{ItemId, ModuleId, hold, ident_text};
 use proc_macro2::TokenTree;
 use syn::spanned::Spanned;
-use syn::{Attribute, Fields, Item, ItemStruct, Meta};
+use syn::{Attribute, Fields, Ident, Item, ItemEnum, ItemStruct, Meta};
 
 use super::field::{self, MemberSyntax};
 use super::problem::{Problem, SourceSpan};
@@ -15,6 +15,10 @@ use super::settings::Settings;
 use super::sqlx;
 use super::syntax::{metas, split};
 use super::types::{self, EnumType, TypeSyntax};
+
+/// The common derives that aren't `Table`, so that their paths need not be resolved.
+const OTHER_DERIVES: [&str; 7] =
+    ["Clone", "Debug", "Default", "Deserialize", "FromRow", "PartialEq", "Serialize"];
 
 /// A struct, enum or type alias.
 pub(super) struct Definition {
@@ -28,6 +32,20 @@ pub(super) struct Definition {
     pub(super) body: Option<Box<Body>>,
 }
 
+impl Definition {
+    /// Creates a definition without derives, problems and a body.
+    fn new(ident: &Ident, kind: Kind) -> Self {
+        Self {
+            ident: ident_text(ident),
+            kind,
+            table_derives: Vec::new(),
+            problems: Vec::new(),
+            body: None,
+        }
+    }
+}
+
+/// The kind of a definition, with the details that a column of this type needs.
 #[derive(Clone)]
 pub(super) enum Kind {
     /// A struct, with its inner type if it has `#[sqlx(transparent)]`.
@@ -41,6 +59,7 @@ pub(super) enum Kind {
     GenericAlias,
 }
 
+/// The attributes and the fields of a struct.
 pub(super) struct Body {
     pub(super) place: SourceSpan,
     pub(super) settings: Settings,
@@ -53,66 +72,91 @@ pub(super) struct Body {
 
 /// Returns the definitions among the items of a module.
 pub(super) fn read_all(module: ModuleId, items: &[Rc<Item>]) -> Vec<(ItemId, Definition)> {
-    let items = items.iter().enumerate();
-    items.filter_map(|(at, item)| Some(((module, at), read(module, item)?))).collect()
+    let mut definitions = Vec::new();
+    for (index, item) in items.iter().enumerate() {
+        if let Some(definition) = read(module, item) {
+            definitions.push(((module, index), definition));
+        }
+    }
+    definitions
 }
 
+/// Reads a struct, an enum or a type alias. Returns `None` for any other item.
 pub(super) fn read(module: ModuleId, item: &Item) -> Option<Definition> {
-    let plain = |ident, kind| Definition {
-        ident: ident_text(ident),
-        kind,
-        table_derives: Vec::new(),
-        body: None,
-        problems: Vec::new(),
-    };
-    Some(match item {
-        Item::Struct(item) => {
-            let inner = types::transparent(item).map(|inner| TypeSyntax::read(module, inner));
-            Definition {
-                table_derives: table_derives(&item.attrs),
-                body: Some(Box::new(body(module, item))),
-                ..plain(&item.ident, Kind::Struct(inner))
-            }
-        }
-        Item::Enum(item) => {
-            let values = types::read_enum(item);
-            let mut problems: Vec<_> = types::implicit_number(module, item).into_iter().collect();
-            let renamed_labels = types::renamed_labels(module, item, &mut problems);
-            let kind = Kind::Enum { values, reads_zero: types::reads_zero(item), renamed_labels };
-            Definition { problems, ..plain(&item.ident, kind) }
-        }
+    match item {
+        Item::Struct(item) => Some(read_struct(module, item)),
+        Item::Enum(item) => Some(read_enum(module, item)),
         Item::Type(item) if item.generics.params.is_empty() => {
-            plain(&item.ident, Kind::Alias(TypeSyntax::read(module, &item.ty)))
+            let target = TypeSyntax::read(module, &item.ty);
+            Some(Definition::new(&item.ident, Kind::Alias(target)))
         }
-        Item::Type(item) => plain(&item.ident, Kind::GenericAlias),
-        _ => return None,
-    })
+        Item::Type(item) => Some(Definition::new(&item.ident, Kind::GenericAlias)),
+        _ => None,
+    }
 }
 
-fn body(module: ModuleId, item: &ItemStruct) -> Body {
+fn read_struct(module: ModuleId, item: &ItemStruct) -> Definition {
+    let inner = types::transparent(item).map(|inner| TypeSyntax::read(module, inner));
+    Definition {
+        table_derives: table_derives(&item.attrs),
+        body: Some(Box::new(read_body(module, item))),
+        ..Definition::new(&item.ident, Kind::Struct(inner))
+    }
+}
+
+fn read_enum(module: ModuleId, item: &ItemEnum) -> Definition {
+    let values = types::read_enum(item);
+
+    let mut problems = Vec::new();
+    if let Some(warning) = types::implicit_number(module, item) {
+        problems.push(warning);
+    }
+    let renamed_labels = types::renamed_labels(module, item, &mut problems);
+
+    let kind = Kind::Enum { values, reads_zero: types::reads_zero(item), renamed_labels };
+    Definition { problems, ..Definition::new(&item.ident, kind) }
+}
+
+/// Parses a struct as if it were a table. Whether it is one, or is embedded in one, is known only
+/// after names are resolved, so its problems are kept in the result.
+fn read_body(module: ModuleId, item: &ItemStruct) -> Body {
     let mut problems = Vec::new();
     let settings = Settings::read(module, item, &mut problems);
+
     let rule = sqlx::container(&item.attrs).rename_all;
-    let fields = item.fields.iter().filter(|field| hold(&field.attrs));
-    let members =
-        fields.filter_map(|field| field::read(module, field, rule, &mut problems)).collect();
-    let place = SourceSpan::new(module, item.ident.span());
+    let enabled_fields = item.fields.iter().filter(|field| hold(&field.attrs));
+    let members = enabled_fields
+        .filter_map(|field| field::read(module, field, rule, &mut problems))
+        .collect();
+
     // A partition has the columns of its parent.
     let is_partition = settings.partition_of.is_some() && item.fields.is_empty();
-    let refusal = refusal(module, item).filter(|_| !is_partition);
+    let refusal = if is_partition { None } else { refusal(module, item) };
+
+    let place = SourceSpan::new(module, item.ident.span());
     Body { place, settings, members, problems, refusal }
 }
 
+/// Returns the path of each derive that may be `Table`. An import can rename it, so only the
+/// [`OTHER_DERIVES`] are left out.
 fn table_derives(attributes: &[Attribute]) -> Vec<Vec<String>> {
-    let derives = metas(attributes).into_iter().flat_map(|meta| match &*meta {
-        Meta::List(list) if list.path.is_ident("derive") => split(list.tokens.clone()),
-        _ => Vec::new(),
-    });
-    let paths = derives.map(|piece| piece.iter().filter_map(name_of).collect::<Vec<_>>());
-    let common = ["Clone", "Debug", "Default", "Deserialize", "FromRow", "PartialEq", "Serialize"];
-    paths.filter(|path| path.last().is_some_and(|last| !common.contains(&&**last))).collect()
+    let mut paths = Vec::new();
+    for meta in metas(attributes) {
+        let Meta::List(list) = &*meta else { continue };
+        if !list.path.is_ident("derive") {
+            continue;
+        }
+        for derive in split(list.tokens.clone()) {
+            let path: Vec<String> = derive.iter().filter_map(name_of).collect();
+            if path.last().is_some_and(|name| !OTHER_DERIVES.contains(&name.as_str())) {
+                paths.push(path);
+            }
+        }
+    }
+    paths
 }
 
+/// Returns the text of an identifier, or `None` for another token, such as the `:` of a path.
 fn name_of(token: &TokenTree) -> Option<String> {
     match token {
         TokenTree::Ident(name) => Some(ident_text(name)),
@@ -120,6 +164,8 @@ fn name_of(token: &TokenTree) -> Option<String> {
     }
 }
 
+/// Returns the error for a struct that can't be a table, because it is generic or has no named
+/// fields.
 fn refusal(module: ModuleId, item: &ItemStruct) -> Option<Problem> {
     let name = &item.ident;
     let (place, message, help) = match &item.fields {

@@ -5,9 +5,9 @@
 use doudou_model::declared::{Action, Auto, Column, ForeignKey, Table, Type};
 use doudou_model::lexer::{self, Syntax};
 
+use super::draft::Draft;
 use super::problem::Problem;
 use super::spans::Spans;
-use super::table::Draft;
 use super::tenants::crosses;
 
 /// A thing that Citus can't do, and the way out.

@@ -2,7 +2,7 @@
 
 use doudou_build::syntax::{ItemId, ModuleId, docs, ident_text, segments_of};
 use doudou_model::declared::{Auto, Column, DefaultValue, Generated, Type};
-use proc_macro2::TokenTree;
+use proc_macro2::{Literal, TokenTree};
 use syn::Lit;
 
 use super::index::{self, IndexSyntax};
@@ -19,6 +19,7 @@ use super::{sqlx, types};
 pub(super) enum MemberSyntax {
     /// A column whose type has only built-in names.
     Column(Box<Field>),
+    /// A column whose type has names that must be resolved before [`Field::finish`].
     Unresolved(Box<Field>, TypeSyntax),
     /// The path of an embedded struct, and the attribute that embeds it.
     Embed(Declared<Vec<String>>, SourceSpan),
@@ -35,8 +36,11 @@ pub(super) enum Member {
 /// A column with the keys and constraints declared on its field.
 #[derive(Debug)]
 pub(super) struct Field {
+    /// The field's name, without `r#`.
     pub(super) ident: String,
     pub(super) column: Column,
+    /// The spans of the valid attributes, except those of indexes. They also show which flags are
+    /// set, such as `skip`.
     pub(super) spans: Spans,
     pub(super) indexes: Vec<IndexSyntax>,
     pub(super) references: Vec<ReferenceSyntax>,
@@ -57,40 +61,29 @@ pub(super) fn read(
     let place = SourceSpan::new(module, ident.span());
     let sqlx = sqlx::child(&syntax.attrs);
     let items = attribute_items(module, &syntax.attrs, Target::Field, problems);
-    let mut field = Box::new(Field {
-        ident: ident_text(ident),
-        column: Column::default(),
-        spans: Spans::new(place),
-        indexes: Vec::new(),
-        references: Vec::new(),
-        check: None,
-        reads_zero: None,
-    });
-    items.iter().for_each(|item| field.read_item(item, problems));
+
+    let mut field = Box::new(Field::new(ident_text(ident), place));
+    for item in &items {
+        field.read_item(item, problems);
+    }
     if field.spans.get("skip").is_some() || sqlx.skip {
         return None;
     }
-    if let Some(place) = field.spans.get("embed").or(sqlx.flatten.then_some(place)) {
-        if let Some(item) = items.iter().find(|item| item.name != "embed" && item.name != "deleted")
-        {
-            let message = format!("`{}` is embedded and can't have column attributes", field.ident);
-            let at =
-                if matches!(item.value, Value::List(_)) { item.place } else { item.value_place() };
-            let help = "move the attribute to a field of the embedded struct";
-            problems.push(Problem::error(at, message).help(help));
-        }
-        let value = match &syntax.ty {
-            syn::Type::Path(path) if path.qself.is_none() => segments_of(&path.path),
-            _ => Vec::new(),
-        };
-        let path = Declared { value, place: types::place_of(module, &syntax.ty) };
-        return Some(MemberSyntax::Embed(path, place));
+
+    let embed_attribute = field.spans.get("embed");
+    if embed_attribute.is_some() || sqlx.flatten {
+        reject_column_attributes(&field.ident, &items, problems);
+        let path = embedded_path(module, &syntax.ty);
+        return Some(MemberSyntax::Embed(path, embed_attribute.unwrap_or(place)));
     }
-    let stated = items.iter().find(|item| item.name == "name").and_then(|item| item.text(problems));
-    let name = name(&field.ident, place, stated, &sqlx, rule, problems);
+
+    let name_item = items.iter().find(|item| item.name == "name");
+    let stated_name = name_item.and_then(|item| item.text(problems));
+    let name = choose_column_name(&field.ident, place, stated_name, &sqlx, rule, problems);
     field.column.name = name.value;
     field.spans.whole = name.place;
     field.spans.set("type", types::place_of(module, &syntax.ty));
+
     if !field.column.is_comment_stated {
         field.column.comment = docs(&syntax.attrs);
     }
@@ -101,16 +94,54 @@ pub(super) fn read(
     if types::is_json_list(&syntax.ty, sqlx.json) {
         field.column.default = field.column.default.as_ref().map(DefaultValue::for_json_list);
     }
-    Some(match TypeSyntax::read(module, sqlx.try_from.as_ref().unwrap_or(&syntax.ty)) {
+
+    // With `#[sqlx(try_from)]`, the column holds the type that the field is converted from.
+    let stored_type = sqlx.try_from.as_ref().unwrap_or(&syntax.ty);
+    match TypeSyntax::read(module, stored_type) {
         TypeSyntax::Known(rust) => {
             field.finish(rust, problems);
-            MemberSyntax::Column(field)
+            Some(MemberSyntax::Column(field))
         }
-        ty => MemberSyntax::Unresolved(field, ty),
-    })
+        unresolved => Some(MemberSyntax::Unresolved(field, unresolved)),
+    }
+}
+
+/// Reports the first attribute of the embedding field `ident` that only a column can have.
+fn reject_column_attributes(ident: &str, items: &[Item], problems: &mut Vec<Problem>) {
+    let Some(item) = items.iter().find(|item| item.name != "embed" && item.name != "deleted")
+    else {
+        return;
+    };
+    let message = format!("`{ident}` is embedded and can't have column attributes");
+    let place = if matches!(item.value, Value::List(_)) { item.place } else { item.value_place() };
+    let help = "move the attribute to a field of the embedded struct";
+    problems.push(Problem::error(place, message).help(help));
+}
+
+/// Returns the path of an embedding field's type. It is empty if the type is no plain path.
+fn embedded_path(module: ModuleId, ty: &syn::Type) -> Declared<Vec<String>> {
+    let segments = match ty {
+        syn::Type::Path(path) if path.qself.is_none() => segments_of(&path.path),
+        _ => Vec::new(),
+    };
+    Declared { value: segments, place: types::place_of(module, ty) }
 }
 
 impl Field {
+    /// Creates a field without attributes. `place` is the span of its name.
+    fn new(ident: String, place: SourceSpan) -> Self {
+        Self {
+            ident,
+            column: Column::default(),
+            spans: Spans::new(place),
+            indexes: Vec::new(),
+            references: Vec::new(),
+            check: None,
+            reads_zero: None,
+        }
+    }
+
+    /// Applies one argument of `#[dd(…)]` to the field.
     fn read_item(&mut self, item: &Item, problems: &mut Vec<Problem>) {
         if let Some(kind) = index::kind(&item.name) {
             // An index is large, and a field rarely has two.
@@ -118,8 +149,9 @@ impl Field {
             self.indexes.push(IndexSyntax::on_field(item, kind, problems));
             return;
         }
+
         let column = &mut self.column;
-        let before = problems.len();
+        let problems_before = problems.len();
         match &*item.name {
             "rename_from" => {
                 (column.renamed_from, column.earlier_names) = item.first_and_rest(problems);
@@ -131,9 +163,9 @@ impl Field {
             "charset" => column.charset = item.string(problems),
             "collation" => column.collation = item.string(problems),
             "type" => column.sql_type = item.string(problems),
-            "default" => column.default = default(item, problems),
+            "default" => column.default = parse_default(item, problems),
             "fill" => column.fill = item.string(problems),
-            "down" => column.down = down(item, problems),
+            "down" => column.down = parse_down(item, problems),
             "on_update" => column.on_update = item.string(problems),
             "extra" => column.extra = item.string(problems),
             "generated" => {
@@ -142,18 +174,22 @@ impl Field {
             }
             "check" => self.check = item.text(problems),
             "srid" => column.srid = item.number(problems),
-            "auto" => column.auto = auto(item, problems),
+            "auto" => column.auto = parse_auto(item, problems),
             "sequence" => column.sequence = item.string(problems),
             "tenant" => column.is_tenant = item.flag(problems),
             "unsigned" => column.unsigned = item.flag(problems),
             "zerofill" => column.zerofill = item.flag(problems),
             "invisible" => column.invisible = item.flag(problems),
+            // Later steps find these flags in `spans`.
             "null" | "not_null" | "stored" | "embed" | "skip" => _ = item.flag(problems),
             "references" => self.references.extend(ReferenceSyntax::references(item, problems)),
             "fk" => self.references.extend(ReferenceSyntax::fk(item, problems)),
+            // Other steps read the remaining attributes, such as `name` and `deleted`.
             _ => {}
         }
-        if problems.len() == before {
+
+        // An invalid attribute counts as absent.
+        if problems.len() == problems_before {
             self.spans.record(item);
         }
     }
@@ -168,66 +204,103 @@ impl Field {
         self.column.sql_type.is_none() && self.column.ty == Type::Native
     }
 
-    /// Completes the column with the field's resolved type.
+    /// Completes the column with the field's resolved type, and reports the attributes that
+    /// contradict each other or the type.
     pub(super) fn finish(&mut self, rust: RustType, problems: &mut Vec<Problem>) {
         self.reads_zero = rust.reads_zero;
         self.column.renamed_labels = rust.renamed_labels;
-        match rust.values {
-            _ if self.column.ty == Type::Json => {}
-            Ok(ty) => self.column.ty = ty,
-            Err(problem) => problems.extend(self.needs_rust_type().then_some(*problem)),
-        }
-        let Self { column, spans, .. } = self;
-        let mut refuse = |place, what: &str, help: &str| {
-            problems.push(Problem::error(place, format!("`{}` {what}", column.name)).help(help));
-        };
-        let null = spans.get("null");
-        let not_null = spans.get("not_null");
-        column.nullable = (rust.nullable || null.is_some()) && not_null.is_none();
-        if let (Some(null), Some(_)) = (null, not_null) {
-            refuse(null, "has both `null` and `not_null`", "keep one of the two");
-        }
-        match (spans.get("stored"), &mut column.generated) {
-            (Some(place), None) => {
-                refuse(place, "isn't computed", "write `generated = \"…\"` beside it");
+
+        // With `#[sqlx(json)]`, the column is JSON whatever the Rust type is.
+        if self.column.ty != Type::Json {
+            match rust.values {
+                Ok(ty) => self.column.ty = ty,
+                Err(problem) if self.needs_rust_type() => problems.push(*problem),
+                // `type = "…"` states the column's type, so any Rust type is accepted.
+                Err(_) => {}
             }
-            (Some(_), Some(generated)) => generated.stored = true,
-            (None, _) => {}
         }
-        if let Some(place) =
-            spans.get("fill").filter(|_| column.auto.is_some() || column.generated.is_some())
-        {
-            refuse(place, "gets its values from the database", "remove `fill`");
+
+        self.set_nullable(rust.nullable, problems);
+        self.set_stored(problems);
+        self.check_fill(problems);
+        self.check_null_default(problems);
+    }
+
+    /// Makes the column nullable if the field is an `Option`, unless `null` or `not_null` decides.
+    fn set_nullable(&mut self, is_option: bool, problems: &mut Vec<Problem>) {
+        let null = self.spans.get("null");
+        let not_null = self.spans.get("not_null");
+        self.column.nullable = (is_option || null.is_some()) && not_null.is_none();
+        if let (Some(place), Some(_)) = (null, not_null) {
+            problems.push(self.error(
+                place,
+                "has both `null` and `not_null`",
+                "keep one of the two",
+            ));
         }
+    }
+
+    /// Applies `stored` to a generated column, and reports it on any other column.
+    fn set_stored(&mut self, problems: &mut Vec<Problem>) {
+        let Some(place) = self.spans.get("stored") else { return };
+        if let Some(generated) = &mut self.column.generated {
+            generated.stored = true;
+        } else {
+            let help = "write `generated = \"…\"` beside it";
+            problems.push(self.error(place, "isn't computed", help));
+        }
+    }
+
+    /// Reports a `fill` on a column that the database computes, and the first column in `down` that
+    /// `fill` doesn't mention.
+    fn check_fill(&self, problems: &mut Vec<Problem>) {
+        let column = &self.column;
+        let is_computed = column.auto.is_some() || column.generated.is_some();
+        if is_computed && let Some(place) = self.spans.get("fill") {
+            problems.push(self.error(place, "gets its values from the database", "remove `fill`"));
+        }
+
         let fill = column.fill.as_deref().unwrap_or_default().to_lowercase();
-        if let Some((old, _)) =
-            column.down.iter().find(|(old, _)| !fill.contains(&old.to_lowercase()))
-        {
-            refuse(
-                spans.of("down"),
-                &format!("has no `fill` that reads `{old}`"),
-                "`down` is the way back of a `fill`",
-            );
+        let unread = column.down.iter().find(|(old, _)| !fill.contains(&old.to_lowercase()));
+        if let Some((old, _)) = unread {
+            let what = format!("has no `fill` that reads `{old}`");
+            let help = "`down` is the way back of a `fill`";
+            problems.push(self.error(self.spans.of("down"), &what, help));
         }
-        if column.default.is_some() && !column.has_default() && !column.nullable {
+    }
+
+    /// Reports a default of `NULL` on a column that isn't nullable.
+    fn check_null_default(&self, problems: &mut Vec<Problem>) {
+        let column = &self.column;
+        // `has_default` doesn't count `NULL`.
+        let defaults_to_null = column.default.is_some() && !column.has_default();
+        if defaults_to_null && !column.nullable {
             let help = "make the field an `Option`, or give another default";
-            refuse(spans.of("default"), "is not nullable", help);
+            problems.push(self.error(self.spans.of("default"), "is not nullable", help));
         }
+    }
+
+    /// Creates an error whose message is the column's name followed by `what`.
+    fn error(&self, place: SourceSpan, what: &str, help: &str) -> Problem {
+        Problem::error(place, format!("`{}` {what}", self.column.name)).help(help)
     }
 }
 
-/// Parses `down(price = "cents / 100.0")`.
-fn down(item: &Item, problems: &mut Vec<Problem>) -> Vec<(String, String)> {
+/// Parses `down(price = "cents / 100.0")` into pairs of an old column's name and its SQL.
+fn parse_down(item: &Item, problems: &mut Vec<Problem>) -> Vec<(String, String)> {
     let pieces = item.list("old_column = \"…\"", problems);
-    let columns = super::syntax::items_of(item.place.module, pieces, problems);
-    columns
-        .iter()
-        .filter_map(|column| Some((column.name.clone(), column.string(problems)?)))
-        .collect()
+    let mut old_columns = Vec::new();
+    for column in super::syntax::items_of(item.place.module, pieces, problems) {
+        if let Some(sql) = column.string(problems) {
+            old_columns.push((column.name, sql));
+        }
+    }
+    old_columns
 }
 
 /// Parses `auto`, `auto = "always"` or `auto = "serial"`.
-fn auto(item: &Item, problems: &mut Vec<Problem>) -> Option<Auto> {
+fn parse_auto(item: &Item, problems: &mut Vec<Problem>) -> Option<Auto> {
+    // The error of `string` is discarded: `auto` alone is valid, and the help below lists all forms.
     let word = item.string(&mut Vec::new()).map(|word| word.to_lowercase());
     match (&item.value, word.as_deref()) {
         (Value::Nothing, _) => Some(Auto::ByDefault),
@@ -242,7 +315,7 @@ fn auto(item: &Item, problems: &mut Vec<Problem>) -> Option<Auto> {
 }
 
 /// Parses `default = "'jack'"`, `default = 0`, `default = -1.5` or `default = true`.
-fn default(item: &Item, problems: &mut Vec<Problem>) -> Option<DefaultValue> {
+fn parse_default(item: &Item, problems: &mut Vec<Problem>) -> Option<DefaultValue> {
     let Value::Assigned(tokens) = &item.value else {
         item.refuse("takes a value", "write `default = 0` or `default = \"'jack'\"`", problems);
         return None;
@@ -250,19 +323,12 @@ fn default(item: &Item, problems: &mut Vec<Problem>) -> Option<DefaultValue> {
     if let Some(sql) = text(item.place.module, tokens) {
         return Some(DefaultValue::Sql(sql.value));
     }
-    let number = |sign: &str, literal: &proc_macro2::Literal| {
-        let digits = match Lit::new(literal.clone()) {
-            Lit::Int(number) if number.suffix().is_empty() => number.base10_digits().to_owned(),
-            Lit::Float(number) if number.suffix().is_empty() => number.base10_digits().to_owned(),
-            _ => return None,
-        };
-        Some(DefaultValue::Number(format!("{sign}{digits}")))
-    };
+
     let value = match &tokens[..] {
         [TokenTree::Punct(minus), TokenTree::Literal(literal)] if minus.as_char() == '-' => {
-            number("-", literal)
+            number_default("-", literal)
         }
-        [TokenTree::Literal(literal)] => number("", literal),
+        [TokenTree::Literal(literal)] => number_default("", literal),
         [TokenTree::Ident(ident)] if ident == "true" || ident == "false" => {
             Some(DefaultValue::Bool(ident == "true"))
         }
@@ -275,8 +341,22 @@ fn default(item: &Item, problems: &mut Vec<Problem>) -> Option<DefaultValue> {
     value
 }
 
-/// Determines the column name and checks that sqlx uses the same name.
-fn name(
+/// Converts a number literal to a default. Returns `None` for a number with a suffix, such as
+/// `1u8`, and for any other literal.
+fn number_default(sign: &str, literal: &Literal) -> Option<DefaultValue> {
+    let digits = match Lit::new(literal.clone()) {
+        Lit::Int(number) if number.suffix().is_empty() => number.base10_digits().to_owned(),
+        Lit::Float(number) if number.suffix().is_empty() => number.base10_digits().to_owned(),
+        _ => return None,
+    };
+    Some(DefaultValue::Number(format!("{sign}{digits}")))
+}
+
+/// Returns the name `stated` by `#[dd(name)]`, or else the name after sqlx's `rename` or
+/// `rename_all`, or else one derived from the field's name `ident`.
+///
+/// Reports a stated name that differs from sqlx's, because sqlx wouldn't find that column.
+fn choose_column_name(
     ident: &str,
     place: SourceSpan,
     stated: Option<Declared<String>>,
@@ -284,21 +364,24 @@ fn name(
     rule: Option<RenameRule>,
     problems: &mut Vec<Problem>,
 ) -> Declared<String> {
-    let renamed = match (&sqlx.rename, rule) {
+    let sqlx_name = match (&sqlx.rename, rule) {
         (Some((name, span)), _) => {
             Some(Declared { value: name.clone(), place: SourceSpan::new(place.module, *span) })
         }
         (None, Some(rule)) => Some(Declared { value: rule.apply(ident), place }),
         (None, None) => None,
     };
-    if let (Some(name), Some(renamed)) = (&stated, &renamed)
-        && name.value != renamed.value
+
+    if let (Some(stated), Some(sqlx_name)) = (&stated, &sqlx_name)
+        && stated.value != sqlx_name.value
     {
         let message =
-            format!("sqlx looks for a column `{}`, not for `{}`", renamed.value, name.value);
-        problems.push(Problem::error(name.place, message).also(renamed.place, "sqlx's name").help(
-            format!("remove this attribute and write `#[sqlx(rename = \"{}\")]`", name.value),
-        ));
+            format!("sqlx looks for a column `{}`, not for `{}`", sqlx_name.value, stated.value);
+        let help =
+            format!("remove this attribute and write `#[sqlx(rename = \"{}\")]`", stated.value);
+        let problem = Problem::error(stated.place, message).also(sqlx_name.place, "sqlx's name");
+        problems.push(problem.help(help));
     }
-    stated.or(renamed).unwrap_or_else(|| Declared { value: column_name(ident), place })
+
+    stated.or(sqlx_name).unwrap_or_else(|| Declared { value: column_name(ident), place })
 }

@@ -8,8 +8,8 @@ use doudou_model::declared::names::same_name;
 use doudou_model::declared::{Table, Type};
 use doudou_model::lexer::{self, Syntax, Token, is_at};
 
+use super::draft::Draft;
 use super::problem::Problem;
-use super::table::Draft;
 
 /// Warns of each `fill` that has such a name, or that counts bytes with `length`.
 pub(super) fn check(drafts: &[Draft], kind: Kind, problems: &mut Vec<Problem>) {

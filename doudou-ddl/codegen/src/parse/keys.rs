@@ -3,13 +3,13 @@
 use doudou_model::declared::names::{index_name, same_name};
 use doudou_model::declared::{Index, IndexKey, IndexKind};
 
+use super::draft::Draft;
 use super::field::Field;
 use super::index::IndexSyntax;
 use super::problem::Problem;
 use super::reader::Gaps;
 use super::settings::Settings;
 use super::spans::Spans;
-use super::table::Draft;
 
 /// The attributes that declare one index, each with the column of its field.
 type Group<'a> = Vec<(&'a IndexSyntax, Option<&'a str>)>;

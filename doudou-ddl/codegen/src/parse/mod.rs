@@ -65,6 +65,7 @@ pub mod bindings;
 mod cascades;
 mod definition;
 mod distribution;
+mod draft;
 mod field;
 mod files;
 mod fills;
@@ -117,6 +118,9 @@ pub use doudou_model::declared::names::{foreign_key_name, index_name};
 use doudou_model::mysql::model::Schema;
 use doudou_model::parallel;
 use doudou_model::{Kind, declared};
+use draft::Draft;
+use problem::Problem;
+use reader::{Reader, Struct};
 
 /// The result of parsing a domain.
 #[derive(Debug, Default)]
@@ -129,7 +133,9 @@ pub struct Parsed {
     /// The structs with `#[dd(view)]`, which `declared` lacks.
     #[doc(hidden)]
     pub views: Vec<declared::Table>,
-    /// The value for the plan's option of this name.
+    /// Whether a field can read its column's zero, by full table name and column name. Only fields
+    /// whose Rust type decides that have an entry. It is the value for the plan's option of this
+    /// name.
     #[doc(hidden)]
     pub reads_zero: BTreeMap<(String, String), bool>,
     /// Source location of each table's struct, such as `src/domain/user.rs:12:12`.
@@ -151,10 +157,16 @@ impl Parsed {
     pub fn numbered_enums(&self) -> Vec<(String, String)> {
         let mut found = Vec::new();
         for table in &self.declared {
-            let columns = table.columns.iter();
-            let numbers = columns.filter(|column| matches!(column.ty, declared::Type::Int { .. }));
-            let keys = numbers.map(|column| (table.full_name().to_string(), column.name.clone()));
-            found.extend(keys.filter(|key| self.reads_zero.contains_key(key)));
+            for column in &table.columns {
+                if !matches!(column.ty, declared::Type::Int { .. }) {
+                    continue;
+                }
+                // Among the integer columns, only those of enums have an entry in `reads_zero`.
+                let key = (table.full_name().to_string(), column.name.clone());
+                if self.reads_zero.contains_key(&key) {
+                    found.push(key);
+                }
+            }
         }
         found
     }
@@ -178,44 +190,81 @@ pub struct Site {
     pub has_soft_delete: bool,
 }
 
-/// Checks the drafts against the rules of a database, and returns their tables.
+impl Site {
+    /// Describes the struct of a draft, whose name is at byte `at` of `file`.
+    fn new(structure: &Struct, draft: &Draft, file: PathBuf, at: usize) -> Self {
+        let fields = structure
+            .columns()
+            .map(|(field, column)| (field.to_owned(), column.to_owned()))
+            .collect();
+        // Unlike the struct, the draft also has the columns of embedded structs.
+        let has_soft_delete =
+            draft.spans.columns.iter().any(|spans| spans.get("deleted").is_some());
+        Self {
+            file,
+            at,
+            ident: structure.ident.clone(),
+            fields,
+            is_shared: structure.settings.is_shared,
+            has_soft_delete,
+        }
+    }
+}
+
+/// Checks the drafts against the rules of a database, and moves their tables out of them.
+///
+/// `rounds_decimals` says whether the domain may run on a database that rounds a decimal without a
+/// stated type.
 fn check(
-    drafts: &mut [table::Draft],
+    drafts: &mut [Draft],
     kind: Kind,
     rounds_decimals: bool,
-    problems: &mut Vec<problem::Problem>,
+    problems: &mut Vec<Problem>,
 ) -> Vec<declared::Table> {
     tenants::check(drafts, kind, problems);
     distribution::check(drafts, problems);
     fills::check(drafts, kind, problems);
     cascades::check(drafts, problems);
-    for draft in &mut *drafts {
-        let rounds = rounds_decimals && !draft.table.has_wide_columns && !draft.table.is_view;
-        for (column, spans) in draft.table.columns.iter().zip(&draft.spans.columns) {
-            if rounds && column.ty == declared::Type::Decimal && column.sql_type.is_none() {
-                let message = format!(
-                    "`{}` is a `decimal(6,2)`, which rounds 0.075 to 0.08; state its digits with \
-                     `#[dd(type = \"decimal(19,4)\")]`, or set `wide-columns = true` under \
-                     `[package.metadata.doudou]`",
-                    column.name
-                );
-                problems.push(problem::Problem::warning(spans.whole, message));
-            }
-            if !column.renamed_labels.is_empty() && !kind.stores_labels(column) {
-                let message = format!(
-                    "`{}` is no enum in the database, so a variant's `rename_from` doesn't change its rows",
-                    column.name
-                );
-                problems.push(
-                    problem::Problem::warning(spans.whole, message)
-                        .help("update them in a step of the release"),
-                );
-            }
+    for draft in &*drafts {
+        warn_about_columns(draft, kind, rounds_decimals, problems);
+    }
+
+    let tables: Vec<_> = drafts.iter_mut().map(|draft| std::mem::take(&mut draft.table)).collect();
+    let findings = kind.check(&tables);
+    problems.extend(draft::locate_findings(findings, drafts));
+    tables
+}
+
+/// Warns of each decimal column that rounds to two places, and of each renamed enum variant whose
+/// stored rows no migration changes.
+fn warn_about_columns(
+    draft: &Draft,
+    kind: Kind,
+    rounds_decimals: bool,
+    problems: &mut Vec<Problem>,
+) {
+    let table = &draft.table;
+    let has_narrow_decimals = rounds_decimals && !table.has_wide_columns && !table.is_view;
+    for (column, spans) in table.columns.iter().zip(&draft.spans.columns) {
+        if has_narrow_decimals && column.ty == declared::Type::Decimal && column.sql_type.is_none()
+        {
+            let message = format!(
+                "`{}` is a `decimal(6,2)`, which rounds 0.075 to 0.08; state its digits with \
+                 `#[dd(type = \"decimal(19,4)\")]`, or set `wide-columns = true` under \
+                 `[package.metadata.doudou]`",
+                column.name
+            );
+            problems.push(Problem::warning(spans.whole, message));
+        }
+        if !column.renamed_labels.is_empty() && !kind.stores_labels(column) {
+            let message = format!(
+                "`{}` is no enum in the database, so a variant's `rename_from` doesn't change its rows",
+                column.name
+            );
+            let help = "update them in a step of the release";
+            problems.push(Problem::warning(spans.whole, message).help(help));
         }
     }
-    let tables: Vec<_> = drafts.iter_mut().map(|draft| std::mem::take(&mut draft.table)).collect();
-    problems.extend(spans::locate(kind.check(&tables), drafts));
-    tables
 }
 
 /// Like [`parse`], for any database. It fills `declared` and leaves `schema` empty.
@@ -223,56 +272,40 @@ fn check(
 /// A table with a namespace is `namespace.name` in [`Parsed::places`].
 #[doc(hidden)]
 pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseError> {
-    let mut reader = reader::Reader::new(domain, files::Syntax::Discard)?;
+    let mut reader = Reader::new(domain, files::Syntax::Discard)?;
     let structs = reader.tables();
     let mut drafts = table::assemble(&mut reader, &structs, prefix);
-    let declared = check(&mut drafts, kind, kind.rounds_decimals(), &mut reader.problems);
+    let tables = check(&mut drafts, kind, kind.rounds_decimals(), &mut reader.problems);
+
     // The block moves the whole reader, so that only `structs` still refers to the structs.
-    let reader::Reader { mut modules, problems, .. } = { reader };
-    let found = problem::locate_all(problems, &mut modules);
-    let names: Vec<_> = declared.iter().map(|table| table.full_name().to_string()).collect();
+    let Reader { mut modules, problems, .. } = { reader };
+    let located_problems = problem::locate_all(problems, &mut modules);
+
+    // These lists have the same order as `structs`, `drafts` and `tables`.
+    let names: Vec<_> = tables.iter().map(|table| table.full_name().to_string()).collect();
     let spans: Vec<_> =
         structs.iter().map(|(_, structure)| structure.place.locate(&modules)).collect();
-    let path = |module| modules.sources.path(modules.file(module)).map(Path::to_owned);
-    let files: BTreeSet<PathBuf> = modules.ids().filter_map(path).collect();
+
+    let path_of = |module| modules.sources.path(modules.file(module)).map(Path::to_owned);
+    let files: BTreeSet<PathBuf> = modules.ids().filter_map(path_of).collect();
     let mut sites = BTreeMap::new();
-    for (((name, span), (_, structure)), draft) in
-        names.iter().zip(&spans).zip(&structs).zip(&drafts)
-    {
-        let Some(file) = path(structure.place.module) else { continue };
-        let fields =
-            structure.columns().map(|(field, column)| (field.to_owned(), column.to_owned()));
-        let at = span.range().start;
-        let ident = structure.ident.clone();
-        sites.insert(
-            name.clone(),
-            Site {
-                file,
-                at,
-                ident,
-                fields: fields.collect(),
-                is_shared: structure.settings.is_shared,
-                has_soft_delete: draft
-                    .spans
-                    .columns
-                    .iter()
-                    .any(|spans| spans.get("deleted").is_some()),
-            },
-        );
+    for (index, (_, structure)) in structs.iter().enumerate() {
+        let Some(file) = path_of(structure.place.module) else { continue };
+        let site = Site::new(structure, &drafts[index], file, spans[index].range().start);
+        sites.insert(names[index].clone(), site);
     }
     parallel::discard(structs);
-    let diagnostics = Diagnostics::new(modules.sources, found);
-    let mut reads_zero = BTreeMap::new();
-    for ((name, table), draft) in names.iter().zip(&declared).zip(&drafts) {
-        for (column, reads) in table.columns.iter().zip(&draft.reads_zero) {
-            reads_zero.extend(reads.map(|reads| ((name.clone(), column.name.clone()), reads)));
-        }
-    }
+
+    let reads_zero = collect_reads_zero(&tables, &drafts);
     parallel::discard(drafts);
-    let places =
-        names.into_iter().zip(spans.into_iter().map(|span| diagnostics.locate(span))).collect();
-    let files = files.into_iter().collect();
-    let (declared, views) = declared::split_views(declared);
+
+    let diagnostics = Diagnostics::new(modules.sources, located_problems);
+    let mut places = BTreeMap::new();
+    for (name, span) in names.into_iter().zip(spans) {
+        places.insert(name, diagnostics.locate(span));
+    }
+
+    let (declared, views) = declared::split_views(tables);
     Ok(Parsed {
         schema: Schema::default(),
         declared,
@@ -281,6 +314,22 @@ pub fn declare(domain: &Path, prefix: &str, kind: Kind) -> Result<Parsed, ParseE
         places,
         diagnostics,
         sites,
-        files,
+        files: files.into_iter().collect(),
     })
+}
+
+/// Builds [`Parsed::reads_zero`]. `tables` are those that [`check`] took out of `drafts`.
+fn collect_reads_zero(
+    tables: &[declared::Table],
+    drafts: &[Draft],
+) -> BTreeMap<(String, String), bool> {
+    let mut by_column = BTreeMap::new();
+    for (table, draft) in tables.iter().zip(drafts) {
+        for (column, reads_zero) in table.columns.iter().zip(&draft.reads_zero) {
+            if let Some(reads_zero) = *reads_zero {
+                by_column.insert((table.full_name().to_string(), column.name.clone()), reads_zero);
+            }
+        }
+    }
+    by_column
 }

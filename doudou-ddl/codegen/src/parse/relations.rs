@@ -6,12 +6,12 @@ use std::sync::Arc;
 use doudou_build::syntax::ItemId;
 use doudou_model::declared::{ForeignKey, TableName, names};
 
+use super::draft::Draft;
 use super::names::with_prefix;
 use super::problem::{Declared, Problem};
 use super::reader::{Reader, Struct};
 use super::reference::{ReferenceSyntax, Target};
 use super::settings::Settings;
-use super::table::Draft;
 
 /// The tables of a domain while they are connected.
 pub(super) struct Relations<'a> {

@@ -1,11 +1,9 @@
 //! The source of each part of a table, for reporting the findings about it.
 
-use doudou_model::declared::{Finding, Part, Place};
+use doudou_model::declared::{Part, Place};
 
-use super::problem::{Problem, SourceSpan};
-use super::reader::Gaps;
+use super::problem::SourceSpan;
 use super::syntax::Item;
-use super::table::Draft;
 
 /// The source of one declaration and of its attributes.
 #[derive(Debug, Clone)]
@@ -56,7 +54,8 @@ pub(super) struct TableSpans {
 }
 
 impl TableSpans {
-    fn of(&self, place: Place) -> SourceSpan {
+    /// Returns the span of the part and the attribute that a finding is about.
+    pub(super) fn of(&self, place: Place) -> SourceSpan {
         let spans = match place.part {
             Part::Table => None,
             Part::Column(at) => self.columns.get(at),
@@ -67,21 +66,4 @@ impl TableSpans {
         };
         spans.unwrap_or(&self.table).of(place.attribute)
     }
-}
-
-/// Places the findings in the source, and omits those that follow from an earlier error.
-pub(super) fn locate(findings: Vec<Finding>, drafts: &[Draft]) -> impl Iterator<Item = Problem> {
-    let span = |place: Place| drafts[place.table].spans.of(place);
-    let is_own =
-        |finding: &Finding| finding.misses_key_of.is_none_or(|at| drafts[at].gaps == Gaps::None);
-    findings.into_iter().filter(is_own).map(move |finding| {
-        let whole = span(finding.place);
-        let place = finding.within.map_or(whole, |range| whole.part(range));
-        let new = if finding.is_warning { Problem::warning } else { Problem::error };
-        let mut problem = new(place, finding.message).label(finding.label);
-        if let Some((other, label)) = finding.also {
-            problem = problem.also(span(other), label);
-        }
-        finding.help.into_iter().fold(problem, Problem::help)
-    })
 }

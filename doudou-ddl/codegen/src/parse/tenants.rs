@@ -9,9 +9,9 @@ use doudou_model::declared::{
     Action, Column, ForeignKey, Index, IndexKey, IndexKind, IndexPart, Table, TableName, Type,
 };
 
+use super::draft::Draft;
 use super::problem::Problem;
 use super::spans::Spans;
-use super::table::Draft;
 use super::unnamed;
 
 /// The position and the tenant column of each table that has one.

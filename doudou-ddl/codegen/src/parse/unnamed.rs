@@ -4,7 +4,7 @@
 
 use std::collections::HashSet;
 
-use super::table::Draft;
+use super::draft::Draft;
 use doudou_model::declared::Table;
 use doudou_model::declared::names::{fits, foreign_key_name, hashed, qualified, same_name};
 

@@ -3,6 +3,7 @@
 mod placeholder;
 mod references;
 mod schema;
+mod struct_paths;
 mod table;
 mod value;
 
@@ -12,7 +13,7 @@ use std::path::{Path, PathBuf};
 use doudou_build::syntax::{Code, write_if_changed};
 
 use crate::parse::bindings::{self, Bindings};
-use crate::parse::{ParseError, Severity};
+use crate::parse::{Diagnostics, ParseError, Severity};
 
 /// Generates the ORM for the structs of a domain. Call it from `build.rs`.
 ///
@@ -27,20 +28,23 @@ use crate::parse::{ParseError, Severity};
 /// Errors fail the build of the package with a message; this function never panics.
 #[allow(clippy::print_stdout, reason = "cargo reads a build script's standard output")]
 pub fn compile(domain: impl AsRef<Path>) {
-    let folder = |name| std::env::var_os(name).map(PathBuf::from);
-    match folder("CARGO_MANIFEST_DIR").zip(folder("OUT_DIR")) {
-        Some((package, out)) => print!("{}", run(&package, domain.as_ref(), &out)),
-        None => println!("cargo::error=OUT_DIR is not set; call doudou_ddl::compile from build.rs"),
+    let package = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
+    let out = std::env::var_os("OUT_DIR").map(PathBuf::from);
+    if let (Some(package), Some(out)) = (package, out) {
+        print!("{}", run(&package, domain.as_ref(), &out));
+    } else {
+        println!("cargo::error=OUT_DIR is not set; call doudou_ddl::compile from build.rs");
     }
 }
 
-/// Writes the generated file and returns the instructions for cargo.
+/// Writes the generated file into the folder `out`, and returns the instructions for cargo.
 fn run(package: &Path, domain: &Path, out: &Path) -> String {
     let in_src = package.join("src").join(domain);
-    let read = bindings::read(&in_src).or_else(|error| match error {
-        ParseError::NotFound { .. } => bindings::read(&package.join(domain)),
-        other => Err(other),
-    });
+    let in_package = package.join(domain);
+    let read = match bindings::read(&in_src) {
+        Err(ParseError::NotFound { .. }) => bindings::read(&in_package),
+        other => other,
+    };
     let bindings = match read {
         Ok(bindings) => bindings,
         Err(ParseError::NotFound { .. }) => {
@@ -52,29 +56,23 @@ fn run(package: &Path, domain: &Path, out: &Path) -> String {
         }
         Err(error) => return format!("cargo::error={error}\n"),
     };
+
     let mut cargo = String::new();
-    // A folder without `mod.rs` gains tables by new files alone.
-    let folder = [in_src, package.join(domain)].into_iter().find(|path| path.is_dir());
+    // The folder is watched too, because one without `mod.rs` gains tables by new files alone.
+    let folder = [in_src, in_package].into_iter().find(|path| path.is_dir());
     for input in bindings.inputs.iter().chain(&folder) {
         let _ = writeln!(cargo, "cargo::rerun-if-changed={}", input.display());
     }
+    cargo += &cargo_warnings(&bindings.diagnostics);
+
     // rustc reports the errors: after `cargo::error`, editors lose all generated code.
-    let mut errors = String::new();
-    let diagnostics = &bindings.diagnostics;
-    for found in diagnostics.iter() {
-        let _ = if found.severity == Severity::Warning {
-            let location = diagnostics.locate(found.primary.0);
-            writeln!(cargo, "cargo::warning={location}: {}", found.message)
-        } else {
-            let text = diagnostics.render(found);
-            writeln!(errors, "::core::compile_error!({:?});", text.trim_start_matches("error: "))
-        };
-    }
+    let errors = compile_errors(&bindings.diagnostics);
     let text = if errors.is_empty() {
         generate(&bindings)
     } else {
         errors + &placeholder::write(&bindings)
     };
+
     let name = domain.file_stem().unwrap_or_default().display();
     let file = out.join(format!("{name}.tables.rs"));
     if let Err(error) = write_if_changed(&file, text) {
@@ -83,31 +81,36 @@ fn run(package: &Path, domain: &Path, out: &Path) -> String {
     cargo
 }
 
+/// Returns a `cargo::warning` line for each warning.
+fn cargo_warnings(diagnostics: &Diagnostics) -> String {
+    let mut lines = String::new();
+    for warning in diagnostics.iter().filter(|found| found.severity == Severity::Warning) {
+        let (span, _) = &warning.primary;
+        let location = diagnostics.locate(*span);
+        let _ = writeln!(lines, "cargo::warning={location}: {}", warning.message);
+    }
+    lines
+}
+
+/// Returns a call of `compile_error!` for each error.
+fn compile_errors(diagnostics: &Diagnostics) -> String {
+    let mut calls = String::new();
+    for error in diagnostics.iter().filter(|found| found.severity != Severity::Warning) {
+        let rendered = diagnostics.render(error);
+        // rustc prints this label itself.
+        let message = rendered.trim_start_matches("error: ");
+        let _ = writeln!(calls, "::core::compile_error!({message:?});");
+    }
+    calls
+}
+
+/// Returns the ORM's code for a domain without errors.
 fn generate(bindings: &Bindings) -> String {
     let mut code = Code::default();
     code.push("// Generated by doudou-ddl. Edit the structs, not this file.\n\n");
-    code.docs("All tables of the domain, for `Db::sync` and `Db::test`.");
-    code.push("pub static TABLES: doudou_db::Tables = doudou_db::Tables::new(&[");
-    for table in &bindings.tables {
-        code.push(&format!("&doudou_schema::{},", table.module.to_uppercase()));
-    }
-    let features = [
-        (bindings.has_jobs, ".with_jobs()"),
-        (bindings.has_logins, ".with_logins()"),
-        (bindings.has_topics, ".with_topics()"),
-        (bindings.has_edition, ".with_edition()"),
-    ];
-    let mut calls: String =
-        features.iter().filter_map(|(is_on, call)| is_on.then_some(*call)).collect();
-    if !bindings.external_tables.is_empty() {
-        calls += &format!(".with_external(&{:?})", bindings.external_tables);
-    }
-    code.push(&format!("]){calls};"));
-    let structs = bindings
-        .tables
-        .iter()
-        .map(|binding| (binding.table.full_name(), &*binding.layout.path))
-        .collect();
+    write_table_list(&mut code, bindings);
+
+    let structs = struct_paths::collect(&bindings.tables);
     // The rows of a partition without fields are read through its parent.
     for table in bindings.tables.iter().filter(|table| !table.fields.is_empty()) {
         table::write(&mut code, table, &structs);
@@ -117,6 +120,33 @@ fn generate(bindings: &Bindings) -> String {
     }
     schema::write(&mut code, &bindings.tables);
     code.into_text()
+}
+
+/// Writes the static `TABLES`: all tables, and the package's settings that a sync needs.
+fn write_table_list(code: &mut Code, bindings: &Bindings) {
+    code.docs("All tables of the domain, for `Db::sync` and `Db::test`.");
+    code.push("pub static TABLES: doudou_db::Tables = doudou_db::Tables::new(&[");
+    for table in &bindings.tables {
+        code.push(&format!("&doudou_schema::{},", table.module.to_uppercase()));
+    }
+
+    let mut calls = String::new();
+    if bindings.has_jobs {
+        calls += ".with_jobs()";
+    }
+    if bindings.has_logins {
+        calls += ".with_logins()";
+    }
+    if bindings.has_topics {
+        calls += ".with_topics()";
+    }
+    if bindings.has_edition {
+        calls += ".with_edition()";
+    }
+    if !bindings.external_tables.is_empty() {
+        calls += &format!(".with_external(&{:?})", bindings.external_tables);
+    }
+    code.push(&format!("]){calls};"));
 }
 
 #[cfg(test)]

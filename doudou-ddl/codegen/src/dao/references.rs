@@ -3,10 +3,10 @@
 use doudou_build::syntax::Code;
 use doudou_model::declared::{ForeignKey, Table};
 
-use super::table::Structs;
+use super::struct_paths::StructPaths;
 use crate::parse::bindings::{FieldBinding, TableBinding};
 
-pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &Structs<'_>) {
+pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &StructPaths<'_>) {
     let table = &binding.table;
     let mut used = Vec::new();
     for key in table.foreign_keys.iter().filter(|key| key.columns.len() > 1) {

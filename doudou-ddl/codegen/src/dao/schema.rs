@@ -11,18 +11,27 @@ use doudou_model::declared::{
     IndexKey, IndexKind, IndexPart, Nulls, Table, TableName, Type,
 };
 
+/// Writes the module `doudou_schema`. For each table, it has a static `Shape`, and a function that
+/// builds the table's definition for a prefix.
 pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
     code.push("\nmod doudou_schema {\nuse super::doudou_db::{Shape, declared::*};");
     for TableBinding { table, module, fields, .. } in tables {
-        let (deleted, mut mark) = soft_delete(table, fields);
+        let deleted = deciding_column(fields);
+        let mut calls = match deleted {
+            Some(deleted) => markers_call(table, fields, deleted),
+            None => String::new(),
+        };
         if fields.iter().any(|field| field.local_time) {
-            mark += ".with_local_time(|| ::chrono::Local::now().naive_local())";
+            calls += ".with_local_time(|| ::chrono::Local::now().naive_local())";
         }
+
+        // A partition without fields has no module.
         let field_types = if fields.is_empty() {
             "&[]".to_owned()
         } else {
             format!("super::{}::__DOUDOU_FIELDS", identifier(module))
         };
+
         code.push(&format!(
             "
             pub(super) static {}: Shape = Shape::new(
@@ -30,93 +39,147 @@ pub(super) fn write(code: &mut Code, tables: &[TableBinding]) {
                 {deleted:?},
                 &super::TABLES,
                 {field_types},
-            ){mark};
+            ){calls};
 
             fn {module}_table(prefix: &str) -> Table {{
                 {}
             }}",
             module.to_uppercase(),
-            table.source(false)
+            table.to_rust(Strings::Verbatim)
         ));
     }
     code.push("}");
 }
 
-/// Returns the position of the column that decides whether a row is deleted, and the call that
-/// describes the columns which a soft delete writes.
-fn soft_delete(table: &Table, fields: &[FieldBinding]) -> (Option<usize>, String) {
-    let marked = || (0..).zip(fields).filter_map(|(at, field)| Some((at, field.marking?)));
-    // Beside a flag, a time is only a record.
-    let deleted = marked()
-        .filter(|marked| marked.1.live.is_some())
-        .min_by_key(|marked| marked.1.written.is_time());
-    let Some((deleted, _)) = deleted else { return (None, String::new()) };
-    let marker = |(at, Marking { written, live, .. }): (usize, Marking)| {
-        let mark = match written {
-            Mark::Null => "Null".to_owned(),
-            Mark::Number(number) => format!("Number({number})"),
-            Mark::Id => format!("Key({})", copied_key(table, &table.columns[at]).unwrap_or(at)),
-            Mark::Time => "Now".to_owned(),
-            Mark::Seconds => "UnixTime(1_000_000_000)".to_owned(),
-            Mark::Millis => "UnixTime(1_000_000)".to_owned(),
-            Mark::Nanos => "UnixTime(1)".to_owned(),
-        };
-        let live = match live {
-            None => "None".to_owned(),
-            Some(Mark::Number(number)) => format!("Some(Live::Number({number}))"),
-            Some(_) if written == Mark::Time => "Some(Live::Null)".to_owned(),
-            Some(_) => "Some(Live::NullOrZero)".to_owned(),
-        };
-        format!("Marker::new({at}, Mark::{mark}, {live}),")
-    };
-    let stated = marked().filter(|(at, marking)| *at != deleted || !marking.is_plain);
-    let mut call: String = stated.map(marker).collect();
-    if !call.is_empty() {
-        let live = if call.contains("Live::") { "Live, " } else { "" };
-        call =
-            format!(".with_markers({{ use super::doudou_db::{{{live}Mark, Marker}}; &[{call}] }})");
+/// Returns the position of the column that decides whether a row is deleted, or `None` if the table
+/// has no soft delete.
+fn deciding_column(fields: &[FieldBinding]) -> Option<usize> {
+    let mut first_time = None;
+    for (position, field) in fields.iter().enumerate() {
+        let Some(marking) = field.marking else { continue };
+        // A field with `set_on_delete` has no value for live rows, so it can't decide.
+        if marking.live.is_none() {
+            continue;
+        }
+        // If a table has both a flag and a time, the time only records when the row was deleted.
+        if !marking.written.is_time() {
+            return Some(position);
+        }
+        first_time = first_time.or(Some(position));
     }
-    (Some(deleted), call)
+    first_time
+}
+
+/// Returns the call of `with_markers` that describes the columns which a soft delete writes, or an
+/// empty string if none is needed. `deleted` is the position of the [`deciding_column`].
+fn markers_call(table: &Table, fields: &[FieldBinding], deleted: usize) -> String {
+    let mut markers = String::new();
+    for (position, field) in fields.iter().enumerate() {
+        let Some(marking) = field.marking else { continue };
+        // For a plain `deleted`, the ORM derives the marker from the deciding column itself.
+        if position == deleted && marking.is_plain {
+            continue;
+        }
+        markers += &marker(table, position, marking);
+    }
+    if markers.is_empty() {
+        return String::new();
+    }
+
+    // The generated code must have no unused import.
+    let live = if markers.contains("Live::") { "Live, " } else { "" };
+    format!(".with_markers({{ use super::doudou_db::{{{live}Mark, Marker}}; &[{markers}] }})")
+}
+
+/// Returns the expression of the ORM's `Marker` for the column at `position`, with a comma.
+fn marker(table: &Table, position: usize, marking: Marking) -> String {
+    let mark = match marking.written {
+        Mark::Null => "Null".to_owned(),
+        Mark::Number(number) => format!("Number({number})"),
+        Mark::Id => {
+            let key = copied_key(table, &table.columns[position]).unwrap_or(position);
+            format!("Key({key})")
+        }
+        Mark::Time => "Now".to_owned(),
+        // The argument is the unit in nanoseconds.
+        Mark::Seconds => "UnixTime(1_000_000_000)".to_owned(),
+        Mark::Millis => "UnixTime(1_000_000)".to_owned(),
+        Mark::Nanos => "UnixTime(1)".to_owned(),
+    };
+    let live = match marking.live {
+        None => "None".to_owned(),
+        Some(Mark::Number(number)) => format!("Some(Live::Number({number}))"),
+        Some(_) if marking.written == Mark::Time => "Some(Live::Null)".to_owned(),
+        // Other programs use both `NULL` and 0 for a flag that is not set.
+        Some(_) => "Some(Live::NullOrZero)".to_owned(),
+    };
+    format!("Marker::new({position}, Mark::{mark}, {live}),")
+}
+
+/// The meaning of the strings in a value, which decides how they are written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Strings {
+    /// Names, in which [`PREFIX`] becomes the variable `prefix` of the generated function.
+    Names,
+    /// Other text, such as SQL or a comment, which is written unchanged.
+    Verbatim,
+}
+
+impl Strings {
+    /// Returns the meaning of the strings in a field of one of the model's structs.
+    fn of_field(field: &str) -> Self {
+        match field {
+            "name" | "renamed_from" | "earlier_names" => Self::Names,
+            _ => Self::Verbatim,
+        }
+    }
 }
 
 /// A value that can be written as a Rust expression.
-trait Source {
-    /// Returns the expression. If `is_name`, [`PREFIX`] in texts becomes the variable `prefix`.
-    fn source(&self, is_name: bool) -> String;
+trait ToRust {
+    /// Returns the expression. `strings` applies to a `String`, also in an `Option` or a `Vec`. Other
+    /// types decide for their own fields.
+    fn to_rust(&self, strings: Strings) -> String;
 }
 
-impl Source for String {
-    fn source(&self, is_name: bool) -> String {
-        if is_name && self.contains(PREFIX) {
-            return format!("{:?}.join(prefix)", self.split(PREFIX).collect::<Vec<_>>());
+impl ToRust for String {
+    fn to_rust(&self, strings: Strings) -> String {
+        if strings == Strings::Names && self.contains(PREFIX) {
+            let parts: Vec<&str> = self.split(PREFIX).collect();
+            return format!("{parts:?}.join(prefix)");
         }
         format!("String::from({self:?})")
     }
 }
 
-impl<T: Source> Source for (T, String) {
-    fn source(&self, _: bool) -> String {
-        format!("({}, {})", self.0.source(false), self.1.source(false))
+impl<T: ToRust> ToRust for (T, String) {
+    fn to_rust(&self, _: Strings) -> String {
+        let (first, second) = self;
+        format!("({}, {})", first.to_rust(Strings::Verbatim), second.to_rust(Strings::Verbatim))
     }
 }
 
-impl<T: Source> Source for Option<T> {
-    fn source(&self, is_name: bool) -> String {
-        self.as_ref().map_or("None".to_owned(), |value| format!("Some({})", value.source(is_name)))
+impl<T: ToRust> ToRust for Option<T> {
+    fn to_rust(&self, strings: Strings) -> String {
+        match self {
+            Some(value) => format!("Some({})", value.to_rust(strings)),
+            None => "None".to_owned(),
+        }
     }
 }
 
-impl<T: Source> Source for Vec<T> {
-    fn source(&self, is_name: bool) -> String {
-        let items: String = self.iter().map(|item| item.source(is_name) + ",\n").collect();
+impl<T: ToRust> ToRust for Vec<T> {
+    fn to_rust(&self, strings: Strings) -> String {
+        let items: String = self.iter().map(|item| item.to_rust(strings) + ",\n").collect();
         format!("Vec::from([\n{items}])")
     }
 }
 
+/// Implements [`ToRust`] for types whose `Debug` output is an expression when it follows `$path`.
 macro_rules! by_debug {
     ($($ty:ty => $path:literal),*) => {$(
-        impl Source for $ty {
-            fn source(&self, _: bool) -> String {
+        impl ToRust for $ty {
+            fn to_rust(&self, _: Strings) -> String {
                 format!("{}{self:?}", $path)
             }
         }
@@ -126,19 +189,25 @@ macro_rules! by_debug {
 by_debug!(bool => "", u8 => "", u32 => "", Action => "Action::", IndexKind => "IndexKind::");
 by_debug!(Auto => "Auto::", Deferral => "Deferral::", Nulls => "Nulls::");
 
-/// Implements [`Source`] for a struct. Fields that equal those of `$base` are left out.
+/// Implements [`ToRust`] for a struct. With `$base`, the expression ends in `..$base`, and leaves out
+/// the fields that equal those of `$base`.
 macro_rules! by_fields {
     ($ty:ident { $($field:ident)* } $($base:expr)?) => {
-        impl Source for $ty {
-            fn source(&self, _: bool) -> String {
+        impl ToRust for $ty {
+            fn to_rust(&self, _: Strings) -> String {
+                // The pattern has no `..`, so a new field doesn't compile until it is listed.
                 let Self { $($field),* } = self;
+                // This is `Some($base)` if the macro was given a base, and otherwise `None`.
                 let base: Option<Self> = None$(.or(Some($base)))?;
+
                 let mut text = format!("{} {{\n", stringify!($ty));
-                $(if base.as_ref().is_none_or(|base| base.$field != *$field) {
-                    let name = stringify!($field);
-                    let is_name = ["name", "renamed_from", "earlier_names"].contains(&name);
-                    text += &format!("{name}: {},\n", $field.source(is_name));
-                })*
+                $(
+                    if base.as_ref().is_none_or(|base| base.$field != *$field) {
+                        let field_name = stringify!($field);
+                        let value = $field.to_rust(Strings::of_field(field_name));
+                        text += &format!("{field_name}: {value},\n");
+                    }
+                )*
                 $(text += concat!("..", stringify!($base), "\n");)?
                 text + "}"
             }
@@ -169,34 +238,40 @@ by_fields!(Check { name expression column not_valid no_inherit not_enforced } Ch
 by_fields!(Exclusion { name definition });
 by_fields!(Generated { expression stored });
 
-impl Source for IndexKey {
-    fn source(&self, _: bool) -> String {
+impl ToRust for IndexKey {
+    fn to_rust(&self, _: Strings) -> String {
         match self {
-            Self::Column(name) => format!("IndexKey::Column({})", name.source(false)),
-            Self::Expression(sql) => format!("IndexKey::Expression({})", sql.source(false)),
+            Self::Column(name) => format!("IndexKey::Column({})", name.to_rust(Strings::Verbatim)),
+            Self::Expression(sql) => {
+                format!("IndexKey::Expression({})", sql.to_rust(Strings::Verbatim))
+            }
         }
     }
 }
 
-impl Source for DefaultValue {
-    fn source(&self, _: bool) -> String {
+impl ToRust for DefaultValue {
+    fn to_rust(&self, _: Strings) -> String {
         match self {
             Self::Bool(value) => format!("DefaultValue::Bool({value})"),
-            Self::Number(digits) => format!("DefaultValue::Number({})", digits.source(false)),
-            Self::Sql(sql) => format!("DefaultValue::Sql({})", sql.source(false)),
+            Self::Number(digits) => {
+                format!("DefaultValue::Number({})", digits.to_rust(Strings::Verbatim))
+            }
+            Self::Sql(sql) => format!("DefaultValue::Sql({})", sql.to_rust(Strings::Verbatim)),
         }
     }
 }
 
-impl Source for Type {
-    fn source(&self, _: bool) -> String {
+impl ToRust for Type {
+    fn to_rust(&self, _: Strings) -> String {
         match self {
             Self::Enum { name, labels } => {
-                let name = name.source(false);
-                let labels = labels.source(false);
+                let name = name.to_rust(Strings::Verbatim);
+                let labels = labels.to_rust(Strings::Verbatim);
                 format!("Type::Enum {{ name: {name}, labels: {labels} }}")
             }
-            Self::List(element) => format!("Type::List(Box::new({}))", element.source(false)),
+            Self::List(element) => {
+                format!("Type::List(Box::new({}))", element.to_rust(Strings::Verbatim))
+            }
             _ => format!("Type::{self:?}"),
         }
     }

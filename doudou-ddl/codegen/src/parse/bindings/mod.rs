@@ -92,11 +92,11 @@ impl FieldBinding {
 /// A struct, and the source of each of its fields.
 pub struct Layout {
     pub path: String,
-    pub(crate) fields: Vec<(String, Source)>,
+    pub(crate) fields: Vec<(String, FieldSource)>,
 }
 
 /// The source of a field's value when a row is read.
-pub(crate) enum Source {
+pub(crate) enum FieldSource {
     /// The field is read from the next column of the row.
     Column(Conversion),
     Embedded(Layout),
@@ -245,7 +245,7 @@ impl Binder {
                     let chain = [chain, &[*inner]].concat();
                     let access = format!("{access}{ident}.");
                     let inner = self.layout(&chain, &access, &shadowed, columns);
-                    inner.map_or(Source::Default, Source::Embedded)
+                    inner.map_or(FieldSource::Default, FieldSource::Embedded)
                 }
                 Some(Member::Column(member))
                     if !shadowed.iter().any(|name| same_name(name, &member.column.name)) =>
@@ -279,9 +279,9 @@ impl Binder {
                         local_time: local_time.is_some(),
                         marking,
                     });
-                    Source::Column(conversion)
+                    FieldSource::Column(conversion)
                 }
-                _ => Source::Default,
+                _ => FieldSource::Default,
             };
             layout.fields.push((ident.to_string(), source));
         }

@@ -4,6 +4,7 @@
 //! the 503. An error would not do, because a handler could ignore it and write afterwards.
 
 mod abandoned;
+mod backlog;
 mod order;
 mod queue;
 #[cfg(test)]
@@ -12,6 +13,7 @@ mod throttle;
 mod ticket;
 
 pub use abandoned::{finish_abandoned, take_waiter};
+pub use backlog::Backlog;
 pub use queue::{Parcel, Permit, Queue};
-pub use throttle::{Backlog, Throttle};
+pub use throttle::Throttle;
 pub use ticket::{Flow, Harmless, Resource, Ticket, Verdict, harmless};

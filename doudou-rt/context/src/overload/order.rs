@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use super::abandoned::{Barrier, Barriers};
-use super::throttle::Backlog;
+use super::backlog::Backlog;
 use super::ticket::Flow;
 
 /// The wait from which a lane of a growing queue is overloaded.

@@ -3,43 +3,14 @@
 //! Requests may reach their queue long after they began. If the method were only paused, a flood
 //! would enter each time before the queue could show it.
 
-use std::cell::Cell;
 use std::time::{Duration, Instant};
 
+use super::backlog::Backlog;
 use super::order::{INTERVAL, LONGEST};
-use super::ticket::{Resource, Ticket};
+use super::ticket::Resource;
 
 /// The time without a queue, or without a refusal, after which the limit ends.
 const QUIET: Duration = Duration::from_secs(3);
-
-/// A queue's estimate of the started work of one method.
-#[derive(Debug, Clone, Copy)]
-pub struct Backlog {
-    /// The time until all of it has its permits.
-    pub(super) wait: Duration,
-    /// The time that each request adds.
-    pub(super) step: Duration,
-    /// Whether it calls for a limit.
-    pub(super) is_long: bool,
-}
-
-thread_local! {
-    /// The latest report. It isn't in the ticket, which every request copies.
-    static REPORT: Cell<Option<(Resource, Backlog)>> = const { Cell::new(None) };
-}
-
-impl Backlog {
-    pub(super) fn report(self, resource: Resource) {
-        REPORT.set(Some((resource, self)));
-        Ticket::update(|ticket| ticket.has_backlog = true);
-    }
-
-    /// Returns the report from the poll of a request that has just ended on this thread.
-    #[inline]
-    pub fn take(ticket: &mut Ticket) -> Option<(Resource, Self)> {
-        std::mem::take(&mut ticket.has_backlog).then(|| REPORT.take())?
-    }
-}
 
 /// The limit of one method. The default admits all requests.
 #[derive(Debug, Default)]

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use super::export::Traced;
+use crate::trace::{SpanId, TraceContext};
 
 /// The duration from which a request or a span is kept in preference to others.
 pub const SLOW: Duration = Duration::from_millis(100);
@@ -115,6 +115,22 @@ impl Span {
         let text = Text::default();
         let outcome = Outcome::Unfinished;
         Self { kind, parent: None, text, system: "", start, duration: None, count: 1, outcome }
+    }
+}
+
+/// The place of an entry in a trace.
+#[derive(Debug, Clone)]
+pub struct Traced {
+    /// The span of the request or the job.
+    pub own: TraceContext,
+    /// The span of the caller.
+    pub parent: Option<SpanId>,
+}
+
+impl Traced {
+    /// Returns the context of the entry's span with this index.
+    pub fn span(&self, index: usize) -> TraceContext {
+        self.own.shifted(index as u64 + 1)
     }
 }
 

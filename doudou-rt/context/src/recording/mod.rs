@@ -13,8 +13,8 @@ mod recorder;
 mod scope;
 
 pub use activity::{History, INTERVAL, INTERVALS, Tally};
-pub use entry::{Entry, Kind, Origin, Outcome, SLOW, Span, Text};
-pub use export::{Exporter, Traced};
+pub use entry::{Entry, Kind, Origin, Outcome, SLOW, Span, Text, Traced};
+pub use export::Exporter;
 pub use recorder::{Recorder, Root, STUCK, job};
 pub use scope::{
     OpenSpan, Recording, Scope, add, add_statement, begin, begin_statement, begin_wait, end_wait,

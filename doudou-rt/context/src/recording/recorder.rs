@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use super::activity::{Activity, History};
-use super::entry::{Entry, Kind, Origin, Outcome, SLOW};
-use super::export::{Exporter, Traced};
+use super::entry::{Entry, Kind, Origin, Outcome, SLOW, Traced};
+use super::export::Exporter;
 use super::scope::{HAS_RECORDER, Recording, Scope, add};
 use crate::current::Current;
 use crate::random::random;

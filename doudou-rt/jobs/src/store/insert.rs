@@ -2,14 +2,13 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
 
-use doudou_context::random;
 use doudou_db::{Bound, Error, Result};
 
 use super::batch::{CHUNK, runs};
 use super::format::{self, IN_LINE, JOINING};
+use super::id::new_id;
 use super::turns::Turn;
 use super::{FOREVER, Store, duration, since_1970};
 use crate::context::Context;
@@ -89,18 +88,6 @@ pub(super) fn explained(kind: &str, error: Error) -> Error {
         "cannot store the job `{kind}`: {cause}; `Db::release`, `Db::sync` and `doudou ddl sync` \
          create the table if the package of the domain enables doudou-rt's feature `jobs`"
     ))
-}
-
-/// Returns a version 7 UUID that sorts after all earlier ones from this process.
-pub(super) fn new_id() -> String {
-    /// The next timestamp to use: the time in milliseconds, followed by a 12-bit counter.
-    static LAST: AtomicU64 = AtomicU64::new(0);
-    let now = since_1970(SystemTime::now()).cast_unsigned() << 12;
-    LAST.fetch_max(now, Ordering::Relaxed);
-    let stamp = LAST.fetch_add(1, Ordering::Relaxed);
-    let high = stamp >> 12 << 16 | 0x7000 | stamp & 0xfff;
-    let low = 1 << 63 | random() >> 2;
-    uuid::Uuid::from_u64_pair(high, low).to_string()
 }
 
 impl Store {

@@ -62,6 +62,7 @@ mod dialect;
 pub(crate) mod events;
 mod expiry;
 mod format;
+mod id;
 mod insert;
 mod joining;
 mod outlook;

@@ -18,7 +18,7 @@ use doudou_db::{Bound, Error, Result};
 
 use super::batch::{CHUNK, array, runs};
 use super::format::{self, IN_LINE, READY};
-use super::insert::new_id;
+use super::id::new_id;
 use super::{JOBS, Store, TURNS, digest, may_be_one_row};
 use crate::context::Context;
 

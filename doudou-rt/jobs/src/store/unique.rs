@@ -11,7 +11,8 @@
 use doudou_db::{Error, Result};
 
 use super::format::ENDED;
-use super::insert::{COLUMNS, new_id};
+use super::id::new_id;
+use super::insert::COLUMNS;
 use super::{JOBS, KEYS, LONGEST_NAME, Store, Text, digest};
 use crate::context::Context;
 

@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use super::super::base_url;
-use super::value::Value;
+use super::fields::Value;
 use crate::Endpoint;
 use crate::hash::hash;
 

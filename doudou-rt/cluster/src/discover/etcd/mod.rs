@@ -2,6 +2,7 @@
 
 mod announce;
 mod connection;
+mod fields;
 mod follow;
 mod go_doudou;
 mod register;

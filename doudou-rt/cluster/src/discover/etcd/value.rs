@@ -1,8 +1,7 @@
 //! The JSON value stored for a node. Other programs may write it, so it is validated.
 
-use serde::{Deserialize, Serialize};
-
 use super::super::base_url;
+use super::fields::Value;
 use super::{EtcdFormat, go_doudou};
 use crate::{Endpoint, EndpointState};
 
@@ -11,35 +10,6 @@ const LARGEST: usize = 64 << 10;
 
 /// The longest name or zone, in bytes.
 const LONGEST: usize = 255;
-
-/// The stored fields, named as in [`Record`](crate::Record).
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Value {
-    pub(super) host: String,
-    pub(super) port: u16,
-    #[serde(default)]
-    pub(super) https: bool,
-    #[serde(default)]
-    pub(super) root_path: String,
-    #[serde(default = "one")]
-    pub(super) weight: u32,
-    #[serde(default)]
-    pub(super) zone: String,
-    #[serde(default)]
-    pub(super) draining: bool,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) unready: bool,
-    /// Registration time in Unix milliseconds.
-    #[serde(default)]
-    pub(super) registered_at: u64,
-    /// See [`Endpoint::callee`].
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) callee: Option<u64>,
-}
-
-fn one() -> u32 {
-    1
-}
 
 /// Checks the name of a service or a node.
 pub(super) fn check_name(name: &str) -> Result<(), &'static str> {

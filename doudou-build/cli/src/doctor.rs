@@ -126,7 +126,7 @@ fn database(package: &Package, warnings: &mut Vec<String>) -> Option<Result<Stri
     };
     let name = &package.name;
     let chosen = package.in_folder(choose).ok()?;
-    let Chosen { target, origin, doubt, other_port, .. } =
+    let Chosen { target, origin, conflict: doubt, other_port, .. } =
         chosen.map_err(|error| warnings.push(format!("{name}: {error}"))).ok()?;
     if let Some(doubt) =
         doubt.as_ref().filter(|_| doudou_build::syntax::has_edition(package.folder()))

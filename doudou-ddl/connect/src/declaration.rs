@@ -16,19 +16,29 @@ pub struct Declaration {
     pub(crate) has_local_url: bool,
     /// Whether the URL has Go's quoted `time_zone`, but no `loc`. Go then still writes UTC.
     pub(crate) lacks_loc: bool,
-    /// The variable that names the zone, with its file, and whether its value is `Local`.
-    pub(crate) variable: Option<(String, bool)>,
+    /// `DB_TIME_ZONE`, if it is set.
+    pub(crate) variable: Option<ZoneVariable>,
     /// `DB_TIME_ZONE_CONFIRMED`.
     pub confirmed: Option<Zone>,
+}
+
+/// The variable that names a time zone.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ZoneVariable {
+    /// Its name and its file, for messages: `DB_TIME_ZONE in .env`.
+    pub(crate) origin: String,
+    /// Whether its value is `Local`.
+    pub(crate) is_local: bool,
 }
 
 impl Declaration {
     /// Whether the zone is that of the process, and so may be another one on another machine.
     pub fn is_local(&self) -> bool {
-        match self.variable {
-            Some((_, is_local)) => is_local && (self.has_local_url || self.parameters.is_empty()),
-            None => self.has_local_url,
-        }
+        let Some(variable) = &self.variable else { return self.has_local_url };
+        // The variable must agree with a zone that the URL names, so such a zone is the same
+        // everywhere.
+        let url_names_zone = !self.has_local_url && !self.parameters.is_empty();
+        variable.is_local && !url_names_zone
     }
 
     /// Whether `DB_TIME_ZONE_CONFIRMED` names this zone.
@@ -38,18 +48,26 @@ impl Declaration {
 
     /// Lists the URL's parameters for a message, if they alone declare the zone.
     pub fn only_parameters(&self) -> Option<String> {
-        self.listed_parameters().filter(|_| self.variable.is_none())
+        if self.variable.is_some() {
+            return None;
+        }
+        self.listed_parameters()
     }
 
+    /// Lists the URL's parameters that name a zone for a message, if it has any.
     pub(crate) fn listed_parameters(&self) -> Option<String> {
-        (!self.parameters.is_empty()).then(|| format!("`{}`", self.parameters.join("` and `")))
+        if self.parameters.is_empty() {
+            return None;
+        }
+        Some(format!("`{}`", self.parameters.join("` and `")))
     }
 
     /// Names a zone with its source: `Asia/Shanghai, from DB_TIME_ZONE in .env`.
     pub fn describe(&self, zone: &Zone) -> String {
         let source = match (&self.variable, self.listed_parameters()) {
-            (Some((variable, _)), _) => variable.clone(),
+            (Some(variable), _) => variable.origin.clone(),
             (None, Some(parameters)) => format!("{parameters} in the URL"),
+            // Only a JDBC URL asks for the zone of the process without a parameter.
             (None, None) if self.has_local_url => "the JDBC URL, which names none".to_owned(),
             (None, None) => return format!("{zone}, because none is declared"),
         };

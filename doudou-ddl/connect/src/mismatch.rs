@@ -64,8 +64,10 @@ impl<'a> Mismatch<'a> {
 
     /// Returns the step without which `DB_TIME_ZONE` would contradict a new zone in the URL.
     pub(crate) fn unsetting(&self) -> String {
-        let variable = self.declaration.variable.as_ref();
-        variable.map(|(source, _)| format!(", and remove {source}")).unwrap_or_default()
+        match &self.declaration.variable {
+            Some(variable) => format!(", and remove {}", variable.origin),
+            None => String::new(),
+        }
     }
 
     pub(crate) fn is_empty(&self) -> bool {

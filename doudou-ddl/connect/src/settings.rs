@@ -37,7 +37,7 @@ pub struct About {
 pub struct Setting<T> {
     /// Its description.
     pub about: About,
-    /// Its error is the rest of a sentence that begins with the name.
+    /// The parser of its value. An error is the rest of a sentence that begins with the name.
     parse: fn(&str) -> Result<T, String>,
 }
 
@@ -51,8 +51,9 @@ impl<T> Setting<T> {
     /// The value is invalid.
     pub fn read(&self, values: Values<'_>) -> Result<T, Error> {
         let About { name, default, .. } = self.about;
-        (self.parse)(values(name).as_deref().unwrap_or(default))
-            .map_err(|problem| Error::Options(format!("{name}{problem}")))
+        let value = values(name);
+        let text = value.as_deref().unwrap_or(default);
+        (self.parse)(text).map_err(|problem| Error::Options(format!("{name}{problem}")))
     }
 }
 
@@ -68,6 +69,8 @@ pub const DATABASE_URL: About = About {
 /// The server on which tests create their databases.
 pub const TEST_URL: &str = "DB_TEST_URL";
 
+/// Declares a [`Setting`] for each row, and [`names`]. A row has the name, the accepted form, the
+/// default, the constant with its type and its parser, and the meaning.
 macro_rules! settings {
     ($(($name:literal, $accepts:expr, $default:expr, $constant:ident: $type:ty = $parse:expr, $doc:literal),)*) => {
         $(
@@ -130,6 +133,9 @@ settings! {
         "whether a busy pool also batches the reads whose cost is not bounded"),
 }
 
+// The parsers of the settings. Each error is appended to the variable's name, so it begins with a
+// space or a colon.
+
 fn text(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
@@ -144,6 +150,7 @@ fn time(text: &str, limits: &RangeInclusive<Duration>, expected: &str) -> Result
     time.ok_or_else(|| format!(" is `{text}`; expected a time from {expected}"))
 }
 
+/// Reads a boolean in any of its usual spellings.
 fn switch(text: &str) -> Result<bool, String> {
     match &*text.trim().to_lowercase() {
         "false" | "0" | "no" | "off" => Ok(false),
@@ -156,29 +163,41 @@ fn replicas(text: &str) -> Result<Replicas, String> {
     Replicas::parse(text).map_err(|error| format!(": {error}"))
 }
 
+/// Reads the URL of a database server. An empty text means none.
 fn server(text: &str) -> Result<Option<Target>, String> {
     if text.is_empty() {
         return Ok(None);
     }
     let (target, _) = Target::parse(text).map_err(|error| format!(": {error}"))?;
-    if target.parts().0.is_empty() {
+    if target.location().hosts.is_empty() {
         return Err(" names a file; remove it, because only a server can have a proxy".to_owned());
     }
     Ok(Some(target))
 }
 
+/// Reads a time zone. An empty text means none.
 fn zone(text: &str) -> Result<Option<Zone>, String> {
-    (!text.is_empty()).then(|| text.parse()).transpose().map_err(|error| format!(": {error}"))
+    if text.is_empty() {
+        return Ok(None);
+    }
+    let zone = text.parse::<Zone>().map_err(|error| format!(": {error}"))?;
+    Ok(Some(zone))
 }
 
-/// `Local` would confirm whichever zone the process has.
+/// Like [`zone`], but refuses `Local`, which would confirm whichever zone the process has.
 fn named_zone(text: &str) -> Result<Option<Zone>, String> {
-    if is_local(text) { Err(" is `Local`; write the zone's name".to_owned()) } else { zone(text) }
+    if is_local(text) {
+        return Err(" is `Local`; write the zone's name".to_owned());
+    }
+    zone(text)
 }
 
+/// Reads `DB_SYNC`. An empty text means none, because the default depends on the caller.
 fn sync_mode(text: &str) -> Result<Option<SyncMode>, String> {
+    if text.is_empty() {
+        return Ok(None);
+    }
     match &*text.trim().to_lowercase() {
-        _ if text.is_empty() => Ok(None),
         "apply" => Ok(Some(SyncMode::Apply)),
         "check" => Ok(Some(SyncMode::Check)),
         "off" => Ok(Some(SyncMode::Off)),

@@ -134,7 +134,7 @@ pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Databas
             let chosen = Target::choose(&lookup, profile).map_err(failed)?;
             chosen.other_port.map_or(Ok(()), |conflict| Err(failed(conflict)))?;
             output::warn(chosen.warnings);
-            (chosen.target, chosen.origin, chosen.doubt)
+            (chosen.target, chosen.origin, chosen.conflict)
         }
     };
     let flags = TlsFlags {

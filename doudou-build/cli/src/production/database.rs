@@ -88,7 +88,7 @@ fn chosen(package: &Package, settings: &Settings) -> Option<Chosen> {
 /// # Errors
 /// There is a doubt, and the service has the edition, so it wouldn't start.
 pub(super) fn announce(package: &Package, settings: &Settings) -> Result<()> {
-    let Some(Chosen { target, origin, doubt, .. }) = chosen(package, settings) else {
+    let Some(Chosen { target, origin, conflict: doubt, .. }) = chosen(package, settings) else {
         return Ok(());
     };
     match doubt {

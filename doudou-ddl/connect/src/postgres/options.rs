@@ -13,6 +13,7 @@ use doudou_text::dotenv::{self, Environment};
 use super::keywords::Keywords;
 use super::syntax;
 use super::tls::Tls;
+use crate::declaration::ZoneVariable;
 use crate::network::{ESCAPING, invalid};
 use crate::relay::Keepalives;
 use crate::{Declaration, Error};
@@ -121,7 +122,9 @@ impl Options {
         let mut keywords = Keywords::read(text, variables)?;
         let personal_zone = variables("PGTZ")
             .filter(|zone| !zone.is_empty() && !text.to_lowercase().contains("timezone"));
-        let variable = personal_zone.as_ref().map(|_| ("PGTZ".to_owned(), false));
+        let variable = personal_zone
+            .as_ref()
+            .map(|_| ZoneVariable { origin: "PGTZ".to_owned(), is_local: false });
         let personal_zone = personal_zone.filter(|zone| zone != "UTC");
         let mut warnings: Vec<_> = personal_zone.map(|zone| {
             format!("PGTZ declares {zone} as the zone of the stored times; set DB_TIME_ZONE to confirm or replace that")

@@ -247,11 +247,11 @@ impl Options {
 
     fn read(lookup: impl Fn(&str) -> Option<Variable>, profile: &Profile) -> Result<Self> {
         let chosen = Target::choose(&|name| Ok(lookup(name)), profile).map_err(invalid)?;
-        warn(chosen.warnings.into_iter().chain(chosen.other_port).chain(chosen.doubt.clone()));
+        warn(chosen.warnings.into_iter().chain(chosen.other_port).chain(chosen.conflict.clone()));
         let get = &|name: &str| lookup(name).map(|variable| variable.value);
         let development = is_development(&get("GDD_ENV").unwrap_or_default());
         let options = Self::with_values(chosen.target, development, get).map_err(invalid)?;
-        let options = Self { origin: Some(chosen.origin), doubt: chosen.doubt, ..options };
+        let options = Self { origin: Some(chosen.origin), doubt: chosen.conflict, ..options };
         Ok(options.with_sources(|name| source(&lookup, name)))
     }
 

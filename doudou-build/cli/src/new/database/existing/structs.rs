@@ -118,7 +118,7 @@ impl Domain {
         let lookup = |name: &str| Ok(Variable::find(name, &process, &self.settings));
         let chosen = Target::choose(&lookup, &self.settings.profile);
         let chosen = chosen.context("can't find the database")?;
-        chosen.doubt.iter().for_each(output::warning);
+        chosen.conflict.iter().for_each(output::warning);
         package.in_folder(|| Source::open(&chosen.target))?
     }
 

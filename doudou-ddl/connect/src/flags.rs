@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::Target;
 use crate::Error;
-use crate::mysql::Tls;
+use crate::mysql::{ConnectOptions, Tls};
 
 /// The TLS flags of a command line. `None` keeps the URL's value.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -25,32 +25,47 @@ impl TlsFlags {
     /// # Errors
     /// Fails if they contradict each other, or if the server would not be protected as they ask.
     pub fn apply(self, target: &mut Target) -> Result<(), Error> {
-        let refuse = |message: &str| Err(Error::Options(message.to_owned()));
         match target {
-            Target::MySql(options) => {
-                options.tls = match (self.mode.unwrap_or(options.tls), &self.ca) {
-                    (mode, None) | (mode @ Tls::VerifyIdentity, _) => mode,
-                    (Tls::Disabled, _) => {
-                        return refuse(
-                            "--tls-ca needs TLS, which is disabled: use --tls verify_ca",
-                        );
-                    }
-                    _ => Tls::VerifyCa,
-                };
-                options.tls_ca = self.ca.or(options.tls_ca.take());
-                options.tls_cert = self.certificate.or(options.tls_cert.take());
-                options.tls_key = self.key.or(options.tls_key.take());
-                Ok(())
-            }
+            Target::MySql(options) => self.override_options(options),
             #[cfg(feature = "postgres")]
             Target::Postgres(_) if self == Self::default() => Ok(()),
             #[cfg(feature = "postgres")]
-            Target::Postgres(_) => refuse(
+            Target::Postgres(_) => Err(Error::Options(
                 "the --tls flags are for MySQL; for PostgreSQL, add `sslmode`, `sslrootcert`, \
-                 `sslcert` and `sslkey` to the URL",
-            ),
+                 `sslcert` and `sslkey` to the URL"
+                    .to_owned(),
+            )),
             #[cfg(feature = "sqlite")]
             Target::Sqlite(_) => Ok(()),
         }
+    }
+
+    /// Replaces each TLS setting of the URL for which there is a flag.
+    fn override_options(self, options: &mut ConnectOptions) -> Result<(), Error> {
+        let mode = self.mode.unwrap_or(options.tls);
+        options.tls = if self.ca.is_some() { with_verification(mode)? } else { mode };
+
+        if let Some(ca) = self.ca {
+            options.tls_ca = Some(ca);
+        }
+        if let Some(certificate) = self.certificate {
+            options.tls_cert = Some(certificate);
+        }
+        if let Some(key) = self.key {
+            options.tls_key = Some(key);
+        }
+        Ok(())
+    }
+}
+
+/// Raises a mode to one that verifies the server's certificate, as `--tls-ca` asks. Fails if TLS is
+/// disabled.
+fn with_verification(mode: Tls) -> Result<Tls, Error> {
+    match mode {
+        Tls::Disabled => Err(Error::Options(
+            "--tls-ca needs TLS, which is disabled: use --tls verify_ca".to_owned(),
+        )),
+        Tls::VerifyIdentity => Ok(Tls::VerifyIdentity),
+        _ => Ok(Tls::VerifyCa),
     }
 }

@@ -62,15 +62,20 @@ impl Target {
 
     /// Returns the kind of database that a URL names, without checking the rest.
     pub fn kind_of(url: &str) -> Option<Kind> {
-        let (start, rest) = url.split_once([':', '='])?;
+        let (scheme, rest) = url.split_once([':', '='])?;
+        // libpq's `host=db dbname=shop` has no scheme, and a `=` before any `:`.
+        if url[scheme.len()..].starts_with('=') {
+            return Some(Kind::Postgres);
+        }
+
         let names_mysql =
             rest.get(..8).is_some_and(|prefix| prefix.eq_ignore_ascii_case("mysql://"));
-        match (&*start.trim().to_ascii_lowercase(), &url[start.len()..=start.len()]) {
-            ("jdbc", ":") if names_mysql => Some(Kind::MySql),
-            ("mysql" | "mariadb", ":") => Some(Kind::MySql),
-            // The second form is libpq's `host=db dbname=shop`.
-            ("postgres" | "postgresql", ":") | (_, "=") => Some(Kind::Postgres),
-            ("sqlite", ":") if start == "sqlite" => Some(Kind::Sqlite),
+        match &*scheme.trim().to_ascii_lowercase() {
+            "jdbc" if names_mysql => Some(Kind::MySql),
+            "mysql" | "mariadb" => Some(Kind::MySql),
+            "postgres" | "postgresql" => Some(Kind::Postgres),
+            // Only this exact spelling is stripped from the file's path.
+            "sqlite" if scheme == "sqlite" => Some(Kind::Sqlite),
             _ => None,
         }
     }
@@ -89,21 +94,27 @@ impl Target {
 
     /// Returns the server and the database, without the account and the options of the connection.
     pub fn place(&self) -> String {
+        // A server is displayed as `user@host:port/database`, from which `user@` is cut off.
         match self {
             #[cfg(feature = "mysql")]
             Self::MySql(options) => options.to_string().split_off(options.user.len() + 1),
             #[cfg(feature = "postgres")]
             Self::Postgres(options) => {
-                let mut place = options.to_string().split_off(options.user.len() + 1);
-                place.extend(options.schema.iter().map(|schema| format!(" (schema {schema})")));
-                place
+                let database = options.to_string().split_off(options.user.len() + 1);
+                match &options.schema {
+                    Some(schema) => format!("{database} (schema {schema})"),
+                    None => database,
+                }
             }
             #[cfg(feature = "sqlite")]
             Self::Sqlite(url) => {
-                let path = url.trim_start_matches("sqlite:").trim_start_matches("//");
-                let path = path.split_once('?').map_or(path, |(path, _)| path);
-                let whole = std::fs::canonicalize(path).or_else(|_| std::path::absolute(path));
-                whole.map_or_else(|_| path.to_owned(), |whole| whole.display().to_string())
+                let rest = url.trim_start_matches("sqlite:").trim_start_matches("//");
+                let path = rest.split_once('?').map_or(rest, |(path, _)| path);
+                // A file that doesn't exist yet has no canonical path.
+                match std::fs::canonicalize(path).or_else(|_| std::path::absolute(path)) {
+                    Ok(absolute) => absolute.display().to_string(),
+                    Err(_) => path.to_owned(),
+                }
             }
         }
     }
@@ -132,6 +143,7 @@ impl Target {
         }
     }
 
+    /// Like [`declaration`](Self::declaration), for changing it.
     pub(crate) fn declaration_mut(&mut self) -> Option<&mut Declaration> {
         match self {
             #[cfg(feature = "mysql")]
@@ -145,26 +157,33 @@ impl Target {
 
     /// Returns the URL parameters that give another connection the same times. Empty for UTC.
     pub fn zone_parameters(&self) -> String {
-        let all: Vec<Option<String>> = match self {
+        match self {
             #[cfg(feature = "mysql")]
             Self::MySql(options) => {
-                let is_plain = |zone: &&Zone| zone.is_utc() && options.client_zone.is_none();
-                let session = options.session_zone.as_ref().filter(|zone| !is_plain(zone));
-                vec![
-                    options.client_zone.as_ref().map(|zone| format!("loc={zone}")),
-                    session.map(|zone| format!("time_zone={zone}")),
-                ]
+                let mut parameters = Vec::new();
+                if let Some(zone) = &options.client_zone {
+                    parameters.push(format!("loc={zone}"));
+                }
+                if let Some(zone) = &options.session_zone {
+                    // Without `loc`, the session is in UTC anyway.
+                    let is_default = zone.is_utc() && options.client_zone.is_none();
+                    if !is_default {
+                        parameters.push(format!("time_zone={zone}"));
+                    }
+                }
+                parameters.join("&")
             }
             #[cfg(feature = "postgres")]
             Self::Postgres(options) => {
                 let is_utc = options.zone().is_some_and(|zone| zone.is_utc());
-                let zone = options.time_zone.as_ref().filter(|_| !is_utc);
-                vec![zone.map(|zone| format!("TimeZone={zone}"))]
+                match &options.time_zone {
+                    Some(zone) if !is_utc => format!("TimeZone={zone}"),
+                    _ => String::new(),
+                }
             }
             #[cfg(feature = "sqlite")]
-            Self::Sqlite(_) => Vec::new(),
-        };
-        all.into_iter().flatten().collect::<Vec<_>>().join("&")
+            Self::Sqlite(_) => String::new(),
+        }
     }
 
     /// Declares the zone of this process as `loc=Local` does, even if that is UTC here.
@@ -186,11 +205,15 @@ impl Target {
     pub(crate) fn declare_zone(&mut self, zone: &Zone) -> Result<Option<String>, Error> {
         match (self.zone(), self) {
             (Some(own), _) if own.agrees_with(zone) => {}
+            // A URL that only asks for the zone of the process gives way. The declared zone takes
+            // the place of that one.
             #[cfg(feature = "mysql")]
             (_, Self::MySql(options)) if options.declaration.has_local_url => {
-                let ConnectOptions { client_zone, session_zone, .. } = &mut **options;
-                *if client_zone.is_some() { client_zone } else { session_zone } =
-                    Some(zone.clone());
+                if options.client_zone.is_some() {
+                    options.client_zone = Some(zone.clone());
+                } else {
+                    options.session_zone = Some(zone.clone());
+                }
             }
             (Some(own), _) => {
                 return Err(Error::Options(format!(
@@ -208,8 +231,11 @@ impl Target {
             (None, Self::Postgres(options)) => options.set_zone(zone)?,
             #[cfg(feature = "sqlite")]
             (None, Self::Sqlite(_)) => {
-                let warning = format!("DB_TIME_ZONE is {zone}, but times in SQLite stay in UTC");
-                return Ok((!zone.is_utc()).then_some(warning));
+                if !zone.is_utc() {
+                    let warning =
+                        format!("DB_TIME_ZONE is {zone}, but times in SQLite stay in UTC");
+                    return Ok(Some(warning));
+                }
             }
         }
         Ok(None)

@@ -36,10 +36,10 @@ use crate::release::{Finding, Learned, Mode, Pass, Recording, Release, Role, che
 const MAX_PASSES: usize = 24;
 
 /// The interval between log messages while a sync waits for another sync's lock.
-const PATIENCE: Duration = Duration::from_secs(10);
+const LOCK_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The wait for the lock by a version that can start without it.
-const BRIEFLY: Duration = Duration::from_secs(2);
+const OPTIONAL_LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The way in which a sync waits for the migration lock while another sync holds it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -85,7 +85,8 @@ impl MigrationLock {
         progress: &mut dyn Progress,
     ) -> Result<(), Error> {
         while self.is_wanted() {
-            let wait = if let Locking::Within(wait) = self.locking { wait } else { PATIENCE };
+            let wait =
+                if let Locking::Within(wait) = self.locking { wait } else { LOCK_LOG_INTERVAL };
             match (connection.lock(wait).await, self.locking) {
                 (Err(Error::LockUnavailable(_)), Locking::Patient) => break,
                 (Err(Error::Locked { holder, .. }), Locking::Patient) => {
@@ -129,7 +130,8 @@ impl Release {
             if !has_twin {
                 migration_lock.take(connection, progress).await?;
             } else if migration_lock.is_wanted() {
-                migration_lock.guard = connection.lock(BRIEFLY).await.ok().map(Mutex::new);
+                migration_lock.guard =
+                    connection.lock(OPTIONAL_LOCK_TIMEOUT).await.ok().map(Mutex::new);
             }
         }
         if let Err(error) = store::prepare(connection, true).await {

@@ -17,8 +17,8 @@ impl<'a> TableDiff<'a> {
         let name = &own.name;
         let mut column = own.clone();
         let change = format!("add the column `{name}`");
-        if let Some(steps) = self.undone_rename(own).or_else(|| self.missed_rename(own)) {
-            self.need(change, Verdict::refused(steps));
+        if let Some(advice) = self.undone_rename(own).or_else(|| self.missed_rename(own)) {
+            self.need(change, Verdict::refused(advice));
             return self.table.columns.push(column);
         }
         if own.is_tenant {

@@ -32,9 +32,9 @@ impl<'a> TableDiff<'a> {
             self.need(change, Verdict::Next);
             return None;
         }
-        let cure = format!("move that to `{}`", self.own.name);
+        let advice = format!("move that to `{}`", self.own.name);
         let hold =
-            Verdict::waits(&needing).or_else(|| held_by(self.broken_by_rename(old), old, &cure));
+            Verdict::waits(&needing).or_else(|| held_by(self.broken_by_rename(old), old, &advice));
         // Rename directly only if nothing needs the old name. Also don't if the table has transitions and
         // another table takes over its name, because those transitions would then seem to belong to the
         // other table.
@@ -48,16 +48,16 @@ impl<'a> TableDiff<'a> {
         self.table.name.clone_from(old);
         self.table.renamed_from = None;
         if let Some(problem) = self.alias_problem(transition.as_ref()) {
-            let steps = format!(
+            let advice = format!(
                 "uses the old name, and {problem}; to rename only the struct, keep the table's \
                  name with `#[dd(name = \"…\")]`"
             );
             let verdict = match (&needing[..], self.broken_by_rename(old).pop()) {
                 ([], object) => Verdict::refused(format!(
-                    "{} {steps}",
+                    "{} {advice}",
                     object.as_deref().unwrap_or("an unfinished change")
                 )),
-                (needing, _) => Verdict::unless_used(needing, &steps),
+                (needing, _) => Verdict::unless_used(needing, &advice),
             };
             self.need(change, verdict);
             return None;

@@ -43,11 +43,11 @@ impl<'a> TableDiff<'a> {
                 })
             });
             if !unaware.is_empty() {
-                let steps =
+                let advice =
                     "uses the present names; rename only the fields with `#[dd(name = \"…\")]`";
                 self.note(
                     "swap the names of columns".to_owned(),
-                    Verdict::unless_used(&unaware, steps),
+                    Verdict::unless_used(&unaware, advice),
                 );
             }
             return;
@@ -99,22 +99,22 @@ impl<'a> TableDiff<'a> {
             // This version still uses the old column, which a trigger keeps in step with another
             // version's new column.
             if transition.stage >= Stage::Closing {
-                let steps = format!(
+                let advice = format!(
                     "it was renamed to `{}`; run a version with the new name",
                     transition.target
                 );
-                self.need(format!("use the column `{}`", own.name), Verdict::refused(steps));
+                self.need(format!("use the column `{}`", own.name), Verdict::refused(advice));
             } else if own.nullable && !actual.nullable
                 || !self.capacity(actual).holds(&self.capacity(own))
             {
-                let steps = format!(
+                let advice = format!(
                     "a trigger links it to `{}`; first finish that change, or give it up with \
                      `{Program} sync --allow-drop` on the structs from before it",
                     transition.target
                 );
-                self.need(format!("change `{}`", own.name), Verdict::refused(steps));
+                self.need(format!("change `{}`", own.name), Verdict::refused(advice));
             }
-            self.require_transition(own, actual, &transition.target);
+            self.require_during_transition(own, actual, &transition.target);
             return Column { nullable: actual.nullable, default: actual.default.clone(), ..column };
         }
         self.refuse_replaced(own);
@@ -139,7 +139,7 @@ impl<'a> TableDiff<'a> {
     /// expression or options) differently from the field `own`.
     ///
     /// The list is empty if the column already matches the field.
-    fn dissenters(&self, aspect: Aspect, own: &Column, actual: &Column) -> Vec<&'a Version> {
+    fn disagreeing_users(&self, aspect: Aspect, own: &Column, actual: &Column) -> Vec<&'a Version> {
         let text = aspect.of(own);
         if text == aspect.of(actual) {
             return Vec::new();
@@ -152,13 +152,13 @@ impl<'a> TableDiff<'a> {
     pub(super) fn change_options(&mut self, column: &mut Column, actual: &Column) {
         let view = || self.delay_for_view().filter(|_| column.collation != actual.collation);
         if let Some(waits) =
-            Verdict::waits(&self.dissenters(Aspect::Options, column, actual)).or_else(view)
+            Verdict::waits(&self.disagreeing_users(Aspect::Options, column, actual)).or_else(view)
         {
             if column.is_tenant && column.collation != actual.collation {
-                let steps = "until then, ids that differ in case could be one tenant; release the \
+                let advice = "until then, ids that differ in case could be one tenant; release the \
                              collation first, and add `tenant` after the rollback window";
                 let change = format!("change the collation of the tenant `{}`", column.name);
-                self.need(change, Verdict::refused(steps.to_owned()));
+                self.need(change, Verdict::refused(advice.to_owned()));
             }
             meaning::copy_options(column, actual);
             self.postpone(
@@ -232,12 +232,12 @@ impl<'a> TableDiff<'a> {
         let is = Inserts::of(column);
         if was == Inserts::Never || is == Inserts::Never {
             let writers = if was == is {
-                self.dissenters(Aspect::Expression, column, actual)
+                self.disagreeing_users(Aspect::Expression, column, actual)
             } else {
                 self.users(&name, |used| used.is_some_and(|used| used.inserts != is))
             };
-            let steps = "writes rows in the present way; add a field with another name, and remove this one";
-            let verdict = Verdict::unless_used(&writers, steps);
+            let advice = "writes rows in the present way; add a field with another name, and remove this one";
+            let verdict = Verdict::unless_used(&writers, advice);
             if was != is {
                 self.need(format!("change whether `{name}` is generated"), verdict);
             } else if !writers.is_empty() {
@@ -277,7 +277,7 @@ impl<'a> TableDiff<'a> {
                     || is_unknown && !used.holds.holds(&holds)
             })
         });
-        let mut relying = self.dissenters(Aspect::Default, column, actual);
+        let mut relying = self.disagreeing_users(Aspect::Default, column, actual);
         relying.retain(|version| omitting.iter().any(|other| other.id == version.id));
         let is_first = Inserts::of(actual) == Inserts::Set;
         let change = if is_first {
@@ -296,12 +296,12 @@ impl<'a> TableDiff<'a> {
         if is_plain {
             self.note(change, waits);
         } else {
-            let steps = &format!(
+            let advice = &format!(
                 "relies on the present one, and only the database can compute the new one; first \
                  release a version that sets the field in its code, and then run `{Program} sync \
                  --ignore-versions`"
             );
-            self.note(change, Verdict::unless_used(&relying, steps));
+            self.note(change, Verdict::unless_used(&relying, advice));
         }
         column.default.clone_from(&actual.default);
     }

@@ -165,11 +165,14 @@ impl TableDiff<'_> {
             && !column.has_default()
             && self.was_written(&names)
         {
-            let steps = format!(
+            let advice = format!(
                 "the trigger of `{}` needs a value; first finish that change with `{Program} sync --allow-drop`",
                 names[1]
             );
-            self.note(format!("accept inserts without `{}`", column.name), Verdict::refused(steps));
+            self.note(
+                format!("accept inserts without `{}`", column.name),
+                Verdict::refused(advice),
+            );
         }
     }
 
@@ -184,8 +187,8 @@ impl TableDiff<'_> {
         }
         let mut unique = self.actual.indexes.iter().filter(|index| index.kind == IndexKind::Unique);
         let verdict = if Inserts::of(column) == Inserts::Set {
-            let steps = "can't read NULL; remove the field when that version is gone";
-            Verdict::unless_used(&self.having(|used| uses(used, |used| !used.is_nullable)), steps)
+            let advice = "can't read NULL; remove the field when that version is gone";
+            Verdict::unless_used(&self.having(|used| uses(used, |used| !used.is_nullable)), advice)
         } else if column.literal_default().is_some()
             && unique.any(|index| names.iter().any(|name| Rule::Index(index).uses(name)))
         {

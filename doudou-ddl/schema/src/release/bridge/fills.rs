@@ -120,8 +120,8 @@ impl<'a> TableDiff<'a> {
             && transition.fills_new_column()
             && first.is_some_and(|used| used.is_nullable)
         {
-            let steps = "its trigger accepts NULL; finish the earlier change first";
-            self.note(format!("require `{}`", own.name), Verdict::refused(steps));
+            let advice = "its trigger accepts NULL; finish the earlier change first";
+            self.note(format!("require `{}`", own.name), Verdict::refused(advice));
         }
         let is_renewed = (hold.is_some() || !transition.down.is_empty())
             && self.renew_fill(own, transition, hold.is_some());
@@ -151,14 +151,14 @@ impl<'a> TableDiff<'a> {
                 // Only versions in which the column is required need this trigger. The field is
                 // optional here, so the repair is left to the version that has the `fill`.
                 Some(health) if own.nullable && !stored.fills_new_column() => {
-                    let cure = "start the version that has its `fill`".to_owned();
-                    self.note_fault(stored, health, Verdict::Left(cure)).is_needed =
+                    let advice = "start the version that has its `fill`".to_owned();
+                    self.note_fault(stored, health, Verdict::Left(advice)).is_needed =
                         health == Health::Broken;
                 }
                 Some(health) => {
-                    let cure =
+                    let advice =
                         "give the field its `fill` again, or first start the version that has it";
-                    self.note_fault(stored, health, Verdict::refused(cure));
+                    self.note_fault(stored, health, Verdict::refused(advice));
                 }
                 None => {}
             }
@@ -337,7 +337,7 @@ impl<'a> TableDiff<'a> {
     /// suitable `down` expression keeps that old column up to date.
     fn missing_down(&self, Filling { removed, down, .. }: &Filling) -> Option<Verdict> {
         removed.iter().find_map(|old| {
-            let cure = match down.iter().find(|formula| formula.column == *old) {
+            let advice = match down.iter().find(|formula| formula.column == *old) {
                 None => format!("compute it with `#[dd(down({old} = \"…\"))]`, or keep that field and write both"),
                 Some(formula) => {
                     let replaces = |field: &Column| field.fill.as_ref().is_some_and(|sql| mentions(sql, old));
@@ -345,8 +345,8 @@ impl<'a> TableDiff<'a> {
                     format!("its `down` reads `{other}`, whose changes it wouldn't follow; keep that field and write both")
                 }
             };
-            let predicate = format!("uses `{old}`, which this version must keep up to date; {cure}");
-            Some(Verdict::unless_used(&self.users_and_outsiders(old), &predicate)).filter(|verdict| *verdict != Verdict::Now)
+            let predicate = format!("uses `{old}`, which this version must keep up to date; {advice}");
+            Some(Verdict::unless_used(&self.users_and_external_readers(old), &predicate)).filter(|verdict| *verdict != Verdict::Now)
         })
     }
 
@@ -496,11 +496,11 @@ impl<'a> TableDiff<'a> {
             (is_left && is_apart).then_some(heir)
         });
         if let Some(heir) = heir.filter(|_| self.situation.role != Role::Development) {
-            let steps = format!(
+            let advice = format!(
                 "its values have moved to `{heir}`, and nothing has written it since; run a version that \
                  has `{heir}`, or add a field with another name and a `fill`"
             );
-            self.need(format!("use the column `{name}`"), Verdict::refused(steps));
+            self.need(format!("use the column `{name}`"), Verdict::refused(advice));
         }
     }
 }

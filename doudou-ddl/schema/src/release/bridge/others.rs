@@ -63,13 +63,13 @@ impl<'a> TableDiff<'a> {
     pub(super) fn refuse_longer_rows(&mut self) {
         let grows = self.table.columns.len() > self.actual.columns.len();
         if let Some(title) = self.titles(|object| grows && object.counts_columns()).pop() {
-            let steps = format!(
+            let advice = format!(
                 "writes through {title}, which passes on whole rows; make it list its columns, or add \
                  the column to its target and run `{Program} sync --ignore-mentions`"
             );
             self.need(
                 "add columns".to_owned(),
-                Verdict::unless_used(&self.having(|_| true), &steps),
+                Verdict::unless_used(&self.having(|_| true), &advice),
             );
         }
     }
@@ -165,9 +165,12 @@ impl<'a> TableDiff<'a> {
 
 /// Returns a verdict that leaves a change to an operator, and lists the unmanaged `objects` that
 /// use `name`. Returns `None` if there are no objects.
-pub(super) fn held_by(objects: Vec<String>, name: &str, cure: &str) -> Option<Verdict> {
+pub(super) fn held_by(objects: Vec<String>, name: &str, advice: &str) -> Option<Verdict> {
     let objects: Vec<_> = objects.into_iter().collect::<BTreeSet<_>>().into_iter().collect();
     (!objects.is_empty()).then(|| {
-        Verdict::Left(format!("`{name}` is used by {}; {cure}, or drop it", objects.join(" and ")))
+        Verdict::Left(format!(
+            "`{name}` is used by {}; {advice}, or drop it",
+            objects.join(" and ")
+        ))
     })
 }

@@ -13,7 +13,7 @@ use crate::release::model::usage::TableUse;
 impl<'a> TableDiff<'a> {
     /// Whether the column `old` can be renamed to `new` in place, because no version, external
     /// reader, unmanaged object or other transition needs the old name.
-    pub(super) fn is_free(&self, old: &str, new: &str) -> bool {
+    pub(super) fn can_rename_in_place(&self, old: &str, new: &str) -> bool {
         let mut transitions = self.transitions.iter().filter(|transition| !transition.writes(new));
         self.readers(old).is_empty()
             && self.broken_by_rename(old).is_empty()
@@ -30,7 +30,8 @@ impl<'a> TableDiff<'a> {
         let former =
             field.renamed_from.as_deref().filter(|_| self.actual.column(&field.name).is_none());
         let twin = stored.or(former)?;
-        (self.actual.column(twin).is_some() && !self.is_free(twin, &field.name)).then_some(twin)
+        (self.actual.column(twin).is_some() && !self.can_rename_in_place(twin, &field.name))
+            .then_some(twin)
     }
 
     pub(super) fn rename(&mut self, own: &'a Column, old: &'a Column) {
@@ -39,7 +40,7 @@ impl<'a> TableDiff<'a> {
             self.need(change, Verdict::Next);
             return self.table.columns.push(old.clone());
         }
-        if self.is_free(&old.name, &own.name) {
+        if self.can_rename_in_place(&old.name, &own.name) {
             self.need(change, Verdict::Now);
             let known = self.bridge.differences.len();
             let column = self.change(own, old);
@@ -53,17 +54,17 @@ impl<'a> TableDiff<'a> {
                 .map(|title| format!("{title} would see or change only one of the two columns")))
             .or_else(|| self.echoing_trigger());
         if let Some(problem) = problem {
-            let steps = format!(
+            let advice = format!(
                 "uses the old name, and {problem}; to rename only the field, keep the column with `#[dd(name = \"{}\")]`",
                 old.name
             );
             let verdict =
                 match (&self.readers(&old.name)[..], self.broken_by_rename(&old.name).pop()) {
                     ([], object) => Verdict::refused(format!(
-                        "{} {steps}",
+                        "{} {advice}",
                         object.as_deref().unwrap_or("an unfinished change")
                     )),
-                    (readers, _) => Verdict::unless_used(readers, &steps),
+                    (readers, _) => Verdict::unless_used(readers, &advice),
                 };
             self.need(change, verdict);
             return self.table.columns.push(own.clone());
@@ -142,14 +143,14 @@ impl<'a> TableDiff<'a> {
     }
 
     pub(super) fn both_exist(&self, old: &str, new: &str) -> Verdict {
-        let steps = format!(
+        let advice = format!(
             "both exist, and nothing has copied the values; drop `{new}` if it has none of its own, or \
              else copy those of `{old}` yourself and remove `rename_from`"
         );
         if self.situation.role == Role::Development {
-            Verdict::Left(steps)
+            Verdict::Left(advice)
         } else {
-            Verdict::refused(steps)
+            Verdict::refused(advice)
         }
     }
 
@@ -233,12 +234,12 @@ impl<'a> TableDiff<'a> {
     /// unfinished.
     fn change_twins(&mut self, own: &Column, old: &Column) {
         if own.nullable && old.has_default() || !own.has_plain_default() {
-            let steps = "with its default, a trigger can't tell which name an insert has set; finish the rename first";
-            self.need(format!("change `{}`", own.name), Verdict::refused(steps));
+            let advice = "with its default, a trigger can't tell which name an insert has set; finish the rename first";
+            self.need(format!("change `{}`", own.name), Verdict::refused(advice));
         } else if own.nullable && !old.nullable {
             self.make_optional(own, &old.name);
         } else {
-            self.require_transition(own, old, &own.name);
+            self.require_during_transition(own, old, &own.name);
         }
     }
 
@@ -247,16 +248,16 @@ impl<'a> TableDiff<'a> {
     ///
     /// The change is refused if a running version may write `NULL`, and otherwise waits for the end
     /// of the rename.
-    pub(super) fn require_transition(&mut self, own: &Column, old: &Column, new: &str) {
+    pub(super) fn require_during_transition(&mut self, own: &Column, old: &Column, new: &str) {
         let allows_null = |used: &TableUse| {
             [&*old.name, new]
                 .iter()
                 .any(|name| used.column(name).is_some_and(|used| used.is_nullable))
         };
         if !own.nullable && old.nullable && self.applied().any(|(_, used)| allows_null(used)) {
-            let steps =
+            let advice =
                 "may write NULL, which this version can't read; finish the earlier change first";
-            let verdict = match Verdict::unless_used(&self.having(allows_null), steps) {
+            let verdict = match Verdict::unless_used(&self.having(allows_null), advice) {
                 Verdict::Now => Verdict::Left("follows when the rename is finished".to_owned()),
                 refusal => refusal,
             };

@@ -69,10 +69,10 @@ impl TableDiff<'_> {
                 self.note_fault(transition, health, Verdict::Now);
                 self.plan(transition.clone(), Action::RepairTwins { health, is_required });
             } else if transition.is_fill() && self.own.column(&transition.target).is_none() {
-                let cure = format!(
+                let advice = format!(
                     "start the version that has this field, or run `{Program} sync` with its structs"
                 );
-                self.note_fault(transition, health, Verdict::Left(cure));
+                self.note_fault(transition, health, Verdict::Left(advice));
             }
         }
     }

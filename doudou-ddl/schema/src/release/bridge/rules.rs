@@ -131,8 +131,9 @@ impl<'a> TableDiff<'a> {
         let what = if let Rule::Foreign(_) = rule { "actions" } else { "options" };
         let change = format!("change the {what} of the {}", texts[0]);
         if has_twin {
-            let steps = "still uses its current options on the old column; finish the rename first";
-            self.note(change, Verdict::unless_used(&needing, steps));
+            let advice =
+                "still uses its current options on the old column; finish the rename first";
+            self.note(change, Verdict::unless_used(&needing, advice));
             return;
         }
         rule.remove_from(&mut self.table);
@@ -157,11 +158,11 @@ impl<'a> TableDiff<'a> {
         // fails. If it changes rows in a way that this version doesn't expect, refuse.
         let differs = |old, new| effect(old).is_some() && effect(old) != effect(new);
         if differs(old.on_delete, new.on_delete) || differs(old.on_update, new.on_update) {
-            let steps = &format!(
+            let advice = &format!(
                 "relies on the present action, which would change rows for this version too; first \
                  release code that needs neither, and then run `{Program} sync --ignore-versions`"
             );
-            self.note(change, Verdict::unless_used(&needing, steps));
+            self.note(change, Verdict::unless_used(&needing, advice));
         } else {
             self.postpone(change, waits);
         }
@@ -216,8 +217,8 @@ impl<'a> TableDiff<'a> {
             if self.add_tenant_to_key(rule, &change, &violating) {
                 return;
             }
-            let steps = "finds rows by the present key; add a unique index instead";
-            let verdict = match Verdict::unless_used(&violating, steps) {
+            let advice = "finds rows by the present key; add a unique index instead";
+            let verdict = match Verdict::unless_used(&violating, advice) {
                 Verdict::Now => self.key_delay.clone().unwrap_or(Verdict::Now),
                 refusal => refusal,
             };

@@ -76,7 +76,7 @@ impl<'a> TableDiff<'a> {
     }
 
     /// Returns the running versions and the external readers that use `column`.
-    pub(super) fn users_and_outsiders(&self, column: &str) -> Vec<&'a Version> {
+    pub(super) fn users_and_external_readers(&self, column: &str) -> Vec<&'a Version> {
         let outsiders = self.readers(column).into_iter().filter(|version| version.is_reader());
         self.users(column, |used| used.is_some()).into_iter().chain(outsiders).collect()
     }

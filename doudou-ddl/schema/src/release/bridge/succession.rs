@@ -31,7 +31,7 @@ impl<'a> TableDiff<'a> {
             && transition.twin().is_some_and(|old| {
                 former == Some(old)
                     && self.actual.column(old).is_some()
-                    && self.is_free(old, &transition.target)
+                    && self.can_rename_in_place(old, &transition.target)
             })
     }
 

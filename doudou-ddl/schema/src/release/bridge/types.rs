@@ -28,7 +28,7 @@ impl TableDiff<'_> {
             && column.sql_type.is_none();
         let mut needing = Vec::new();
         for name in self.names(&actual.name) {
-            needing.extend(self.users_and_outsiders(&name).into_iter().filter(|version| {
+            needing.extend(self.users_and_external_readers(&name).into_iter().filter(|version| {
                 let used = version.table(self.own).and_then(|table| table.column(&name));
                 used.is_some_and(|used| {
                     !is.holds(&used.holds) || self.changes_meaning(&used.holds, &is)
@@ -38,9 +38,9 @@ impl TableDiff<'_> {
         if widens && narrows && !has_labels
             || !needing.is_empty() && self.changes_meaning(&was, &is)
         {
-            let steps = "uses the present type; add a field with another name and a `fill` that converts \
+            let advice = "uses the present type; add a field with another name and a `fill` that converts \
                          the values, give it a `down` that converts them back, and remove this one";
-            let verdict = Verdict::unless_used(&needing, steps);
+            let verdict = Verdict::unless_used(&needing, advice);
             self.need(format!("change {types}"), verdict).costs(cost::COPIES).states(fact);
             return;
         }
@@ -96,11 +96,12 @@ impl TableDiff<'_> {
         let was = self.capacity(actual);
         let Capacity::Labels(stored) = &was else { return was };
         for (old, new) in column.pending_labels(stored) {
-            let steps = format!(
+            let advice = format!(
                 "can't read the new label; to rename only the variant, keep the label with \
                  `#[sqlx(rename = \"{old}\")]`"
             );
-            let verdict = Verdict::unless_used(&self.users_and_outsiders(&actual.name), &steps);
+            let verdict =
+                Verdict::unless_used(&self.users_and_external_readers(&actual.name), &advice);
             let cost = (!self.kind().has_named_enums()).then_some(cost::COPIES);
             self.need(
                 format!("rename the variant `{old}` of `{}` to `{new}`", column.name),
@@ -142,7 +143,7 @@ impl TableDiff<'_> {
             .transitions
             .iter()
             .any(|transition| transition.reads(name) || transition.writes(name))
-            || *name != column.name && !self.is_free(name, &column.name);
+            || *name != column.name && !self.can_rename_in_place(name, &column.name);
         let reason =
             "the present default may not fit; follows when the column's other change is finished"
                 .to_owned();
@@ -171,11 +172,11 @@ impl TableDiff<'_> {
                 "the view of the table's rename keeps the type; finish that rename first",
             )
         } else if !self.kind().retypes_under_foreign_keys() && self.is_in_foreign_key(stored) {
-            let steps = &format!(
+            let advice = &format!(
                 "relies on a foreign key, which this database must drop for the change; stop the \
                  service, and run `{Program} sync --ignore-versions`"
             );
-            Verdict::unless_used(&self.users(stored, |_| true), steps)
+            Verdict::unless_used(&self.users(stored, |_| true), advice)
         } else {
             Verdict::Now
         };

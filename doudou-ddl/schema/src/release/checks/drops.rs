@@ -23,11 +23,13 @@ pub(super) async fn ambiguous(Review { release, pass, .. }: Review<'_>) -> Findi
 }
 
 /// Finds the undeclared collations that end without a permission.
-pub(super) async fn collations(Review { pass, subjects, .. }: Review<'_>) -> Findings {
+pub(super) async fn collations(Review { pass, changed_tables, .. }: Review<'_>) -> Findings {
     let mut findings = Vec::new();
-    for subject in subjects {
-        let (Some(actual), Some(planned)) = (&subject.actual, &subject.planned) else { continue };
-        for change in subject.changes(&pass.plan) {
+    for changed_table in changed_tables {
+        let (Some(actual), Some(planned)) = (&changed_table.actual, &changed_table.planned) else {
+            continue;
+        };
+        for change in changed_table.changes(&pass.plan) {
             if let Some(Removal::Collation(name)) = Removal::of(change)
                 && change.allow != Some(Allow::Drop)
                 && pass.survey.facts.has_undeclared_collation(planned, actual, name)
@@ -46,13 +48,16 @@ pub(super) async fn collations(Review { pass, subjects, .. }: Review<'_>) -> Fin
 
 /// Finds the dropped columns that look like an added one. A refused drop has that hint itself, and
 /// so has the added column if `bridge` has compared the tables.
-pub(super) async fn renamed(Review { pass, subjects, .. }: Review<'_>) -> Findings {
+pub(super) async fn renamed(Review { pass, changed_tables, .. }: Review<'_>) -> Findings {
     let mut findings = Vec::new();
     let facts = &pass.survey.facts;
-    for subject in subjects.iter().filter(|_| facts.is_shallow) {
-        let (Some(actual), Some(planned)) = (&subject.actual, &subject.planned) else { continue };
-        let renames = Renames::among(facts.kind, [actual, planned], subject.changes(&pass.plan));
-        for change in subject.changes(&pass.plan) {
+    for changed_table in changed_tables.iter().filter(|_| facts.is_shallow) {
+        let (Some(actual), Some(planned)) = (&changed_table.actual, &changed_table.planned) else {
+            continue;
+        };
+        let renames =
+            Renames::among(facts.kind, [actual, planned], changed_table.changes(&pass.plan));
+        for change in changed_table.changes(&pass.plan) {
             if let (Object::Column(old), Edit::Drop(_)) = (change.object(), &change.edit)
                 && !change.is_refused(&pass.allow)
                 && let Some(advice) = renames.drop_advice(old)

@@ -6,20 +6,21 @@ use crate::release::facts::visibility::{hidden_code, missing_rights};
 use crate::release::model::finding::Finding;
 
 pub(super) async fn at_risk(
-    Review { release, connection, pass, subjects }: Review<'_>,
+    Review { release, connection, pass, changed_tables }: Review<'_>,
 ) -> Findings {
     if release.ignores_mentions {
         return Ok(Vec::new());
     }
     let mut may_break = false;
     let mut loses_names = !pass.survey.has_only_statements();
-    for subject in subjects {
-        for statement in subject.statements.iter().map(|at| &pass.plan.statements[*at]) {
+    for changed_table in changed_tables {
+        for statement in changed_table.statement_indexes.iter().map(|at| &pass.plan.statements[*at])
+        {
             loses_names |= statement.is_update()
                 || connection.cost(statement).is_some_and(|cost| cost.is_wrapped);
         }
-        for change in subject.changes(&pass.plan) {
-            let is_risky = subject.breakage(change, connection.kind()).is_some();
+        for change in changed_table.changes(&pass.plan) {
+            let is_risky = changed_table.breakage(change, connection.kind()).is_some();
             may_break |= is_risky;
             // A narrower type may lack a label that code quotes.
             loses_names |= is_risky && change.sign() != Sign::Add

@@ -15,7 +15,7 @@ use crate::release::{Pass, Role};
 use crate::storage::Storage as _;
 
 pub(super) async fn changed_keys(review: Review<'_>) -> Findings {
-    let Review { release, connection, pass: Pass { survey, plan, .. }, subjects } = review;
+    let Review { release, connection, pass: Pass { survey, plan, .. }, changed_tables } = review;
     let facts = &survey.facts;
     if survey.has_started && release.role != Role::Command {
         return Ok(Vec::new());
@@ -25,9 +25,9 @@ pub(super) async fn changed_keys(review: Review<'_>) -> Findings {
             || matches!(change.edit, Edit::Type { .. })
     };
     let mut unread = Vec::new();
-    for subject in subjects.iter().filter(|_| facts.is_shallow) {
-        if subject.changes(plan).any(may_matter) {
-            unread.extend(subject.planned.as_ref().map(|own| (subject, own)));
+    for changed_table in changed_tables.iter().filter(|_| facts.is_shallow) {
+        if changed_table.changes(plan).any(may_matter) {
+            unread.extend(changed_table.planned.as_ref().map(|own| (changed_table, own)));
         }
     }
     // The key of a sharded table has the tenant in any case, so only the records show that change.
@@ -50,8 +50,8 @@ pub(super) async fn changed_keys(review: Review<'_>) -> Findings {
     if changed.is_empty() && unread.is_empty() || !connection.exists(&logins).await? {
         return Ok(Vec::new());
     }
-    for (subject, own) in unread {
-        let described = describe(connection, &[(subject, own)]).await?;
+    for (changed_table, own) in unread {
+        let described = describe(connection, &[(changed_table, own)]).await?;
         changed
             .extend(described.iter().any(|actual| differs(facts.kind, own, actual)).then_some(own));
     }

@@ -37,7 +37,7 @@ struct Review<'a> {
     connection: &'a mut Connection,
     pass: &'a Pass,
     /// The existing tables that the plan changes.
-    subjects: &'a [TableStatements],
+    changed_tables: &'a [TableStatements],
 }
 
 type Findings = Result<Vec<Finding>, Error>;
@@ -101,11 +101,11 @@ pub(crate) async fn run(
     release: &Release,
     connection: &mut Connection,
     pass: &mut Pass,
-    subjects: &[TableStatements],
+    changed_tables: &[TableStatements],
 ) -> Result<(), Error> {
     for check in CHECKS {
         let Some(level) = check.level(release) else { continue };
-        let review = Review { release, connection, pass, subjects };
+        let review = Review { release, connection, pass, changed_tables };
         let findings = match check.test {
             Test::Verdicts(test) if phase == Phase::Survey => test(release, &pass.survey),
             Test::Database(own, query) if phase == own => query(review).await?,

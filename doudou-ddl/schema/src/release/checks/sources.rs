@@ -13,7 +13,9 @@ use crate::release::tasks::count_differing;
 use crate::storage::Storage as _;
 
 /// Finds the changes that would destroy a source, and that no later pass of this sync can make.
-pub(super) async fn destroyed(Review { release, pass, subjects, .. }: Review<'_>) -> Findings {
+pub(super) async fn destroyed(
+    Review { release, pass, changed_tables, .. }: Review<'_>,
+) -> Findings {
     let readers = release.readers(&pass.survey);
     let describe = |Clash { reader, actual, change, .. }: Clash<'_>| {
         let text = format!(
@@ -23,7 +25,7 @@ pub(super) async fn destroyed(Review { release, pass, subjects, .. }: Review<'_>
         );
         Finding::of_change(actual.full_name(), change.object().to_string(), text)
     };
-    let clashes = clashes(pass, subjects, &readers).into_iter();
+    let clashes = clashes(pass, changed_tables, &readers).into_iter();
     Ok(clashes.filter(Clash::is_certain).map(describe).collect())
 }
 

@@ -16,7 +16,7 @@ pub(super) async fn in_rows(Review { release, connection, pass, .. }: Review<'_>
         let unreadable = difference.unreadable.as_ref().filter(|_| difference.is_pending());
         let Some(Unreadable { table, column, outside }) = unreadable else { continue };
         let column = dialect.identifier(column);
-        let (condition, cure) = match outside {
+        let (condition, field_advice) = match outside {
             Some(Capacity::Integer(min, max)) => {
                 (format!("{column} < {min} OR {column} > {max}"), "keep the wider type")
             }
@@ -31,12 +31,12 @@ pub(super) async fn in_rows(Review { release, connection, pass, .. }: Review<'_>
         };
         let query = format!("SELECT count(*) FROM {} WHERE {condition}", dialect.table(table));
         if let Some(rows @ 1..) = connection.count(&query).await? {
-            let cure = if release.is_external(&difference.table) {
+            let advice = if release.is_external(&difference.table) {
                 release.external_advice()
             } else {
-                format!("run the version that wrote them, change those rows, or {cure}")
+                format!("run the version that wrote them, change those rows, or {field_advice}")
             };
-            let text = format!("rows with a value that the field can't read: {rows}; {cure}");
+            let text = format!("rows with a value that the field can't read: {rows}; {advice}");
             findings.push(Finding::of_change(&difference.table, &difference.change, text));
         }
     }

@@ -9,11 +9,11 @@ use crate::release::Survey;
 use crate::release::model::finding::Finding;
 use crate::release::model::usage::{default_text, former_name};
 
-pub(super) async fn invented(Review { pass, subjects, .. }: Review<'_>) -> Findings {
+pub(super) async fn invented(Review { pass, changed_tables, .. }: Review<'_>) -> Findings {
     let mut findings = Vec::new();
-    for subject in subjects {
-        let Some(planned) = &subject.planned else { continue };
-        for change in subject.changes(&pass.plan) {
+    for changed_table in changed_tables {
+        let Some(planned) = &changed_table.planned else { continue };
+        for change in changed_table.changes(&pass.plan) {
             // The column has a temporary default while a running version omits it.
             let temporary = without_value(&pass.survey, planned, change)
                 .and_then(|(_, field)| planned.column(&field.name)?.default.as_ref())

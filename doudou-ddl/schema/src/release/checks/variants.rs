@@ -11,7 +11,7 @@ use crate::release::model::finding::Finding;
 use crate::release::{Release, Survey};
 use crate::storage::Storage as _;
 
-const CURE: &str = "say what they get with `#[dd(default = …)]` or `#[dd(fill = …)]`, or make the \
+const ADVICE: &str = "say what they get with `#[dd(default = …)]` or `#[dd(fill = …)]`, or make the \
                     field an `Option`";
 
 pub(super) async fn for_rows(review: Review<'_>) -> Findings {
@@ -20,7 +20,7 @@ pub(super) async fn for_rows(review: Review<'_>) -> Findings {
 
 pub(super) async fn in_empty_tables(review: Review<'_>) -> Findings {
     let describe = |(own, field): (&Table, &Column)| {
-        let text = format!("{}: this is refused where the table has rows; {CURE}", change(field));
+        let text = format!("{}: this is refused where the table has rows; {ADVICE}", change(field));
         Finding::of_table(own.full_name(), text)
     };
     Ok(added(review, false).await?.into_iter().map(describe).collect())
@@ -45,15 +45,15 @@ pub(super) fn predict(release: &Release, survey: &Survey) -> Vec<Finding> {
 
 /// Returns such fields of the plan, from the tables with rows or from those without.
 async fn added(review: Review<'_>, has_rows: bool) -> Result<Vec<(&Table, &Column)>, Error> {
-    let Review { release, connection, pass, subjects } = review;
+    let Review { release, connection, pass, changed_tables } = review;
     let mut fields = Vec::new();
-    for subject in subjects {
-        let Some(planned) = &subject.planned else { continue };
-        for change in subject.changes(&pass.plan) {
+    for changed_table in changed_tables {
+        let Some(planned) = &changed_table.planned else { continue };
+        for change in changed_table.changes(&pass.plan) {
             if let Some((own, field)) = without_value(&pass.survey, planned, change)
                 && is_enum(release, &pass.survey, own, field)
             {
-                let table = connection.dialect().table(&subject.stored);
+                let table = connection.dialect().table(&changed_table.stored);
                 let row = connection.count(&format!("SELECT 1 FROM {table} LIMIT 1")).await?;
                 if row.is_some() == has_rows {
                     fields.push((own, field));
@@ -75,6 +75,6 @@ fn change(field: &Column) -> String {
 }
 
 fn missing(own: &Table, field: &Column) -> Finding {
-    let text = format!("the existing rows need a variant; {CURE}");
+    let text = format!("the existing rows need a variant; {ADVICE}");
     Finding::of_change(own.full_name(), change(field), text)
 }

@@ -17,7 +17,7 @@ pub struct Finding {
     pub table: Option<String>,
     /// The change, in the words of [`Difference::change`], if the finding is about one.
     pub change: Option<String>,
-    /// The problem and its cure.
+    /// The problem, and how to resolve it.
     pub text: String,
 }
 

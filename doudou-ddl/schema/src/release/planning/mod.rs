@@ -82,12 +82,12 @@ impl Release {
                 .kept
                 .retain(|kept| planned.contains(&kept.table) || !declared.contains(&kept.table));
             pass.plan.kept.retain(|kept| !bridge.late_drops.contains(&kept.table));
-            let subjects = Box::pin(self.review_drops(connection, &mut pass)).await?;
+            let changed_tables = Box::pin(self.review_drops(connection, &mut pass)).await?;
             // A service tests with its compiled field types whether they can read a zero value.
             if self.role == Role::Command {
                 refuse_zeros(connection, &mut pass, &self.options).await?;
             }
-            Box::pin(self.refuse_breakage(connection, &mut pass, &subjects)).await?;
+            Box::pin(self.refuse_breakage(connection, &mut pass, &changed_tables)).await?;
             let known = self.learned.obstacles.len();
             for (table, change) in pass.plan.changes_by_table() {
                 if change.is_refused(allow) {
@@ -95,7 +95,7 @@ impl Release {
                 }
             }
             if self.learned.obstacles.len() == known {
-                checks::run(Phase::Plan, self, connection, &mut pass, &subjects).await?;
+                checks::run(Phase::Plan, self, connection, &mut pass, &changed_tables).await?;
                 return Ok(pass);
             }
         }
@@ -108,9 +108,9 @@ impl Release {
         pass: &mut Pass,
     ) -> Result<Vec<TableStatements>, Error> {
         self.permit_drops(pass);
-        let mut subjects = TableStatements::all(pass);
-        unmanaged_drops::review(self, connection, pass, &mut subjects).await?;
-        Ok(subjects)
+        let mut changed_tables = TableStatements::all(pass);
+        unmanaged_drops::review(self, connection, pass, &mut changed_tables).await?;
+        Ok(changed_tables)
     }
 
     /// Permits the drops that were named, and those of the old columns of finished renames.
@@ -233,7 +233,7 @@ async fn refuse_zeros(
 fn obstacle(change: &Change) -> String {
     let rows =
         change.at_stake.as_ref().and_then(|stake| Some(format!(" ({stake}: {})", stake.rows?)));
-    let cure = match change.allow {
+    let advice = match change.allow {
         Some(Allow::Drop) => format!("needs `{Program} sync --allow-drop`"),
         Some(Allow::DataLoss) => {
             format!(
@@ -242,5 +242,5 @@ fn obstacle(change: &Change) -> String {
         }
         None => change.advice().to_owned(),
     };
-    format!("{cure}{}", rows.unwrap_or_default())
+    format!("{advice}{}", rows.unwrap_or_default())
 }

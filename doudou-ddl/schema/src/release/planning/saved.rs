@@ -142,7 +142,7 @@ impl Release {
             changes.entry(keys.of(table)).or_default().push(SavedChange::of(change));
         }
         let mut saved = SavedPlan {
-            statements: statements(connection, pass).await,
+            statements: saved_statements(connection, pass).await,
             later: without_costs(forecast),
             changes,
             structs: Snapshot::new(),
@@ -168,7 +168,7 @@ impl Release {
         let mut tables = self.tables_of(connection, saved).await?;
         tables.retain(|name, _| saved.tables.contains_key(name));
         let pass = self.plan_affected(connection, saved, allow).await?;
-        let now = statements(connection, &pass).await;
+        let now = saved_statements(connection, &pass).await;
         let sql =
             |all: &[SavedStatement]| all.iter().map(|one| one.sql.clone()).collect::<Vec<_>>();
         let [before, after] = [sql(&saved.statements), sql(&now)];
@@ -422,7 +422,7 @@ impl Keys {
     }
 }
 
-async fn statements(connection: &mut Connection, pass: &Pass) -> Vec<SavedStatement> {
+async fn saved_statements(connection: &mut Connection, pass: &Pass) -> Vec<SavedStatement> {
     // The account may lack the right to read it.
     let events = history::read(connection, u32::MAX).await.ok();
     let save = |statement: &Statement| {

@@ -21,23 +21,29 @@ impl Release {
         &self,
         connection: &mut Connection,
         pass: &mut Pass,
-        subjects: &[TableStatements],
+        changed_tables: &[TableStatements],
     ) -> Result<(), Error> {
         let kind = connection.kind();
         let mut found = Vec::new();
-        for subject in subjects {
-            if subject.changes(&pass.plan).any(|change| subject.breakage(change, kind).is_some()) {
-                found.push(self.unmanaged_objects(connection, &pass.survey, subject).await?);
+        for changed_table in changed_tables {
+            if changed_table
+                .changes(&pass.plan)
+                .any(|change| changed_table.breakage(change, kind).is_some())
+            {
+                found.push(self.unmanaged_objects(connection, &pass.survey, changed_table).await?);
             } else {
                 found.push(Vec::new());
             }
         }
         // A dropped table's own triggers are dropped with it, so they don't count as broken.
-        let dropped = subjects.iter().zip(&found).filter(|(subject, _)| subject.planned.is_none());
+        let dropped = changed_tables
+            .iter()
+            .zip(&found)
+            .filter(|(changed_table, _)| changed_table.planned.is_none());
         let own = dropped.flat_map(|(_, objects)| objects).filter(|object| object.tie != Tie::Code);
         let gone: BTreeSet<_> = own.map(|object| &object.title).collect();
-        for (subject, objects) in subjects.iter().zip(&found) {
-            for &at in &subject.statements {
+        for (changed_table, objects) in changed_tables.iter().zip(&found) {
+            for &at in &changed_table.statement_indexes {
                 // An online schema change tool replaces the table with a copy. Triggers that the
                 // account can't see would be lost with the old table.
                 let is_wrapped =
@@ -46,18 +52,19 @@ impl Release {
                 let changes = &mut pass.plan.statements[at].changes;
                 for change in changes.clone() {
                     let mut titles =
-                        Box::pin(self.quoting(connection, &pass.survey, subject, &change)).await?;
+                        Box::pin(self.quoting(connection, &pass.survey, changed_table, &change))
+                            .await?;
                     if let Object::Column(name) = change.object()
                         && is_update
                     {
-                        titles.extend(self.fired(connection, &subject.stored, name).await?);
+                        titles.extend(self.fired(connection, &changed_table.stored, name).await?);
                     }
                     if (is_wrapped || is_update)
-                        && self.may_miss_triggers(connection, &subject.stored.name).await
+                        && self.may_miss_triggers(connection, &changed_table.stored.name).await
                     {
                         titles.insert("any trigger, which only the right TRIGGER shows".to_owned());
                     }
-                    if let Some(breaks) = subject.breakage(&change, kind) {
+                    if let Some(breaks) = changed_table.breakage(&change, kind) {
                         let broken = objects
                             .iter()
                             .filter(|object| breaks(object) && !gone.contains(&object.title));
@@ -83,21 +90,21 @@ impl Release {
         &self,
         connection: &mut Connection,
         Survey { facts, .. }: &Survey,
-        subject: &TableStatements,
+        changed_table: &TableStatements,
     ) -> Result<Vec<UnmanagedObject>, Error> {
-        if let Some(known) = facts.unmanaged_objects.get(&subject.stored) {
+        if let Some(known) = facts.unmanaged_objects.get(&changed_table.stored) {
             return Ok(known.clone());
         }
         let mut aliases =
             facts.records.transitions.iter().filter(|transition| transition.is_alias());
         let alias = aliases
-            .find(|transition| transition.table == subject.stored.to_string())
+            .find(|transition| transition.table == changed_table.stored.to_string())
             .map(|transition| &transition.target);
-        let next_name = alias.or(subject.planned.as_ref().map(|table| &table.name));
+        let next_name = alias.or(changed_table.planned.as_ref().map(|table| &table.name));
         let mut found = unmanaged_objects::read(
             connection,
-            &subject.stored,
-            next_name.unwrap_or(&subject.stored.name),
+            &changed_table.stored,
+            next_name.unwrap_or(&changed_table.stored.name),
         )
         .await?;
         found.retain(|object| !(self.ignores_mentions && object.is_code()));
@@ -110,12 +117,12 @@ impl Release {
         &self,
         connection: &mut Connection,
         survey: &Survey,
-        subject: &TableStatements,
+        changed_table: &TableStatements,
         change: &Change,
     ) -> Result<BTreeSet<String>, Error> {
         let kind = connection.kind();
         let mut titles = BTreeSet::new();
-        let Some(planned) = subject
+        let Some(planned) = changed_table
             .planned
             .as_ref()
             .filter(|_| change.sign() != Sign::Add && !self.ignores_mentions)
@@ -129,9 +136,9 @@ impl Release {
                 Object::Type(_) if kind.has_named_enums() => {}
                 _ => continue,
             }
-            let described = describe(connection, &[(subject, planned)]).await?;
+            let described = describe(connection, &[(changed_table, planned)]).await?;
             let Some(actual) =
-                described.iter().find(|table| same_name(&table.name, &subject.stored.name))
+                described.iter().find(|table| same_name(&table.name, &changed_table.stored.name))
             else {
                 continue;
             };
@@ -163,7 +170,7 @@ impl Release {
                 kind.has_named_enums() && table.columns.iter().any(|other| other.ty == column.ty)
             });
             let tables: BTreeSet<_> =
-                sharing.map(Table::full_name).chain([subject.stored.clone()]).collect();
+                sharing.map(Table::full_name).chain([changed_table.stored.clone()]).collect();
             for table in &tables {
                 let mut objects = unmanaged_objects::read(connection, table, &table.name).await?;
                 objects.retain(|object| {

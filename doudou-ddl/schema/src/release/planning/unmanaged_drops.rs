@@ -25,23 +25,24 @@ pub(crate) async fn review(
     release: &Release,
     connection: &mut Connection,
     pass: &mut Pass,
-    subjects: &mut [TableStatements],
+    changed_tables: &mut [TableStatements],
 ) -> Result<(), Error> {
     let Pass { survey, plan, allow, .. } = pass;
     let kind = connection.kind();
-    let mut dropping: Vec<_> = subjects
+    let mut dropping: Vec<_> = changed_tables
         .iter_mut()
-        .filter(|subject| {
-            subject
+        .filter(|changed_table| {
+            changed_table
                 .changes(plan)
                 .any(|change| change.is_destructive() || Removal::of(change).is_some())
         })
         .collect();
-    dropping.retain(|subject| subject.planned.is_some());
+    dropping.retain(|changed_table| changed_table.planned.is_some());
     let mut described = Vec::new();
     if survey.facts.is_shallow && !dropping.is_empty() {
-        let tables =
-            dropping.iter().filter_map(|subject| Some((&**subject, subject.planned.as_ref()?)));
+        let tables = dropping
+            .iter()
+            .filter_map(|changed_table| Some((&**changed_table, changed_table.planned.as_ref()?)));
         let tables: Vec<_> = tables.collect();
         described = describe(connection, &tables).await?;
     }
@@ -51,15 +52,15 @@ pub(crate) async fn review(
         .map(|table| (table.full_name(), table))
         .collect();
     let has_records = survey.facts.records.has_versions || release.begins_records;
-    for subject in dropping {
-        let all: Vec<_> = subject.changes(plan).cloned().collect();
-        let Some(planned) = &subject.planned else { continue };
-        let actual = existing.get(&subject.stored).copied().cloned().unwrap_or_default();
-        let actual = &*subject.actual.insert(actual);
+    for changed_table in dropping {
+        let all: Vec<_> = changed_table.changes(plan).cloned().collect();
+        let Some(planned) = &changed_table.planned else { continue };
+        let actual = existing.get(&changed_table.stored).copied().cloned().unwrap_or_default();
+        let actual = &*changed_table.actual.insert(actual);
         let renames = Renames::among(kind, [actual, planned], &all);
         let has_edition = release.has_edition;
         let origins = Origins { survey, actual, planned, all: &all, has_records, has_edition };
-        for &at in &subject.statements {
+        for &at in &changed_table.statement_indexes {
             let Statement { table, changes, .. } = &mut plan.statements[at];
             for change in changes {
                 change.lost_constraints = origins.lost_constraints(change);

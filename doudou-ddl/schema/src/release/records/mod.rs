@@ -18,7 +18,7 @@ use crate::release::model::version::{READER, Version};
 
 /// The rollback window stored for an external reader. It is so long that programs which treat the
 /// reader as an ordinary version never see it expire.
-const CENTURY: Duration = Duration::from_hours(100 * 365 * 24);
+const READER_ROLLBACK_WINDOW: Duration = Duration::from_hours(100 * 365 * 24);
 
 /// Creates the tables for version records and the migration history, on behalf of a service whose
 /// own database account may not create tables.
@@ -127,8 +127,8 @@ pub async fn add_reader(
     }
     tables.retain(|table| !table.columns.is_empty());
     create(connection).await?;
-    let reader = Version::new(name, READER, connection.kind(), &tables, CENTURY);
-    store::add_version(connection, &reader, Some(CENTURY)).await?;
+    let reader = Version::new(name, READER, connection.kind(), &tables, READER_ROLLBACK_WINDOW);
+    store::add_version(connection, &reader, Some(READER_ROLLBACK_WINDOW)).await?;
     for earlier in list(connection).await? {
         if earlier.is_reader() && earlier.service == name && earlier.id != reader.id {
             store::remove_version(connection, &earlier.id).await?;

@@ -21,7 +21,7 @@ use crate::release::model::version::{READER, UNRECORDED, Version};
 const REMEMBERED: usize = 50;
 
 /// The maximum interval between two heartbeats of a running version.
-const BEAT: Duration = Duration::from_mins(1);
+const MAX_HEARTBEAT_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The value of the column `kind` that marks a row of [`STEPS`] as a transition record.
 const TRANSITION: &str = "link";
@@ -33,7 +33,7 @@ const BASELINE: &str = "baseline";
 /// Returns the time between the heartbeats of a version with this rollback window.
 #[must_use]
 pub fn heartbeat_interval(window: Duration) -> Duration {
-    BEAT.min(window / 3)
+    MAX_HEARTBEAT_INTERVAL.min(window / 3)
 }
 
 /// The migration state stored in a database: its versions, transitions and finished steps.

@@ -47,7 +47,7 @@ impl Record {
 pub struct Comparison {
     /// The reason why the service must not start.
     pub refusal: Option<String>,
-    /// The doubts that don't stop it.
+    /// The possible problems that don't stop it.
     pub warnings: Vec<String>,
     /// The record to write, and whether it replaces one.
     pending: Option<(Record, bool)>,

@@ -38,7 +38,7 @@ impl Release {
         owner
     }
 
-    /// Returns the cure for a difference in such a table.
+    /// Returns the advice for a difference in such a table.
     #[must_use]
     pub fn external_advice(&self) -> String {
         let pre = match &*self.options.prefix {

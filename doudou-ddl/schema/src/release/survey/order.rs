@@ -168,13 +168,13 @@ impl Release {
         if readers.is_empty() {
             return false;
         }
-        let subjects = TableStatements::all(pass);
+        let changed_tables = TableStatements::all(pass);
         let before = self.learned.late.clone();
         let Late { table_drops, columns, partitions, values, names, tables } =
             &mut self.learned.late;
         let own_name = |actual: &Table| Some(struct_of(&pass.survey, actual)?.full_name());
         let mut loses_values = false;
-        for Clash { reader, actual, destroyed, .. } in clashes(pass, &subjects, &readers) {
+        for Clash { reader, actual, destroyed, .. } in clashes(pass, &changed_tables, &readers) {
             let field = |name: &str| Some((own_name(actual)?, name.to_owned()));
             match destroyed {
                 // No later pass of this sync would be any better.
@@ -193,9 +193,9 @@ impl Release {
             }
         }
         // All lossy conversions wait together, because a foreign key may join their columns.
-        for subject in subjects.iter().filter(|_| loses_values) {
-            let table = existing(&pass.survey, subject).and_then(own_name);
-            for destroyed in subject.changes(&pass.plan).filter_map(Destroyed::by) {
+        for changed_table in changed_tables.iter().filter(|_| loses_values) {
+            let table = existing(&pass.survey, changed_table).and_then(own_name);
+            for destroyed in changed_table.changes(&pass.plan).filter_map(Destroyed::by) {
                 if let (Some(table), Destroyed::Values(name)) = (&table, destroyed) {
                     values.insert((table.clone(), name.to_owned()));
                 }
@@ -218,11 +218,11 @@ fn renamed_inputs<'a>(survey: &'a Survey, actual: &Table, name: &str) -> Vec<&'a
     fields.filter(is_input).map(|field| &*field.name).collect()
 }
 
-fn existing<'a>(survey: &'a Survey, subject: &TableStatements) -> Option<&'a Table> {
+fn existing<'a>(survey: &'a Survey, changed_table: &TableStatements) -> Option<&'a Table> {
     let tables = || survey.facts.actual.iter();
     // A server may spell the name in lower case.
-    let exact = tables().find(|table| table.full_name() == subject.stored);
-    exact.or_else(|| tables().find(|table| same_name(&table.name, &subject.stored.name)))
+    let exact = tables().find(|table| table.full_name() == changed_table.stored);
+    exact.or_else(|| tables().find(|table| same_name(&table.name, &changed_table.stored.name)))
 }
 
 fn struct_of<'a>(survey: &'a Survey, actual: &Table) -> Option<&'a Table> {
@@ -234,17 +234,17 @@ fn struct_of<'a>(survey: &'a Survey, actual: &Table) -> Option<&'a Table> {
 /// Returns each change of a pass that destroys what one of the `readers` needs.
 pub(crate) fn clashes<'a>(
     pass: &'a Pass,
-    subjects: &'a [TableStatements],
+    changed_tables: &'a [TableStatements],
     readers: &'a [Reader<'a>],
 ) -> Vec<Clash<'a>> {
     let mut found = Vec::new();
-    for subject in subjects.iter().filter(|_| !readers.is_empty()) {
-        let Some(actual) = existing(&pass.survey, subject) else { continue };
-        let source = Source { actual, planned: subject.planned.as_ref(), readers };
+    for changed_table in changed_tables.iter().filter(|_| !readers.is_empty()) {
+        let Some(actual) = existing(&pass.survey, changed_table) else { continue };
+        let table = TableWithReaders { actual, planned: changed_table.planned.as_ref(), readers };
         let is_atomic = pass.survey.facts.kind.alters_by_copy();
-        for change in subject.changes(&pass.plan) {
+        for change in changed_table.changes(&pass.plan) {
             let Some(destroyed) = Destroyed::by(change) else { continue };
-            let needs = |reader: &&Reader<'_>| source.is_needed(reader, destroyed, is_atomic);
+            let needs = |reader: &&Reader<'_>| table.is_needed(reader, destroyed, is_atomic);
             found.extend(readers.iter().filter(needs).map(|reader| Clash {
                 reader,
                 actual,
@@ -256,15 +256,15 @@ pub(crate) fn clashes<'a>(
     found
 }
 
-/// A table that a plan changes.
-struct Source<'a> {
+/// A table that a plan changes, with the `fill` expressions that may read it.
+struct TableWithReaders<'a> {
     actual: &'a Table,
     /// `None` if it is dropped.
     planned: Option<&'a Table>,
     readers: &'a [Reader<'a>],
 }
 
-impl Source<'_> {
+impl TableWithReaders<'_> {
     /// Whether a reader needs what is destroyed. `is_atomic` says that one statement makes all
     /// changes of a table.
     ///

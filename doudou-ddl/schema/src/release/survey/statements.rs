@@ -19,7 +19,7 @@ pub(crate) struct TableStatements {
     /// The table's present definition, if the review of drops has needed it.
     pub(crate) actual: Option<Table>,
     /// The indexes of this table's statements in the plan.
-    pub(crate) statements: Vec<usize>,
+    pub(crate) statement_indexes: Vec<usize>,
 }
 
 impl TableStatements {
@@ -39,8 +39,9 @@ impl TableStatements {
         for spell in spellings {
             planned.extend(survey.bridge.tables.iter().map(|table| (spell(table), table)));
         }
-        let subject = |(label, statements): (&str, Vec<usize>)| {
-            let has = |effect| statements.iter().any(|at| plan.statements[*at].effect() == effect);
+        let of_group = |(label, statement_indexes): (&str, Vec<usize>)| {
+            let has =
+                |effect| statement_indexes.iter().any(|at| plan.statements[*at].effect() == effect);
             if has(Effect::Drop) {
                 let (namespace, name) = label
                     .split_once('.')
@@ -49,7 +50,7 @@ impl TableStatements {
                     stored: TableName { namespace, name: name.to_owned() },
                     planned: None,
                     actual: None,
-                    statements,
+                    statement_indexes,
                 });
             }
             let table = *planned.get(label).filter(|_| !has(Effect::Create))?;
@@ -58,15 +59,15 @@ impl TableStatements {
                 stored: former.unwrap_or_else(|| table.full_name()),
                 planned: Some(table.clone()),
                 actual: None,
-                statements,
+                statement_indexes,
             })
         };
-        groups.into_iter().filter_map(subject).collect()
+        groups.into_iter().filter_map(of_group).collect()
     }
 
     /// Returns the changes of this table in `plan`.
     pub(crate) fn changes<'a>(&self, plan: &'a Plan) -> impl Iterator<Item = &'a Change> {
-        self.statements.iter().flat_map(|at| &plan.statements[*at].changes)
+        self.statement_indexes.iter().flat_map(|at| &plan.statements[*at].changes)
     }
 }
 
@@ -78,8 +79,8 @@ pub(crate) async fn describe(
 ) -> Result<Vec<Table>, Error> {
     let named: Vec<_> = tables
         .iter()
-        .map(|(subject, planned)| Table {
-            name: subject.stored.name.clone(),
+        .map(|(changed_table, planned)| Table {
+            name: changed_table.stored.name.clone(),
             ..without_history(planned)
         })
         .collect();

@@ -12,7 +12,7 @@ use crate::dialect::Dialect;
 use crate::plan::{Error, Progress};
 
 /// The maximum number of rows that a backfill updates in one transaction.
-const BATCH: u64 = 1000;
+const MAX_BATCH_ROWS: u64 = 1000;
 
 /// A batched update that sets `column` to `value` in each row that matches `condition`. Both are
 /// SQL expressions, which may use the table's columns.
@@ -39,7 +39,7 @@ impl Backfill {
     /// Returns a single `UPDATE` that is equivalent to all batches together, for display.
     pub(crate) fn statement(&self, dialect: &dyn Dialect, table: &Table) -> String {
         let batches =
-            table.primary_key.iter().map(|_| format!("/* in batches of {BATCH} rows */ "));
+            table.primary_key.iter().map(|_| format!("/* in batches of {MAX_BATCH_ROWS} rows */ "));
         format!(
             "{}UPDATE {} SET {} WHERE {}",
             batches.collect::<String>(),
@@ -76,7 +76,7 @@ impl Backfill {
         let literals = literals.join(", ");
 
         let mut after = "1 = 1".to_owned();
-        let mut size = BATCH;
+        let mut size = MAX_BATCH_ROWS;
         let mut done = 0;
         let mut reported = Instant::now();
         let begun = reported;
@@ -113,7 +113,7 @@ impl Backfill {
             let Some(last) = last else { return Ok(true) };
             after = dialect.bound(&names, &last, true);
             done += size;
-            size = BATCH.min(size * 2);
+            size = MAX_BATCH_ROWS.min(size * 2);
             if reported.elapsed() >= PROGRESS_INTERVAL {
                 if total.is_none() {
                     total = connection.count(&estimate).await?;

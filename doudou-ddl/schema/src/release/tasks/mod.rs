@@ -42,7 +42,7 @@ impl Task {
         match &self.action {
             Action::Alias
                 if !survey.facts.records.has_transition(&self.transition)
-                    && connection.exists(&self.beside(target)).await? =>
+                    && connection.exists(&self.qualify(target)).await? =>
             {
                 Err(self.conflict(format!("it can't be renamed to `{target}`, which exists")))
             }

@@ -43,7 +43,7 @@ impl Operation {
 
 impl Task {
     /// Qualifies `name` with the namespace of the task's table.
-    pub(crate) fn beside(&self, name: &str) -> TableName {
+    pub(crate) fn qualify(&self, name: &str) -> TableName {
         TableName { namespace: self.table.namespace.clone(), name: name.to_owned() }
     }
 
@@ -52,8 +52,8 @@ impl Task {
     pub(crate) fn operations(&self, dialect: &dyn Dialect, table: &Table) -> Vec<Operation> {
         use Operation::{Forget, Run};
         let writer = Writer { task: self, dialect, table };
-        let view = self.beside(&self.transition.target);
-        let spare = self.beside(&self.transition.name());
+        let view = self.qualify(&self.transition.target);
+        let spare = self.qualify(&self.transition.name());
         let drop_view = |view| Run(format!("DROP VIEW IF EXISTS {}", dialect.table(view)));
         match &self.action {
             Action::Copy => writer.copy(),

@@ -15,7 +15,8 @@ use crate::declared::names::STEPS;
 use crate::plan::{Error, Progress, Waits};
 use crate::release::records::store;
 
-const BEAT: Duration = Duration::from_secs(1);
+/// The minimum time between two heartbeats on the primary.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The name of the heartbeat row in the table [`STEPS`], as an SQL string literal.
 const ROW: &str = "'doudou_backfill'";
@@ -56,12 +57,12 @@ impl<'a> Throttle<'a> {
     ) -> Result<(), Error> {
         let value = match self.beat {
             _ if self.replicas.is_empty() => return Ok(()),
-            Some((written, _)) if written.elapsed() < BEAT => return Ok(()),
+            Some((written, _)) if written.elapsed() < HEARTBEAT_INTERVAL => return Ok(()),
             Some((_, value)) => value,
             None => beat(primary).await?,
         };
         let query = format!("SELECT 1 FROM {STEPS} WHERE name = {ROW} AND state = '{value}'");
-        let mut report = Instant::now() + BEAT;
+        let mut report = Instant::now() + HEARTBEAT_INTERVAL;
         for (target, connection) in &mut self.replicas {
             while !progress.interrupted() {
                 let cause = match Box::pin(has_row(target, connection, &query)).await {
@@ -78,7 +79,12 @@ impl<'a> Throttle<'a> {
                     // closes idle sessions.
                     primary.query(doing, "SELECT 1").await?;
                 }
-                tokio::time::sleep(if cause.is_empty() { BEAT / 10 } else { BEAT }).await;
+                tokio::time::sleep(if cause.is_empty() {
+                    HEARTBEAT_INTERVAL / 10
+                } else {
+                    HEARTBEAT_INTERVAL
+                })
+                .await;
             }
         }
         self.beat = Some((Instant::now(), beat(primary).await?));

@@ -16,7 +16,9 @@ use crate::value::{Cell, Content, FieldKind};
 /// Returns whether a field can read the value that existing rows get when its column is added.
 fn reads_initial_value(column: &Column, can: &Capabilities) -> bool {
     let zeros = [0; 255];
+    // Without a default, that value is the zero of the column's SQL type.
     let content = match &column.ty {
+        // A required field can't read the date `0000-00-00`.
         Type::Date | Type::DateTime { .. } => return !can.has_zero_dates,
         Type::Native | Type::Uuid => return true,
         Type::Bool
@@ -36,19 +38,25 @@ fn reads_initial_value(column: &Column, can: &Capabilities) -> bool {
 }
 
 impl Db {
+    /// Whether existing rows would get a value in this new column that its field can't read.
     pub(super) fn is_unreadable(&self, tables: Tables, fill: &Fill<'_>) -> bool {
         let (table, column) = fill.position;
         let builder = self.0.shared.pool.source.builder();
-        !reads_initial_value(&builder.layout(tables.0[table]).columns[column], &builder.can)
+        let layout = builder.layout(tables.0[table]);
+        !reads_initial_value(&layout.columns[column], &builder.can)
     }
 
     /// Fails if a table that gets one of these columns has rows.
     pub(super) async fn require_no_rows(&self, tables: Tables, fills: &[Fill<'_>]) -> Result<()> {
         for fill in fills {
-            let rows = Rows::new(tables.0[fill.position.0], Node::Absent).with_deleted();
-            let any = Select { limit: Some(1), ..Select::new(rows) };
-            // A table that is renamed in the same sync cannot be counted yet.
-            if !matches!(self.count_rows(Operation::Sync, &any).await, Ok(0)) {
+            let (table, _) = fill.position;
+            let rows = Rows::new(tables.0[table], Node::Absent).with_deleted();
+            let first_row = Select { limit: Some(1), ..Select::new(rows) };
+
+            // A table that is renamed in the same sync cannot be counted yet. It may have rows, so
+            // an error counts as a row.
+            let is_empty = matches!(self.count_rows(Operation::Sync, &first_row).await, Ok(0));
+            if !is_empty {
                 return Err(Error::Schema(fill.to_string()));
             }
         }

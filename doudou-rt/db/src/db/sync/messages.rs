@@ -95,7 +95,7 @@ pub(super) enum Restraint {
     /// The database accepts only saved plans.
     Protected { prefix: String },
     /// A change drops or renames something, and there is this sign that another database is meant.
-    Doubt(String),
+    Conflict(String),
 }
 
 impl fmt::Display for Restraint {
@@ -107,7 +107,7 @@ impl fmt::Display for Restraint {
                  production; connect to a database of your own"
             ),
             Self::Protected { prefix } => f.write_str(&protection::refusal(&[], prefix)),
-            Self::Doubt(doubt) => write!(f, "nothing is dropped or renamed: {doubt}"),
+            Self::Conflict(conflict) => write!(f, "nothing is dropped or renamed: {conflict}"),
         }
     }
 }

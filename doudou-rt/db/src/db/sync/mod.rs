@@ -19,29 +19,30 @@ use std::time::Duration;
 use doudou_model::declared::Table;
 use doudou_schema::plan::{self, ApplyOptions, Waits};
 use doudou_schema::release::{
-    DEVELOPMENT, Difference, Entry, Locking, MigrationLock, Mode, Release, Role, Survey, Verdict,
-    Version, protection,
+    DEVELOPMENT, Difference, Entry, Locking, MigrationLock, Mode, Pass, Release, Role, Survey,
+    Verdict, Version, protection,
 };
 use doudou_schema::{Connection, Fill};
 
 use self::additions::numbered_enums;
 use self::messages::{Log, Restraint};
-use self::readable::Doubt;
+use self::readable::{OnUnreadable, TableColumns};
 use self::steps::Step;
 use super::handle::Db;
 use crate::backend;
 use crate::db::operation::Operation;
 use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
-use crate::options::{SyncMode, Target};
+use crate::options::{Options, SyncMode, Target};
 use crate::table::Tables;
 
 /// The longest time between two looks at the tables while a change is unfinished.
-const WATCH: Duration = Duration::from_hours(1);
+const RECHECK_INTERVAL: Duration = Duration::from_hours(1);
 
 /// The time after which a postponed change that has failed is tried again.
-const RETRY: Duration = Duration::from_mins(10);
+const RETRY_DELAY: Duration = Duration::from_mins(10);
 
+/// Returns the error for a sync that has failed for this reason.
 fn failed(error: impl std::fmt::Display) -> Error {
     Error::Schema(format!("cannot sync the tables: {error}"))
 }
@@ -57,34 +58,96 @@ pub(super) struct Sync {
     heartbeat: Option<String>,
     /// The time after which a postponed change may be due.
     next_due: Option<Duration>,
-    /// The numbers of the changes that are postponed, left to a person, and failed.
-    unfinished: [usize; 3],
+    unfinished: Unfinished,
+}
+
+/// The changes that remain after a sync, for the metrics. Those of external tables don't count.
+#[derive(Clone, Copy, Default)]
+struct Unfinished {
+    /// The number of changes that wait until other versions are gone.
+    postponed: usize,
+    /// The number of other changes, which are left to a person.
+    left: usize,
+    /// Whether the last attempt at the changes has failed.
+    has_failed: bool,
+}
+
+/// The names under which [`Db::release`] records a version.
+#[derive(Clone, Copy, Default)]
+struct VersionNames<'a> {
+    service: &'a str,
+    version: &'a str,
 }
 
 impl Sync {
-    /// Takes note of the changes that remain.
+    /// Counts the changes that remain, and decides when the sync is repeated. `window` is the
+    /// rollback window.
     fn conclude(&mut self, survey: &Survey, has_failed: bool, window: Duration) {
-        let count = |test: fn(&Verdict) -> bool| {
-            let own = survey
-                .differences()
-                .iter()
-                .filter(|difference| !self.release.is_external(&difference.table));
-            own.filter(|change| test(&change.verdict)).count()
-        };
-        self.unfinished = [
-            count(|verdict| matches!(verdict, Verdict::Waits { .. })),
-            count(|verdict| !matches!(verdict, Verdict::Waits { .. })),
-            usize::from(has_failed),
-        ];
-        let watch =
-            survey.differences().iter().any(Difference::is_pending).then_some(WATCH.min(window));
-        self.next_due =
-            [survey.next_due(), watch, has_failed.then_some(RETRY)].into_iter().flatten().min();
+        let mut unfinished = Unfinished { postponed: 0, left: 0, has_failed };
+        for difference in survey.differences() {
+            if self.release.is_external(&difference.table) {
+                continue;
+            }
+            if matches!(difference.verdict, Verdict::Waits { .. }) {
+                unfinished.postponed += 1;
+            } else {
+                unfinished.left += 1;
+            }
+        }
+        self.unfinished = unfinished;
+
+        let mut delays = Vec::new();
+        if let Some(delay) = survey.next_due() {
+            delays.push(delay);
+        }
+        // Not every pending change has a deadline.
+        if survey.differences().iter().any(Difference::is_pending) {
+            delays.push(RECHECK_INTERVAL.min(window));
+        }
+        if has_failed {
+            delays.push(RETRY_DELAY);
+        }
+        self.next_due = delays.into_iter().min();
+    }
+
+    /// Fails if the version can't start with this pass, and logs the pass's warnings.
+    ///
+    /// If the settings suggest that another database is meant, a pass that drops or renames
+    /// something turns the sync into a mere check.
+    fn review(&mut self, pass: &Pass, options: &Options) -> Result<()> {
+        if let Some(conflict) = database_conflict(options)
+            && self.release.mode == Mode::Apply
+            && pass.plan.drops_or_renames()
+        {
+            self.release.mode = Mode::Check;
+            self.restraint = Some(Restraint::Conflict(conflict.to_owned()));
+        }
+        messages::review(pass, &self.release, self.restraint.as_ref(), options)
+    }
+
+    /// Removes the steps that have run already. Fails if this sync can't run the others.
+    fn retain_pending_steps(
+        &self,
+        steps: &mut Vec<Step>,
+        survey: &Survey,
+        migration_lock: &MigrationLock,
+    ) -> Result<()> {
+        messages::log_foreign_steps(steps, survey, &self.release);
+        steps.retain(|step| !survey.has_finished(&step.key));
+
+        // Without the record and the lock, a step might run twice.
+        let can_run_steps = self.release.is_recorded() && migration_lock.is_taken();
+        if let Some(step) = steps.first()
+            && !can_run_steps
+        {
+            return Err(messages::refuse_step(&step.name, self.restraint.as_ref()));
+        }
+        Ok(())
     }
 }
 
 impl Db {
-    /// Compares the tables with the structs and acts as [`Options::sync`](crate::Options::sync) says.
+    /// Compares the tables with the structs and acts as [`Options::sync`] says.
     /// Prefer [`release`](Self::release) for a service whose versions run side by side.
     ///
     /// It accepts any tables that the structs can work with: further columns that need no value in
@@ -102,91 +165,121 @@ impl Db {
     /// it as it is.
     #[doc(alias("migration", "migrate", "schema migration"))]
     pub async fn sync(&self, tables: Tables) -> Result<()> {
-        self.start(self.new_sync(tables, None), Vec::new()).await.map(drop)
+        let sync = self.new_sync(tables, None);
+        self.start(sync, Vec::new()).await?;
+        Ok(())
     }
 
-    /// Prepares a sync. `names` are those of the service and its version, if it is to be recorded.
-    fn new_sync(&self, tables: Tables, names: Option<(&str, &str)>) -> Sync {
-        let settings = &self.0.shared.options;
+    /// Prepares a sync. [`release`](Self::release) gives it `names`, under which it records the
+    /// version, and [`sync`](Self::sync) gives it none.
+    fn new_sync(&self, tables: Tables, names: Option<VersionNames<'_>>) -> Sync {
+        let options = &self.0.shared.options;
         self.0.shared.tenant_tables.learn(tables);
-        let (declared, _) = tables.declared(&settings.prefix);
-        let mut options = plan::Options::default();
-        options.prefix.clone_from(&settings.prefix);
-        options.ignore_order = true;
-        options.keep_undeclared = true;
-        let (service, name) = names.unwrap_or_default();
-        let (role, name, window) = match names {
-            _ if settings.is_development => {
-                (Role::Development, format!("{name}{DEVELOPMENT}"), Duration::ZERO)
-            }
-            Some(_) => (Role::Recorded, name.to_owned(), settings.window()),
-            None => (Role::Unrecorded, String::new(), Duration::ZERO),
+        let (declared, _views) = tables.declared(&options.prefix);
+
+        let mut plan_options = plan::Options::default();
+        plan_options.prefix.clone_from(&options.prefix);
+        plan_options.ignore_order = true;
+        plan_options.keep_undeclared = true;
+
+        let is_release = names.is_some();
+        let role = if options.is_development {
+            Role::Development
+        } else if is_release {
+            Role::Recorded
+        } else {
+            Role::Unrecorded
         };
-        let version = Version::new(service, &name, settings.target.kind(), &declared, window);
+        let version = new_version(names.unwrap_or_default(), role, &declared, options);
         let numbered_enums = numbered_enums(tables, &declared);
-        let mut release = Release::new(declared, options, role, version);
+
+        let mut release = Release::new(declared, plan_options, role, version);
         release.has_edition = tables.has_edition();
         release.numbered_enums = numbered_enums;
-        release.mode = match settings.sync {
-            _ if names.is_some() && settings.is_sync_unset => Mode::Apply,
+        release.replicas = options.backfill_replicas.clone();
+        release.mode = match options.sync {
+            // The changes of a release are safe for the running version, so it applies them by
+            // default.
+            _ if is_release && options.is_sync_unset => Mode::Apply,
             SyncMode::Apply => Mode::Apply,
             SyncMode::Check => Mode::Check,
             SyncMode::Off => Mode::Off,
         };
-        release.replicas = settings.backfill_replicas.clone();
-        release.finishes_renames |= settings.finish_renames;
-        release.finishes_renames &= settings.doubt.is_none();
-        if !settings.is_scratch {
-            release.external_tables = tables.2.iter().map(|&pattern| pattern.into()).collect();
+        release.blocking_rows =
+            if role == Role::Recorded { Some(options.blocking_rows) } else { None };
+
+        // Finishing a rename drops the old name, which must not happen in the wrong database.
+        if database_conflict(options).is_some() {
+            release.finishes_renames = false;
+        } else if options.finish_renames {
+            release.finishes_renames = true;
         }
-        release.blocking_rows = (role == Role::Recorded).then_some(settings.blocking_rows);
+
+        // In the database of a test, all tables are the program's own.
+        if !options.is_scratch {
+            let external_patterns = tables.2;
+            release.external_tables =
+                external_patterns.iter().map(|&pattern| pattern.to_owned()).collect();
+        }
+
         Sync {
             tables,
             release,
             restraint: None,
             heartbeat: None,
             next_due: None,
-            unfinished: [0; 3],
+            unfinished: Unfinished::default(),
         }
     }
 
-    /// Runs a sync with the steps of the program's own.
+    /// Runs a sync with the program's data migration steps. Returns it with what it has learned.
     async fn start(&self, mut sync: Sync, steps: Vec<Step>) -> Result<Sync> {
+        let options = &self.0.shared.options;
         if self.0.pinned.is_some() || self.joined().is_some() {
             return Err(Error::Unsupported(
                 "call `sync` on the pool, outside any transaction".into(),
             ));
         }
-        if let Some(doubt) =
-            self.0.shared.options.doubt.as_ref().filter(|_| sync.tables.has_edition())
+        // Without the edition, a conflict only prevents drops and renames.
+        if let Some(conflict) = database_conflict(options)
+            && sync.tables.has_edition()
         {
-            return Err(Error::Config(doubt.clone()));
+            return Err(Error::Config(conflict.to_owned()));
         }
+
+        // There is nothing to compare or to record. Placement, policies and views are still checked.
         if sync.release.mode == Mode::Off && !sync.release.is_recorded() {
-            if self.0.shared.options.tenant_role.is_some() || self.is_distributed() {
+            if options.tenant_role.is_some() || self.is_distributed() {
                 let mut connection = self.admin().await?;
                 self.check_placement(&mut connection, sync.release.tables()).await?;
                 Box::pin(self.limit_role(&mut connection, &sync)).await?;
                 connection.close().await.map_err(failed)?;
             }
-            return Box::pin(self.report_views()).await.map(|()| sync);
+            Box::pin(self.report_views()).await?;
+            return Ok(sync);
         }
-        let db = self.clone();
+
         // A task of its own cannot be cancelled halfway, with a connection's settings changed.
-        let task =
-            tokio::spawn(
-                async move { Box::pin(db.run_sync(&mut sync, steps)).await.map(|()| sync) },
-            );
+        let db = self.clone();
+        let task = tokio::spawn(async move {
+            Box::pin(db.run_sync(&mut sync, steps)).await?;
+            Ok::<_, Error>(sync)
+        });
         let result = task.await;
+
+        // Even a sync that has failed may have changed some tables.
         self.0.shared.pool.source.forget_statements();
         #[cfg(any(feature = "mysql", feature = "postgres"))]
         if let Some(replicas) = self.0.shared.replicas.get() {
             replicas.note_migration();
         }
+
         let sync = result.map_err(failed)??;
-        Box::pin(self.report_views()).await.map(|()| sync)
+        Box::pin(self.report_views()).await?;
+        Ok(sync)
     }
 
+    /// Warns of the views that may show the rows of other tenants.
     async fn report_views(&self) -> Result<()> {
         if !self.has_tenants() {
             return Ok(());
@@ -205,50 +298,55 @@ impl Db {
         Ok(connection)
     }
 
+    /// Does the work of a sync: decides whether it may change tables, migrates them, and records
+    /// that the version runs.
     async fn run_sync(&self, sync: &mut Sync, steps: Vec<Step>) -> Result<()> {
-        let settings = &self.0.shared.options;
+        let options = &self.0.shared.options;
         let mut connection = self.admin().await?;
         let zone = self.compare_zone(&mut connection, sync).await?;
+
+        // No table is changed in a protected database, nor by a development run in production.
         sync.restraint = if protection::is_on(&mut connection).await.map_err(failed)? {
             sync.release.stand_back();
-            Some(Restraint::Protected { prefix: settings.prefix.clone() })
+            Some(Restraint::Protected { prefix: options.prefix.clone() })
         } else {
-            let production = sync.release.yield_to_production(&mut connection).await;
-            production.map_err(failed)?.map(Restraint::Production)
+            let production_version =
+                sync.release.yield_to_production(&mut connection).await.map_err(failed)?;
+            production_version.map(Restraint::Production)
         };
         sync.release.steps = steps.iter().map(|step| step.key.clone()).collect();
+
         if sync.release.mode != Mode::Off {
-            // A step may store a job.
-            own_tables::sync(
-                &mut connection,
-                sync.tables,
-                settings,
-                sync.release.mode == Mode::Apply,
-            )
-            .await?;
+            // doudou's own tables come first, because a step may store a job.
+            own_tables::sync(&mut connection, sync.tables, options, sync.release.mode).await?;
+
             let mut foreign =
                 connection.foreign_tables(sync.release.tables()).await.map_err(failed)?;
             foreign.retain(|table| !sync.release.is_external(table));
-            messages::refuse_foreign(&foreign, settings)?;
+            messages::refuse_foreign(&foreign, options)?;
         }
+
         let mut migration_lock = MigrationLock::new(Locking::Patient);
         sync.release.enrol(&mut connection, &mut migration_lock, &mut Log).await.map_err(failed)?;
-        let changed = self.change(sync, connection, &mut migration_lock, steps).await;
-        let has_failed = changed.is_err();
-        let (mut connection, survey) = match changed {
-            Ok(changed) => changed,
+        let result = self.migrate(sync, connection, &mut migration_lock, steps).await;
+        let has_failed = result.is_err();
+        let (mut connection, survey) = match result {
+            Ok(migrated) => migrated,
             Err(error) => match self.restart_despite(error, sync).await {
                 Ok(restarted) => restarted,
                 Err(error) => return Err(self.with_widening_advice(error, sync).await),
             },
         };
+
         self.check_placement(&mut connection, sync.release.tables()).await?;
         self.limit_role(&mut connection, sync).await?;
         messages::log_pending(&survey);
         write_own_defaults(sync.tables, &survey);
-        sync.conclude(&survey, has_failed, settings.window());
+        sync.conclude(&survey, has_failed, options.window());
+
         if sync.release.is_recorded() {
-            zone.record(&mut connection).await.map_err(failed)?.into_iter().for_each(warn_once);
+            let warnings = zone.record(&mut connection).await.map_err(failed)?;
+            warnings.into_iter().for_each(warn_once);
             sync.release.mark_running(&mut connection).await.map_err(failed)?;
             sync.heartbeat = Some(sync.release.heartbeat(&connection));
         }
@@ -260,110 +358,134 @@ impl Db {
         if !self.is_distributed() {
             return Ok(());
         }
-        let settings = &self.0.shared.options;
-        backend::admin(&settings.target)?.check_placement(connection, tables, settings).await
+        let options = &self.0.shared.options;
+        backend::admin(&options.target)?.check_placement(connection, tables, options).await
     }
 
     /// Creates or requires the policies for `DB_TENANT_ROLE`.
     async fn limit_role(&self, connection: &mut Connection, sync: &Sync) -> Result<()> {
-        let settings = &self.0.shared.options;
-        let Some(role) = &settings.tenant_role else { return Ok(()) };
-        let applies = sync.release.mode == Mode::Apply;
-        let admin = backend::admin(&settings.target)?;
-        let all = sync.release.tables();
-        let mut own = all.to_vec();
-        own.retain(|table| !sync.release.is_external(&table.full_name().to_string()));
-        admin.limit_role(connection, &own, role, applies).await?;
-        if own.len() == all.len() {
+        let options = &self.0.shared.options;
+        let Some(role) = &options.tenant_role else { return Ok(()) };
+        let admin = backend::admin(&options.target)?;
+
+        let all_tables = sync.release.tables();
+        let mut owned_tables = all_tables.to_vec();
+        owned_tables.retain(|table| !sync.release.is_external(&table.full_name().to_string()));
+        let creates_policies = sync.release.mode == Mode::Apply;
+        admin.limit_role(connection, &owned_tables, role, creates_policies).await?;
+        if owned_tables.len() == all_tables.len() {
             return Ok(());
         }
-        admin.limit_role(connection, all, role, false).await
+
+        // External tables need the policies too, but a sync never changes them.
+        let creates_external_policies = false;
+        admin.limit_role(connection, all_tables, role, creates_external_policies).await
     }
 
     /// Changes the tables, runs the steps, and makes the changes that waited for those. Returns the
-    /// final state.
-    async fn change(
+    /// final state, and the connection, which may be a new one.
+    async fn migrate(
         &self,
         sync: &mut Sync,
         mut connection: Connection,
         migration_lock: &mut MigrationLock,
         mut steps: Vec<Step>,
     ) -> Result<(Connection, Survey)> {
-        let settings = &self.0.shared.options;
-        let mut late_doubts = None;
+        let options = &self.0.shared.options;
+        let mut is_first_round = true;
+        let mut validate_at_end = Vec::new();
+
+        // There is a second round if steps have run in the first.
         loop {
-            let pass = sync.release.prepare(&mut connection, migration_lock, &[], &mut Log).await;
+            let prepared =
+                sync.release.prepare(&mut connection, migration_lock, &[], &mut Log).await;
             for warning in connection.take_warnings() {
                 doudou_text::log!(WARN, "{warning}");
             }
-            let mut pass = pass.map_err(failed)?;
-            if let Some(doubt) =
-                settings.doubt.as_ref().filter(|_| sync.release.mode == Mode::Apply)
-                && pass.plan.drops_or_renames()
-            {
-                sync.release.mode = Mode::Check;
-                sync.restraint = Some(Restraint::Doubt(doubt.clone()));
-            }
-            messages::review(&pass, &sync.release, sync.restraint.as_ref(), settings)?;
-            messages::log_foreign_steps(&steps, &pass.survey, &sync.release);
-            steps.retain(|step| !pass.survey.has_finished(&step.key));
-            if let Some(step) =
-                steps.first().filter(|_| !sync.release.is_recorded() || !migration_lock.is_taken())
-            {
-                return Err(messages::refuse_step(&step.name, sync.restraint.as_ref()));
-            }
+            let mut pass = prepared.map_err(failed)?;
+            sync.review(&pass, options)?;
+            sync.retain_pending_steps(&mut steps, &pass.survey, migration_lock)?;
             let applies = sync.release.mode == Mode::Apply;
-            let mut doubts = Vec::new();
-            if late_doubts.is_none() {
-                let [early, late] = self.doubts(sync.tables, &pass.survey, !steps.is_empty());
-                doubts = early;
-                late_doubts = Some(late);
+
+            // Only the first survey shows the columns as they are before any change.
+            let mut validate_now = Vec::new();
+            if is_first_round {
+                let has_steps = !steps.is_empty();
+                let columns = self.columns_to_validate(sync.tables, &pass.survey, has_steps);
+                validate_now = columns.before_migration;
+                validate_at_end = columns.after_migration;
+                is_first_round = false;
             }
+            // Existing rows get a value in a new column only if the plan runs.
             let mut fills = doudou_schema::fills(&pass.plan, sync.release.tables());
             fills.retain(|fill| applies && self.is_unreadable(sync.tables, fill));
-            if !fills.is_empty() || !doubts.is_empty() {
-                connection = self.check_values(sync, connection, &fills, &doubts).await?;
-                // Only the connection that made a plan knows its costs.
+            if !fills.is_empty() || !validate_now.is_empty() {
+                connection = self.validate_values(sync, connection, &fills, &validate_now).await?;
+                // Only the connection that made a plan knows its costs, so the new one plans again.
+                // The warnings were logged above.
                 if applies && !pass.plan.is_empty() {
                     pass = sync.release.plan(&mut connection, &[]).await.map_err(failed)?;
                     connection.take_warnings();
                 }
             }
-            let run = sync
+
+            let (report, remaining) = sync
                 .release
                 .run(&mut connection, migration_lock, pass, &ApplyOptions::default(), &mut Log)
-                .await;
-            let (report, rest) = run.map_err(failed)?;
+                .await
+                .map_err(failed)?;
             if let Some(failure) = report.failed {
                 return Err(failed(format!("`{}`: {}", failure.statement.table, failure.message)));
             }
             if applies {
-                messages::refuse(&rest, settings)?;
+                messages::refuse(&remaining, options)?;
             }
+
+            let survey = remaining.survey;
             if steps.is_empty() {
-                if let Some(doubts) = late_doubts.filter(|doubts| !doubts.is_empty()) {
-                    connection = self.check_values(sync, connection, &[], &doubts).await?;
+                if !validate_at_end.is_empty() {
+                    connection =
+                        self.validate_values(sync, connection, &[], &validate_at_end).await?;
                 }
-                return Ok((connection, rest.survey));
+                return Ok((connection, survey));
             }
-            write_own_defaults(sync.tables, &rest.survey);
+
+            // The steps may insert rows.
+            write_own_defaults(sync.tables, &survey);
             for step in std::mem::take(&mut steps) {
-                let title = vec![format!("-- the step `{}`", step.name)];
-                let entry =
-                    Entry::begin(&sync.release, &rest.survey, &mut connection, title, &mut Log)
-                        .await;
-                connection.close().await.map_err(failed)?;
-                let result = step.run(self, &sync.release.version().service).await;
-                connection = self.admin().await?;
-                entry
-                    .end(&mut connection, result.as_ref().map(|()| true).map_err(Error::to_string))
-                    .await;
-                result?;
+                connection = self.run_step(step, &sync.release, &survey, connection).await?;
             }
-            let provided =
-                sync.release.provide_tenants(&mut connection, &rest.survey, &mut Log).await;
-            provided.map_err(failed)?;
+            sync.release
+                .provide_tenants(&mut connection, &survey, &mut Log)
+                .await
+                .map_err(failed)?;
         }
+    }
+
+    /// Runs a step, and adds it to the history with its outcome. Returns a new connection.
+    async fn run_step(
+        &self,
+        step: Step,
+        release: &Release,
+        survey: &Survey,
+        mut connection: Connection,
+    ) -> Result<Connection> {
+        let title = vec![format!("-- the step `{}`", step.name)];
+        let entry = Entry::begin(release, survey, &mut connection, title, &mut Log).await;
+
+        // The step uses the pool, and this may be the pool's only connection.
+        connection.close().await.map_err(failed)?;
+        let result = step.run(self, &release.version().service).await;
+        let mut connection = self.admin().await?;
+
+        // The history has `Ok(true)` for "done".
+        let outcome = match &result {
+            Ok(()) => Ok(true),
+            Err(error) => Err(error.to_string()),
+        };
+        entry.end(&mut connection, outcome).await;
+        result?;
+        Ok(connection)
     }
 
     /// Turns an error into a warning if the version has run here before and still can. A postponed
@@ -372,11 +494,11 @@ impl Db {
         if !sync.release.is_recorded() || self.0.shared.options.is_development {
             return Err(error);
         }
-        let Ok(mut connection) = self.admin().await else { return Err(error) };
-        let Ok(survey) = sync.release.survey(&mut connection).await else { return Err(error) };
-        if !survey.suits_restart()
-            || !sync.release.steps.iter().all(|step| survey.has_finished(step))
-        {
+        let Some((connection, survey)) = self.survey_again(sync).await else { return Err(error) };
+
+        let can_restart = survey.suits_restart()
+            && sync.release.steps.iter().all(|step| survey.has_finished(step));
+        if !can_restart {
             return Err(error);
         }
         doudou_text::log!(
@@ -389,31 +511,63 @@ impl Db {
     /// Adds to the error of a sync how to do without wider columns, if some are still to be widened.
     async fn with_widening_advice(&self, error: Error, sync: &Sync) -> Error {
         let Error::Schema(text) = error else { return error };
-        let advice = async {
-            let survey = sync.release.survey(&mut self.admin().await.ok()?).await.ok()?;
-            sync.release.widening_advice(&survey, self.0.shared.options.target.kind())
-        };
-        Error::Schema(match advice.await {
-            Some(advice) => format!("{text}\n{advice}"),
-            None => text,
-        })
+        let Some((_, survey)) = self.survey_again(sync).await else { return Error::Schema(text) };
+
+        match sync.release.widening_advice(&survey, self.0.shared.options.target.kind()) {
+            Some(advice) => Error::Schema(format!("{text}\n{advice}")),
+            None => Error::Schema(text),
+        }
     }
 
-    /// Fails if rows have a value that its field cannot read, or would get one in a new column.
-    async fn check_values(
+    /// Compares the tables on a new connection, after a migration has failed. Returns `None` if
+    /// that fails too, because the migration's error is the one to report.
+    async fn survey_again(&self, sync: &Sync) -> Option<(Connection, Survey)> {
+        let mut connection = self.admin().await.ok()?;
+        let survey = sync.release.survey(&mut connection).await.ok()?;
+        Some((connection, survey))
+    }
+
+    /// Fails if rows have a value in `columns` that its field cannot read, or would get one in a
+    /// new column of `fills`. Returns a new connection.
+    async fn validate_values(
         &self,
         sync: &Sync,
         connection: Connection,
         fills: &[Fill<'_>],
-        doubts: &[Doubt],
+        columns: &[TableColumns],
     ) -> Result<Connection> {
+        // The rows are read through the pool, and this may be the pool's only connection.
         connection.close().await.map_err(failed)?;
         self.require_no_rows(sync.tables, fills).await?;
+
         // Without a record, a first start can't be told from a restart, which must succeed.
-        let refuses = sync.release.is_recorded();
-        Box::pin(self.check_rows(doubts, refuses)).await?;
+        let on_unreadable =
+            if sync.release.is_recorded() { OnUnreadable::Fail } else { OnUnreadable::Warn };
+        Box::pin(self.validate_rows(columns, on_unreadable)).await?;
         self.admin().await
     }
+}
+
+/// Returns the message for a conflict in the settings: a sign that another database is meant.
+fn database_conflict(options: &Options) -> Option<&str> {
+    options.doubt.as_deref()
+}
+
+/// Describes the version of this program, whose structs declare these tables.
+fn new_version(
+    names: VersionNames<'_>,
+    role: Role,
+    tables: &[Table],
+    options: &Options,
+) -> Version {
+    let name = if role == Role::Development {
+        format!("{}{DEVELOPMENT}", names.version)
+    } else {
+        names.version.to_owned()
+    };
+    // Other syncs wait only for a version that is recorded in production.
+    let window = if role == Role::Recorded { options.window() } else { Duration::ZERO };
+    Version::new(names.service, &name, options.target.kind(), tables, window)
 }
 
 /// Opens a connection to `DB_DIRECT_URL`.
@@ -427,7 +581,9 @@ async fn connect_directly(target: &Target, direct: &Target) -> Result<Connection
 
 /// Makes inserts write the defaults that the tables don't have for this version.
 fn write_own_defaults(tables: Tables, survey: &Survey) {
-    for (position, shape) in tables.0.iter().filter(|shape| !shape.table().is_view).enumerate() {
+    // A survey numbers the tables without the views.
+    let shapes = tables.0.iter().filter(|shape| !shape.table().is_view);
+    for (position, shape) in shapes.enumerate() {
         shape.lose_defaults(survey.foreign_defaults(position));
     }
 }

@@ -1,7 +1,7 @@
 //! Creates the tables of jobs, logins and topics, or requires them where no table may be changed.
 
 use doudou_model::own_tables::Feature;
-use doudou_schema::release::protection;
+use doudou_schema::release::{Mode, protection};
 use doudou_schema::{Connection, own_tables};
 
 use super::failed;
@@ -23,66 +23,82 @@ impl Db {
             let options = &db.0.shared.options;
             let mut connection = db.admin().await?;
             let applies = options.is_sync_unset || options.sync == SyncMode::Apply;
-            let mut result = require(feature, &mut connection, options, applies).await;
+            let mode = if applies { Mode::Apply } else { Mode::Check };
+
+            let mut result = provide(feature, &mut connection, options, mode).await;
             if result.is_ok() {
+                // No structs are known here, so the list of declared tables is empty.
                 result = db.check_placement(&mut connection, &[]).await;
             }
-            connection.close().await.map_err(failed).and(result)
+
+            // The connection is closed after a failure too.
+            connection.close().await.map_err(failed)?;
+            result
         });
         task.await.map_err(failed)?
     }
 }
 
-/// Provides the tables for the features of a program.
+/// Provides the tables for the features of a program. Only [`Mode::Apply`] creates them.
 pub(super) async fn sync(
     connection: &mut Connection,
     tables: Tables,
     options: &Options,
-    applies: bool,
+    mode: Mode,
 ) -> Result<()> {
     for feature in tables.features() {
-        match require(feature, connection, options, applies).await {
+        match provide(feature, connection, options, mode).await {
+            Ok(()) => {}
             // The program may have no jobs, so only the start of a worker requires their tables.
             Err(problem) if feature == Feature::Jobs => {
                 tracing::warn!(target: TARGET, "jobs and idempotency keys are unavailable: {problem}");
             }
-            other => other?,
+            Err(error) => return Err(error),
         }
     }
     Ok(())
 }
 
-async fn require(
+/// Creates the missing tables of a feature. Fails instead if the mode isn't [`Mode::Apply`], or if
+/// the database is protected.
+///
+/// If only tables for jobs with a key remain missing, that is a warning, because other jobs work.
+async fn provide(
     feature: Feature,
     connection: &mut Connection,
     options: &Options,
-    applies: bool,
+    mode: Mode,
 ) -> Result<()> {
     let missing =
         own_tables::missing(feature, connection, &options.prefix).await.map_err(failed)?;
-    let command = command(options);
     let is_protected =
         !missing.is_empty() && protection::is_on(connection).await.map_err(failed)?;
-    let cure = if is_protected {
-        protection::refusal(&[], &options.prefix)
-    } else {
-        format!("run {command}, or start with DB_SYNC=apply")
-    };
-    let provided = match missing.first() {
-        Some(table) if !applies || is_protected => Err(Error::Schema(format!(
+    let may_create = mode == Mode::Apply && !is_protected;
+    let command = command(options);
+
+    let result = if let Some(table) = missing.first()
+        && !may_create
+    {
+        let cure = if is_protected {
+            protection::refusal(&[], &options.prefix)
+        } else {
+            format!("run {command}, or start with DB_SYNC=apply")
+        };
+        Err(Error::Schema(format!(
             "{} need the table `{}`, which is missing or may not be read; {cure}",
             feature.name(),
             table.name
-        ))),
-        _ => own_tables::create(connection, &missing)
+        )))
+    } else {
+        own_tables::create(connection, &missing)
             .await
-            .map_err(|error| failed(format!("{error}; run {command} with an account that may"))),
+            .map_err(|error| failed(format!("{error}; run {command} with an account that may")))
     };
-    match provided {
-        Err(error) if !missing.iter().any(|table| table.is_essential) => {
-            tracing::warn!(target: TARGET, "jobs with a key can't be stored: {error}");
-            Ok(())
-        }
-        other => other,
+
+    let Err(error) = result else { return Ok(()) };
+    if missing.iter().any(|table| table.is_essential) {
+        return Err(error);
     }
+    tracing::warn!(target: TARGET, "jobs with a key can't be stored: {error}");
+    Ok(())
 }

@@ -9,8 +9,8 @@ use std::fmt;
 
 use futures_util::future::BoxFuture;
 
-use super::running;
 use super::steps::Step;
+use super::{VersionNames, running};
 use crate::db::handle::Db;
 use crate::error::{BoxError, Error, Result};
 use crate::query::IntoQuery;
@@ -191,8 +191,10 @@ impl<'a> IntoFuture for Release<'a> {
                 return Err(Error::Config("`release` needs the name of the service".into()));
             }
             Step::check_names(&steps)?;
-            let sync = db.start(db.new_sync(tables, Some((service, version))), steps).await?;
-            running::keep_running(db, sync);
+
+            let sync = db.new_sync(tables, Some(VersionNames { service, version }));
+            let finished = db.start(sync, steps).await?;
+            running::keep_running(db, finished);
             Ok(())
         })
     }

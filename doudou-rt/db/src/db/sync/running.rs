@@ -1,15 +1,16 @@
 //! Keeps a version recorded while it runs, and makes its postponed changes when they are due.
 
 use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
 
 use doudou_context::boxed;
 use doudou_schema::release::heartbeat_interval;
 pub use doudou_schema::release::{Difference, Survey, Verdict};
 use tokio::sync::mpsc;
 
-use super::{RETRY, Sync, failed};
+use super::{RETRY_DELAY, Sync, Unfinished, failed};
 use crate::db::handle::{Db, Handle, Shared};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::metrics::METRICS;
 
 const TARGET: &str = "doudou_db::db::running";
@@ -30,11 +31,12 @@ impl Started {
         Some(Db(Handle { pinned: None, shared, view: None }))
     }
 
+    /// Returns a copy of the latest sync.
     fn sync(&self) -> Sync {
         self.sync.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Repeats the sync.
+    /// Repeats the sync, which makes the postponed changes that are due. A failure is only logged.
     async fn follow_up(&self, db: &Db) {
         let mut sync = self.sync();
         match db.start(sync.clone(), Vec::new()).await {
@@ -43,12 +45,12 @@ impl Started {
                 doudou_text::log!(target: TARGET, WARN,
                     "the postponed changes of the tables are tried again later: {error}"
                 );
-                let [.., failed] = &mut sync.unfinished;
-                *failed = 1;
-                sync.next_due = Some(RETRY);
+                sync.unfinished.has_failed = true;
+                sync.next_due = Some(RETRY_DELAY);
             }
         }
-        publish(&sync);
+
+        publish_metrics(&sync);
         *self.sync.lock().unwrap_or_else(PoisonError::into_inner) = sync;
     }
 
@@ -61,62 +63,103 @@ impl Started {
 }
 
 /// Shows the unfinished changes in the metrics.
-fn publish(sync: &Sync) {
-    for (state, count) in ["postponed", "left", "failed"].into_iter().zip(sync.unfinished) {
-        METRICS
-            .table_changes
-            .with_label_values(&[&sync.release.version().service, state])
-            .set(count as i64);
-    }
+fn publish_metrics(sync: &Sync) {
+    let service: &str = &sync.release.version().service;
+    let set = |state: &str, count: usize| {
+        METRICS.table_changes.with_label_values(&[service, state]).set(count as i64);
+    };
+
+    let Unfinished { postponed, left, has_failed } = sync.unfinished;
+    set("postponed", postponed);
+    set("left", left);
+    set("failed", usize::from(has_failed));
 }
 
 /// Continues a finished sync in the background, until the pool is closed or dropped.
 pub(super) fn keep_running(db: &Db, sync: Sync) {
-    publish(&sync);
-    let heartbeat = sync.heartbeat.clone().filter(|_| !db.0.shared.options.is_development);
-    let mut due = sync.next_due;
+    let options = &db.0.shared.options;
+    publish_metrics(&sync);
+    let heartbeat = sync.heartbeat.clone();
+    let next_due = sync.next_due;
+    let started = register(db, sync);
+
+    // Only a recorded version has a heartbeat. In development it has no rollback window to extend.
+    let Some(heartbeat) = heartbeat else { return };
+    if options.is_development {
+        return;
+    }
+
+    // There are two tasks, because a change may take long, or wait for a lock. The heartbeats must
+    // go on meanwhile.
+    let interval = heartbeat_interval(options.window());
+    let (report_restore, restores) = mpsc::channel(1);
+    tokio::spawn(boxed(send_heartbeats(started.clone(), heartbeat, interval, report_restore)));
+    tokio::spawn(boxed(make_postponed_changes(started, next_due, interval, restores)));
+}
+
+/// Adds a version to its pool, and to [`STARTED`]. Only the pool keeps it alive.
+fn register(db: &Db, sync: Sync) -> Weak<Started> {
     let started = Arc::new(Started { pool: Arc::downgrade(&db.0.shared), sync: Mutex::new(sync) });
     let weak = Arc::downgrade(&started);
     db.0.shared.started.lock().unwrap_or_else(PoisonError::into_inner).push(started);
-    let mut all = STARTED.lock().unwrap_or_else(PoisonError::into_inner);
-    all.retain(|started| started.strong_count() > 0);
-    all.push(weak.clone());
 
-    let Some(heartbeat) = heartbeat else { return };
-    let interval = heartbeat_interval(db.0.shared.options.window());
-    let running = move || weak.upgrade().and_then(|started| Some((started.db()?, started)));
-    let follow = running.clone();
-    let (report_restore, mut restores) = mpsc::channel(1);
-    tokio::spawn(boxed(async move {
-        loop {
-            tokio::time::sleep(interval).await;
-            let Some((db, started)) = running() else { return };
-            if matches!(db.internal().execute(&heartbeat, ()).await, Ok(1..)) {
-                continue;
-            }
-            // The heartbeat may have failed because the pool was closed meanwhile.
-            let Some(db) = started.db() else { return };
-            match started.record_again(&db).await {
-                // The tables may be older too.
-                Ok(()) => _ = report_restore.try_send(()),
-                Err(error) => {
-                    doudou_text::log!(target: TARGET, WARN, "cannot record that this version still runs: {error}");
-                }
+    let mut all = STARTED.lock().unwrap_or_else(PoisonError::into_inner);
+    all.retain(|other| other.strong_count() > 0);
+    all.push(weak.clone());
+    weak
+}
+
+/// Runs the statement `heartbeat` at each `interval`, until the pool is closed or dropped.
+///
+/// If that updates no row, the database may have been restored from a backup. The version is then
+/// recorded again, and `report_restore` gets a message.
+async fn send_heartbeats(
+    version: Weak<Started>,
+    heartbeat: String,
+    interval: Duration,
+    report_restore: mpsc::Sender<()>,
+) {
+    loop {
+        tokio::time::sleep(interval).await;
+        let Some(started) = version.upgrade() else { return };
+        let Some(db) = started.db() else { return };
+        let has_updated = matches!(db.internal().execute(&heartbeat, ()).await, Ok(1..));
+        if has_updated {
+            continue;
+        }
+
+        // The heartbeat may have failed because the pool was closed meanwhile.
+        let Some(db) = started.db() else { return };
+        match started.record_again(&db).await {
+            // The tables may be older too. If the channel is full, a sync is already requested.
+            Ok(()) => _ = report_restore.try_send(()),
+            Err(error) => {
+                doudou_text::log!(target: TARGET, WARN, "cannot record that this version still runs: {error}");
             }
         }
-    }));
-    // A change may take long, or wait for a lock. The heartbeats must go on meanwhile.
-    tokio::spawn(boxed(async move {
-        loop {
-            match due {
-                Some(time) => _ = tokio::time::timeout(time.max(interval), restores.recv()).await,
-                None => _ = restores.recv().await,
-            }
-            let Some((db, started)) = follow() else { return };
-            started.follow_up(&db).await;
-            due = started.sync().next_due;
+    }
+}
+
+/// Repeats the sync whenever a change may be due or a restore is reported, until the pool is closed
+/// or dropped. It waits at least `min_delay` for a change to become due.
+async fn make_postponed_changes(
+    version: Weak<Started>,
+    mut next_due: Option<Duration>,
+    min_delay: Duration,
+    mut restores: mpsc::Receiver<()>,
+) {
+    loop {
+        // The end of the heartbeats closes the channel, which ends the wait too.
+        match next_due {
+            Some(delay) => _ = tokio::time::timeout(delay.max(min_delay), restores.recv()).await,
+            None => _ = restores.recv().await,
         }
-    }));
+
+        let Some(started) = version.upgrade() else { return };
+        let Some(db) = started.db() else { return };
+        started.follow_up(&db).await;
+        next_due = started.sync().next_due;
+    }
 }
 
 /// Compares the tables of each version that this process has started, of all services or of one.
@@ -124,27 +167,30 @@ pub(super) fn keep_running(db: &Db, sync: Sync) {
 ///
 /// Returns the id of the version with each result.
 pub async fn surveys(service: Option<&str>) -> Vec<(String, Result<Survey>)> {
-    let all: Vec<_> = STARTED
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .iter()
-        .filter_map(Weak::upgrade)
-        .collect();
+    let all = started_versions();
     let mut surveys = Vec::new();
-    for (db, Sync { release, .. }) in
-        all.iter().filter_map(|started| Some((started.db()?, started.sync())))
-    {
+    for started in &all {
+        let Some(db) = started.db() else { continue };
+        let release = started.sync().release;
         if service.is_some_and(|service| service != release.version().service) {
             continue;
         }
+
         let id = release.version().id.clone();
         // A task of its own returns the connection in order, even if the request is cancelled.
-        let survey = tokio::spawn(async move {
+        let task = tokio::spawn(async move {
             let mut connection = db.admin().await?;
             let survey = release.survey(&mut connection).await.map_err(failed)?;
-            connection.close().await.map(|()| survey).map_err(failed)
+            connection.close().await.map_err(failed)?;
+            Ok::<_, Error>(survey)
         });
-        surveys.push((id, survey.await.map_err(failed).flatten()));
+        surveys.push((id, task.await.map_err(failed).flatten()));
     }
     surveys
+}
+
+/// Returns the versions in [`STARTED`] that still exist.
+fn started_versions() -> Vec<Arc<Started>> {
+    let all = STARTED.lock().unwrap_or_else(PoisonError::into_inner);
+    all.iter().filter_map(Weak::upgrade).collect()
 }

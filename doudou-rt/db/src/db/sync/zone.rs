@@ -9,7 +9,7 @@ use crate::driver::errors::warn_once;
 use crate::error::{Error, Result};
 
 impl Db {
-    /// Fails if the service has stored its times in another zone, and logs the other doubts.
+    /// Fails if the service has stored its times in another zone, and logs any warnings.
     pub(super) async fn compare_zone(
         &self,
         connection: &mut Connection,

@@ -6,7 +6,8 @@ use doudou_schema::plan::{Attribute, Change, Edit, Object, Sign, Statement};
 use doudou_schema::release::Pass;
 
 use super::arguments::Compare;
-use super::compare::{Compared, Purpose, compare, failure};
+use super::compare::{Purpose, compare, failure};
+use super::compared::Compared;
 use super::outcome::{Failure, Outcome};
 use super::overview::Reader;
 use super::session::Session;

@@ -5,18 +5,18 @@ use std::fs;
 use std::time::Duration;
 
 use doudou_connect::settings::{ALLOW_UNSAFE_TOPOLOGY, BACKFILL_REPLICAS};
-use doudou_ddl::Parsed;
 use doudou_ddl::parse::{has_edition, has_jobs, has_logins, has_topics};
 use doudou_schema::connection::Connection;
 use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
-use doudou_schema::plan::{Allow, ApplyOptions, Cost, Error, Statement};
+use doudou_schema::plan::{Allow, Error};
 use doudou_schema::release::{
-    Finding, Forecast, Identity, Level, ON_STANDARD_ERROR, Pass, Release, Role, Verdict, Version,
-    protection, records,
+    Finding, Identity, Level, ON_STANDARD_ERROR, Pass, Release, Role, Verdict, Version, protection,
+    records,
 };
 
 use super::arguments::{self, Compare, Online, PlanFormat};
+use super::compared::Compared;
 use super::outcome::{Failure, Outcome, refused};
 use super::overview::Reader;
 use super::plan_file::{self, Binding, Content, PlanFile};
@@ -26,47 +26,10 @@ use super::{document, domain, markdown, output, overview, pending, script, selec
 /// The name under which the records know the structs of the command.
 pub(crate) const COMMAND_VERSION: &str = "doudou-ddl sync";
 
-/// The result of a comparison, with the inputs needed to apply it.
-#[derive(Debug)]
-pub(crate) struct Compared<'a> {
-    pub(crate) declared: Parsed,
-    pub(crate) options: &'a Compare,
-    /// The arguments of the sync that runs the plan, if one does.
-    pub(crate) sync: Option<&'a arguments::Sync>,
-    pub(crate) allows_unsafe_topology: bool,
-    /// The parameters of the time zone.
-    pub(crate) zone: String,
-    /// The database's address for display, without the password.
-    pub(crate) database: String,
-    pub(crate) connection: &'a mut Connection,
-    pub(crate) release: Release,
-    pub(crate) pass: Pass,
-    /// The statements that follow those of the pass.
-    pub(crate) forecast: Forecast,
-    /// The tables that the package's jobs lack.
-    pub(crate) for_jobs: Vec<Missing>,
-    /// The tables that `--records` creates.
-    pub(crate) for_records: Vec<&'static str>,
-    /// Whether the database accepts only saved plans.
-    pub(crate) is_protected: bool,
-    /// The differences in the tables of another program, and their cure.
-    pub(crate) external: Vec<String>,
-    /// The warnings that have been printed.
-    pub(crate) warnings: Vec<String>,
-}
-
 impl Compared<'_> {
     /// Returns the line that names the plan's database.
     fn heading(&self) -> String {
         output::tame(&format!("database: {}", self.database)).replace('\n', " ")
-    }
-
-    /// Returns the cost of a statement as it would run.
-    pub(crate) fn cost(&self, statement: &Statement) -> Option<Cost> {
-        let (algorithm, lock) =
-            self.sync.map(|sync| (sync.algorithm, sync.lock)).unwrap_or_default();
-        let apply = ApplyOptions { algorithm, lock, ..ApplyOptions::default() };
-        self.connection.cost_with(statement, &apply)
     }
 
     /// Formats the plan under its heading, without the summary.

@@ -3,6 +3,7 @@
 mod arguments;
 mod check;
 mod compare;
+mod compared;
 mod diagram;
 mod document;
 mod domain;

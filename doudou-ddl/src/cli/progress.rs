@@ -19,7 +19,7 @@ use super::text;
 const LOG_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The time that the server gets to cancel a statement, before the program ends without it.
-const GRACE: Duration = Duration::from_secs(5);
+const CANCEL_TIMEOUT: Duration = Duration::from_secs(5);
 
 const ABANDONED: &str =
     "aborted: the server may still finish the statement; `lock-status` names its session";
@@ -74,7 +74,7 @@ impl Interrupt {
         } else {
             let interrupt = Arc::clone(self);
             tokio::spawn(async move {
-                tokio::time::sleep(GRACE).await;
+                tokio::time::sleep(CANCEL_TIMEOUT).await;
                 interrupt.exit(ABANDONED);
             });
         }

@@ -13,7 +13,8 @@ use doudou_schema::plan::{Allow, ApplyOptions, Change, Error, RefusedChange, Rep
 use doudou_schema::release::{Locking, MigrationLock, Pass, Release, Verdict, protection, records};
 
 use super::arguments::{Compare, Sync};
-use super::compare::{Compared, Purpose, compare, failure};
+use super::compare::{Purpose, compare, failure};
+use super::compared::Compared;
 use super::outcome::{Failure, Outcome, refused};
 use super::output::{self, RED, tell};
 use super::overview::Reader;

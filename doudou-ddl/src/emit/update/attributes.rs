@@ -3,11 +3,11 @@
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use syn::{Attribute, Meta};
 
-use super::source::{Source, between, bytes};
+use super::source::{SourceFile, between, bytes};
 use crate::emit::attribute::{Item, attribute};
 
 /// Parses the items of an attribute, keeping their source text.
-fn items(source: &Source, tokens: TokenStream) -> Vec<Item> {
+fn items(source: &SourceFile, tokens: TokenStream) -> Vec<Item> {
     let mut pieces = vec![Vec::new()];
     for token in tokens {
         match &token {
@@ -18,7 +18,7 @@ fn items(source: &Source, tokens: TokenStream) -> Vec<Item> {
     pieces.iter().filter_map(|piece| item(source, piece)).collect()
 }
 
-fn item(source: &Source, piece: &[TokenTree]) -> Option<Item> {
+fn item(source: &SourceFile, piece: &[TokenTree]) -> Option<Item> {
     let first = piece.first()?;
     let last = piece.last()?;
     let text = |tokens: &[TokenTree]| match tokens {
@@ -43,7 +43,7 @@ fn item(source: &Source, piece: &[TokenTree]) -> Option<Item> {
 
 /// Returns each `#[dd(…)]` attribute with its parsed items.
 pub(super) fn read<'a>(
-    source: &Source,
+    source: &SourceFile,
     attributes: &'a [Attribute],
 ) -> Vec<(&'a Attribute, Vec<Item>)> {
     read_named(source, attributes, "dd")
@@ -51,7 +51,7 @@ pub(super) fn read<'a>(
 
 /// Returns each `#[name(…)]` attribute with its parsed items.
 pub(super) fn read_named<'a>(
-    source: &Source,
+    source: &SourceFile,
     attributes: &'a [Attribute],
     name: &str,
 ) -> Vec<(&'a Attribute, Vec<Item>)> {
@@ -64,7 +64,7 @@ pub(super) fn read_named<'a>(
 
 /// Returns the item `word` of a `#[name(…)]` attribute.
 pub(super) fn find(
-    source: &Source,
+    source: &SourceFile,
     attributes: &[Attribute],
     name: &str,
     word: &str,
@@ -75,7 +75,7 @@ pub(super) fn find(
 
 /// Removes items from the `#[name(…)]` attributes, and returns them.
 pub(super) fn remove(
-    source: &mut Source,
+    source: &mut SourceFile,
     attributes: &[Attribute],
     name: &str,
     is_obsolete: impl Fn(&Item) -> bool,
@@ -92,7 +92,7 @@ pub(super) fn remove(
 }
 
 /// Gives an attribute other items, and moves the comments within it above it.
-pub(super) fn replace(source: &mut Source, written: &Attribute, name: &str, items: &[Item]) {
+pub(super) fn replace(source: &mut SourceFile, written: &Attribute, name: &str, items: &[Item]) {
     let range = bytes(written);
     if items.is_empty() {
         return source.remove(range);
@@ -118,7 +118,7 @@ pub(super) struct Changes {
 
 /// Rewrites the changed attributes. New attributes are inserted at byte `at`.
 pub(super) fn rewrite(
-    source: &mut Source,
+    source: &mut SourceFile,
     attributes: &[Attribute],
     at: usize,
     mut changes: Changes,

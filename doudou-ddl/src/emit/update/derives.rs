@@ -8,7 +8,7 @@ use std::path::Path;
 
 use syn::{Attribute, Item as SynItem, Type};
 
-use super::source::{Source, bytes, name_of};
+use super::source::{SourceFile, bytes, name_of};
 use super::types::{self, Place, Sources, Types};
 use super::{attributes, imports, index};
 use crate::emit::attribute::Item;
@@ -249,7 +249,7 @@ fn derives(sources: &Sources, place: &Place) -> Vec<Derive> {
 }
 
 impl Changes {
-    fn write(self, source: &mut Source, item: &SynItem, present: &[Derive]) {
+    fn write(self, source: &mut SourceFile, item: &SynItem, present: &[Derive]) {
         let Some((name, written)) = head(item) else { return };
         let stays = |path: &Item| !self.remove.contains_key(last_name(&path.one_line()));
         let plain = self.add.iter().filter(|derive| derive.condition.is_none());
@@ -313,6 +313,6 @@ impl Changes {
 }
 
 /// Inserts an attribute on a line of its own.
-fn above(source: &mut Source, at: usize, content: &str) {
+fn above(source: &mut SourceFile, at: usize, content: &str) {
     source.insert(at, format!("#[{content}]\n{}", source.indent(at)));
 }

@@ -1,13 +1,14 @@
 //! Edits the structs that tables embed, where all these tables agree.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::path::{Path, PathBuf};
 
 use doudou_schema::declared::{Table, TableName};
-use syn::Item;
+use syn::{Item, ItemStruct};
 
 use super::keys::{Differences, is_key, text};
-use super::source::{Source, bytes, name_of};
-use super::structs::{self, Task};
+use super::source::{SourceFile, bytes, name_of};
+use super::structs::{self, EmbeddedColumn, Task};
 use super::types::{self, Place, Sources, Types};
 use super::{attributes, root};
 use crate::emit::naming::Naming;
@@ -16,56 +17,77 @@ use crate::parse::Site;
 /// The fields of embedded structs, and the tables that have a column for them.
 #[derive(Default)]
 pub(super) struct Embedded {
-    /// For each struct and the position of a field: the name of its column, and the tables.
-    fields: BTreeMap<Place, BTreeMap<usize, (String, Vec<TableName>)>>,
-    /// For each table: its embedding fields, paired with each of their columns.
-    pub(super) columns: BTreeMap<TableName, Vec<(String, String)>>,
+    /// For each embedded struct, the use of its fields by their position.
+    fields: BTreeMap<Place, BTreeMap<usize, FieldUse>>,
+    /// For each table, the columns that come from embedded structs.
+    pub(super) columns: BTreeMap<TableName, Vec<EmbeddedColumn>>,
+}
+
+/// The column of a field of an embedded struct, and the tables that have it.
+struct FieldUse {
+    column: String,
+    tables: Vec<TableName>,
 }
 
 impl Embedded {
+    /// Finds the embedded fields of all `structs`, which are the declared tables with their sites.
     pub(super) fn new(sources: &Sources, structs: &BTreeMap<TableName, (&Table, &Site)>) -> Self {
         let types = Types::new(sources);
-        let mut found = Self::default();
-        for (table, site) in
-            structs.values().filter(|(table, site)| table.columns.len() > site.fields.len())
-        {
-            let address =
-                sources.get(&site.file).and_then(|source| source.index.structure(site.at));
-            let mut open: Vec<_> =
-                address.map(|at| ((site.file.clone(), at.clone()), None)).into_iter().collect();
-            let mut taken: BTreeSet<_> = site.fields.iter().map(|(_, column)| column).collect();
-            while let Some((place, outer)) = open.pop() {
-                let Some(Item::Struct(item)) = types::item(sources, &place) else { continue };
-                let source = &sources[&place.0];
-                for (at, field) in item.fields.iter().enumerate() {
-                    let has =
-                        |name, word| attributes::find(source, &field.attrs, name, word).is_some();
-                    if has("dd", "skip") || has("sqlx", "skip") {
-                        continue;
+        let mut embedded = Self::default();
+        for (table, site) in structs.values() {
+            // A site lists only the struct's own fields, so any further column is embedded.
+            if table.columns.len() > site.fields.len() {
+                embedded.add_table(table, site, sources, &types);
+            }
+        }
+        embedded
+    }
+
+    /// Visits the struct of a table and those that it embeds at any depth, and records each
+    /// embedded field that is a column of the table.
+    fn add_table(&mut self, table: &Table, site: &Site, sources: &Sources, types: &Types) {
+        let Some(own_source) = sources.get(&site.file) else { return };
+        let Some(address) = own_source.index.structure(site.at) else { return };
+
+        // Each struct comes with the field of the table's own struct that leads to it.
+        let mut to_visit: Vec<(Place, Option<String>)> =
+            vec![((site.file.clone(), address.clone()), None)];
+        // A field of an outer struct overrides an embedded field of the same column.
+        let mut taken: BTreeSet<&String> = site.fields.iter().map(|(_, column)| column).collect();
+
+        while let Some((place, embedding_field)) = to_visit.pop() {
+            let Some(Item::Struct(item)) = types::item(sources, &place) else { continue };
+            let (file, _) = &place;
+            let source = &sources[file];
+            for (position, field) in item.fields.iter().enumerate() {
+                if is_skipped(source, field) {
+                    continue;
+                }
+                if is_embedding(source, field) {
+                    let Some((type_name, _)) = types::split(&field.ty) else { continue };
+                    let Some(inner) = types.find(&type_name, file) else { continue };
+                    if *inner != place {
+                        let outermost = embedding_field.clone().unwrap_or_else(|| name_of(field));
+                        to_visit.push((inner.clone(), Some(outermost)));
                     }
-                    if has("dd", "embed") || has("sqlx", "flatten") {
-                        let inner = types::split(&field.ty)
-                            .and_then(|(name, _)| types.find(&name, &place.0));
-                        let outer = outer.clone().or_else(|| Some(name_of(field)));
-                        open.extend(
-                            inner
-                                .filter(|inner| **inner != place)
-                                .map(|inner| (inner.clone(), outer)),
-                        );
-                    } else if let Some(outer) = &outer
-                        && let Some(column) =
-                            column_of(source, field, table).filter(|name| taken.insert(name))
-                    {
-                        let fields = found.fields.entry(place.clone()).or_default();
-                        let (_, tables) = fields.entry(at).or_insert((column.clone(), Vec::new()));
-                        tables.push(table.full_name());
-                        let columns = found.columns.entry(table.full_name()).or_default();
-                        columns.push((outer.clone(), column.clone()));
-                    }
+                } else if let Some(embedding_field) = &embedding_field
+                    && let Some(column) = column_of(source, field, table)
+                    && taken.insert(column)
+                {
+                    let fields = self.fields.entry(place.clone()).or_default();
+                    let field_use = fields
+                        .entry(position)
+                        .or_insert_with(|| FieldUse { column: column.clone(), tables: Vec::new() });
+                    field_use.tables.push(table.full_name());
+
+                    let columns = self.columns.entry(table.full_name()).or_default();
+                    columns.push(EmbeddedColumn {
+                        field: embedding_field.clone(),
+                        column: column.clone(),
+                    });
                 }
             }
         }
-        found
     }
 
     /// Edits the embedded fields whose columns have changed in the same way in all tables, and adds a
@@ -73,96 +95,155 @@ impl Embedded {
     pub(super) fn edit(
         &self,
         sources: &mut Sources,
-        domain: &std::path::Path,
+        domain: &Path,
         tasks: &BTreeMap<TableName, Task<'_>>,
         naming: &mut Naming<'_>,
     ) {
-        let tables: HashMap<_, _> =
+        let tasks_by_site: HashMap<(&PathBuf, usize), &Task<'_>> =
             tasks.values().map(|task| ((&task.site.file, task.site.at), task)).collect();
+
         for (place, fields) in &self.fields {
+            let (file, _) = place;
             let Some(Item::Struct(item)) = types::item(sources, place).cloned() else { continue };
-            let Some(source) = sources.get_mut(&place.0) else { continue };
-            let at = bytes(&item.ident).start;
-            // A struct with a table of its own has been edited for that.
-            let own = tables.get(&(&place.0, at)).copied();
+            let Some(source) = sources.get_mut(file) else { continue };
+            // An embedded struct may also be a table itself.
+            let own_task = tasks_by_site.get(&(file, bytes(&item.ident).start)).copied();
+
             for (position, field) in item.fields.iter().enumerate() {
-                let Some((column, users)) = fields.get(&position) else { continue };
-                let users: Vec<_> =
-                    users.iter().filter_map(|name| tasks.get(name)).chain(own).collect();
-                let Some(first) = users.first() else { continue };
-                let keys =
-                    |task: &Task<'_>| Differences::new(task.declared, task.actual, task.site);
-                let items =
-                    attributes::read(source, &field.attrs).into_iter().flat_map(|(_, items)| items);
-                let items: Vec<_> = items.filter(is_key).collect();
-                let state = |task: &Task<'_>| {
-                    let wrong =
-                        items.iter().map(|item| keys(task).is_wrong(item, Some(column), task.site));
-                    (task.actual.column(column).cloned(), wrong.collect::<Vec<_>>())
-                };
-                if let Some(other) = users.iter().find(|task| state(task) != state(first)) {
+                let Some(FieldUse { column, tables }) = fields.get(&position) else { continue };
+                let users: Vec<&Task<'_>> =
+                    tables.iter().filter_map(|name| tasks.get(name)).chain(own_task).collect();
+                let Some(&first) = users.first() else { continue };
+
+                if let Some(other) = find_disagreement(source, field, column, &users) {
                     source.changes.push(format!(
                         "! struct `{}`: the column `{column}` differs between `{}` and `{}`: make it \
                          the same, or move its field into their structs",
                         item.ident, first.actual.name, other.actual.name
                     ));
-                } else if own.is_none() {
-                    let needs_option = |task: &&&Task<'_>| {
-                        task.actual
-                            .column(column)
-                            .is_some_and(|actual| naming.is_optional(task.actual, actual))
-                    };
-                    let model = users.iter().find(needs_option).unwrap_or(first);
-                    let fields =
-                        vec![(name_of(field).trim_start_matches("r#").into(), column.clone())];
-                    let site = &Site {
-                        file: place.0.clone(),
-                        at,
-                        ident: item.ident.to_string(),
-                        fields,
-                        is_shared: false,
-                        has_soft_delete: false,
-                    };
-                    let task =
-                        Task { site, module: root::module_path(domain, &place.0), ..**model };
-                    source.enter(site);
-                    structs::edit_field(
-                        source,
-                        (&item, field),
-                        &task,
-                        Vec::new(),
-                        &keys(model),
-                        naming,
-                    );
+                    continue;
                 }
+                // A struct with a table of its own has been edited for that.
+                if own_task.is_some() {
+                    continue;
+                }
+
+                // The tables agree, so any of them can be the model. But if the rows of one need an
+                // `Option`, the field must become one.
+                let needing_option =
+                    users.iter().copied().find(|task| needs_option(task, column, naming));
+                let model = needing_option.unwrap_or(first);
+
+                let site = site_of_field(file, &item, field, column);
+                let task = Task { site: &site, module: root::module_path(domain, file), ..*model };
+                let keys = Differences::new(model.declared, model.actual, model.site);
+                source.enter(&site);
+                structs::edit_field(source, &item, field, &task, Vec::new(), &keys, naming);
             }
         }
     }
 }
 
-/// Returns the column of an embedded field. `rename_all` changes only case and separators.
-fn column_of<'a>(source: &Source, field: &syn::Field, table: &'a Table) -> Option<&'a String> {
-    let stated = |name, word| text(&attributes::find(source, &field.attrs, name, word)?, word);
-    let name = stated("dd", "name").or_else(|| stated("sqlx", "rename"));
-    let name = name.unwrap_or_else(|| name_of(field).trim_start_matches("r#").to_owned());
+/// Whether a field is no column, because of `#[dd(skip)]` or `#[sqlx(skip)]`.
+fn is_skipped(source: &SourceFile, field: &syn::Field) -> bool {
+    attributes::find(source, &field.attrs, "dd", "skip").is_some()
+        || attributes::find(source, &field.attrs, "sqlx", "skip").is_some()
+}
+
+/// Whether a field embeds a struct, by `#[dd(embed)]` or `#[sqlx(flatten)]`.
+fn is_embedding(source: &SourceFile, field: &syn::Field) -> bool {
+    attributes::find(source, &field.attrs, "dd", "embed").is_some()
+        || attributes::find(source, &field.attrs, "sqlx", "flatten").is_some()
+}
+
+/// Returns the first of `users` that needs another edit of an embedded field than the first one
+/// does: its `column` differs in the database, or it keeps other keys and checks of the field.
+fn find_disagreement<'t, 'a>(
+    source: &SourceFile,
+    field: &syn::Field,
+    column: &str,
+    users: &[&'t Task<'a>],
+) -> Option<&'t Task<'a>> {
+    let items = attributes::read(source, &field.attrs).into_iter().flat_map(|(_, items)| items);
+    let key_items: Vec<_> = items.filter(is_key).collect();
+    // Says for each of these items whether a table has lost or changed its key or check.
+    let wrong_keys = |task: &Task<'_>| -> Vec<bool> {
+        let mut wrong = Vec::new();
+        for item in &key_items {
+            let keys = Differences::new(task.declared, task.actual, task.site);
+            wrong.push(keys.is_wrong(item, Some(column), task.site));
+        }
+        wrong
+    };
+
+    let first = *users.first()?;
+    users.iter().copied().find(|&other| {
+        other.actual.column(column) != first.actual.column(column)
+            || wrong_keys(other) != wrong_keys(first)
+    })
+}
+
+/// Whether the field of `column` must be an `Option` for a table, although the column is required.
+fn needs_option(task: &Task<'_>, column: &str, naming: &Naming<'_>) -> bool {
+    task.actual.column(column).is_some_and(|actual| naming.is_optional(task.actual, actual))
+}
+
+/// Returns a site for an embedded struct, for editing one of its fields. The parser gives sites
+/// only to the structs of tables.
+fn site_of_field(file: &Path, item: &ItemStruct, field: &syn::Field, column: &str) -> Site {
+    let field_name = name_of(field).trim_start_matches("r#").to_owned();
+    Site {
+        file: file.to_owned(),
+        at: bytes(&item.ident).start,
+        ident: item.ident.to_string(),
+        fields: vec![(field_name, column.to_owned())],
+        is_shared: false,
+        has_soft_delete: false,
+    }
+}
+
+/// Returns the name of the column in `table` that belongs to an embedded field.
+fn column_of<'a>(source: &SourceFile, field: &syn::Field, table: &'a Table) -> Option<&'a String> {
+    let stated = |attribute, word| {
+        let item = attributes::find(source, &field.attrs, attribute, word)?;
+        text(&item, word)
+    };
+    let name = stated("dd", "name")
+        .or_else(|| stated("sqlx", "rename"))
+        .unwrap_or_else(|| name_of(field).trim_start_matches("r#").to_owned());
+    if let Some(column) = table.column(&name) {
+        return Some(&column.name);
+    }
+
+    // The struct may have `rename_all`, which changes only case and separators.
     let letters = |name: &str| name.replace(['_', '-'], "").to_lowercase();
-    let similar = || table.columns.iter().find(|column| letters(&column.name) == letters(&name));
-    Some(&table.column(&name).or_else(similar)?.name)
+    let similar = table.columns.iter().find(|column| letters(&column.name) == letters(&name))?;
+    Some(&similar.name)
 }
 
 /// Adds a note if the columns of an embedded struct are no longer adjacent and in its order.
-pub(super) fn note_order(source: &mut Source, task: &Task<'_>, embedded: &[(String, String)]) {
-    let mut last = HashMap::new();
-    for column in &task.declared.columns {
-        let field = embedded.iter().find(|(_, name)| *name == column.name);
-        let position = task.actual.columns.iter().position(|actual| actual.name == column.name);
-        if let Some(((field, _), at)) = field.zip(position)
-            && last.insert(field, at).is_some_and(|before| before + 1 != at)
-        {
+pub(super) fn note_order(source: &mut SourceFile, task: &Task<'_>, embedded: &[EmbeddedColumn]) {
+    // For each embedding field, the actual position of its latest column so far.
+    let mut last_positions = HashMap::new();
+    for declared in &task.declared.columns {
+        let Some(EmbeddedColumn { field, .. }) =
+            embedded.iter().find(|embedded| embedded.column == declared.name)
+        else {
+            continue;
+        };
+        let Some(position) =
+            task.actual.columns.iter().position(|actual| actual.name == declared.name)
+        else {
+            continue;
+        };
+
+        let previous = last_positions.insert(field, position);
+        if previous.is_some_and(|previous| previous + 1 != position) {
             let table = &task.actual.name;
-            return source.changes.push(format!(
+            source.changes.push(format!(
                 "! field `{field}`: its columns are in another order in `{table}`, so `sync` moves them"
             ));
+            return;
         }
     }
 }

@@ -11,7 +11,7 @@ use syn::{Item as SynItem, ItemEnum, Type, Visibility};
 
 use super::fields::has_derive;
 use super::index::{self, Address};
-use super::source::{Source, bytes};
+use super::source::{SourceFile, bytes};
 use crate::emit::describe::{self, Enum};
 use crate::emit::names::Names;
 use crate::emit::naming::Home;
@@ -54,7 +54,7 @@ pub(super) fn used<'a>(
 
 /// Returns the enums of a file that are among `used`. `module` is the file's path in the domain.
 pub(super) fn defined(
-    source: &Source,
+    source: &SourceFile,
     module: &[String],
     used: &BTreeMap<&TableName, Wanted<'_>>,
     prefix: &str,
@@ -83,7 +83,7 @@ pub(super) fn unambiguous(enums: Vec<(TableName, Defined)>) -> BTreeMap<TableNam
 }
 
 /// Updates an enum of this file.
-pub(super) fn edit_at(source: &mut Source, defined: &Defined, wanted: &Wanted<'_>) {
+pub(super) fn edit_at(source: &mut SourceFile, defined: &Defined, wanted: &Wanted<'_>) {
     if let Some(SynItem::Enum(item)) = index::item(&source.syntax, &defined.address).cloned() {
         edit(source, item, &defined.labels, wanted);
     }
@@ -91,7 +91,7 @@ pub(super) fn edit_at(source: &mut Source, defined: &Defined, wanted: &Wanted<'_
 
 /// Updates the enum that `ty` names, if this file defines it. `labels` are those of its variants.
 pub(super) fn edit_named_by(
-    source: &mut Source,
+    source: &mut SourceFile,
     ty: &Type,
     labels: &[String],
     wanted: &Wanted<'_>,
@@ -102,7 +102,7 @@ pub(super) fn edit_named_by(
 }
 
 /// Adds missing variants, and marks or removes obsolete ones.
-fn edit(source: &mut Source, mut item: ItemEnum, labels: &[String], wanted: &Wanted<'_>) {
+fn edit(source: &mut SourceFile, mut item: ItemEnum, labels: &[String], wanted: &Wanted<'_>) {
     // Several columns may share the enum.
     if !source.edited_enums.insert(bytes(&item.ident).start) {
         return;
@@ -152,7 +152,7 @@ fn edit(source: &mut Source, mut item: ItemEnum, labels: &[String], wanted: &Wan
 }
 
 /// Adds the derive that `#[sqlx(rename)]` on a variant needs.
-fn allow_renames(source: &mut Source, item: &ItemEnum) {
+fn allow_renames(source: &mut SourceFile, item: &ItemEnum) {
     let start = match item.vis {
         Visibility::Inherited => bytes(&item.enum_token).start,
         _ => bytes(&item.vis).start,
@@ -163,7 +163,7 @@ fn allow_renames(source: &mut Source, item: &ItemEnum) {
 }
 
 /// Writes the variant at the position `from` in place of the one at `to`.
-fn move_variant(source: &mut Source, item: &ItemEnum, from: usize, to: usize) {
+fn move_variant(source: &mut SourceFile, item: &ItemEnum, from: usize, to: usize) {
     let variant = |at| item.variants.iter().nth(at);
     let Some((moved, replaced)) = variant(from).zip(variant(to)).filter(|_| from != to) else {
         return;
@@ -173,7 +173,7 @@ fn move_variant(source: &mut Source, item: &ItemEnum, from: usize, to: usize) {
 }
 
 /// Finds the enum that `ty` names, if it is defined in the same file.
-fn find(source: &Source, ty: &Type) -> Option<ItemEnum> {
+fn find(source: &SourceFile, ty: &Type) -> Option<ItemEnum> {
     let Type::Path(path) = ty else { return None };
     let path = segments_of(&path.path);
     let found = match &path[..] {
@@ -186,7 +186,7 @@ fn find(source: &Source, ty: &Type) -> Option<ItemEnum> {
 }
 
 /// Adds a variant after the one at the position `anchor`, or as the first.
-fn add(source: &mut Source, item: &ItemEnum, anchor: Option<usize>, name: &str, label: &str) {
+fn add(source: &mut SourceFile, item: &ItemEnum, anchor: Option<usize>, name: &str, label: &str) {
     let indent = item
         .variants
         .first()
@@ -221,7 +221,7 @@ fn start(variant: &syn::Variant) -> usize {
 }
 
 /// Marks a variant whose label no longer exists, unless it is already marked.
-fn mark(source: &mut Source, item: &ItemEnum, variant: &syn::Variant, label: &str) {
+fn mark(source: &mut SourceFile, item: &ItemEnum, variant: &syn::Variant, label: &str) {
     let start = start(variant);
     let indent = source.indent(start);
     let line = format!("// The column has no member {label:?}.\n{indent}");
@@ -236,7 +236,7 @@ fn mark(source: &mut Source, item: &ItemEnum, variant: &syn::Variant, label: &st
 }
 
 /// Appends an enum to the current module.
-pub(super) fn append(source: &mut Source, described: &Enum) {
+pub(super) fn append(source: &mut SourceFile, described: &Enum) {
     source.changes.push(format!("+ enum `{}`", described.name));
     source.current().enums.push(described.name.clone());
     let text = render::of_enum(described, &Derives::of(&source.path));

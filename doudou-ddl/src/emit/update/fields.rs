@@ -4,7 +4,7 @@ use doudou_schema::declared::{self, Column};
 use syn::punctuated::Pair;
 use syn::{Attribute, Fields, FieldsNamed, ItemStruct, Meta, Type};
 
-use super::source::{Source, bytes, name_of};
+use super::source::{SourceFile, bytes, name_of};
 use super::structs::Task;
 use super::{attributes, enums, imports, types};
 use crate::emit::attribute::Item;
@@ -15,7 +15,7 @@ use crate::emit::types::can_stay;
 
 /// Changes the type of a field, or the variants of its enum, if necessary.
 pub(super) fn edit_type(
-    source: &mut Source,
+    source: &mut SourceFile,
     field: &syn::Field,
     task: &Task<'_>,
     (declared, actual): (&Column, &Column),
@@ -48,7 +48,7 @@ pub(super) fn edit_type(
 
 /// Removes the attributes that need the old type of a field. Unless `is_other` is set, the type
 /// only gains or loses its `Option`.
-fn release_type(source: &mut Source, field: &syn::Field, is_other: bool) {
+fn release_type(source: &mut SourceFile, field: &syn::Field, is_other: bool) {
     let name = name_of(field);
     let converts = |item: &Item| item.name() == "try_from" || is_other && item.name() == "json";
     let calls = |item: &Item| match item.name() {
@@ -69,7 +69,7 @@ fn release_type(source: &mut Source, field: &syn::Field, is_other: bool) {
 }
 
 /// Returns the type of a field as this file can write it, and adds its imports and its own enum.
-fn spell(source: &mut Source, field: &Field, task: &Task<'_>) -> String {
+fn spell(source: &mut SourceFile, field: &Field, task: &Task<'_>) -> String {
     if let Some(described) = &field.own_enum {
         enums::append(source, described);
     }
@@ -86,7 +86,7 @@ pub(super) fn inner(ty: &Type) -> (&Type, bool) {
 
 /// Marks a field whose column was dropped, so that the code compiles and `sync` doesn't add the
 /// column again.
-pub(super) fn mark(source: &mut Source, field: &syn::Field, item: &ItemStruct, column: &str) {
+pub(super) fn mark(source: &mut SourceFile, field: &syn::Field, item: &ItemStruct, column: &str) {
     let docs = field.attrs.iter().take_while(|attribute| attribute.path().is_ident("doc")).count();
     let start = field.attrs.get(docs).map_or_else(|| of_vis(field), |next| bytes(next).start);
     let indent = source.indent(start);
@@ -110,7 +110,7 @@ fn marker(column: &str) -> String {
 /// Removes the comment of the marked field whose column is back, and returns the field. A field of
 /// another type stays marked, because code may rely on that type.
 pub(super) fn unmark<'a>(
-    source: &mut Source,
+    source: &mut SourceFile,
     item: &'a ItemStruct,
     new: &Field,
 ) -> Option<&'a syn::Field> {
@@ -151,7 +151,7 @@ pub(super) fn has_derive(attributes: &[Attribute], name: &str) -> bool {
 }
 
 /// Inserts the fields of new columns.
-pub(super) fn add(source: &mut Source, item: &ItemStruct, task: &Task<'_>, new: Vec<Field>) {
+pub(super) fn add(source: &mut SourceFile, item: &ItemStruct, task: &Task<'_>, new: Vec<Field>) {
     let indent = item.fields.iter().next().map(|first| source.indent(start(first)));
     let indent = indent.as_deref().unwrap_or("    ");
     let has_rule = attributes::find(source, &item.attrs, "sqlx", "rename_all").is_some();
@@ -189,7 +189,7 @@ pub(super) fn add(source: &mut Source, item: &ItemStruct, task: &Task<'_>, new: 
 }
 
 /// Inserts the field of a column after the field of the preceding column.
-fn insert(source: &mut Source, named: &FieldsNamed, task: &Task<'_>, column: &str, text: &str) {
+fn insert(source: &mut SourceFile, named: &FieldsNamed, task: &Task<'_>, column: &str, text: &str) {
     let columns = task.actual.columns.iter().rev().map(|column| &*column.name);
     let mut before = columns.skip_while(|name| *name != column).skip(1);
     let anchor = before.find_map(|column| {

@@ -6,7 +6,7 @@ use proc_macro2::{TokenStream, TokenTree};
 use syn::{Item, UseTree};
 
 use super::index;
-use super::source::{Source, bytes};
+use super::source::{SourceFile, bytes};
 use crate::emit::describe::Field;
 use crate::emit::{module, render};
 
@@ -23,7 +23,7 @@ enum Meaning {
 
 /// Adds the imports of a field's type and returns the type's spelling in this file, which is the
 /// module `module` of the domain.
-pub(super) fn add(source: &mut Source, field: &Field, module: &[String]) -> String {
+pub(super) fn add(source: &mut SourceFile, field: &Field, module: &[String]) -> String {
     let ty = &field.ty;
     let mut written = ty.name.clone();
     if let Some(home) = &field.shared_enum
@@ -44,7 +44,7 @@ pub(super) fn add(source: &mut Source, field: &Field, module: &[String]) -> Stri
     written
 }
 
-fn meaning(source: &Source, from: &str, name: &str) -> Meaning {
+fn meaning(source: &SourceFile, from: &str, name: &str) -> Meaning {
     let is_right = |(path, leaf): &(Vec<String>, String)| {
         leaf == name
             && path.last() == Some(leaf)
@@ -89,7 +89,7 @@ fn collect(tree: &UseTree, path: &mut Vec<String>, leaves: &mut Vec<(Vec<String>
 }
 
 /// Writes the pending imports, extending a `use` of the same crate if there is one.
-pub(super) fn write(source: &mut Source) {
+pub(super) fn write(source: &mut SourceFile) {
     for (from, mut names) in std::mem::take(&mut source.needed) {
         let uses: Vec<_> = source
             .syntax
@@ -147,7 +147,7 @@ pub(super) fn simple(mut tree: &UseTree) -> Option<(String, BTreeSet<String>)> {
 }
 
 /// Removes names that are no longer used from plain imports.
-pub(super) fn prune(source: &mut Source, names: &BTreeSet<String>) {
+pub(super) fn prune(source: &mut SourceFile, names: &BTreeSet<String>) {
     let mut used = BTreeSet::new();
     let uses = |item: &&Item| matches!(item, Item::Use(_));
     for item in source.syntax.items.iter().filter(|item| !uses(item)) {
@@ -173,7 +173,7 @@ pub(super) fn prune(source: &mut Source, names: &BTreeSet<String>) {
     }
 }
 
-fn tokens(source: &Source, item: &Item) -> TokenStream {
+fn tokens(source: &SourceFile, item: &Item) -> TokenStream {
     // This text was parsed before, so it can't fail.
     source.snippet(bytes(item)).parse().unwrap_or_default()
 }

@@ -26,7 +26,7 @@ use doudou_build::syntax::write_if_changed;
 use doudou_schema::declared::{Table, TableName};
 use embedded::Embedded;
 use enums::Defined;
-use source::Source;
+use source::SourceFile;
 use structs::Task;
 
 use super::describe::describe;
@@ -165,7 +165,7 @@ struct Run<'a> {
     /// The existing structs.
     structs: BTreeMap<TableName, (&'a Table, &'a Site)>,
     naming: Naming<'a>,
-    sources: BTreeMap<PathBuf, Source>,
+    sources: BTreeMap<PathBuf, SourceFile>,
 }
 
 impl<'a> Run<'a> {
@@ -223,7 +223,7 @@ impl<'a> Run<'a> {
         self.note_missing_tables(tables)?;
         if self.sources.values().any(|source| !source.edited.is_empty()) {
             for edit in edits.drain(..) {
-                self.sources.insert(edit.path.clone(), Source::after(edit)?);
+                self.sources.insert(edit.path.clone(), SourceFile::after(edit)?);
             }
             // These edits overlap, so each kind needs the text that the earlier ones give.
             self.next_pass()?;
@@ -292,7 +292,7 @@ impl<'a> Run<'a> {
         let regenerated = enums::used(whole.values().flatten().copied());
         let mut defined = Vec::new();
         for path in files {
-            let source = Source::read(path)?;
+            let source = SourceFile::read(path)?;
             let module = root::module_path(self.domain, path);
             let mut own = enums::defined(&source, &module, &declared, self.naming.prefix);
             if whole.contains_key(&**path) {
@@ -342,12 +342,12 @@ impl<'a> Run<'a> {
     }
 
     fn source<'s>(
-        sources: &'s mut BTreeMap<PathBuf, Source>,
+        sources: &'s mut BTreeMap<PathBuf, SourceFile>,
         path: &Path,
-    ) -> Result<&'s mut Source, EmitError> {
+    ) -> Result<&'s mut SourceFile, EmitError> {
         Ok(match sources.entry(path.to_owned()) {
             Entry::Occupied(there) => there.into_mut(),
-            Entry::Vacant(gap) => gap.insert(Source::read(path)?),
+            Entry::Vacant(gap) => gap.insert(SourceFile::read(path)?),
         })
     }
 

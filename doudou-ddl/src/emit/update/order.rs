@@ -3,11 +3,11 @@
 use syn::{Fields, Item};
 
 use super::index;
-use super::source::{Edited, Source, bytes, name_of};
+use super::source::{Edited, SourceFile, bytes, name_of};
 
 /// Sorts the fields of the edited structs. A field takes its comments along, and one without a
 /// column stays behind its predecessor.
-pub(super) fn sort(source: &mut Source) {
+pub(super) fn sort(source: &mut SourceFile) {
     let edited = std::mem::take(&mut source.edited);
     for Edited { path, positions, .. } in &edited {
         let address = source.index.at_path(path).unwrap_or_default();

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use syn::{Item, ItemMod, ItemUse, UseTree, Visibility};
 
-use super::source::{Source, bytes};
+use super::source::{SourceFile, bytes};
 use super::types::Sources;
 use super::{imports, index};
 use crate::emit::{module, render};
@@ -40,7 +40,7 @@ pub(super) fn module_path(domain: &Path, file: &Path) -> Vec<String> {
 }
 
 /// Adds `mod` lines and re-exports in the style of the existing ones.
-pub(super) fn add(source: &mut Source, new: &[(String, BTreeSet<String>)]) {
+pub(super) fn add(source: &mut SourceFile, new: &[(String, BTreeSet<String>)]) {
     let items = source.syntax.items.clone();
     let mods: Vec<&ItemMod> = items
         .iter()
@@ -141,7 +141,7 @@ pub(super) fn export_enums(sources: &mut Sources) {
 
 /// Inserts lines after offset `last`, or at the top of the file.
 fn insert_behind(
-    source: &mut Source,
+    source: &mut SourceFile,
     last: Option<usize>,
     top: usize,
     lines: &[String],

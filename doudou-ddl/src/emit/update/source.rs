@@ -28,7 +28,7 @@ pub(super) struct Edited {
 }
 
 /// A parsed file with its pending edits.
-pub(super) struct Source {
+pub(super) struct SourceFile {
     pub(super) path: PathBuf,
     /// The text on the disk, or `None` for a new file.
     before: Option<String>,
@@ -52,7 +52,7 @@ pub(super) struct Source {
     pub(super) edited: Vec<Edited>,
 }
 
-impl Source {
+impl SourceFile {
     pub(super) fn read(path: &Path) -> Result<Self, EmitError> {
         let failed = |source| EmitError::Read { path: path.to_owned(), source };
         Self::new(path, std::fs::read_to_string(path).map_err(failed)?)

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use syn::{GenericArgument, Item, PathArguments, Type};
 
 use super::index::{self, Address};
-use super::source::Source;
+use super::source::SourceFile;
 
 /// The files of a domain.
-pub(super) type Sources = BTreeMap<PathBuf, Source>;
+pub(super) type Sources = BTreeMap<PathBuf, SourceFile>;
 
 /// The file and the address of an item.
 pub(super) type Place = (PathBuf, Address);

@@ -37,7 +37,8 @@ impl Diff<'_> {
     /// Whether a table's constraints can be renamed. On Citus they must be added again.
     fn renames_constraints(&self, at: usize) -> bool {
         let cluster = &self.compared.catalog.cluster;
-        self.pair(at).1.is_none_or(|old| *cluster.placement(&old.stored) == Placement::Plain)
+        self.existing_table(at)
+            .is_none_or(|old| *cluster.placement(&old.stored) == Placement::Plain)
     }
 
     fn rename_constraint(
@@ -47,7 +48,7 @@ impl Diff<'_> {
         oid: Oid,
         [from, to]: [&str; 2],
     ) {
-        let table = self.pair(at).0;
+        let table = self.wanted_table(at);
         let spare = format!("{LEFTOVER}{oid}");
         let renames = if from == to {
             vec![]
@@ -70,12 +71,12 @@ impl Diff<'_> {
         }
     }
 
-    pub(super) fn checks(&mut self, at: usize) {
+    pub(super) fn plan_checks(&mut self, at: usize) {
         let (new, old) = self.pair(at);
         let existing = old.map_or(&[][..], |old| &old.checks);
         let state = &self.states[at];
         let alike = |new: &Check, old: &Check| {
-            let mut changed = state.gone.iter().chain(&state.converted);
+            let mut changed = state.dropped.iter().chain(&state.converted);
             new.is_like(old)
                 && (new.name == old.name || self.renames_constraints(at))
                 && !changed.any(|name| mentions(&old.condition.text, name))
@@ -128,7 +129,7 @@ impl Diff<'_> {
                 .iter()
                 .any(|column| *name == range_check(&old.stored.name, &column.stored));
         let loses_column =
-            self.states[at].gone.iter().any(|column| mentions(&check.condition.text, column));
+            self.states[at].dropped.iter().any(|column| mentions(&check.condition.text, column));
         if self.options.keep_undeclared && !is_own && !loses_column && !is_wanted(new, name) {
             return self.keep(&new.name, Kept::undeclared("check", name));
         }
@@ -145,7 +146,7 @@ impl Diff<'_> {
         let changes = |at: usize, names: &[String]| {
             let state = &self.states[at];
             self.moved.contains(&at)
-                || [&state.gone, &state.retyped, &state.converted]
+                || [&state.dropped, &state.retyped, &state.converted]
                     .iter()
                     .any(|set| names.iter().any(|name| set.contains(name)))
         };
@@ -163,7 +164,7 @@ impl Diff<'_> {
             .is_some_and(|parent| self.states[*parent].has_late_keys)
     }
 
-    pub(super) fn foreign_keys(&mut self, at: usize) {
+    pub(super) fn plan_foreign_keys(&mut self, at: usize) {
         let (new, old) = self.pair(at);
         let existing = old.map_or(&[][..], |old| &old.foreign_keys);
         let alike = |new: &ForeignKey, old: &ForeignKey| {
@@ -185,7 +186,7 @@ impl Diff<'_> {
             let successor =
                 added().find(|candidate| candidate.reference.columns == reference.columns);
             let loses_column =
-                reference.columns.iter().any(|name| self.states[at].gone.contains(name));
+                reference.columns.iter().any(|name| self.states[at].dropped.contains(name));
             let uses = |name: &str| reference.columns.iter().any(|own| own == name);
             let is_replaced = successor.is_some()
                 || self.options.replaces(&self.label(&new.name), KeyKind::Foreign, uses);
@@ -222,7 +223,7 @@ impl Diff<'_> {
         let removed = Change::new(Object::ForeignKey(&key.name), Edit::Drop(reason));
         let mut step =
             alter(table, slot, &format!("DROP CONSTRAINT {}", identifier(&key.name)), removed);
-        step.tables.extend(self.existing(&key.reference.parent));
+        step.tables.extend(self.existing_oid(&key.reference.parent));
         self.add_on(table, step);
     }
 
@@ -256,7 +257,7 @@ impl Diff<'_> {
         } else {
             Work::None
         });
-        step.tables.extend(self.existing(&reference.parent));
+        step.tables.extend(self.existing_oid(&reference.parent));
         self.add(at, step);
         if key.is_valid && waits {
             self.add(

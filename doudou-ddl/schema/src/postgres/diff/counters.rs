@@ -62,7 +62,7 @@ impl Diff<'_> {
         old: Option<&Name>,
         after: &mut Vec<Step>,
     ) -> Column {
-        let table = &self.pair(at).0.name;
+        let table = &self.wanted_table(at).name;
         let mut column = column.clone();
         let Some(Counter { kind, sequence }) = &mut column.counter else { return column };
         let name = self.sequence_name(table, &column.name, sequence.name.as_ref(), old);
@@ -89,7 +89,7 @@ impl Diff<'_> {
     }
 
     /// Changes how an existing column gets its numbers. No number is handed out twice.
-    pub(super) fn counter(
+    pub(super) fn plan_counter(
         &mut self,
         at: usize,
         table: &Table,

@@ -69,7 +69,11 @@ impl Needed<'_> {
 
 impl Diff<'_> {
     /// Returns a refused copy of `change` if objects that the plan leaves alone depend on `needed`.
-    pub(super) fn blocked(&mut self, change: &Change, needed: Needed<'_>) -> Option<Change> {
+    pub(super) fn refusal_by_dependents(
+        &mut self,
+        change: &Change,
+        needed: Needed<'_>,
+    ) -> Option<Change> {
         let query = format!("{DEPENDENTS} AND ({}) ORDER BY 1", needed.condition());
         let compared = self.compared;
         let paired = || compared.pairs.iter().filter_map(|pair| pair.old.as_ref());

@@ -20,7 +20,7 @@ pub(super) fn label_list(labels: &[String]) -> String {
 }
 
 impl<'a> Diff<'a> {
-    pub(super) fn enums(&mut self) {
+    pub(super) fn plan_enums(&mut self) {
         for (name, labels) in &self.compared.enums {
             let stored = self.compared.catalog.enums.get(name);
             match &stored.map(|stored| self.rename_labels(name, stored)) {
@@ -101,7 +101,8 @@ impl<'a> Diff<'a> {
         self.replaced_enums.insert(name);
         let edit = Edit::replace(label_list(old), label_list(labels));
         let replaced = Change::new(Object::Type(&self.label(name)), edit);
-        let replaced = self.blocked(&replaced, Needed::Enum(name)).unwrap_or(replaced);
+        let replaced =
+            self.refusal_by_dependents(&replaced, Needed::Enum(name)).unwrap_or(replaced);
         let sql = format!("ALTER TYPE {name} RENAME TO {}", identifier(&spare.name));
         self.add_on_type(name, Step::new(Slot::Types, sql, [replaced]));
         self.create_enum(name, labels);

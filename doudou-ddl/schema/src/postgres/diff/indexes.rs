@@ -39,7 +39,7 @@ fn can_adopt(new: &Index, old: &Index) -> bool {
 }
 
 impl Diff<'_> {
-    pub(super) fn indexes(&mut self, at: usize) {
+    pub(super) fn plan_indexes(&mut self, at: usize) {
         let (new, old) = self.pair(at);
         let existing = old.map_or(&[][..], |old| &old.indexes);
         let usable = |old: &Index| self.is_usable(at, old);
@@ -76,7 +76,7 @@ impl Diff<'_> {
             let name = new.name.beside(&index.name);
             if !index.is_inherited {
                 let comments = [source.map_or("", |source| &source.comment), &index.comment];
-                self.comment(at, slot, &format!("INDEX {name}"), Some(&index.name), comments);
+                self.plan_comment(at, slot, &format!("INDEX {name}"), Some(&index.name), comments);
             }
             if let Some(previous) =
                 unpaired.iter().find(|old| source.is_none() && old.name == index.name)
@@ -94,7 +94,7 @@ impl Diff<'_> {
             |name: &String| shape.expressions().any(|sql| mentions(&sql.text, name));
         index.is_valid
             && index.parent.is_none_or(|parent| !self.dropped_indexes.contains_key(&parent))
-            && !state.gone.iter().any(|name| shape.uses(name))
+            && !state.dropped.iter().any(|name| shape.uses(name))
             // Building it again counts the duplicates first.
             && !state.converted.iter().any(|name| index.role.is_unique() && shape.uses(name) || in_expression(name))
     }
@@ -102,14 +102,14 @@ impl Diff<'_> {
     /// Whether an index must be gone before the columns change.
     fn hinders(&self, at: usize, index: &Index) -> bool {
         let state = &self.states[at];
-        let table = self.pair(at).0;
+        let table = self.wanted_table(at);
         let mut nullable = table.columns.iter().filter(|column| !column.is_required);
         state.retyped.iter().chain(&state.converted).any(|name| index.shape.uses(name))
             || index.role == Role::Primary && nullable.any(|column| index.shape.uses(&column.name))
     }
 
     fn drop_index(&mut self, at: usize, table: &Table, index: &Index) {
-        let (new, _) = self.pair(at);
+        let new = self.wanted_table(at);
         let name = table.name.beside(&index.name);
         let is_wanted = self.wanted_names.contains(&name);
         if let Some(parent) = index.parent {
@@ -121,7 +121,7 @@ impl Diff<'_> {
             }
             return;
         }
-        let loses_column = self.states[at].gone.iter().any(|name| index.shape.uses(name));
+        let loses_column = self.states[at].dropped.iter().any(|name| index.shape.uses(name));
         let succeeds = |candidate: &Index| {
             candidate.name == index.name
                 || candidate.role == Role::Primary && index.role == candidate.role
@@ -168,8 +168,12 @@ impl Diff<'_> {
         };
         let removed =
             Change::new(object(index), Edit::Index { from: Some(state(index, reason)), to: None });
-        let blocked = index.role.is_unique().then(|| self.blocked(&removed, Needed::Index(index)));
-        let step = |sql| Step::new(slot, sql, [blocked.flatten().unwrap_or(removed)]);
+        let refusal = if index.role.is_unique() {
+            self.refusal_by_dependents(&removed, Needed::Index(index))
+        } else {
+            None
+        };
+        let step = |sql| Step::new(slot, sql, [refusal.unwrap_or(removed)]);
         let step = match slot {
             Slot::Sweep if !index.role.is_constraint() => {
                 step(format!("DROP INDEX CONCURRENTLY {name}"))
@@ -188,7 +192,7 @@ impl Diff<'_> {
     fn rename_index(&mut self, at: usize, slot: Slot, [from, to]: [&str; 2]) {
         let sql = format!(
             "ALTER INDEX {} RENAME TO {}",
-            self.pair(at).0.name.beside(from),
+            self.wanted_table(at).name.beside(from),
             identifier(to)
         );
         let renamed = Change::new(Object::Index(to), Edit::Rename { from: from.to_owned() });
@@ -204,7 +208,7 @@ impl Diff<'_> {
 
     /// Returns the slot from which the index is complete.
     fn reuse_index(&mut self, at: usize, new: &Index, old: &Index) -> Slot {
-        let is_wanted = self.wanted_names.contains(&self.pair(at).0.name.beside(&old.name));
+        let is_wanted = self.wanted_names.contains(&self.wanted_table(at).name.beside(&old.name));
         let keeps_name = new.is_inherited
             && new.role == old.role
             && !is_wanted
@@ -222,8 +226,11 @@ impl Diff<'_> {
     }
 
     fn adopt(&mut self, at: usize, slot: Slot, index: &Index) {
-        let sql =
-            format!("ALTER TABLE {} ADD {}", self.pair(at).0.name, write::constraint(index, true));
+        let sql = format!(
+            "ALTER TABLE {} ADD {}",
+            self.wanted_table(at).name,
+            write::constraint(index, true)
+        );
         let adopted =
             Change::new(object(index), Edit::Add("the index becomes a constraint".into()));
         self.add_index_step(at, Step::new(slot, sql, [adopted]));
@@ -285,7 +292,7 @@ impl Diff<'_> {
         for (_, duty) in duties.into_iter().filter(|duty| duty.0) {
             let sql = format!(
                 "ALTER TABLE {} {duty} {}",
-                self.pair(at).0.name,
+                self.wanted_table(at).name,
                 identifier(&previous.name)
             );
             self.add(

@@ -67,7 +67,7 @@ struct State {
     /// or `None` if that can't be computed in advance.
     values: HashMap<String, Option<String>>,
     /// The columns that are dropped, even if they are added again.
-    gone: HashSet<String>,
+    dropped: HashSet<String>,
     /// The columns that get another type, not only other modifiers.
     retyped: HashSet<String>,
     /// The columns whose values may change, or may become equal.
@@ -133,17 +133,17 @@ impl<'a> Diff<'a> {
 
     fn run(mut self) -> Result<Planned, Error> {
         self.namespaces();
-        self.enums();
+        self.plan_enums();
         self.rename_tables();
         self.drop_tables();
         self.place_tables();
         for at in 0..self.compared.pairs.len() {
             self.states.push(self.inherited_state(at));
-            self.table(at);
-            self.checks(at);
-            self.indexes(at);
+            self.plan_table(at);
+            self.plan_checks(at);
+            self.plan_indexes(at);
         }
-        (0..self.compared.pairs.len()).for_each(|at| self.foreign_keys(at));
+        (0..self.compared.pairs.len()).for_each(|at| self.plan_foreign_keys(at));
         self.join_unused_labels();
         let most = self.most_statements();
         step::arrange(&mut self.steps, most);
@@ -173,7 +173,7 @@ impl<'a> Diff<'a> {
         for parent in self.parents(at).map(|parent| self.states[parent].clone()) {
             state.depth = state.depth.max(parent.depth + 1);
             state.values.extend(parent.values);
-            state.gone.extend(parent.gone);
+            state.dropped.extend(parent.dropped);
             state.retyped.extend(parent.retyped);
             state.converted.extend(parent.converted);
             state.passed_on.extend(parent.passed_on);
@@ -194,9 +194,18 @@ impl<'a> Diff<'a> {
         (&pair.new, pair.old.as_ref())
     }
 
+    fn wanted_table(&self, at: usize) -> &'a Table {
+        &self.compared.pairs[at].new
+    }
+
+    /// Returns the existing table, or `None` if the plan creates it.
+    fn existing_table(&self, at: usize) -> Option<&'a Table> {
+        self.compared.pairs[at].old.as_ref()
+    }
+
     /// Returns the wanted parents of a table.
     fn parents(&self, at: usize) -> impl Iterator<Item = usize> {
-        self.pair(at).0.parents.iter().filter_map(|name| self.positions.get(name).copied())
+        self.wanted_table(at).parents.iter().filter_map(|name| self.positions.get(name).copied())
     }
 
     fn label(&self, name: &Name) -> String {

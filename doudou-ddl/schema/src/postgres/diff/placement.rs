@@ -86,11 +86,11 @@ impl<'a> Diff<'a> {
         let compared = self.compared;
         let cluster = &compared.catalog.cluster;
         for at in 0..compared.pairs.len() {
-            let result = match &self.pair(at).0.placement {
+            let result = match &self.wanted_table(at).placement {
                 Some(wanted) => self.check_parents(at).and_then(|()| self.place(at, wanted)),
                 None => self.check_unmanaged(at),
             };
-            let table = &self.pair(at).0.name;
+            let table = &self.wanted_table(at).name;
             self.conflicts.extend(
                 result
                     .err()
@@ -106,7 +106,7 @@ impl<'a> Diff<'a> {
         for name in cluster.unregistered(&compared.home, &self.options.prefix) {
             let added =
                 Change::new(Object::Placement, Edit::Add("in the metadata of Citus".into()));
-            let oid = self.existing(name).unwrap_or_default();
+            let oid = self.existing_oid(name).unwrap_or_default();
             let table = Table { oid, name: name.clone(), ..Table::default() };
             self.add_on(
                 &table,
@@ -296,7 +296,8 @@ impl<'a> Diff<'a> {
             })
             .collect();
         let moved = (0..compared.pairs.len()).filter(|at| self.moved.contains(at));
-        let query = views::reading(&list(moved.filter_map(|at| Some(self.pair(at).1?.oid))));
+        let query =
+            views::reading(&list(moved.filter_map(|at| Some(self.existing_table(at)?.oid))));
         let rows = self.facts.ask(&query).into_iter().flatten().flatten();
         let writable = rows.clone().filter(|row| row.flag("is_writable"));
         let names = writable.map(|row| row.text("name")).collect::<Vec<_>>().join("`, `");
@@ -328,12 +329,12 @@ impl<'a> Diff<'a> {
             Some(Placement::Plain) => !self.positions.contains_key(*name),
             found => found == Some(&Placement::Local),
         };
-        let (new, _) = self.pair(at);
+        let new = self.wanted_table(at);
         for key in &new.foreign_keys {
             let theirs = self
                 .positions
                 .get(&key.reference.parent)
-                .and_then(|parent| tenant_type(self.pair(*parent).0));
+                .and_then(|parent| tenant_type(self.wanted_table(*parent)));
             if tenant_type(new).zip(theirs).is_some_and(|(own, theirs)| own != theirs) {
                 return Err(format!(
                     "Citus can't keep the foreign key `{}`; give both tenant columns the same type",

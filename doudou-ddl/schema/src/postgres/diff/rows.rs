@@ -39,7 +39,12 @@ impl Diff<'_> {
     }
 
     /// Counts rows. A value that makes the query fail counts as one row.
-    pub(super) fn stake(&mut self, table: &Name, query: String, what: impl Into<Cause>) -> AtStake {
+    pub(super) fn count_rows(
+        &mut self,
+        table: &Name,
+        query: String,
+        what: impl Into<Cause>,
+    ) -> AtStake {
         let table = self.label(table);
         let cause = what.into();
         let mut remark = String::new();
@@ -65,33 +70,38 @@ impl Diff<'_> {
         AtStake { query, cause, rows, remark }
     }
 
-    /// Like [`stake`](Self::stake), for the rows that a drop takes.
-    pub(super) fn dropped_rows(&mut self, table: &Name, query: String, what: &str) -> AtStake {
+    /// Like [`count_rows`](Self::count_rows), for the rows that a drop takes.
+    pub(super) fn count_dropped_rows(
+        &mut self,
+        table: &Name,
+        query: String,
+        what: &str,
+    ) -> AtStake {
         if self.options.skips_drop_counts {
             AtStake::new(query, what)
         } else {
-            self.stake(table, query, what)
+            self.count_rows(table, query, what)
         }
     }
 
     /// Adds the rows that violate a new rule to its change. The server checks the rule too, so rows
     /// that can't be counted don't block it.
-    pub(super) fn violated(
+    pub(super) fn with_violations(
         &mut self,
         at: usize,
         change: Change,
         query: Option<String>,
         what: impl Into<Cause>,
     ) -> Change {
-        let stake = query.map(|query| self.stake(&self.pair(at).0.name, query, what));
+        let stake = query.map(|query| self.count_rows(&self.wanted_table(at).name, query, what));
         match stake.filter(|stake| stake.rows.is_some()) {
             Some(stake) => Change { risk: Risk::MayFail, at_stake: Some(stake), ..change },
             None => change,
         }
     }
 
-    /// Like [`violated`](Self::violated), for a rule on these columns. A rule that can't be counted
-    /// joins the first transaction, so that its failure leaves nothing changed.
+    /// Like [`with_violations`](Self::with_violations), for a rule on these columns. A rule that
+    /// can't be counted joins the first transaction, so that its failure leaves nothing changed.
     fn broken(
         &mut self,
         at: usize,
@@ -110,7 +120,7 @@ impl Diff<'_> {
             .iter()
             .find(|column| new.column(column).is_some() && old.column(column).is_none());
         let what = added.map_or(what.into(), |column| Cause::after_adding(what, column));
-        self.violated(at, change, query, what)
+        self.with_violations(at, change, query, what)
     }
 
     /// Adds the rows that fail a check to its change.
@@ -180,7 +190,7 @@ impl Diff<'_> {
 
     fn failing_check(&self, at: usize, check: &Check) -> Option<String> {
         let rows = self.future(at, &check.condition.text, !check.no_inherit)?;
-        let alias = identifier(&self.pair(at).0.name.name);
+        let alias = identifier(&self.wanted_table(at).name.name);
         Some(format!("SELECT count(*) FROM {rows} AS {alias} WHERE NOT ({})", check.condition))
     }
 
@@ -198,7 +208,7 @@ impl Diff<'_> {
         let keys = keys.join(", ");
         let condition = condition.unwrap_or("true".into());
         let rows = self.future(at, &format!("{keys}, {condition}"), false)?;
-        let alias = identifier(&self.pair(at).0.name.name);
+        let alias = identifier(&self.wanted_table(at).name.name);
         Some(format!(
             "SELECT coalesce(sum(count), 0) FROM (SELECT count(*) FROM {rows} AS {alias} \
              WHERE {condition} GROUP BY {keys} HAVING count(*) > 1) AS duplicates"
@@ -216,7 +226,7 @@ impl Diff<'_> {
         let query =
             format!("SELECT count(*) FROM {rows} AS child WHERE num_nonnulls({list}) >= {least}");
         let parents = match self.positions.get(&reference.parent) {
-            Some(parent) if self.pair(*parent).1.is_none() => return Some(query),
+            Some(parent) if self.existing_table(*parent).is_none() => return Some(query),
             Some(parent) => self.future(*parent, &quoted(&reference.references), false)?,
             None => reference.parent.to_string(),
         };

@@ -61,9 +61,9 @@ impl Diff<'_> {
                 }
             }
             let mut removed = Change::new(Object::Table, Edit::Drop("".into()));
-            let blocked = self.blocked(&removed, Needed::Table(table));
+            let blocked = self.refusal_by_dependents(&removed, Needed::Table(table));
             removed.at_stake =
-                Some(self.dropped_rows(&table.name, count_where(table, "true"), "rows"));
+                Some(self.count_dropped_rows(&table.name, count_where(table, "true"), "rows"));
             removed.risk = Risk::LosesData;
             removed.allow = Some(Allow::Drop);
             let changes: Vec<_> = [removed].into_iter().chain(blocked).collect();
@@ -73,33 +73,33 @@ impl Diff<'_> {
             step.rank = -(std::iter::successors(Some(table), parent).count() as isize);
             let related =
                 table.foreign_keys.iter().map(|key| &key.reference.parent).chain(&table.parents);
-            step.tables.extend(related.filter_map(|name| self.existing(name)));
+            step.tables.extend(related.filter_map(|name| self.existing_oid(name)));
             self.add_on(table, step);
         }
     }
 
     /// Returns the identifier of the table that has `name` after the renames, unless it is new.
-    pub(super) fn existing(&self, name: &Name) -> Option<Oid> {
+    pub(super) fn existing_oid(&self, name: &Name) -> Option<Oid> {
         match self.positions.get(name) {
-            Some(at) => self.pair(*at).1.map(|old| old.oid),
+            Some(at) => self.existing_table(*at).map(|old| old.oid),
             None => self.compared.catalog.relations.get(name).copied(),
         }
     }
 
-    pub(super) fn table(&mut self, at: usize) {
+    pub(super) fn plan_table(&mut self, at: usize) {
         let (new, old) = self.pair(at);
         match old {
             Some(old) => self.properties(at, old),
             None => self.create(at),
         }
-        self.columns(at);
+        self.plan_columns(at);
         self.family(at);
         let comments = [old.map_or("", |old| &old.comment), &new.comment];
-        self.comment(at, Slot::Tables, &format!("TABLE {}", new.name), None, comments);
+        self.plan_comment(at, Slot::Tables, &format!("TABLE {}", new.name), None, comments);
     }
 
     /// Changes the comment of `target` from the first text to the second.
-    pub(super) fn comment(
+    pub(super) fn plan_comment(
         &mut self,
         at: usize,
         slot: Slot,
@@ -124,7 +124,7 @@ impl Diff<'_> {
     /// Creates a table with its primary key and its checks. A partition is attached later, so that
     /// its indexes can have their own names, and its parent needs no strong lock.
     fn create(&mut self, at: usize) {
-        let (table, _) = self.pair(at);
+        let table = self.wanted_table(at);
         let parents = table.parents.iter().map(Name::to_string).collect::<Vec<_>>().join(", ");
         let mut clauses: Vec<_> =
             table.bound.iter().map(|_| format!("LIKE {parents} {COPIED}")).collect();
@@ -155,7 +155,7 @@ impl Diff<'_> {
     }
 
     fn properties(&mut self, at: usize, old: &Table) {
-        let (new, _) = self.pair(at);
+        let new = self.wanted_table(at);
         let alter = |clause: &str, change| {
             Step::new(Slot::Tables, format!("ALTER TABLE {} {clause}", new.name), [change])
         };
@@ -216,13 +216,16 @@ impl Diff<'_> {
                 Change::new(Object::Parent, Edit::Drop(format!("`{}`", self.label(parent))));
             // The rows stay, but the readers of the parent lose them.
             if !new.parents.contains(parent) {
-                left.at_stake =
-                    Some(self.stake(name, count_where(old, "true"), "rows that leave the parent"));
+                left.at_stake = Some(self.count_rows(
+                    name,
+                    count_where(old, "true"),
+                    "rows that leave the parent",
+                ));
                 left.risk = Risk::MayFail;
                 left.allow = Some(Allow::DataLoss);
             }
             let mut step = Step::new(Slot::Detach, sql, [left]);
-            step.tables.extend(self.existing(parent));
+            step.tables.extend(self.existing_oid(parent));
             self.add(at, step);
         }
         for parent in new.parents.iter().filter(|parent| differs(parent, old)) {
@@ -240,7 +243,7 @@ impl Diff<'_> {
             let mut step = Step::new(Slot::Attach, sql, [added]).work(Work::Scan);
             if existing.is_none() {
                 step = step.lock(TableLock::ShareUpdateExclusive);
-                step.tables.extend(self.existing(parent));
+                step.tables.extend(self.existing_oid(parent));
             }
             self.add(at, step);
         }

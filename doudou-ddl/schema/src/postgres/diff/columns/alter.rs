@@ -51,20 +51,20 @@ impl Diff<'_> {
             }
             self.add(at, alter_column(table, name, "DROP EXPRESSION", plain));
         }
-        self.counter(at, table, [old, new], &mut alter.after);
+        self.plan_counter(at, table, [old, new], &mut alter.after);
         let mut required = self.nullability(at, [old, new], alter);
         let fill = required.as_mut().and_then(|change| self.fill(table, [old, new], change));
         if let Some(constraint) = old.unvalidated.as_ref().filter(|_| new.is_required) {
             let checked =
                 Change::new(Object::Column(name), Edit::Verify("NOT NULL is validated".into()));
             let checked =
-                self.violated(at, checked, Some(count_nulls(table, old)), "rows with NULL");
+                self.with_violations(at, checked, Some(count_nulls(table, old)), "rows with NULL");
             self.add(at, validate(table, Slot::ValidateChecks, constraint, checked));
         }
         let retypes = self.changes_type(old, new);
         if let Some(fill) = fill.as_ref().filter(|_| !retypes)
             && let Some(change) = &required
-            && (self.blocked(change, Needed::ColumnType(table, old)).is_some()
+            && (self.refusal_by_dependents(change, Needed::ColumnType(table, old)).is_some()
                 || table.indexes.iter().any(|index| index.role == Role::Primary)
                     && !self.publications(table).is_empty())
         {
@@ -142,7 +142,7 @@ impl Diff<'_> {
                 changes_collation: old.collation != new.collation,
             },
         );
-        let blocked = self.blocked(&changed, Needed::ColumnType(table, old));
+        let blocked = self.refusal_by_dependents(&changed, Needed::ColumnType(table, old));
         let changed = if conversion.is_exact {
             changed
         } else {
@@ -203,7 +203,7 @@ impl Diff<'_> {
         if let Some(labels) =
             new.ty.enumeration.as_ref().and_then(|name| self.compared.enums.get(name))
         {
-            let field = self.options.field(&self.pair(at).0.name.name, &new.name);
+            let field = self.options.field(&self.wanted_table(at).name.name, &new.name);
             let stored =
                 old.ty.enumeration.as_ref().and_then(|name| self.compared.catalog.enums.get(name));
             // The rows are counted before their labels are renamed.
@@ -216,9 +216,14 @@ impl Diff<'_> {
                 table,
                 &format!("NOT {} <@ ARRAY[{labels}]::text[]", conversion.labels(&column)),
             );
-            return self.violated(at, changed, Some(query), "rows with a value that is no label");
+            return self.with_violations(
+                at,
+                changed,
+                Some(query),
+                "rows with a value that is no label",
+            );
         }
-        let field = self.options.field(&self.pair(at).0.name.name, &new.name);
+        let field = self.options.field(&self.wanted_table(at).name.name, &new.name);
         let unreadable = conversion.unreadable(&column, field);
         // The query fails for a value that the cast rejects.
         let query = format!(
@@ -227,7 +232,7 @@ impl Diff<'_> {
             unreadable.as_deref().unwrap_or("false"),
             table.stored
         );
-        let refused = self.violated(at, changed.clone(), Some(query), Cause::Inconvertible);
+        let refused = self.with_violations(at, changed.clone(), Some(query), Cause::Inconvertible);
         if refused.is_refused(&[]) {
             return refused;
         }
@@ -242,7 +247,7 @@ impl Diff<'_> {
         }
         let what =
             if conversion.zone.is_some() { wording::CHANGED_IN_ZONE } else { wording::CHANGED };
-        lossy(changed, self.stake(&table.name, query, what))
+        lossy(changed, self.count_rows(&table.name, query, what))
     }
 
     /// Returns the second column of a count, for a value before and after its change.
@@ -299,7 +304,7 @@ impl Diff<'_> {
             self.example(&["doudou_before".to_owned(), after.clone()]),
             table.stored
         );
-        Some(lossy(changed.clone(), self.stake(&table.name, query, wording::CHANGED)))
+        Some(lossy(changed.clone(), self.count_rows(&table.name, query, wording::CHANGED)))
     }
 
     /// Adds the rows with `NULL` to a change to `NOT NULL`. Returns the value that replaces it.
@@ -309,7 +314,7 @@ impl Diff<'_> {
         [old, new]: [&Column; 2],
         change: &mut Change,
     ) -> Option<String> {
-        let stake = self.stake(&table.name, count_nulls(table, old), "rows with NULL");
+        let stake = self.count_rows(&table.name, count_nulls(table, old), "rows with NULL");
         let default = new.default.as_ref().filter(|default| !is_same_default(None, Some(default)));
         let field = self.options.field(&table.name.name, &new.name);
         let reads_zero = !field.is_some_and(is_parsed_text);
@@ -356,7 +361,7 @@ impl Diff<'_> {
 
     /// Sets `NOT NULL`. A validated check spares the scan under the strong lock.
     pub(super) fn require(&mut self, at: usize, column: &str, required: Change, alter: &mut Alter) {
-        let (table, _) = self.pair(at);
+        let table = self.wanted_table(at);
         let name = identifier(column);
         let set = format!("ALTER COLUMN {name} SET NOT NULL");
         let is_counter = table.column(column).is_some_and(|column| column.counter.is_some());

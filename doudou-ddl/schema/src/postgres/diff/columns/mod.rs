@@ -39,7 +39,7 @@ pub(super) fn alter_column(table: &Table, column: &str, clause: &str, change: Ch
 }
 
 impl Diff<'_> {
-    pub(super) fn columns(&mut self, at: usize) {
+    pub(super) fn plan_columns(&mut self, at: usize) {
         let (new, old) = self.pair(at);
         let follows = old.is_none_or(|old| old.parents == new.parents && old.bound == new.bound);
         if new.borrows_columns && follows {
@@ -62,7 +62,7 @@ impl Diff<'_> {
         let mut comments = Vec::new();
         for column in &new.columns {
             let existing = old.and_then(|old| old.column(&column.name));
-            let existing = existing.filter(|_| !self.states[at].gone.contains(&column.name));
+            let existing = existing.filter(|_| !self.states[at].dropped.contains(&column.name));
             match (old, existing) {
                 _ if column.is_inherited && follows => {
                     self.override_column(at, column, existing, &mut alter);
@@ -89,7 +89,7 @@ impl Diff<'_> {
             comments.into_iter().filter(|(column, old)| column.comment != *old)
         {
             let target = format!("COLUMN {}.{}", new.name, identifier(name));
-            self.comment(at, Slot::Tables, &target, Some(name), [old, comment]);
+            self.plan_comment(at, Slot::Tables, &target, Some(name), [old, comment]);
         }
     }
 
@@ -111,7 +111,7 @@ impl Diff<'_> {
     }
 
     fn drop_columns(&mut self, at: usize, table: &Table, follows: bool, alter: &mut Alter) {
-        let (new, _) = self.pair(at);
+        let new = self.wanted_table(at);
         // A generated column must go before those that it is computed from.
         let mut columns: Vec<_> =
             table.columns.iter().filter(|column| !(column.is_inherited && follows)).collect();
@@ -126,12 +126,12 @@ impl Diff<'_> {
                 Some(_) => Change::new(object, Edit::set("its values are computed anew")),
                 None => Change::new(object, Edit::Drop(column.ty.sql.clone())),
             };
-            let blocked = self.blocked(&removed, Needed::Column(table, column));
+            let blocked = self.refusal_by_dependents(&removed, Needed::Column(table, column));
             if wanted.is_none() || column.generated.is_none() {
                 let query =
                     format!("SELECT count({}) FROM {}", identifier(&column.stored), table.stored);
                 removed.at_stake =
-                    Some(self.dropped_rows(&table.name, query, "rows that hold a value"));
+                    Some(self.count_dropped_rows(&table.name, query, "rows that hold a value"));
                 removed.risk = Risk::LosesData;
                 removed.allow = Some(if wanted.is_some() { Allow::DataLoss } else { Allow::Drop });
             } else if let Some(counted) =
@@ -143,7 +143,7 @@ impl Diff<'_> {
                 format!("DROP COLUMN {}", identifier(&column.name)),
                 [removed].into_iter().chain(blocked),
             );
-            self.states[at].gone.insert(column.name.clone());
+            self.states[at].dropped.insert(column.name.clone());
         }
     }
 
@@ -161,7 +161,7 @@ impl Diff<'_> {
                 alter.after.push(alter_column(table, name, "DROP DEFAULT", dropped));
             } else {
                 let what = Cause::after_adding("rows without a value", name);
-                added = self.violated(at, added, Some(count_where(table, "true")), what);
+                added = self.with_violations(at, added, Some(count_where(table, "true")), what);
             }
         }
         if let Some(default) = &declared.default
@@ -216,7 +216,8 @@ impl Diff<'_> {
         existing: Option<&Column>,
         alter: &mut Alter,
     ) {
-        let parent = self.parents(at).find_map(|parent| self.pair(parent).0.column(&new.name));
+        let parent =
+            self.parents(at).find_map(|parent| self.wanted_table(parent).column(&new.name));
         let old = self.states[at].passed_on.get(&new.name).or(existing).or(parent);
         let Some(mut old) = old.cloned() else { return };
         // The child of a serial column draws from the parent's sequence.

@@ -24,7 +24,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
 /// Generous deadline for conditions that must become true.
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 const PARTS: &[Part] = &[
     Part { name: "file", kind: PartKind::File, limit: None },
@@ -225,7 +225,7 @@ impl Running {
         let mut stream = TcpStream::connect(&self.address).await.unwrap();
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut answer = Vec::new();
-        timeout(PATIENCE, stream.read_to_end(&mut answer)).await.unwrap().unwrap();
+        timeout(WAIT_TIMEOUT, stream.read_to_end(&mut answer)).await.unwrap().unwrap();
         String::from_utf8(answer).unwrap()
     }
 }
@@ -451,7 +451,7 @@ async fn the_server_drops_a_stream_when_the_client_does() {
             sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout(PATIENCE, gone).await.expect("the stream is still there");
+    timeout(WAIT_TIMEOUT, gone).await.expect("the stream is still there");
 }
 
 /// Starts a server that responds to one request with `pieces`, written separately.

@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use crate::server::service::{Echo, config};
-use crate::server::wire::{PATIENCE, Wire};
+use crate::server::wire::{WAIT_TIMEOUT, Wire};
 
 fn terminate() {
     let killed = Command::new("sh").args(["-c", &format!("kill -TERM {}", id())]).status().unwrap();
@@ -30,11 +30,11 @@ async fn ask_and_terminate() -> (Wire, JoinHandle<Result<(), ServeError>>) {
         Server::new(Echo).config(Config { grace_timeout: hour, read_timeout: hour, ..config() });
     let handle = server.handle();
     let server = tokio::spawn(server.run());
-    assert!(timeout(PATIENCE, handle.ready()).await.unwrap());
+    assert!(timeout(WAIT_TIMEOUT, handle.ready()).await.unwrap());
     let mut wire = Wire::connect(&handle.local_addr().unwrap().to_string()).await;
     wire.hold().await;
     terminate();
-    timeout(PATIENCE, handle.stopping()).await.unwrap();
+    timeout(WAIT_TIMEOUT, handle.stopping()).await.unwrap();
     (wire, server)
 }
 
@@ -52,11 +52,11 @@ async fn the_first_signal_lets_requests_end_and_the_second_does_not() {
         (200, "late", Some("close"))
     );
     assert!(wire.ends().await);
-    timeout(PATIENCE, server).await.unwrap().unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, server).await.unwrap().unwrap().unwrap();
 
     let (mut wire, server) = ask_and_terminate().await;
     terminate();
-    let end = timeout(PATIENCE, server).await.unwrap().unwrap();
+    let end = timeout(WAIT_TIMEOUT, server).await.unwrap().unwrap();
     assert!(matches!(end, Err(ServeError::EndedAtOnce)), "{end:?}");
     assert!(wire.ends().await);
 }
@@ -97,7 +97,7 @@ async fn a_direct_write_to_a_closed_connection_raises_no_sigpipe() {
     let mut client = TcpStream::connect(bound.local_addr()).unwrap();
     tokio::spawn(bound.serve(std::future::pending()));
     client.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
-    let response = timeout(PATIENCE, requests.recv()).await.unwrap().unwrap();
+    let response = timeout(WAIT_TIMEOUT, requests.recv()).await.unwrap().unwrap();
 
     // After a FIN and a reset, even the first write fails with EPIPE.
     client.shutdown(Shutdown::Write).unwrap();

@@ -11,7 +11,7 @@ use http::header::{HeaderMap, HeaderName};
 pub const X_REQUEST_TIMEOUT: HeaderName = HeaderName::from_static("x-request-timeout");
 
 /// Upper limit for the header's value.
-const LONGEST: Duration = Duration::from_secs(24 * 60 * 60);
+const MAX_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Returns the deadline of a request that has just arrived, at most one day ahead. `None` unless
 /// there is exactly one header, consisting of digits.
@@ -26,7 +26,7 @@ pub fn of(headers: &HeaderMap) -> Option<Instant> {
     let time = digits
         .iter()
         .fold(0_u64, |time, digit| time.saturating_mul(10).saturating_add(u64::from(digit - b'0')));
-    Some(Instant::now() + Duration::from_millis(time).min(LONGEST))
+    Some(Instant::now() + Duration::from_millis(time).min(MAX_TIMEOUT))
 }
 
 #[cfg(test)]

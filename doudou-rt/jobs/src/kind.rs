@@ -13,7 +13,7 @@ use crate::cron::{Missed, Rule};
 use crate::store::{Due, millis, since_1970};
 
 /// The time beyond which the pause between attempts doesn't grow.
-const LONGEST_PAUSE: Duration = Duration::from_hours(1);
+const MAX_RETRY_DELAY: Duration = Duration::from_hours(1);
 
 type Work = Pin<Box<dyn Future<Output = Result<(), Failure>> + Send>>;
 
@@ -112,7 +112,7 @@ impl Kind {
     /// failed together don't return together.
     pub(crate) fn pause(&self, attempt: u32) -> Duration {
         let doubled = self.backoff.saturating_mul(1 << attempt.saturating_sub(1).min(31));
-        let pause = doubled.min(LONGEST_PAUSE.max(self.backoff));
+        let pause = doubled.min(MAX_RETRY_DELAY.max(self.backoff));
         pause - pause / 1000 * (doudou_context::random() % 200) as u32
     }
 }
@@ -255,7 +255,7 @@ impl Failure {
 
     /// Sets the shortest pause before the next attempt, up to an hour.
     pub fn after(self, pause: Duration) -> Self {
-        Self { least_pause: pause.min(LONGEST_PAUSE), ..self }
+        Self { least_pause: pause.min(MAX_RETRY_DELAY), ..self }
     }
 
     /// Fails the job for good once it has had this many failures that carry a limit.

@@ -13,9 +13,9 @@ use doudou_db::Db;
 use tokio::sync::broadcast;
 
 /// The time after a notification in which further commits are collected for the next one.
-const COLLECT: Duration = Duration::from_millis(4);
+const NOTIFICATION_INTERVAL: Duration = Duration::from_millis(4);
 /// The time after which a listener that has lost its connection tries again.
-const RECONNECT: Duration = Duration::from_secs(5);
+const RECONNECT_DELAY: Duration = Duration::from_secs(5);
 
 /// A kind of which a job becomes due, and the time until then.
 pub(crate) type Signal = (Arc<str>, Duration);
@@ -82,7 +82,7 @@ impl Signals {
                     let _ =
                         db.execute(sql, (self.channel, format!("{} {kind}", self.origin))).await;
                 }
-                tokio::time::sleep(COLLECT).await;
+                tokio::time::sleep(NOTIFICATION_INTERVAL).await;
             }
         });
     }
@@ -108,7 +108,7 @@ impl Signals {
             self.is_deaf.store(true, Ordering::Relaxed);
             let Err(error) = ended else { return };
             tracing::debug!(self.channel, "cannot listen, so only polls find news: {error}");
-            tokio::time::sleep(RECONNECT).await;
+            tokio::time::sleep(RECONNECT_DELAY).await;
         }
     }
 }

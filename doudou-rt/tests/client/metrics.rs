@@ -8,7 +8,7 @@ use doudou_rt::http::Method;
 use doudou_rt::registry::{Dns, Endpoint};
 
 use crate::client::deadlines::{Running, Tells};
-use crate::client::node::{Act, Manual, Node, PATIENCE, closed_port, get, post, until};
+use crate::client::node::{Act, Manual, Node, WAIT_TIMEOUT, closed_port, get, post, until};
 
 async fn shown(server: &Running) -> Vec<String> {
     let url = format!("{}/go-doudou/prometheus", server.url());
@@ -20,7 +20,7 @@ async fn shown(server: &Running) -> Vec<String> {
 
 fn client(service: &str, endpoints: impl IntoIterator<Item = Endpoint>) -> Client {
     let builder = Client::builder(service).discover(Manual::of(endpoints));
-    builder.timeout(PATIENCE).build().unwrap()
+    builder.timeout(WAIT_TIMEOUT).build().unwrap()
 }
 
 #[tokio::test]

@@ -23,7 +23,7 @@ use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 
 /// Generous deadline for conditions that must become true.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A budget that does not depend on the speed of the machine.
 pub(crate) const AMPLE_RETRIES: Retries = Retries { attempts: 3, percent: 0, per_second: u32::MAX };
@@ -266,7 +266,7 @@ pub(crate) async fn until(is_so: impl Fn() -> bool) {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, wait).await.expect("the condition never became true");
+    tokio::time::timeout(WAIT_TIMEOUT, wait).await.expect("the condition never became true");
 }
 
 /// A node that closes each connection after responding, without `Connection: close`.

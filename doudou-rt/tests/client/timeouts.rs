@@ -7,7 +7,7 @@ use doudou_rt::client::{Client, ClientError, Request, reqwest};
 use doudou_rt::http::Method;
 use tokio::time::{Instant, pause, resume};
 
-use crate::client::node::{Act, Node, PATIENCE, both_clients, get, round_robin, until};
+use crate::client::node::{Act, Node, WAIT_TIMEOUT, both_clients, get, round_robin, until};
 
 const HOUR: Duration = Duration::from_secs(3600);
 
@@ -69,8 +69,8 @@ async fn a_configured_timeout_replaces_that_of_a_custom_http_client() {
     for client in [one, builder().build().unwrap()] {
         let call = || client.request(Method::POST).send::<u32, Error>();
         assert!(call().await.unwrap_err().to_string().contains("timed out"));
-        call().timeout(PATIENCE).await.unwrap();
+        call().timeout(WAIT_TIMEOUT).await.unwrap();
         call().timeout(Duration::MAX).await.unwrap();
     }
-    get(&builder().timeout(PATIENCE).build().unwrap()).await.unwrap();
+    get(&builder().timeout(WAIT_TIMEOUT).build().unwrap()).await.unwrap();
 }

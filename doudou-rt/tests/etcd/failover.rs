@@ -5,13 +5,13 @@ use tokio::net::TcpListener;
 use tokio::time::timeout;
 
 use crate::etcd::process::{Process, Proxy};
-use crate::etcd::{PATIENCE, etcd, register, until};
+use crate::etcd::{WAIT_TIMEOUT, etcd, register, until};
 
 #[tokio::test]
 async fn requests_avoid_a_member_that_is_down() {
     let mut members = Process::three().await;
     let addresses = members.each_ref().map(|member| member.address.to_string());
-    let etcd = Etcd::new(addresses).unwrap().with_lease(PATIENCE * 2);
+    let etcd = Etcd::new(addresses).unwrap().with_lease(WAIT_TIMEOUT * 2);
     let mut receiver = etcd.watch("users");
     let first = register(&etcd, 1).await;
     members[0].kill();
@@ -33,8 +33,9 @@ async fn a_withdrawal_is_retried_when_the_member_in_use_fails_or_hangs() {
         let used = Proxy::to(process.address).await;
         let spare = Proxy::to(process.address).await;
         let addresses = [silent.local_addr().unwrap(), used.address, spare.address];
-        let etcd =
-            Etcd::new(addresses.map(|address| address.to_string())).unwrap().with_lease(PATIENCE);
+        let etcd = Etcd::new(addresses.map(|address| address.to_string()))
+            .unwrap()
+            .with_lease(WAIT_TIMEOUT);
         spare.cut();
         let registration = register(&etcd, 1).await;
         spare.open();
@@ -52,13 +53,13 @@ async fn a_restarted_node_takes_over_its_key_after_a_failed_write() {
     let proxy = Proxy::to(process.address).await;
     let mut client = process.client().await;
     client.put(KEY, r#"{"host":"old","port":1}"#, None).await.unwrap();
-    let etcd = etcd(&proxy.address).with_lease(PATIENCE);
+    let etcd = etcd(&proxy.address).with_lease(WAIT_TIMEOUT);
     let registration = etcd.register("Users", "users-1", &Endpoint::new("http://new")).unwrap();
     // The immediate retry fails too, so the node resumes with the lease that it already has.
-    timeout(PATIENCE, proxy.cut_at(KEY.as_bytes(), 2)).await.unwrap();
+    timeout(WAIT_TIMEOUT, proxy.cut_at(KEY.as_bytes(), 2)).await.unwrap();
     assert!(!registration.is_registered());
     proxy.open();
-    timeout(PATIENCE, registration.registered()).await.unwrap();
+    timeout(WAIT_TIMEOUT, registration.registered()).await.unwrap();
     let stored = client.get(KEY, None).await.unwrap();
     assert!(stored.kvs()[0].value_str().unwrap().contains("new"));
 }

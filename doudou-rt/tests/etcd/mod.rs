@@ -24,7 +24,7 @@ use tokio::time::{sleep, timeout};
 use crate::registry::readiness::{assert_follows, with_switch};
 
 /// Generous deadline for conditions that must become true.
-const PATIENCE: Duration = Duration::from_secs(90);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Long enough for keep-alives to arrive on an overloaded machine.
 const LEASE: Duration = Duration::from_secs(6);
@@ -48,14 +48,14 @@ async fn until(receiver: &mut watch::Receiver<Endpoints>, expected: &[u16]) {
         known.iter().all(|endpoint| endpoint.state != EndpointState::Suspect)
             && ports(endpoints).as_ref() == Some(&expected)
     });
-    let reached = timeout(PATIENCE, reached).await.map(|result| drop(result.unwrap()));
+    let reached = timeout(WAIT_TIMEOUT, reached).await.map(|result| drop(result.unwrap()));
     assert!(reached.is_ok(), "{expected:?} expected, but {:?}", receiver.borrow());
 }
 
 async fn register(etcd: &Etcd, port: u16) -> Registration {
     let here = Endpoint::new(&format!("http://127.0.0.1:{port}"));
     let registration = etcd.register("Users", &format!("users-{port}"), &here).unwrap();
-    timeout(PATIENCE, registration.registered()).await.unwrap();
+    timeout(WAIT_TIMEOUT, registration.registered()).await.unwrap();
     registration
 }
 
@@ -71,9 +71,9 @@ async fn a_node_is_found_as_it_registered_and_gone_when_it_is_withdrawn() {
     here.weight = 3;
     here.zone = "eu-1".into();
     let registration = writer.register("Users", "users-1", &here).unwrap();
-    timeout(PATIENCE, registration.registered()).await.unwrap();
+    timeout(WAIT_TIMEOUT, registration.registered()).await.unwrap();
     assert!(registration.is_registered());
-    timeout(PATIENCE, receiver.changed()).await.unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, receiver.changed()).await.unwrap().unwrap();
     let Endpoints::Known(known) = receiver.borrow_and_update().clone() else { panic!() };
     assert!(known[0].id.starts_with("users-1#"));
     here.id = known[0].id.clone();
@@ -86,7 +86,7 @@ async fn a_node_is_found_as_it_registered_and_gone_when_it_is_withdrawn() {
     assert_eq!((&value["host"], &value["port"]), (&"[::1]".into(), &6060.into()));
     assert_ne!(answer.kvs()[0].lease(), 0);
 
-    timeout(PATIENCE, registration.withdraw()).await.unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, registration.withdraw()).await.unwrap().unwrap();
     until(&mut receiver, &[]).await;
     let left = client.get("/doudou/users/users-1", None).await.unwrap();
     assert_eq!(left.kvs().len(), 0);
@@ -167,14 +167,14 @@ async fn a_server_is_announced_while_it_is_ready() {
         until(&mut users, &[]).await;
         assert!(!serving.is_finished(), "clients learn of it while it still answers");
         until(&mut shop, &[]).await;
-        timeout(PATIENCE, announced).await.unwrap().unwrap();
+        timeout(WAIT_TIMEOUT, announced).await.unwrap().unwrap();
         serving.abort();
     }
     // A server that never starts is never announced.
     let server = Server::new(Users);
     let announced = etcd.announce(server.handle(), Registry::new()).unwrap();
     drop(server);
-    timeout(PATIENCE, announced).await.unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, announced).await.unwrap().unwrap();
 }
 
 #[cfg(feature = "client")]
@@ -255,7 +255,7 @@ async fn etcd_may_be_away_when_a_node_starts() {
     process.run().await;
     until(&mut receiver, &[1]).await;
     process.kill();
-    let error = timeout(PATIENCE, registration.withdraw()).await.unwrap().unwrap_err();
+    let error = timeout(WAIT_TIMEOUT, registration.withdraw()).await.unwrap().unwrap_err();
     assert!(error.to_string().starts_with("couldn't withdraw the node from etcd"), "{error}");
 }
 
@@ -378,7 +378,7 @@ async fn a_watch_that_would_begin_in_a_compacted_past_begins_with_a_new_list() {
     proxy.hold_after(b"/doudou/users/foreign-1");
     let mut receiver = etcd(&proxy.address).watch("users");
     // The list has arrived, and the watch request is held back.
-    timeout(PATIENCE, proxy.is_held()).await.unwrap();
+    timeout(WAIT_TIMEOUT, proxy.is_held()).await.unwrap();
     until(&mut receiver, &[1]).await;
     change_and_compact(&process, "foreign-1", 2..20).await;
     proxy.open();
@@ -470,7 +470,7 @@ async fn two_hundred_nodes_come_and_go() {
     let leaving =
         registrations.into_iter().map(|registration| tokio::spawn(registration.withdraw()));
     for left in leaving.collect::<Vec<_>>() {
-        timeout(PATIENCE, left).await.unwrap().unwrap().unwrap();
+        timeout(WAIT_TIMEOUT, left).await.unwrap().unwrap().unwrap();
     }
     until(&mut receiver, &[]).await;
 }

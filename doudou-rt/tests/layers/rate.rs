@@ -41,7 +41,7 @@ async fn requests_are_admitted_again_after_waiting() {
             }
         }
     };
-    tokio::time::timeout(crate::layers::service::PATIENCE, turns).await.unwrap();
+    tokio::time::timeout(crate::layers::service::WAIT_TIMEOUT, turns).await.unwrap();
 }
 
 #[tokio::test]

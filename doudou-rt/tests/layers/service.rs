@@ -23,7 +23,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 /// Generous deadline for conditions that must become true.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A service that reports the requests it receives.
 #[derive(Clone, Default)]
@@ -271,7 +271,7 @@ impl Client {
             self.sender.ready().await.unwrap();
             self.sender.send_request(request).await.unwrap()
         };
-        timeout(PATIENCE, response).await.expect("the server doesn't answer")
+        timeout(WAIT_TIMEOUT, response).await.expect("the server doesn't answer")
     }
 
     /// Sends a request and reads the whole response.
@@ -283,7 +283,7 @@ impl Client {
         body: impl Into<Bytes>,
     ) -> Answer {
         let (parts, body) = self.send(method, path, headers, body).await.into_parts();
-        let body = timeout(PATIENCE, body.collect()).await.expect("the body doesn't end");
+        let body = timeout(WAIT_TIMEOUT, body.collect()).await.expect("the body doesn't end");
         Answer {
             status: parts.status.as_u16(),
             headers: parts.headers,

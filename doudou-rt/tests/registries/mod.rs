@@ -13,7 +13,7 @@ use doudou_rt::registry::{Endpoint, Endpoints};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::registry::node::PATIENCE;
+use crate::registry::node::WAIT_TIMEOUT;
 use crate::registry::rollouts::system::config;
 
 /// Returns the settings of a server without gossip.
@@ -32,7 +32,7 @@ async fn listed(
         found = known.to_vec();
         fits(known)
     });
-    let is_reached = timeout(PATIENCE, wait).await.is_ok();
+    let is_reached = timeout(WAIT_TIMEOUT, wait).await.is_ok();
     assert!(is_reached, "the endpoints stay {found:#?}");
     found
 }

@@ -6,7 +6,7 @@ use doudou_rt::registry::{Discover, Endpoints, EventKind, MemberState, Registry}
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
-use crate::registry::node::{Node, PATIENCE, config};
+use crate::registry::node::{Node, WAIT_TIMEOUT, config};
 
 #[tokio::test]
 async fn nodes_find_each_other_through_one_of_them() {
@@ -74,13 +74,13 @@ async fn a_program_that_only_calls_finds_services_and_leaves() {
     let a = Node::start(config("a", &[])).await;
     let caller = config("caller", &[a.gossip().await]);
     let membership = Registry::join(&caller).await.unwrap();
-    timeout(PATIENCE, membership.joined()).await.unwrap();
+    timeout(WAIT_TIMEOUT, membership.joined()).await.unwrap();
     let mut endpoints = membership.registry().watch("ping");
     let fits = |endpoints: &Endpoints| match endpoints {
         Endpoints::Known(found) => found.len() == 1,
         Endpoints::Unknown => false,
     };
-    let found = timeout(PATIENCE, endpoints.wait_for(fits)).await.unwrap().unwrap().clone();
+    let found = timeout(WAIT_TIMEOUT, endpoints.wait_for(fits)).await.unwrap().unwrap().clone();
     let Endpoints::Known(found) = found else { unreachable!() };
     assert_eq!(*found[0].base_url, format!("http://{}", a.address));
     a.sees_alive(&["a", "caller"]).await;
@@ -101,7 +101,7 @@ async fn a_client_waits_until_the_first_seed_has_been_tried() {
     let bound = server.config(config("b", &[seed])).bind().await.unwrap();
     let serving = tokio::spawn(bound.serve(std::future::pending()));
     let is_known = |endpoints: &Endpoints| *endpoints != Endpoints::Unknown;
-    let first = timeout(PATIENCE, endpoints.wait_for(is_known)).await.unwrap().unwrap().clone();
+    let first = timeout(WAIT_TIMEOUT, endpoints.wait_for(is_known)).await.unwrap().unwrap().clone();
     let Endpoints::Known(first) = first else { unreachable!() };
     assert!(first.len() == 2, "it begins with all it was told: {first:?}");
     serving.abort();
@@ -180,7 +180,7 @@ async fn readiness_waits_for_the_first_join_and_not_for_ever() {
                 sleep(Duration::from_millis(100)).await;
             }
         };
-        timeout(PATIENCE, wait).await.unwrap();
+        timeout(WAIT_TIMEOUT, wait).await.unwrap();
     }
 }
 
@@ -197,7 +197,7 @@ async fn a_node_without_seeds_finds_the_members_that_it_wrote_down() {
             sleep(Duration::from_millis(20)).await;
         }
     };
-    timeout(PATIENCE, is_written).await.unwrap();
+    timeout(WAIT_TIMEOUT, is_written).await.unwrap();
     b.stop().await;
     let b = Node::start(remembering(&[])).await;
     a.sees_alive(&["a", "b"]).await;

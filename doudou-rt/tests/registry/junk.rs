@@ -5,7 +5,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::time::timeout;
 
-use crate::registry::node::{Node, PATIENCE, config};
+use crate::registry::node::{Node, WAIT_TIMEOUT, config};
 
 /// Typical packets of Go's memberlist: ping, compound, push/pull, labelled, encrypted, checksummed.
 const MEMBERLIST: &[&[u8]] = &[
@@ -41,7 +41,7 @@ async fn is_closed_after(to: SocketAddr, bytes: &[u8]) -> bool {
     // The node may have closed the stream already.
     let _ = stream.write_all(bytes).await;
     let mut answer = Vec::new();
-    let end = timeout(PATIENCE, stream.read_to_end(&mut answer)).await;
+    let end = timeout(WAIT_TIMEOUT, stream.read_to_end(&mut answer)).await;
     end.is_ok() && answer.is_empty()
 }
 

@@ -17,7 +17,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 /// Generous deadline for conditions that must become true.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Answers `pong`.
 #[derive(Debug, Clone)]
@@ -55,7 +55,7 @@ pub(crate) fn config(name: &str, seeds: &[SocketAddr]) -> Config {
         mem_probe_timeout: Some(Duration::from_millis(150)),
         mem_sync_interval: Duration::from_secs(2),
         // A slow node must not lose its name to a duplicate.
-        mem_reclaim_timeout: PATIENCE,
+        mem_reclaim_timeout: WAIT_TIMEOUT,
         mem_drain: Duration::from_millis(300),
         ..Config::default()
     }
@@ -102,7 +102,7 @@ impl Node {
     /// Waits until the member list satisfies `fits`.
     pub(crate) async fn sees(&self, fits: impl Fn(&Members) -> bool) -> Arc<Members> {
         let mut members = self.registry.watch_members();
-        let found = timeout(PATIENCE, members.wait_for(|members| fits(members))).await;
+        let found = timeout(WAIT_TIMEOUT, members.wait_for(|members| fits(members))).await;
         match found {
             Ok(found) => found.unwrap().clone(),
             Err(_) => panic!("{} sees {}", self.name, shown(&self.registry.members())),
@@ -135,7 +135,7 @@ impl Node {
             if sum >= minimum {
                 return;
             }
-            assert!(start.elapsed() < PATIENCE, "{name} stays at {sum}");
+            assert!(start.elapsed() < WAIT_TIMEOUT, "{name} stays at {sum}");
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     }
@@ -148,7 +148,7 @@ impl Node {
     /// Shuts down gracefully, as on SIGTERM.
     pub(crate) async fn stop(mut self) {
         self.handle.shutdown();
-        timeout(PATIENCE, &mut self.task).await.unwrap().unwrap().unwrap();
+        timeout(WAIT_TIMEOUT, &mut self.task).await.unwrap().unwrap().unwrap();
     }
 }
 
@@ -175,5 +175,5 @@ pub(crate) async fn get(address: SocketAddr, path: &str) -> Option<String> {
         stream.read_to_string(&mut answer).await.ok()?;
         Some(answer)
     };
-    timeout(PATIENCE, exchange).await.ok()?
+    timeout(WAIT_TIMEOUT, exchange).await.ok()?
 }

@@ -6,7 +6,7 @@ use doudou_rt::server::Stack;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::registry::node::{Node, PATIENCE, Ping, config};
+use crate::registry::node::{Node, Ping, WAIT_TIMEOUT, config};
 
 /// Adds a check that fails until the returned switch is on.
 pub(crate) fn with_switch<S: Stack>(server: Server<S>) -> (Server<S>, watch::Sender<bool>) {
@@ -25,12 +25,12 @@ pub(crate) async fn assert_follows(
         known.iter().find(|endpoint| endpoint.id.starts_with("late")).map(|endpoint| endpoint.state)
     };
     let first =
-        timeout(PATIENCE, endpoints.wait_for(|endpoints| state_in(endpoints).is_some())).await;
+        timeout(WAIT_TIMEOUT, endpoints.wait_for(|endpoints| state_in(endpoints).is_some())).await;
     assert_eq!(state_in(&first.unwrap().unwrap()), Some(EndpointState::Unready));
     for state in [EndpointState::Alive, EndpointState::Unready, EndpointState::Alive] {
         switch.send_replace(state == EndpointState::Alive);
         let seen = endpoints.wait_for(|endpoints| state_in(endpoints) == Some(state));
-        timeout(PATIENCE, seen).await.unwrap().unwrap();
+        timeout(WAIT_TIMEOUT, seen).await.unwrap().unwrap();
     }
 }
 

@@ -118,7 +118,7 @@ async fn nodes_that_agree_show_the_same_view_to_prometheus() {
         if first.to_bits() == second.to_bits() && probes > 0.0 {
             return;
         }
-        assert!(patience.elapsed() < crate::registry::node::PATIENCE, "{views:?}");
+        assert!(patience.elapsed() < crate::registry::node::WAIT_TIMEOUT, "{views:?}");
         tokio::time::sleep(std::time::Duration::from_millis(50)).await;
     }
 }

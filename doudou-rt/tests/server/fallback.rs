@@ -19,7 +19,7 @@ use tower_layer::layer_fn;
 use tower_service::Service;
 
 use crate::server::service::{Echo, Running, config, is_problem};
-use crate::server::wire::{PATIENCE, Wire};
+use crate::server::wire::{WAIT_TIMEOUT, Wire};
 
 /// Answers every request with its URI, its peer and its body.
 fn mirror() -> Router {
@@ -178,13 +178,13 @@ async fn an_upgraded_connection_counts_until_it_is_dropped() {
 
 #[tokio::test]
 async fn a_shutdown_lets_an_upgraded_connection_write_and_then_closes_it() {
-    let config = Config { grace_timeout: PATIENCE * 2, ..config() };
+    let config = Config { grace_timeout: WAIT_TIMEOUT * 2, ..config() };
     let (mut server, mut wire, mut socket) = upgraded(config).await;
     server.stop();
     server.handle.stopping().await;
     socket.write_u8(b'z').await.unwrap();
     assert_eq!(wire.stream.read_u8().await.unwrap(), b'z');
-    let error = timeout(PATIENCE, socket.read_u8()).await.unwrap().unwrap_err();
+    let error = timeout(WAIT_TIMEOUT, socket.read_u8()).await.unwrap().unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ConnectionAborted);
     server.end().await;
 }
@@ -193,6 +193,7 @@ async fn a_shutdown_lets_an_upgraded_connection_write_and_then_closes_it() {
 async fn the_write_timeout_applies_to_an_upgraded_connection() {
     let config = Config { write_timeout: Duration::from_millis(50), ..config() };
     let (_server, _wire, mut socket) = upgraded(config).await;
-    let written = timeout(PATIENCE, tokio::io::copy(&mut tokio::io::repeat(0), &mut socket)).await;
+    let written =
+        timeout(WAIT_TIMEOUT, tokio::io::copy(&mut tokio::io::repeat(0), &mut socket)).await;
     assert_eq!(written.unwrap().unwrap_err().kind(), ErrorKind::ConnectionAborted);
 }

@@ -4,7 +4,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::server::wire::PATIENCE;
+use crate::server::wire::WAIT_TIMEOUT;
 
 pub(crate) const DATA: u8 = 0;
 pub(crate) const HEADERS: u8 = 1;
@@ -40,7 +40,7 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
 impl Frames {
     /// Connects with an initial stream window of `window` bytes.
     pub(crate) async fn connect(address: &str, window: u32) -> Self {
-        let stream = timeout(PATIENCE, TcpStream::connect(address)).await.unwrap().unwrap();
+        let stream = timeout(WAIT_TIMEOUT, TcpStream::connect(address)).await.unwrap().unwrap();
         let mut frames = Self { stream, buffer: Vec::new() };
         frames.stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
         let [a, b, c, d] = window.to_be_bytes();
@@ -54,7 +54,7 @@ impl Frames {
     }
 
     async fn write(&mut self, bytes: &[u8]) -> bool {
-        timeout(PATIENCE, self.stream.write_all(bytes)).await.unwrap().is_ok()
+        timeout(WAIT_TIMEOUT, self.stream.write_all(bytes)).await.unwrap().is_ok()
     }
 
     /// Opens and resets streams in a single write. Number `n` uses the stream id `2n + 1`.
@@ -83,7 +83,7 @@ impl Frames {
                     return Some(Frame { kind: frame[3], stream, payload: frame[9..].to_vec() });
                 }
             }
-            let read = timeout(PATIENCE, self.stream.read_buf(&mut self.buffer)).await;
+            let read = timeout(WAIT_TIMEOUT, self.stream.read_buf(&mut self.buffer)).await;
             // Treat a reset as a closed connection.
             let count = read.expect("the server neither answers nor closes").unwrap_or(0);
             if count == 0 {

@@ -10,9 +10,9 @@ use crate::server::http2::{
     head, header,
 };
 use crate::server::service::{Echo, Running, config, is_problem};
-use crate::server::wire::{LONG, PATIENCE, Wire};
+use crate::server::wire::{LONG_TIMEOUT, WAIT_TIMEOUT, Wire};
 
-const SHORT: Duration = Duration::from_millis(200);
+const SHORT_TIMEOUT: Duration = Duration::from_millis(200);
 /// The digits of status 431 in an HPACK literal with an indexed name.
 const STATUS_431: &[u8] = b"431";
 
@@ -54,32 +54,32 @@ async fn a_head_of_http2_has_the_same_limit() {
 
 #[tokio::test]
 async fn a_head_of_http2_that_never_ends_is_cut_off() {
-    let server = Running::start(Config { idle_timeout: LONG, ..config() }).await;
+    let server = Running::start(Config { idle_timeout: LONG_TIMEOUT, ..config() }).await;
     let mut frames = Frames::connect(&server.address, 65_535).await;
     assert!(frames.send(HEADERS, END_STREAM, 1, &head("/ping")).await);
     let flood = async {
         while frames.send(CONTINUATION, 0, 1, &header(b'a', 200)).await {
-            sleep(SHORT / 10).await;
+            sleep(SHORT_TIMEOUT / 10).await;
         }
     };
-    timeout(PATIENCE, flood).await.unwrap();
+    timeout(WAIT_TIMEOUT, flood).await.unwrap();
 }
 
 #[tokio::test]
 async fn pings_do_not_keep_an_idle_connection_of_http2_open() {
-    let server = Running::start(Config { idle_timeout: SHORT, ..config() }).await;
+    let server = Running::start(Config { idle_timeout: SHORT_TIMEOUT, ..config() }).await;
     let mut frames = Frames::connect(&server.address, 65_535).await;
     let pings = async {
         while frames.send(PING, 0, 0, &[0; 8]).await {
-            sleep(SHORT / 10).await;
+            sleep(SHORT_TIMEOUT / 10).await;
         }
     };
-    timeout(PATIENCE, pings).await.unwrap();
+    timeout(WAIT_TIMEOUT, pings).await.unwrap();
 }
 
 #[tokio::test]
 async fn an_http2_client_with_a_zero_window_is_disconnected() {
-    let server = Running::start(Config { write_timeout: SHORT, ..config() }).await;
+    let server = Running::start(Config { write_timeout: SHORT_TIMEOUT, ..config() }).await;
     let mut frames = Frames::connect(&server.address, 0).await;
     assert!(frames.get(1, "/ping").await);
     let read = async {
@@ -87,17 +87,17 @@ async fn an_http2_client_with_a_zero_window_is_disconnected() {
             assert_ne!(frame.kind, DATA);
             // Pings keep the connection itself active.
             frames.send(PING, 0, 0, &[0; 8]).await;
-            sleep(SHORT / 10).await;
+            sleep(SHORT_TIMEOUT / 10).await;
         }
     };
-    timeout(PATIENCE, read).await.unwrap();
+    timeout(WAIT_TIMEOUT, read).await.unwrap();
     assert_eq!(Wire::connect(&server.address).await.get("/ping").await.status, 200);
 }
 
 #[tokio::test]
 async fn a_slow_http2_reader_stays_connected() {
-    let write_timeout = SHORT * 15;
-    let idle_timeout = SHORT * 15;
+    let write_timeout = SHORT_TIMEOUT * 15;
+    let idle_timeout = SHORT_TIMEOUT * 15;
     let server = Running::start(Config { write_timeout, idle_timeout, ..config() }).await;
     let room: u32 = 1_000;
     let mut frames = Frames::connect(&server.address, room).await;
@@ -107,15 +107,15 @@ async fn a_slow_http2_reader_stays_connected() {
         while taken < room as usize {
             taken += frames.until(DATA).await.expect("it is cut off").payload.len();
         }
-        sleep(SHORT / 2).await;
+        sleep(SHORT_TIMEOUT / 2).await;
         assert!(frames.send(WINDOW_UPDATE, 0, 1, &room.to_be_bytes()).await);
     }
 }
 
 #[tokio::test]
 async fn a_response_of_http2_that_waits_for_the_service_is_not_cut_off() {
-    let slow = format!("/slow/{}", LONG.as_millis() * 2);
-    let server = Running::start(Config { write_timeout: LONG, ..config() }).await;
+    let slow = format!("/slow/{}", LONG_TIMEOUT.as_millis() * 2);
+    let server = Running::start(Config { write_timeout: LONG_TIMEOUT, ..config() }).await;
     let mut frames = Frames::connect(&server.address, 65_535).await;
     assert!(frames.get(1, &slow).await);
     assert_eq!(frames.until(DATA).await.unwrap().payload, b"late");
@@ -149,7 +149,7 @@ async fn more_connections_than_allowed_wait_until_others_end() {
 
 #[tokio::test]
 async fn idle_connections_make_way_when_the_server_is_full() {
-    let config = Config { max_connections: 1, read_timeout: LONG, ..config() };
+    let config = Config { max_connections: 1, read_timeout: LONG_TIMEOUT, ..config() };
     let server = Running::start(config).await;
     let mut first = Wire::connect(&server.address).await;
     assert_eq!(first.get("/ping").await.text(), "pong");
@@ -238,7 +238,7 @@ async fn keep_alive_follows_the_http_version_and_connection_header() {
 async fn a_disconnect_cancels_the_handler_only_if_configured() {
     for cancel in [false, true] {
         // Shutdown waits for the handler, unless the client's disconnect cancelled it.
-        let grace_timeout = if cancel { PATIENCE / 2 } else { SHORT };
+        let grace_timeout = if cancel { WAIT_TIMEOUT / 2 } else { SHORT_TIMEOUT };
         let server = Server::new(Echo)
             .config(Config { grace_timeout, ..config() })
             .cancel_on_disconnect(cancel);
@@ -250,9 +250,9 @@ async fn a_disconnect_cancels_the_handler_only_if_configured() {
         sleep(Duration::from_millis(100)).await;
         server.stop();
         if cancel {
-            timeout(PATIENCE, server.end()).await.unwrap();
+            timeout(WAIT_TIMEOUT, server.end()).await.unwrap();
         } else {
-            timeout(PATIENCE, server.failure()).await.unwrap();
+            timeout(WAIT_TIMEOUT, server.failure()).await.unwrap();
         }
     }
 }

@@ -441,7 +441,7 @@ async fn health_endpoints_are_public_and_hide_error_details() {
             tokio::time::sleep(std::time::Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(crate::server::wire::PATIENCE, recovered).await.unwrap();
+    tokio::time::timeout(crate::server::wire::WAIT_TIMEOUT, recovered).await.unwrap();
     server.abort();
 }
 
@@ -557,7 +557,7 @@ async fn the_metrics_tell_what_runs_and_what_it_uses() {
             }
         }
     };
-    tokio::time::timeout(crate::server::wire::PATIENCE, closed).await.unwrap();
+    tokio::time::timeout(crate::server::wire::WAIT_TIMEOUT, closed).await.unwrap();
 }
 
 #[tokio::test]

@@ -14,7 +14,7 @@ use crate::server::http2::{
     DATA, END_HEADERS, Frames, GOAWAY, HEADERS, PING, RST_STREAM, SETTINGS, WINDOW_UPDATE, head,
 };
 use crate::server::service::{Echo, Running, config};
-use crate::server::wire::{PATIENCE, Wire};
+use crate::server::wire::{WAIT_TIMEOUT, Wire};
 
 const TARGET: &str = "doudou_rt::server::connection";
 const FOREVER: &str = "/slow/600000";
@@ -119,7 +119,7 @@ async fn a_flood_of_resets_is_closed_and_logged_once() {
                 }
             }
         };
-        timeout(PATIENCE, flood).await.unwrap();
+        timeout(WAIT_TIMEOUT, flood).await.unwrap();
         while let Some(frame) = frames.frame().await {
             if frame.kind == GOAWAY {
                 // ENHANCE_YOUR_CALM

@@ -12,7 +12,7 @@ use doudou_rt::{Body, Config, Description, Response, ServeError, Server, Service
 use tokio::time::{sleep, timeout};
 
 use crate::server::service::{Echo, Running, config};
-use crate::server::wire::{PATIENCE, Wire};
+use crate::server::wire::{WAIT_TIMEOUT, Wire};
 
 async fn start(config: Config) -> Running {
     Running::run(Server::new(Echo).config(config).per_core()).await
@@ -106,7 +106,7 @@ async fn shutdown_finishes_in_flight_requests_and_closes_connections() {
         assert!(wire.ends().await);
     }
     let address = server.address.clone();
-    timeout(PATIENCE, server.end()).await.unwrap();
+    timeout(WAIT_TIMEOUT, server.end()).await.unwrap();
     assert_eq!(closed.load(Ordering::Relaxed), 1);
     assert!(tokio::net::TcpStream::connect(&address).await.is_err());
 }
@@ -122,7 +122,7 @@ async fn the_grace_timeout_bounds_the_end_of_the_cores() {
         wires.push(wire);
     }
     server.stop();
-    let failure = timeout(PATIENCE, server.failure()).await.unwrap();
+    let failure = timeout(WAIT_TIMEOUT, server.failure()).await.unwrap();
     assert!(matches!(failure, ServeError::CutOff { connections: 4 }), "{failure}");
     for mut wire in wires {
         assert!(wire.answer().await.is_none());
@@ -137,14 +137,14 @@ async fn dropping_a_per_core_server_closes_all_sockets() {
     let handle = server.handle.clone();
     let address = server.address.clone();
     drop(server);
-    timeout(PATIENCE, handle.ended()).await.unwrap();
+    timeout(WAIT_TIMEOUT, handle.ended()).await.unwrap();
     assert!(wire.answer().await.is_none());
     let refused = async {
         while tokio::net::TcpStream::connect(&address).await.is_ok() {
             sleep(Duration::from_millis(5)).await;
         }
     };
-    timeout(PATIENCE, refused).await.unwrap();
+    timeout(WAIT_TIMEOUT, refused).await.unwrap();
 }
 
 #[tokio::test]
@@ -201,5 +201,5 @@ async fn a_per_core_server_serves_management_on_a_separate_port() {
     // The management endpoints stay available until the service has stopped.
     assert_eq!(operator.get("/go-doudou/health/ready").await.status, 503);
     assert_eq!(wire.release().await.text(), "late");
-    timeout(PATIENCE, server.end()).await.unwrap();
+    timeout(WAIT_TIMEOUT, server.end()).await.unwrap();
 }

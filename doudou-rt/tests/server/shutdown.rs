@@ -7,7 +7,7 @@ use tokio::sync::Barrier;
 use tokio::time::timeout;
 
 use crate::server::service::{Echo, Running, config};
-use crate::server::wire::{PATIENCE, Wire};
+use crate::server::wire::{WAIT_TIMEOUT, Wire};
 
 /// Stops the server while eight connections send 1,000 requests. Every request gets a response, and
 /// no response follows one with `Connection: close`.
@@ -40,9 +40,9 @@ async fn timed_no_request_is_lost_when_the_server_stops() {
     }
     server.stop();
     for client in clients {
-        timeout(PATIENCE, client).await.unwrap().unwrap();
+        timeout(WAIT_TIMEOUT, client).await.unwrap().unwrap();
     }
-    timeout(PATIENCE, server.end()).await.unwrap();
+    timeout(WAIT_TIMEOUT, server.end()).await.unwrap();
     assert!(answered.load(Ordering::Relaxed) >= REQUESTS);
 }
 
@@ -56,7 +56,7 @@ async fn in_flight_requests_finish_during_shutdown() {
     let answer = wire.release().await;
     assert_eq!((answer.text(), answer.header("connection")), ("late", Some("close")));
     assert!(wire.ends().await);
-    timeout(PATIENCE, server.end()).await.unwrap();
+    timeout(WAIT_TIMEOUT, server.end()).await.unwrap();
 }
 
 /// A request may be in transit when an idle connection closes. The server therefore still accepts
@@ -86,7 +86,7 @@ async fn an_idle_connection_may_still_ask_once_after_the_signal() {
     }
     tokio::time::resume();
     drop((release, wires));
-    timeout(PATIENCE, server.end()).await.unwrap();
+    timeout(WAIT_TIMEOUT, server.end()).await.unwrap();
 }
 
 #[tokio::test]
@@ -99,7 +99,7 @@ async fn connections_that_wait_in_the_backlog_are_served() {
     let mut wire = Wire::from(tokio::net::TcpStream::from_std(stream).unwrap());
     assert_eq!(wire.get("/ping").await.text(), "pong");
     let address = server.address.clone();
-    timeout(PATIENCE, server.end()).await.unwrap();
+    timeout(WAIT_TIMEOUT, server.end()).await.unwrap();
     assert!(tokio::net::TcpStream::connect(&address).await.is_err());
 }
 
@@ -112,7 +112,7 @@ async fn idle_connections_do_not_hold_the_end_up() {
     tokio::time::sleep(Duration::from_millis(50)).await;
     server.stop();
     assert!(used.ends().await && unused.ends().await);
-    timeout(PATIENCE, server.end()).await.unwrap();
+    timeout(WAIT_TIMEOUT, server.end()).await.unwrap();
 }
 
 #[tokio::test]
@@ -128,7 +128,7 @@ async fn the_grace_timeout_bounds_the_requests_and_the_hooks_still_run() {
     let mut wire = Wire::connect(&server.address).await;
     wire.hold().await;
     server.stop();
-    let failure = timeout(PATIENCE, server.failure()).await.unwrap();
+    let failure = timeout(WAIT_TIMEOUT, server.failure()).await.unwrap();
     assert!(matches!(failure, ServeError::CutOff { connections: 1 }), "{failure}");
     closed.await.unwrap();
     assert!(wire.answer().await.is_none());
@@ -169,10 +169,10 @@ async fn http2_streams_are_finished_and_the_client_is_told_to_go_away() {
     sender.clone().send_request(ping.unwrap()).await.unwrap();
     server.stop();
     for stream in streams {
-        assert_eq!(timeout(PATIENCE, stream).await.unwrap().unwrap(), 200);
+        assert_eq!(timeout(WAIT_TIMEOUT, stream).await.unwrap().unwrap(), 200);
     }
-    timeout(PATIENCE, server.end()).await.unwrap();
-    timeout(PATIENCE, connection).await.unwrap().unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, server.end()).await.unwrap();
+    timeout(WAIT_TIMEOUT, connection).await.unwrap().unwrap().unwrap();
 }
 
 #[tokio::test]
@@ -185,7 +185,7 @@ async fn for_the_shutdown_delay_the_server_is_not_ready_but_answers() {
     assert!(server.handle.is_ready());
     assert!(timeout(Duration::ZERO, server.handle.stopping()).await.is_err());
     server.stop();
-    timeout(PATIENCE, server.handle.stopping()).await.unwrap();
+    timeout(WAIT_TIMEOUT, server.handle.stopping()).await.unwrap();
     assert!(!server.handle.is_ready());
     let mut late = Wire::connect(&server.address).await;
     assert_eq!(late.get("/go-doudou/health/ready").await.status, 503);
@@ -199,7 +199,7 @@ async fn for_the_shutdown_delay_the_server_is_not_ready_but_answers() {
     tokio::time::advance(shutdown_delay).await;
     tokio::time::resume();
     let address = server.address.clone();
-    timeout(PATIENCE, server.end()).await.unwrap();
+    timeout(WAIT_TIMEOUT, server.end()).await.unwrap();
     assert!(tokio::net::TcpStream::connect(&address).await.is_err());
 }
 
@@ -214,9 +214,9 @@ async fn a_server_that_is_told_to_end_at_once_waits_for_nothing() {
     server.handle.stopping().await;
     let handle = server.handle.clone();
     handle.shutdown_now();
-    let failure = timeout(PATIENCE, server.failure()).await.unwrap();
+    let failure = timeout(WAIT_TIMEOUT, server.failure()).await.unwrap();
     assert!(matches!(failure, ServeError::EndedAtOnce), "{failure}");
-    timeout(PATIENCE, handle.ended()).await.unwrap();
+    timeout(WAIT_TIMEOUT, handle.ended()).await.unwrap();
     assert!(wire.answer().await.is_none());
 }
 
@@ -249,7 +249,7 @@ async fn shutdown_hooks_run_in_order_after_the_last_response() {
     record("answered")();
     assert_eq!(wire.release().await.text(), "late");
     // A panicking hook does not stop the other hooks, but the shutdown reports an error.
-    let failure = timeout(PATIENCE, server.failure()).await.unwrap();
+    let failure = timeout(WAIT_TIMEOUT, server.failure()).await.unwrap();
     assert!(matches!(failure, ServeError::NotClosed), "{failure}");
     assert_eq!(*events.lock().unwrap(), ["answered", "first", "second"]);
 }
@@ -268,7 +268,7 @@ async fn a_hook_that_hangs_is_cut_off_and_the_next_one_runs() {
     let mut server = Running::run(server).await;
     tokio::time::pause();
     server.stop();
-    let failure = timeout(PATIENCE, server.failure()).await.unwrap();
+    let failure = timeout(WAIT_TIMEOUT, server.failure()).await.unwrap();
     assert!(matches!(failure, ServeError::NotClosed), "{failure}");
     assert_eq!(closed.load(Ordering::Relaxed), 1);
 }
@@ -281,11 +281,11 @@ async fn several_servers_run_in_one_process_and_end_by_themselves() {
     assert_eq!(first.handle.local_addr().unwrap().to_string(), first.address);
     assert!(first.handle.ready().await && second.handle.ready().await);
     first.stop();
-    timeout(PATIENCE, first.end()).await.unwrap();
+    timeout(WAIT_TIMEOUT, first.end()).await.unwrap();
     assert_eq!(Wire::connect(&second.address).await.get("/ping").await.text(), "pong");
     let handle = second.handle.clone();
     drop(second);
-    timeout(PATIENCE, handle.ended()).await.unwrap();
+    timeout(WAIT_TIMEOUT, handle.ended()).await.unwrap();
 }
 
 #[tokio::test]
@@ -296,13 +296,13 @@ async fn a_server_that_is_dropped_before_it_serves_has_ended() {
     let bound = server.bind().await.unwrap();
     assert_eq!(handle.local_addr(), Some(bound.local_addr()));
     drop(bound);
-    assert!(!timeout(PATIENCE, handle.ready()).await.unwrap());
-    timeout(PATIENCE, handle.ended()).await.unwrap();
+    assert!(!timeout(WAIT_TIMEOUT, handle.ready()).await.unwrap());
+    timeout(WAIT_TIMEOUT, handle.ended()).await.unwrap();
 }
 
 #[tokio::test]
 async fn serve_returns_if_shutdown_was_already_requested() {
     let bound = Server::new(Echo).config(config()).bind().await.unwrap();
     bound.handle().shutdown();
-    timeout(PATIENCE, bound.serve(std::future::pending())).await.unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, bound.serve(std::future::pending())).await.unwrap().unwrap();
 }

@@ -7,10 +7,10 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 /// Generous deadline for conditions that must become true.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A timeout that a prompt client does not reach, even on a busy machine.
-pub(crate) const LONG: Duration = Duration::from_secs(5);
+pub(crate) const LONG_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Wire {
     pub(crate) stream: TcpStream,
@@ -45,12 +45,12 @@ impl From<TcpStream> for Wire {
 
 impl Wire {
     pub(crate) async fn connect(address: &str) -> Self {
-        let stream = timeout(PATIENCE, TcpStream::connect(address)).await.unwrap().unwrap();
+        let stream = timeout(WAIT_TIMEOUT, TcpStream::connect(address)).await.unwrap().unwrap();
         Self::from(stream)
     }
 
     pub(crate) async fn send(&mut self, bytes: impl AsRef<[u8]>) {
-        timeout(PATIENCE, self.stream.write_all(bytes.as_ref())).await.unwrap().unwrap();
+        timeout(WAIT_TIMEOUT, self.stream.write_all(bytes.as_ref())).await.unwrap().unwrap();
     }
 
     /// Starts a request and waits until its handler runs. It stays open until `release`.
@@ -100,7 +100,7 @@ impl Wire {
     }
 
     async fn read(&mut self) -> Option<()> {
-        let read = timeout(PATIENCE, self.stream.read_buf(&mut self.buffer)).await;
+        let read = timeout(WAIT_TIMEOUT, self.stream.read_buf(&mut self.buffer)).await;
         // Treat a reset as a closed connection.
         let count = read.expect("the server neither answers nor closes").unwrap_or(0);
         (count > 0).then_some(())

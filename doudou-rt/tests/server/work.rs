@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use crate::server::http2::SETTINGS;
 use crate::server::listed::{Posts, Users, find};
 use crate::server::service::{Running, config, is_problem};
-use crate::server::wire::{PATIENCE, Wire};
+use crate::server::wire::{WAIT_TIMEOUT, Wire};
 
 thread_local! {
     static LOOKUPS: Cell<usize> = const { Cell::new(0) };
@@ -65,7 +65,7 @@ impl Service for Frames {
 #[tokio::test]
 async fn metrics_layers_and_the_tuple_share_one_lookup() {
     let config = Config { manage_enable: true, ..config() };
-    let server = Server::new((Users, (Posts, Frames))).layer(layer::timeout(PATIENCE));
+    let server = Server::new((Users, (Posts, Frames))).layer(layer::timeout(WAIT_TIMEOUT));
     let server = Running::run(server.config(config)).await;
     LOOKUPS.set(0);
     assert_eq!(Wire::connect(&server.address).await.get("/frames/2").await.body, [0, 1]);
@@ -124,7 +124,7 @@ async fn bodies_of_any_size_arrive_whole_with_both_write_strategies() {
                 let request = request.body(Empty::<Bytes>::new()).unwrap();
                 client.send_request(request).await?.collect().await
             };
-            let body = timeout(PATIENCE, exchange).await.unwrap().unwrap().to_bytes();
+            let body = timeout(WAIT_TIMEOUT, exchange).await.unwrap().unwrap().to_bytes();
             assert!(body == frames(lengths).concat(), "{lengths}");
         }
     }
@@ -144,7 +144,7 @@ async fn a_split_http2_preface_is_recognised_but_only_at_the_start() {
         let acknowledgement = [0, 0, 0, SETTINGS, 1];
         let mut received = Vec::new();
         while !received.windows(5).any(|bytes| bytes == acknowledgement) {
-            let count = timeout(PATIENCE, wire.stream.read_buf(&mut received)).await.unwrap();
+            let count = timeout(WAIT_TIMEOUT, wire.stream.read_buf(&mut received)).await.unwrap();
             assert!(count.unwrap() > 0 && received.starts_with(&[0]), "{at}");
         }
     }

@@ -19,11 +19,11 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use crate::server::service::{Echo, Running};
-use crate::server::wire::PATIENCE;
+use crate::server::wire::WAIT_TIMEOUT;
 use crate::tls::files::Files;
 use crate::tls::wire_tls::{certificate, connect, is_of};
 
-const SHORT: Duration = Duration::from_millis(200);
+const SHORT_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Returns settings with a fixed certificate.
 fn config() -> Config {
@@ -58,7 +58,7 @@ async fn a_client_without_alpn_and_one_of_http_1_0_are_served_too() {
         let request = format!("GET /ping HTTP/{version}\r\nHost: x\r\nConnection: close\r\n\r\n");
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut answer = String::new();
-        timeout(PATIENCE, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
+        timeout(WAIT_TIMEOUT, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
         assert!(answer.starts_with(&format!("HTTP/{version} 200 OK\r\n")), "{answer}");
         assert!(answer.ends_with("pong"), "{answer}");
     }
@@ -84,7 +84,7 @@ async fn a_client_that_speaks_plain_http_is_sent_away_and_others_are_served() {
     let mut wire = crate::server::wire::Wire::connect(&server.address).await;
     wire.request("GET", "/ping", "").await;
     let mut answer = Vec::new();
-    let _ = timeout(PATIENCE, wire.stream.read_to_end(&mut answer)).await.unwrap();
+    let _ = timeout(WAIT_TIMEOUT, wire.stream.read_to_end(&mut answer)).await.unwrap();
     assert!(!answer.starts_with(b"HTTP/"), "{answer:?}");
     assert!(connect(&server.address, &[]).await.is_ok());
 }
@@ -95,7 +95,7 @@ async fn a_handshake_that_takes_too_long_is_cut_off() {
     for hello in [&b""[..], b"\x16\x03\x01\x02\x00\x01"] {
         // The server's coarse clock may date a connection earlier than its arrival.
         let start = Instant::now();
-        let server = Running::start(Config { read_timeout: SHORT, ..config() }).await;
+        let server = Running::start(Config { read_timeout: SHORT_TIMEOUT, ..config() }).await;
         let mut stream = TcpStream::connect(&server.address).await.unwrap();
         stream.write_all(hello).await.unwrap();
         let drip = async {
@@ -103,7 +103,7 @@ async fn a_handshake_that_takes_too_long_is_cut_off() {
                 let mut end = [0; 64];
                 tokio::select! {
                     read = stream.read(&mut end) => if !matches!(read, Ok(1..)) { return },
-                    () = sleep(SHORT / 10) => {}
+                    () = sleep(SHORT_TIMEOUT / 10) => {}
                 }
                 // Trickling bytes does not extend the timeout.
                 if !hello.is_empty() && stream.write_all(b"x").await.is_err() {
@@ -111,45 +111,46 @@ async fn a_handshake_that_takes_too_long_is_cut_off() {
                 }
             }
         };
-        timeout(PATIENCE, drip).await.unwrap();
-        assert!(start.elapsed() >= SHORT);
+        timeout(WAIT_TIMEOUT, drip).await.unwrap();
+        assert!(start.elapsed() >= SHORT_TIMEOUT);
     }
 }
 
 #[tokio::test]
 async fn a_head_that_drips_in_over_tls_is_cut_off() {
     // The same timeout applies to the handshake, which a busy machine may delay.
-    let server = Running::start(Config { read_timeout: SHORT * 25, ..config() }).await;
+    let server = Running::start(Config { read_timeout: SHORT_TIMEOUT * 25, ..config() }).await;
     let mut stream = connect(&server.address, &[]).await.unwrap();
     let drip = async {
         while stream.write_all(b"G").await.is_ok() && stream.flush().await.is_ok() {
-            sleep(SHORT / 10).await;
+            sleep(SHORT_TIMEOUT / 10).await;
         }
     };
-    timeout(PATIENCE, drip).await.unwrap();
+    timeout(WAIT_TIMEOUT, drip).await.unwrap();
 }
 
 #[tokio::test]
 async fn an_idle_connection_over_tls_is_closed() {
-    let server = Running::start(Config { idle_timeout: SHORT, ..config() }).await;
+    let server = Running::start(Config { idle_timeout: SHORT_TIMEOUT, ..config() }).await;
     let mut stream = connect(&server.address, &[]).await.unwrap();
     stream.write_all(b"GET /ping HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
     let mut answer = String::new();
     // The read would fail if the server closed without `close_notify`.
-    timeout(PATIENCE, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
     assert!(answer.ends_with("pong"), "{answer}");
 }
 
 #[tokio::test]
 async fn a_client_that_does_not_read_its_response_over_tls_is_cut_off() {
     let server =
-        Running::start(Config { write_timeout: SHORT, max_connections: 1, ..config() }).await;
+        Running::start(Config { write_timeout: SHORT_TIMEOUT, max_connections: 1, ..config() })
+            .await;
     let mut stream = connect(&server.address, &[]).await.unwrap();
     stream.write_all(b"GET /large HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
     // The next connection is accepted only after the first one was dropped.
     connect(&server.address, &[]).await.unwrap();
     let mut answer = Vec::new();
-    let end = timeout(PATIENCE, stream.read_to_end(&mut answer)).await.unwrap();
+    let end = timeout(WAIT_TIMEOUT, stream.read_to_end(&mut answer)).await.unwrap();
     assert!(end.is_err() && answer.len() < 32 << 20, "{end:?}, {} bytes", answer.len());
 }
 
@@ -167,7 +168,7 @@ async fn a_response_that_refuses_a_body_arrives_over_tls() {
         }
     }
     let mut answer = Vec::new();
-    let _ = timeout(PATIENCE, stream.read_to_end(&mut answer)).await.unwrap();
+    let _ = timeout(WAIT_TIMEOUT, stream.read_to_end(&mut answer)).await.unwrap();
     assert!(answer.starts_with(b"HTTP/1.1 413 "), "{}", String::from_utf8_lossy(&answer));
 }
 
@@ -192,9 +193,9 @@ async fn in_flight_tls_requests_finish_during_shutdown() {
         // An unfinished handshake does not delay the shutdown.
         let silent = TcpStream::connect(&server.address).await.unwrap();
         server.stop();
-        let response = timeout(PATIENCE, response).await.unwrap().unwrap().unwrap();
+        let response = timeout(WAIT_TIMEOUT, response).await.unwrap().unwrap().unwrap();
         assert_eq!(response.into_body().collect().await.unwrap().to_bytes(), "late");
-        timeout(PATIENCE, server.end()).await.unwrap();
+        timeout(WAIT_TIMEOUT, server.end()).await.unwrap();
         drop(silent);
     }
 }
@@ -208,7 +209,7 @@ async fn the_management_on_its_own_port_speaks_tls_too() {
     let request = "GET /go-doudou/health/live HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
     stream.write_all(request.as_bytes()).await.unwrap();
     let mut answer = String::new();
-    timeout(PATIENCE, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
     assert!(answer.starts_with("HTTP/1.1 200 OK\r\n"), "{answer}");
 }
 
@@ -241,7 +242,7 @@ async fn sighup_reads_the_certificate_again() {
     let server = Server::new(Echo).config(Config { banner: false, ..files.config() });
     let handle = server.handle();
     let server = tokio::spawn(server.run());
-    assert!(timeout(PATIENCE, handle.ready()).await.unwrap());
+    assert!(timeout(WAIT_TIMEOUT, handle.ready()).await.unwrap());
     let address = handle.local_addr().unwrap().to_string();
     assert!(is_of(&certificate(&connect(&address, &[]).await.unwrap()), "first"));
     let hang_up = || {
@@ -251,18 +252,18 @@ async fn sighup_reads_the_certificate_again() {
     };
     files.write("key.pem", "nonsense");
     hang_up();
-    sleep(SHORT).await;
+    sleep(SHORT_TIMEOUT).await;
     assert!(is_of(&certificate(&connect(&address, &[]).await.unwrap()), "first"));
     files.copy("second");
     hang_up();
     let changed = async {
         while !is_of(&certificate(&connect(&address, &[]).await.unwrap()), "second") {
-            sleep(SHORT / 10).await;
+            sleep(SHORT_TIMEOUT / 10).await;
         }
     };
-    timeout(PATIENCE, changed).await.unwrap();
+    timeout(WAIT_TIMEOUT, changed).await.unwrap();
     handle.shutdown();
-    timeout(PATIENCE, server).await.unwrap().unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, server).await.unwrap().unwrap().unwrap();
 }
 
 async fn refusal(config: Config) -> String {
@@ -322,6 +323,6 @@ async fn a_head_that_is_too_large_gets_a_problem() {
     stream.write_all(request.as_bytes()).await.unwrap();
     stream.flush().await.unwrap();
     let mut answer = String::new();
-    timeout(PATIENCE, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
     assert!(answer.starts_with("HTTP/1.1 431 ") && answer.contains("GDD_HEADER_LIMIT"), "{answer}");
 }

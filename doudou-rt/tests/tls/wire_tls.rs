@@ -12,7 +12,7 @@ use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
-use crate::server::wire::PATIENCE;
+use crate::server::wire::WAIT_TIMEOUT;
 
 /// Connects to a server at `localhost`, offering these protocols.
 pub(crate) async fn connect(address: &str, protocols: &[&str]) -> io::Result<TlsStream<TcpStream>> {
@@ -27,9 +27,9 @@ pub(crate) async fn connect(address: &str, protocols: &[&str]) -> io::Result<Tls
         .with_root_certificates(roots)
         .with_no_client_auth();
     config.alpn_protocols = protocols.iter().map(|protocol| protocol.as_bytes().to_vec()).collect();
-    let stream = timeout(PATIENCE, TcpStream::connect(address)).await.unwrap()?;
+    let stream = timeout(WAIT_TIMEOUT, TcpStream::connect(address)).await.unwrap()?;
     let name = ServerName::try_from("localhost").unwrap();
-    timeout(PATIENCE, TlsConnector::from(Arc::new(config)).connect(name, stream)).await.unwrap()
+    timeout(WAIT_TIMEOUT, TlsConnector::from(Arc::new(config)).connect(name, stream)).await.unwrap()
 }
 
 /// Returns the certificate that the server presented.

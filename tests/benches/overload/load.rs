@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 /// The length of a surge, in seconds.
 pub(crate) const SURGE: u32 = 15;
-const PATIENCE: Duration = Duration::from_secs(2);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Clone)]
 pub(crate) struct Outcome {
@@ -69,7 +69,7 @@ impl Caller {
         static NUMBER: AtomicU64 = AtomicU64::new(0);
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let line = line.replace('#', &number.to_string());
-        let response = timeout_at(due + PATIENCE, self.send(&line)).await.ok().flatten();
+        let response = timeout_at(due + CLIENT_TIMEOUT, self.send(&line)).await.ok().flatten();
         Outcome { number, status: response.map_or(0, |(status, _)| status), time: due.elapsed() }
     }
 

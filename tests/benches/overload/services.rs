@@ -8,7 +8,7 @@ use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::routing::{get, post};
 use doudou_distributed_tests::busy::api::BusyServer;
-use doudou_distributed_tests::busy::{App, HOLD, spin};
+use doudou_distributed_tests::busy::{App, HOLD_TIME, spin};
 use doudou_rt::Server;
 use doudou_rt::db::Db;
 use tokio::time::sleep;
@@ -84,7 +84,7 @@ macro_rules! routes {
                 "write" => _ = insert.execute(pool).await?,
                 "hold" => {
                     let mut transaction = pool.begin_with($begin).await?;
-                    sleep(HOLD).await;
+                    sleep(HOLD_TIME).await;
                     insert.execute(&mut *transaction).await?;
                     transaction.commit().await?;
                 }

@@ -16,7 +16,7 @@ use crate::dao::{account, entry};
 doudou_rt::include_service!(pub mod api, "busy");
 
 /// The time for which the step `hold` keeps its transaction open.
-pub const HOLD: Duration = Duration::from_millis(20);
+pub const HOLD_TIME: Duration = Duration::from_millis(20);
 
 #[doudou_rt::service]
 pub trait Busy {
@@ -76,7 +76,7 @@ impl Busy for App {
                 "both" => _ = tokio::try_join!(db.insert(row()), db.insert(row()))?,
                 "hold" => {
                     let work = async |db: Db| {
-                        sleep(HOLD).await;
+                        sleep(HOLD_TIME).await;
                         db.insert(row()).await
                     };
                     db.transaction(work).await?;

@@ -4,7 +4,7 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
-use doudou_test_support::program::PATIENCE;
+use doudou_test_support::program::WAIT_TIMEOUT;
 use futures_util::stream::{self, StreamExt as _};
 use http_body_util::{BodyStream, Empty, StreamBody};
 use reqwest::RequestBuilder;
@@ -90,7 +90,7 @@ async fn a_stopping_server_is_not_serving_but_answers() {
     sink.program.signal("TERM");
     let start = Instant::now();
     while sink.at("/grpc.health.v1.Health/Check", &[]).call().await.frames != frame(0, &[8, 2]) {
-        assert!(start.elapsed() < PATIENCE);
+        assert!(start.elapsed() < WAIT_TIMEOUT);
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     sink.rpc("Form", "{}").call().await.is(Code::Ok);
@@ -132,7 +132,7 @@ fn a_silent_stream_is_dropped_when_its_http1_client_leaves() {
             body.len()
         );
         let mut socket = TcpStream::connect(&sink.address).unwrap();
-        socket.set_read_timeout(Some(PATIENCE)).unwrap();
+        socket.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         socket.write_all(&[head.as_bytes(), &body].concat()).unwrap();
         // Unread bytes would turn the close into a reset, which is easier to notice.
         let first = [frame(0, &field(2, b"0")), b"\r\n".into()].concat();

@@ -33,7 +33,7 @@ async fn a_pause_of_the_caller_counts_against_the_read_timeout() {
     let sink = Sink::start(&[("CHAT", "on"), ("GDD_READ_TIMEOUT", "3s")]);
     let mut client = ChatClient::connect(format!("http://{}", sink.address)).await.unwrap();
     let mut answers = client.talk(stream::pending()).await.unwrap().into_inner();
-    tokio::time::timeout(doudou_test_support::program::PATIENCE, answers.message())
+    tokio::time::timeout(doudou_test_support::program::WAIT_TIMEOUT, answers.message())
         .await
         .unwrap()
         .unwrap_err();

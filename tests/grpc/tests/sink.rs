@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::LazyLock;
 
-use doudou_test_support::program::{self, PATIENCE, Program};
+use doudou_test_support::program::{self, Program, WAIT_TIMEOUT};
 use http::HeaderMap;
 use http_body_util::BodyExt as _;
 use prost::Message as _;
@@ -57,7 +57,7 @@ impl Sink {
         let home = program::home(env!("CARGO_TARGET_TMPDIR"), "rpc-sink");
         let mut command = Command::new(env!("CARGO_BIN_EXE_rpc-sink"));
         let mut program = program::start(&mut command, home.clone(), [&usual, variables].concat());
-        let client = Client::builder().no_proxy().http2_prior_knowledge().timeout(PATIENCE);
+        let client = Client::builder().no_proxy().http2_prior_knowledge().timeout(WAIT_TIMEOUT);
         Self { address: program.wait_for_address(), program, home, client: client.build().unwrap() }
     }
 

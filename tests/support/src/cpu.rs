@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 /// Linux reports the CPU time of child processes in units of 10 ms, at any timer frequency.
-const TICK: Duration = Duration::from_millis(10);
+const CLOCK_TICK: Duration = Duration::from_millis(10);
 
 /// Returns the CPU time of all live threads of a process.
 #[must_use]
@@ -35,5 +35,5 @@ pub fn of_children() -> Option<Duration> {
     let (_, fields) = text.rsplit_once(')')?;
     let mut fields = fields.split_whitespace().skip(13);
     let mut ticks = || fields.next()?.parse::<u32>().ok();
-    Some(TICK * (ticks()? + ticks()?))
+    Some(CLOCK_TICK * (ticks()? + ticks()?))
 }

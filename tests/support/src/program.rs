@@ -9,10 +9,10 @@ use std::thread::{panicking, sleep};
 use std::time::{Duration, Instant};
 
 /// Generous deadline for conditions that must become true.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Polling interval.
-const PAUSE: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Number of output lines shown when a test fails.
 const SHOWN: usize = 60;
@@ -77,8 +77,8 @@ impl Program {
         let start = Instant::now();
         while !self.log().contains(text) {
             assert!(self.is_running(), "it has ended, and never said `{text}`");
-            assert!(start.elapsed() < PATIENCE, "the log never says `{text}`");
-            sleep(PAUSE);
+            assert!(start.elapsed() < WAIT_TIMEOUT, "the log never says `{text}`");
+            sleep(POLL_INTERVAL);
         }
     }
 
@@ -120,8 +120,8 @@ impl Program {
             if let Some(status) = self.child.try_wait().unwrap() {
                 return status;
             }
-            assert!(start.elapsed() < PATIENCE, "it doesn't end");
-            sleep(PAUSE);
+            assert!(start.elapsed() < WAIT_TIMEOUT, "it doesn't end");
+            sleep(POLL_INTERVAL);
         }
     }
 

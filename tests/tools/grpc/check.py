@@ -22,7 +22,7 @@ import cases
 import clients
 import running
 from cases import ADA, Case, numbers, result
-from clients import BUF, PATIENCE, PROTOCOLS
+from clients import BUF, WAIT_TIMEOUT, PROTOCOLS
 
 PROTO = HERE.parents[1] / "grpc/proto"
 FILE = "sink/v1/sink.proto"
@@ -74,7 +74,7 @@ class Check:
         kind = "x-www-form-urlencoded"
         if isinstance(body, dict):
             kind, body = "json", json.dumps(body)
-        connection = HTTPConnection(self.url.removeprefix("http://"), timeout=PATIENCE)
+        connection = HTTPConnection(self.url.removeprefix("http://"), timeout=WAIT_TIMEOUT)
         connection.request(*target.split(), body, {"content-type": f"application/{kind}"} | (headers or {}))
         return json.load(connection.getresponse())
 
@@ -97,7 +97,7 @@ class Check:
                 print(f"FAILED {client}\n  expected {case}\n  found {found}")
 
     def await_log(self, word, calls):
-        end = time.monotonic() + PATIENCE
+        end = time.monotonic() + WAIT_TIMEOUT
         for _, case, _ in calls:
             while (line := f"{word} {case.request['name']}") not in self.log.read_text():
                 assert time.monotonic() < end, f"the log never says `{line}`"
@@ -121,7 +121,7 @@ class Check:
     def topic(self):
         def watch(after):
             metadata = [*ADA.items(), ("last-event-id", after)]
-            return self.grpcio.stub.WatchTickets(self.messages.WatchTicketsRequest(), PATIENCE, metadata)
+            return self.grpcio.stub.WatchTickets(self.messages.WatchTicketsRequest(), WAIT_TIMEOUT, metadata)
 
         events = watch("since-0")
         first = next(events)
@@ -160,7 +160,7 @@ class Check:
 
 def main(program):
     signal.signal(signal.SIGALRM, lambda *_: sys.exit("a call never ends"))
-    signal.alarm(20 * PATIENCE)
+    signal.alarm(20 * WAIT_TIMEOUT)
     subprocess.run([BUF, "lint", PROTO], check=True)
     with tempfile.TemporaryDirectory() as folder:
         with running.service(program, DATABASE_URL="sqlite::memory:") as (url, _, log):

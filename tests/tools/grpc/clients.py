@@ -17,7 +17,7 @@ from grpc_status import rpc_status
 
 SERVICE = "sink.v1.SinkService"
 PROTOCOLS = ["grpc", "grpcweb", "connect"]
-PATIENCE = 60
+WAIT_TIMEOUT = 60
 TOOLS = Path(sys.prefix).parent
 # The program itself, because npm's wrapper would start Node.js for each call.
 BUF = next(TOOLS.glob("node_modules/@bufbuild/buf-*/bin/buf"))
@@ -67,7 +67,7 @@ class Grpcio:
         def wait():
             outcome = Outcome([])
             try:
-                for message in [call.result(PATIENCE)] if is_unary else call:
+                for message in [call.result(WAIT_TIMEOUT)] if is_unary else call:
                     outcome.messages.append(MessageToDict(message))
             except grpc.RpcError:
                 outcome.code, outcome.message = call.code().name, call.details()
@@ -123,7 +123,7 @@ def run(command, request, headers, *target):
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8")
 
     def wait():
-        output, errors = process.communicate(timeout=PATIENCE)
+        output, errors = process.communicate(timeout=WAIT_TIMEOUT)
         outcome = Outcome([])
         while output := output.lstrip():
             message, end = json.JSONDecoder().raw_decode(output)

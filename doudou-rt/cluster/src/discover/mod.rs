@@ -40,7 +40,7 @@ pub use srv::Srv;
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 /// Upper limit of intervals and leases, so that deadlines cannot overflow.
-const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
+const MAX_INTERVAL: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 
 /// A source of service endpoints, such as a cluster, a list, DNS or etcd.
 ///

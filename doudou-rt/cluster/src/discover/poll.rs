@@ -17,16 +17,16 @@ use super::{BoxError, Discover, Endpoint, Endpoints, InvalidEndpoint};
 const TARGET: &str = "doudou_rt::registry::discover::poll";
 
 /// Default polling interval.
-const INTERVAL: Duration = Duration::from_secs(30);
+const DEFAULT_POLL_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Lower limit for a TTL of DNS.
 const SHORTEST_TTL: Duration = Duration::from_secs(5);
 
 /// Lower limit for the pause between two queries.
-const SHORTEST_PAUSE: Duration = Duration::from_millis(100);
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Initial retry delay.
-const FIRST_RETRY: Duration = Duration::from_secs(1);
+const FIRST_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The query that lists the endpoints of a service. [`Polled`] makes a provider of it.
 pub trait Resolve: Send + Sync + fmt::Debug + 'static {
@@ -112,7 +112,11 @@ pub struct Polled<R> {
 impl<R: Resolve> Polled<R> {
     /// Creates a provider. It sends no query until a client watches a service.
     pub fn new(source: R) -> Self {
-        Self { source: Arc::new(source), interval: INTERVAL, watched: Watched::default() }
+        Self {
+            source: Arc::new(source),
+            interval: DEFAULT_POLL_INTERVAL,
+            watched: Watched::default(),
+        }
     }
 
     /// Returns the value that was given to [`new`](Self::new).
@@ -125,7 +129,7 @@ impl<R: Resolve> Polled<R> {
     /// to a year.
     #[must_use]
     pub fn every(self, interval: Duration) -> Self {
-        Self { interval: interval.clamp(Duration::from_secs(1), super::YEAR), ..self }
+        Self { interval: interval.clamp(Duration::from_secs(1), super::MAX_INTERVAL), ..self }
     }
 }
 
@@ -176,8 +180,8 @@ impl<R: Resolve> Poller<R> {
             outage: OutageReporter::of_discovery(R::PROVIDER, &service),
             service,
             publisher,
-            known: LastKnown::new(R::GRACE_PERIOD.min(super::YEAR)),
-            backoff: Backoff::new(FIRST_RETRY, polled.interval),
+            known: LastKnown::new(R::GRACE_PERIOD.min(super::MAX_INTERVAL)),
+            backoff: Backoff::new(FIRST_RETRY_DELAY, polled.interval),
             was_empty: false,
             invalid: Vec::new(),
         }
@@ -218,7 +222,7 @@ impl<R: Resolve> Poller<R> {
         self.publisher.publish(self.known.endpoints());
 
         let pause = resolved.pause.unwrap_or(self.interval);
-        self.backoff.jittered(pause.clamp(SHORTEST_PAUSE, self.interval))
+        self.backoff.jittered(pause.clamp(MIN_POLL_INTERVAL, self.interval))
     }
 
     fn log(&self, resolved: &Resolved, follows_outage: bool) {
@@ -397,7 +401,7 @@ mod tests {
         let source = Scripted::new();
         source.answer(&["http://a"]);
         let _receiver = Polled::new(source.clone()).every(Duration::MAX).watch("users");
-        sleep(super::super::YEAR * 3 / 2).await;
+        sleep(super::super::MAX_INTERVAL * 3 / 2).await;
         assert_eq!(source.waits().len(), 1);
     }
 

@@ -16,11 +16,11 @@ const TARGET: &str = "doudou_rt::registry::discover::register";
 const RENEW_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Initial retry delay.
-const FIRST_RETRY: Duration = Duration::from_millis(500);
+const FIRST_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// The longest retry delay. After a restart of the registry, foreign callers have no node
 /// meanwhile.
-const LONGEST_RETRY: Duration = Duration::from_secs(2);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// The requests that list a server in a registry. Each type with this trait has [`Announce`].
 ///
@@ -58,7 +58,7 @@ impl<R: Register> Announce for R {
         mut own: watch::Receiver<Vec<OwnEndpoint>>,
         has_registered: watch::Sender<bool>,
     ) {
-        let mut backoff = Backoff::new(FIRST_RETRY, LONGEST_RETRY);
+        let mut backoff = Backoff::new(FIRST_RETRY_DELAY, MAX_RETRY_DELAY);
         let mut outage = OutageReporter::of_registration(R::PROVIDER);
         let mut sent: Vec<OwnEndpoint> = Vec::new();
         loop {

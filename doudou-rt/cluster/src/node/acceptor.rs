@@ -25,7 +25,7 @@ const MAX_CONNECTIONS: usize = 32;
 const MAX_PER_ADDRESS: usize = 16;
 
 /// Pause after an accept error, such as too many open files.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(500);
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// A received frame and the channel for its response. Sending `None` closes the connection.
 pub(super) struct Request {
@@ -85,7 +85,7 @@ impl Acceptor {
                 }
                 Err(error) => {
                     tracing::debug!(target: TARGET, %error, "couldn't accept a gossip connection");
-                    sleep(ACCEPT_PAUSE).await;
+                    sleep(ACCEPT_RETRY_DELAY).await;
                 }
             }
         }

@@ -191,7 +191,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
             publish_at: now,
             alone_until,
             advertiser,
-            review_at: now + address::REVIEW,
+            review_at: now + address::ROUTE_CHECK_INTERVAL,
             load: Load::default(),
             weigh_at: node.config.weight_interval.map(|_| now),
             leave_until: None,
@@ -384,7 +384,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
         if self.core.next_wake().is_some_and(|due| due <= now) {
             // A join must not carry a loopback address once the network is up.
             if self.review_at <= Instant::now() || self.advertiser.ip().is_loopback() {
-                self.review_at = Instant::now() + address::REVIEW;
+                self.review_at = Instant::now() + address::ROUTE_CHECK_INTERVAL;
                 self.advertiser.review();
                 self.advertise();
             }
@@ -425,7 +425,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
         let deadlines =
             [protocol_timer, next_publication, first_publication, self.weigh_at, self.leave_until];
         let earliest = deadlines.into_iter().flatten().min();
-        earliest.unwrap_or_else(|| Instant::now() + address::REFRESH)
+        earliest.unwrap_or_else(|| Instant::now() + address::LOOKUP_INTERVAL)
     }
 
     /// Logs new events, and publishes changes to the registry at a limited rate.
@@ -566,7 +566,7 @@ impl<'a, S: Sockets> Actor<'a, S> {
     /// Recomputes the weight from the load and announces significant changes.
     fn weigh(&mut self) {
         let Some(interval) = self.node.config.weight_interval else { return };
-        self.weigh_at = Some(Instant::now() + interval.max(load::PAUSE));
+        self.weigh_at = Some(Instant::now() + interval.max(load::MIN_UPDATE_INTERVAL));
         let weight = load::weight(self.load.idle(), self.core.counters().health_score);
         if load::is_significant(self.record.weight, weight) {
             self.record.weight = weight;

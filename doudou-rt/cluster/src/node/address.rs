@@ -14,23 +14,23 @@ use super::sockets::{Sockets, is_unknown_name};
 use super::{Advertised, NodeConfig, TARGET};
 
 /// Interval between checks of the routes.
-pub(super) const REVIEW: Duration = Duration::from_secs(1);
+pub(super) const ROUTE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Interval between lookups of the advertised name.
-pub(super) const REFRESH: Duration = Duration::from_secs(60);
+pub(super) const LOOKUP_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Interval between lookups while the advertised name does not resolve to this machine. The name of
 /// a new pod is missing at first, or still points to its predecessor.
-const RETRY: Duration = Duration::from_secs(3);
+const LOOKUP_RETRY_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Timeout of the first lookup of the advertised name.
-const FIRST: Duration = Duration::from_secs(3);
+const FIRST_LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Maximum delay of startup for resolving the seeds.
-const SEEDS: Duration = Duration::from_millis(500);
+const SEED_LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Timeout of later lookups.
-pub(super) const LOOK_UP: Duration = Duration::from_secs(10);
+pub(super) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The result of a DNS lookup.
 pub(super) type Resolved = io::Result<Vec<SocketAddr>>;
@@ -64,11 +64,11 @@ impl<S: Sockets> Advertiser<S> {
         };
         if chooses {
             // Slow lookups are repeated later.
-            let _ = timeout(SEEDS, this.resolve_seeds(config)).await;
+            let _ = timeout(SEED_LOOKUP_TIMEOUT, this.resolve_seeds(config)).await;
             this.review();
         }
         if let Some(name) = config.host() {
-            let found = look_up(&this.sockets, name, 0, FIRST).await;
+            let found = look_up(&this.sockets, name, 0, FIRST_LOOKUP_TIMEOUT).await;
             let error = found.as_ref().err().map_or("no address".into(), ToString::to_string);
             let first = found.iter().flatten().next().map(SocketAddr::ip);
             this.follow_name(found);
@@ -114,7 +114,7 @@ impl<S: Sockets> Advertiser<S> {
 
     pub(super) async fn resolve_seeds(&mut self, config: &NodeConfig) {
         for seed in &config.settings.seeds {
-            let found = look_up(&self.sockets, &seed.host, seed.port, LOOK_UP).await;
+            let found = look_up(&self.sockets, &seed.host, seed.port, LOOKUP_TIMEOUT).await;
             self.add_seeds(&found.unwrap_or_default());
         }
     }
@@ -146,8 +146,8 @@ impl<S: Sockets> Advertiser<S> {
         let is_settled = self.name_exists && sockets.source(ip) == Some(ip);
         async move {
             let Some(name) = name else { return std::future::pending().await };
-            sleep(if is_settled { REFRESH } else { RETRY }).await;
-            look_up(&sockets, &name, 0, LOOK_UP).await
+            sleep(if is_settled { LOOKUP_INTERVAL } else { LOOKUP_RETRY_INTERVAL }).await;
+            look_up(&sockets, &name, 0, LOOKUP_TIMEOUT).await
         }
     }
 

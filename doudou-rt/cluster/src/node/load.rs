@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 /// Minimum interval between weight updates.
-pub(super) const PAUSE: Duration = Duration::from_secs(1);
+pub(super) const MIN_UPDATE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Weight of an idle, healthy node.
 const MAX_WEIGHT: u32 = 100;

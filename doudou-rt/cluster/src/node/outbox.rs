@@ -136,7 +136,8 @@ impl<S: Sockets> Spawner<S> {
                 Operation::LookUp(id, host, port) => {
                     let sockets = self.sockets.clone();
                     self.spawn(async move {
-                        let found = address::look_up(&sockets, &host, port, address::LOOK_UP).await;
+                        let found =
+                            address::look_up(&sockets, &host, port, address::LOOKUP_TIMEOUT).await;
                         Outcome::LookedUp(id, found.map_err(|error| error.to_string()))
                     });
                 }

@@ -16,8 +16,11 @@ use crate::Seed;
 /// The datagram that asks for the port. It is not encrypted, as the nodes' clusters may differ.
 const CLAIM: &[u8] = b"doudou: release this port";
 
-/// Number and interval of claims. A starting node may not read them for a few seconds.
-const CLAIMS: (usize, Duration) = (50, Duration::from_millis(100));
+/// Maximum number of claims. A starting node may not read them for a few seconds.
+const MAX_CLAIMS: usize = 50;
+
+/// Interval between claims.
+const CLAIM_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The UDP and TCP sockets of a node.
 pub(super) struct Port<S: Sockets> {
@@ -39,7 +42,9 @@ impl<S: Sockets> Port<S> {
         {
             return Ok(port);
         }
-        for _ in 0..if config.port == Seed::PORT { CLAIMS.0 } else { 0 } {
+
+        let claims = if config.port == Seed::PORT { MAX_CLAIMS } else { 0 };
+        for _ in 0..claims {
             match Self::bind(sockets, config.ip, config.port).await {
                 Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
                 bound => return bound,
@@ -47,7 +52,7 @@ impl<S: Sockets> Port<S> {
             let is_any = config.ip.is_unspecified();
             let addresses = if is_any { sockets.interfaces() } else { vec![config.ip] };
             addresses.into_iter().for_each(claim);
-            sleep(CLAIMS.1).await;
+            sleep(CLAIM_INTERVAL).await;
         }
         Self::bind(sockets, config.ip, config.port).await
     }

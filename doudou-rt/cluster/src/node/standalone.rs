@@ -7,7 +7,7 @@ use std::time::SystemTime;
 
 use tokio::time::{Instant, sleep};
 
-use super::address::{Advertiser, REFRESH, REVIEW};
+use super::address::{Advertiser, LOOKUP_INTERVAL, ROUTE_CHECK_INTERVAL};
 use super::{NodeConfig, Registry, System};
 use crate::{Member, Members, Record};
 
@@ -42,9 +42,9 @@ impl Registry {
                         advertiser.follow_name(found);
                         look_up.set(advertiser.next_look_up());
                     }
-                    () = sleep(REVIEW) => advertiser.review(),
+                    () = sleep(ROUTE_CHECK_INTERVAL) => advertiser.review(),
                 }
-                if resolved_at.elapsed() >= REFRESH {
+                if resolved_at.elapsed() >= LOOKUP_INTERVAL {
                     advertiser.resolve_seeds(&config).await;
                     resolved_at = Instant::now();
                 }

@@ -28,10 +28,10 @@ const CROWDED: usize = 32;
 const HEAD: usize = 260;
 
 /// Maximum random delay before a fetch, to spread the load on the owner.
-const SPREAD: Duration = Duration::from_millis(500);
+const MAX_FETCH_JITTER: Duration = Duration::from_millis(500);
 
 /// Retry interval of a fetch.
-const AGAIN: Duration = Duration::from_secs(2);
+const FETCH_RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Maximum concurrent fetches.
 const PULLS: usize = 4;
@@ -130,7 +130,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if !self.may_hold(&digest) {
             return Received::Old;
         }
-        let due = self.clock.now() + self.jitter(SPREAD);
+        let due = self.clock.now() + self.jitter(MAX_FETCH_JITTER);
         let received = self.records.offer_digest(digest, due);
         if received == Received::Taken {
             self.roster.changed = true;
@@ -226,7 +226,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     fn pulls(&self) -> usize {
         let is_pull = |asked: &RequestKind| matches!(asked, RequestKind::Pull(_));
-        self.exchanges.count_recent(self.clock.now(), AGAIN, is_pull)
+        self.exchanges.count_recent(self.clock.now(), FETCH_RETRY_INTERVAL, is_pull)
     }
 
     /// Fetches due records: a few from their owners, or a batch from a random peer.
@@ -239,7 +239,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if free == 0 {
             return;
         }
-        let due = self.records.due(now, now + AGAIN, BATCH);
+        let due = self.records.due(now, now + FETCH_RETRY_INTERVAL, BATCH);
         if due.len() > FROM_OWNERS.min(free) {
             let keys = due.into_iter().map(|(key, _)| key).collect();
             if let Some(other) = self.random_active_peer() {
@@ -270,12 +270,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             self.take(body.digest, &body.bytes);
         }
         // Retry the records that the peer did not have.
-        let at = self.clock.now() + self.jitter(SPREAD);
+        let at = self.clock.now() + self.jitter(MAX_FETCH_JITTER);
         self.records.missed(&missing, at);
     }
 
     pub(super) fn pull_failed(&mut self, asked: &[u64]) {
-        let at = self.clock.now() + self.jitter(SPREAD);
+        let at = self.clock.now() + self.jitter(MAX_FETCH_JITTER);
         self.records.missed(asked, at);
     }
 }

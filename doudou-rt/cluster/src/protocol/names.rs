@@ -29,17 +29,19 @@ const CHECK_LIFETIME: Duration = Duration::from_secs(10);
 const CHECKS: usize = 256;
 
 /// Minimum interval between this node's claims to its name.
-const CLAIM: Duration = Duration::from_secs(1);
+const CLAIM_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Time for which a node stays passive after its name was rejected as a duplicate.
-const PASSIVE: Duration = Duration::from_secs(30);
+const PASSIVE_PERIOD: Duration = Duration::from_secs(30);
 
 /// Expected number of nodes that notify a member that its name has moved.
 const NOTIFYING_NODES: usize = 6;
 
 /// Generation changes per minute beyond which the node backs off.
 const MAX_RENEWALS: usize = 3;
-const MINUTE: Duration = Duration::from_secs(60);
+
+/// Time for which a generation change counts towards [`MAX_RENEWALS`].
+const RENEWAL_WINDOW: Duration = Duration::from_secs(60);
 
 /// The state of name conflicts and generation changes.
 #[derive(Debug, Default)]
@@ -77,7 +79,7 @@ enum Found {
 impl Names {
     pub(super) fn forget(&mut self, now: Duration) {
         self.checks.retain(|_, check| now < check.began + CHECK_LIFETIME);
-        self.renewals.retain(|at| now.saturating_sub(*at) < MINUTE);
+        self.renewals.retain(|at| now.saturating_sub(*at) < RENEWAL_WINDOW);
     }
 }
 
@@ -209,7 +211,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     fn claim(&mut self, rival: Id, is_accepted: bool) {
         let now = self.clock.now();
         if now >= self.names.next_claim {
-            self.names.next_claim = now + CLAIM;
+            self.names.next_claim = now + CLAIM_INTERVAL;
             let request = Request::Claim { from: self.hello() };
             self.start_exchange(rival.addr, &request, RequestKind::Claim { rival, is_accepted });
         }
@@ -303,7 +305,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 advice: NAME_TAKEN.advice,
                 is_rejection: true,
             });
-            self.names.passive_until = self.clock.now() + PASSIVE;
+            self.names.passive_until = self.clock.now() + PASSIVE_PERIOD;
             if was_member {
                 // Wait until all peers have accepted the other node.
                 self.schedule_regular_join();
@@ -390,7 +392,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// Starts a new generation after being declared dead or superseded. Backs off if this repeats.
     pub(super) fn renew(&mut self) {
         let now = self.clock.now();
-        self.names.renewals.retain(|at| now.saturating_sub(*at) < MINUTE);
+        self.names.renewals.retain(|at| now.saturating_sub(*at) < RENEWAL_WINDOW);
         if !self.is_renewing_often() {
             if self.names.renewals.is_empty() {
                 self.names.waits = 0;

@@ -9,7 +9,7 @@ use crate::hash::hash;
 use crate::protocol::wire::{Body, Digest};
 
 /// Lifetime of a record that arrives before its member is known.
-const EARLY: Duration = Duration::from_secs(10);
+const EARLY_RECORD_LIFETIME: Duration = Duration::from_secs(10);
 /// Maximum number of records kept for unknown members.
 const EARLY_MAX: usize = 256;
 
@@ -201,7 +201,7 @@ impl Records {
         self.held.retain(|key, held| {
             is_member(*key) || {
                 early += 1;
-                now < held.since + EARLY && early <= EARLY_MAX
+                now < held.since + EARLY_RECORD_LIFETIME && early <= EARLY_MAX
             }
         });
         let early = self.wanted.keys().filter(|key| !is_member(**key)).skip(EARLY_MAX);

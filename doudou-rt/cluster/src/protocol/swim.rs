@@ -25,7 +25,7 @@ pub(super) type Swim = Foca<Id, Tap, StdRng, BroadcastKeys>;
 pub(super) const LEFT: u16 = u16::MAX;
 
 /// Minimum time to remember dead members, so that stale gossip cannot revive them.
-const REMEMBERED: Duration = Duration::from_secs(60 * 60);
+const MIN_DEAD_RETENTION: Duration = Duration::from_secs(60 * 60);
 
 /// Creates a foca instance without peers.
 pub(super) fn swim(id: Id, settings: &Settings, rng: StdRng, tapped: &Tapped) -> Swim {
@@ -62,7 +62,7 @@ pub(super) fn packet_size(settings: &Settings) -> usize {
 
 /// Returns the time for which dead members are remembered.
 pub(super) fn remembered(timing: &Timing) -> Duration {
-    timing.dead_timeout.max(REMEMBERED)
+    timing.dead_timeout.max(MIN_DEAD_RETENTION)
 }
 
 fn transmissions(timing: &Timing, members: usize) -> NonZeroU8 {

@@ -345,7 +345,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
         let SyncState { members, digests, records } = theirs;
         if exchange.kind == RequestKind::Compare {
-            // The request carried only a hash, so the peer may still lack some of this node's state.
+            // The request carried only a hash, so the peer may still lack some state.
             self.merge(from, members.clone(), &digests, records);
             self.push_missing_state(&from.id, &members, &digests);
         } else {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Minimum interval between log lines with the same reason.
-const INTERVAL: Duration = Duration::from_secs(10);
+const MIN_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Allows one log line per reason every 10 s.
 #[derive(Debug, Default)]
@@ -20,7 +20,7 @@ impl LogThrottle {
     /// Counts an occurrence. If a line is due, returns the occurrences since the last line.
     pub(super) fn allow(&mut self, reason: &'static str, now: Duration) -> Option<u64> {
         match self.0.get_mut(reason) {
-            Some(entry) if now < entry.last + INTERVAL => {
+            Some(entry) if now < entry.last + MIN_LOG_INTERVAL => {
                 entry.suppressed += 1;
                 None
             }

@@ -29,7 +29,7 @@ pub(super) const LABEL: &str = "simulated";
 pub(super) const KEY: [u8; 32] = [7; 32];
 
 /// Polling interval of the tests.
-pub(super) const LOOK: Duration = Duration::from_millis(10);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Node for Process {
     fn start(&mut self) {
@@ -273,7 +273,7 @@ impl Cluster {
             if passed >= limit {
                 return None;
             }
-            self.world.run(LOOK.min(limit - passed));
+            self.world.run(POLL_INTERVAL.min(limit - passed));
         }
     }
 

@@ -17,10 +17,10 @@ const SEGMENT: usize = 1460;
 pub(super) const CONNECTION: u64 = 4 * HEADERS as u64;
 
 /// Initial SYN retransmission timeout. It doubles with each retry.
-pub(super) const SYN_AGAIN: Duration = Duration::from_secs(1);
+pub(super) const SYN_RETRANSMIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Initial segment retransmission timeout. It doubles with each retry.
-pub(super) const SEGMENT_AGAIN: Duration = Duration::from_millis(200);
+pub(super) const SEGMENT_RETRANSMIT_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// An exchange in progress.
 pub(super) struct Stream {

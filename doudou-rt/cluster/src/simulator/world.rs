@@ -354,7 +354,7 @@ impl<N: Node> World<N> {
                     !lost
                 });
                 let Some(server) = reached else {
-                    let after = stream::SYN_AGAIN * 2_u32.pow(again.min(16));
+                    let after = stream::SYN_RETRANSMIT_TIMEOUT * 2_u32.pow(again.min(16));
                     return self.later(after, id, Step::Connect { again: again + 1 });
                 };
                 let there_and_back =
@@ -412,7 +412,7 @@ impl<N: Node> World<N> {
             let latency = Network::latency(&mut self.rng);
             return self.later(latency, id, Step::Arrive { back });
         }
-        let after = stream::SEGMENT_AGAIN * 2_u32.pow(again.min(16));
+        let after = stream::SEGMENT_RETRANSMIT_TIMEOUT * 2_u32.pow(again.min(16));
         self.later(after, id, Step::Send { back, packets: lost, again: again + 1 });
     }
 

@@ -14,7 +14,7 @@ use super::ticket::Flow;
 
 /// The time after its wait for which a request keeps its precedence. It may be stuck, or even wait
 /// for a newer write.
-const GRACE: Duration = Duration::from_secs(1);
+const PRECEDENCE_GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 tokio::task_local! {
     static KEPT: RefCell<Vec<Box<dyn Send>>>;
@@ -67,7 +67,11 @@ pub async fn finish_abandoned<F: Future>(work: F) -> F::Output {
     let rest = poll_fn(|context| {
         let poll = work.as_mut().poll(context);
         if KEPT.with(|kept| !kept.borrow().is_empty())
-            && grace.get_or_insert_with(|| Box::pin(sleep(GRACE))).as_mut().poll(context).is_ready()
+            && grace
+                .get_or_insert_with(|| Box::pin(sleep(PRECEDENCE_GRACE_PERIOD)))
+                .as_mut()
+                .poll(context)
+                .is_ready()
         {
             drop(KEPT.with(RefCell::take));
         }

@@ -17,15 +17,15 @@ use super::backlog::Backlog;
 use super::ticket::Flow;
 
 /// The wait from which a lane of a growing queue is overloaded.
-const LONG: Duration = Duration::from_secs(1);
+const OVERLOAD_THRESHOLD: Duration = Duration::from_secs(1);
 /// The longest wait in an overloaded lane.
-pub(super) const TARGET: Duration = Duration::from_millis(250);
+pub(super) const TARGET_WAIT: Duration = Duration::from_millis(250);
 /// The longest wait of a request that can be shed.
-pub(super) const LONGEST: Duration = Duration::from_secs(5);
+pub(super) const MAX_SHEDDABLE_WAIT: Duration = Duration::from_secs(5);
 /// The time for which a queue counts as growing, and from which holding a permit counts as slow.
-pub(super) const INTERVAL: Duration = Duration::from_millis(500);
+pub(super) const OBSERVATION_INTERVAL: Duration = Duration::from_millis(500);
 /// The time that the server may take to notice a disconnect.
-const NOTICE: Duration = Duration::from_millis(250);
+const DISCONNECT_DETECTION_TIME: Duration = Duration::from_millis(250);
 /// The number of waiters beyond the number of permits that chance can explain.
 const CHANCE: usize = 8;
 /// The most statements per request that an estimate assumes. One import says little about others.
@@ -143,7 +143,8 @@ impl<T> Lane<T> {
         let is_bulk = self.lists[STARTED].front().is_some_and(|waiter| waiter.claim.is_bulk);
         let order = if !is_growing && self.grants.is_multiple_of(LATE_SHARE) {
             [LATE, STARTED, FRESH]
-        } else if now - self.admitted_at >= INTERVAL || is_bulk && self.grants % 2 == 1 {
+        } else if now - self.admitted_at >= OBSERVATION_INTERVAL || is_bulk && self.grants % 2 == 1
+        {
             // Requests with very many statements must not keep all others out.
             [FRESH, STARTED, LATE]
         } else {
@@ -157,10 +158,10 @@ impl<T> Lane<T> {
     fn cut(&mut self, is_growing: bool, now: Instant) -> Option<Waiter<T>> {
         let Waiter { claim, since, .. } = self.lists[FRESH].front()?;
         let budget = claim.deadline.map_or(Duration::MAX, |deadline| deadline - *since);
-        let limit = if is_within(self.cut_at, LONG, now) {
-            TARGET.min(budget / 4)
+        let limit = if is_within(self.cut_at, OVERLOAD_THRESHOLD, now) {
+            TARGET_WAIT.min(budget / 4)
         } else {
-            LONG.max(self.hold * 2).min(budget / 2)
+            OVERLOAD_THRESHOLD.max(self.hold * 2).min(budget / 2)
         };
         let waited = now - *since;
         if is_growing && waited > limit {
@@ -203,8 +204,8 @@ impl<T> Order<T> {
 
     fn is_growing(&self, now: Instant) -> bool {
         self.peak > self.size + CHANCE
-            && is_within(self.grew_at, INTERVAL, now)
-            && !is_within(self.began_at, LONG, now)
+            && is_within(self.grew_at, OBSERVATION_INTERVAL, now)
+            && !is_within(self.began_at, OVERLOAD_THRESHOLD, now)
     }
 
     /// Whether a flow may have a permit now. `waiting_since` is the start of its lane.
@@ -233,11 +234,12 @@ impl<T> Order<T> {
                 || hogs.0 && of_method(hold.flow)
                 || hogs.1 && of_tenant(hold.flow)
         };
-        let is_proven = now - waiting_since >= INTERVAL && !is_within(self.slow_at, LONG, now);
+        let is_proven = now - waiting_since >= OBSERVATION_INTERVAL
+            && !is_within(self.slow_at, OVERLOAD_THRESHOLD, now);
         let mut related = self.holds.iter().filter(is_related);
         flow.method == Flow::OTHER.method
             || flow.is_nested
-            || related.all(|hold| is_proven && now - hold.since < INTERVAL)
+            || related.all(|hold| is_proven && now - hold.since < OBSERVATION_INTERVAL)
     }
 
     /// Returns the id of a permit, if the flow need not wait.
@@ -299,7 +301,7 @@ impl<T> Order<T> {
         let waiter =
             Waiter { id, claim, since: now, due, extensions: 0, is_promoted: false, reply };
         lane.lists[if claim.is_started { STARTED } else { FRESH }].push_back(waiter);
-        let is_cut = is_within(lane.cut_at, LONG, now);
+        let is_cut = is_within(lane.cut_at, OVERLOAD_THRESHOLD, now);
         if claim.is_counted && lane.claims.0 < u32::MAX {
             lane.claims = (lane.claims.0 + 1, lane.claims.1 + u32::from(claim.is_first));
         }
@@ -323,7 +325,11 @@ impl<T> Order<T> {
             requests += count;
         }
         let wait = work / held;
-        let limit = if is_within(self.began_at, LONG, now) { LONGEST } else { LONG };
+        let limit = if is_within(self.began_at, OVERLOAD_THRESHOLD, now) {
+            MAX_SHEDDABLE_WAIT
+        } else {
+            OVERLOAD_THRESHOLD
+        };
         let is_long = wait > limit && requests as usize > self.size + CHANCE;
         Backlog { wait, step: wait / requests.max(1), is_long }
     }
@@ -347,18 +353,21 @@ impl<T> Order<T> {
 
     fn charge(&mut self, flow: Flow, time: Duration, now: Instant) {
         self.clock += time / self.lanes.iter().filter(|lane| lane.len() > 0).count().max(1) as u32;
-        if time >= INTERVAL {
+        if time >= OBSERVATION_INTERVAL {
             self.slow_at = Some(now);
         }
         for lane in &mut self.lanes {
             let is_own = lane.flow.method == flow.method;
-            lane.lead =
-                if is_own { LONG.min(lane.lead + time) } else { lane.lead.saturating_sub(time) };
+            lane.lead = if is_own {
+                OVERLOAD_THRESHOLD.min(lane.lead + time)
+            } else {
+                lane.lead.saturating_sub(time)
+            };
         }
         if let Some(lane) = self.lanes.iter_mut().find(|lane| lane.flow == flow) {
-            lane.used = (lane.used + time).min(self.clock + LONG);
+            lane.used = (lane.used + time).min(self.clock + OVERLOAD_THRESHOLD);
             // One long transaction says little about the next ones.
-            lane.hold = (lane.hold * 3 + time.min(lane.hold * 4 + TARGET)) / 4;
+            lane.hold = (lane.hold * 3 + time.min(lane.hold * 4 + TARGET_WAIT)) / 4;
         }
     }
 
@@ -468,7 +477,8 @@ impl<T> Order<T> {
         let tenant = claim.flow.tenant;
         // The writes that arrived while its caller was waiting are concurrent, so any order is right.
         let concurrent = self.lanes.iter().flat_map(|lane| &lane.lists).filter_map(|list| {
-            let count = list.partition_point(|waiter| now - waiter.since > NOTICE);
+            let count =
+                list.partition_point(|waiter| now - waiter.since > DISCONNECT_DETECTION_TIME);
             Some(list.get(count.checked_sub(1)?)?.id)
         });
         let barrier = Barrier { tenant, after: concurrent.fold(id, u64::max), owner: id };
@@ -496,7 +506,7 @@ impl<T> Order<T> {
     pub(super) fn leave(&mut self, id: u64, now: Instant) -> Option<T> {
         let (at, list, position) = self.find(id)?;
         let waiter = self.lanes[at].lists[list].remove(position)?;
-        if now - waiter.since > TARGET && self.is_growing(now) {
+        if now - waiter.since > TARGET_WAIT && self.is_growing(now) {
             self.lanes[at].cut_at = Some(now);
         }
         self.unblock(now);
@@ -519,7 +529,7 @@ impl<T> Order<T> {
         }
         let Some(waiter) = lane.lists[list].remove(position) else { return false };
         if waiter.claim.may_shed {
-            if now - waiter.since >= LONGEST {
+            if now - waiter.since >= MAX_SHEDDABLE_WAIT {
                 lane.cut_at = Some(now);
                 self.grew_at = Some(now);
             }

@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 use super::abandoned::{self, Barrier};
-use super::order::{Claim, Decision, LONGEST, Order, TARGET};
+use super::order::{Claim, Decision, MAX_SHEDDABLE_WAIT, Order, TARGET_WAIT};
 use super::ticket::{Flow, Resource, Ticket, Verdict, harmless};
 use crate::current::Current;
 
@@ -215,7 +215,8 @@ impl Queue {
             let is_counted = ticket.sheds && !is_bulk;
             let may_shed = ticket.sheds && !is_started;
             let deadline = Current::own_deadline();
-            let left = deadline.map_or(LONGEST, |deadline| LONGEST.min(deadline - now));
+            let left = deadline
+                .map_or(MAX_SHEDDABLE_WAIT, |deadline| MAX_SHEDDABLE_WAIT.min(deadline - now));
             let mut patience = if may_shed { limit.min(left) } else { limit };
             let has_parcel = parcel.is_some();
             let (sender, mut receiver) = oneshot::channel();
@@ -264,7 +265,7 @@ impl Queue {
                             self.change(|order| order.abandon(id, may_shed, Instant::now()));
                         precedence = barrier.map(|barrier| Precedence(Arc::clone(self), barrier));
                         let left = patience.saturating_sub(now.elapsed());
-                        patience = if may_shed { left.min(TARGET) } else { left };
+                        patience = if may_shed { left.min(TARGET_WAIT) } else { left };
                     }
                     Err(_) if self.change(|order| order.expire(id, Instant::now())) => {
                         patience = limit;
@@ -370,7 +371,7 @@ mod tests {
         let _first = ticket.during(|| (0..10).map(submit).collect::<Vec<_>>());
         let other = queue.order().pass_on(held.id, |_| true, Instant::now());
         // The lane learns that a write is slow.
-        let slow = queue.order().pass_on(held.id, |_| true, Instant::now() + LONGEST);
+        let slow = queue.order().pass_on(held.id, |_| true, Instant::now() + MAX_SHEDDABLE_WAIT);
         let number = |reply: Option<Reply>| {
             (reply.unwrap().parcel.unwrap() as Box<dyn Any>).downcast::<Numbered>().unwrap().0
         };

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use super::order::{Claim, Decision, LONGEST, Order};
+use super::order::{Claim, Decision, MAX_SHEDDABLE_WAIT, Order};
 use super::throttle::Throttle;
 use super::ticket::{Flow, Resource};
 
@@ -106,7 +106,7 @@ fn run<const N: usize>(size: usize, sheds: bool, groups: [Vec<Request>; N]) -> [
                     if sheds && is_started {
                         throttle.note(Resource::Pool, order.backlog(flow, now), now);
                     }
-                    let limit = if may_shed { LONGEST.as_millis() as u64 } else { WAIT };
+                    let limit = if may_shed { MAX_SHEDDABLE_WAIT.as_millis() as u64 } else { WAIT };
                     plan(limit, at, Event::Expire(id));
                 }
                 Event::Expire(id) if order.expire(id, now) => plan(WAIT, at, Event::Expire(id)),

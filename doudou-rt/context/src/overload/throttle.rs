@@ -6,11 +6,11 @@
 use std::time::{Duration, Instant};
 
 use super::backlog::Backlog;
-use super::order::{INTERVAL, LONGEST};
+use super::order::{MAX_SHEDDABLE_WAIT, OBSERVATION_INTERVAL};
 use super::ticket::Resource;
 
 /// The time without a queue, or without a refusal, after which the limit ends.
-const QUIET: Duration = Duration::from_secs(3);
+const LIMIT_IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The limit of one method. The default admits all requests.
 #[derive(Debug, Default)]
@@ -37,7 +37,7 @@ impl Throttle {
     /// Begins or adjusts the limit.
     pub fn note(&mut self, resource: Resource, backlog: Backlog, now: Instant) {
         let Backlog { wait, step, is_long } = backlog;
-        let drains_at = now + wait.min(LONGEST);
+        let drains_at = now + wait.min(MAX_SHEDDABLE_WAIT);
         if let Some(limit) = self.0.as_mut().filter(|limit| limit.resource == resource) {
             // A queue that has just formed underestimates the step.
             limit.step = step.max(limit.step * 15 / 16);
@@ -56,10 +56,10 @@ impl Throttle {
 
     /// Counts a new request. Returns the overloaded resource if the request must be refused.
     pub fn refuses(&mut self, now: Instant) -> Option<Resource> {
-        self.0.take_if(|limit| now > limit.drains_at.min(limit.needed_at) + QUIET);
+        self.0.take_if(|limit| now > limit.drains_at.min(limit.needed_at) + LIMIT_IDLE_TIMEOUT);
         let limit = self.0.as_mut()?;
         // At a wait of one interval, the rate is the capacity.
-        let excess = (limit.drains_at - now).as_secs_f64() - INTERVAL.as_secs_f64();
+        let excess = (limit.drains_at - now).as_secs_f64() - OBSERVATION_INTERVAL.as_secs_f64();
         let rate = (1.0 - excess / 2.0).max(0.0) / limit.step.as_secs_f64().max(1e-6);
         let earned = rate * (now - limit.counted_at).as_secs_f64();
         limit.tokens = (limit.tokens + earned).min(2.0 + rate / 4.0);

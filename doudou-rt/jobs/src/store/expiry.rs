@@ -8,7 +8,7 @@ use doudou_db::{Bound, Result};
 use super::format::ENDED;
 use super::{JOBS, Store, lock};
 
-const INTERVAL: Duration = Duration::from_mins(1);
+const EXPIRY_INTERVAL: Duration = Duration::from_mins(1);
 const BATCH: usize = 1024;
 
 impl Store {
@@ -25,7 +25,7 @@ impl Store {
         F: Future<Output = Result<()>> + Send + 'static,
     {
         let mut expired = lock(&self.shared.expired);
-        if expired.get(table).is_some_and(|last| last.elapsed() < INTERVAL) {
+        if expired.get(table).is_some_and(|last| last.elapsed() < EXPIRY_INTERVAL) {
             return;
         }
         expired.insert(table, Instant::now());

@@ -21,7 +21,7 @@ const FLOOD: usize = BATCH / 16;
 /// it has skipped this many.
 const MOST_FLOODS: usize = 32;
 /// The pause before the next scan that skips hot keys, if the last one failed or timed out.
-const AFTER_FAILURE: Duration = Duration::from_mins(5);
+const SCAN_RETRY_DELAY: Duration = Duration::from_mins(5);
 
 /// Returns the hot keys of a batch, which are those with at least `FLOOD` jobs in a full batch.
 /// Each is returned as the JSON fragment that appears in the column `context`.
@@ -45,7 +45,7 @@ impl Store {
         let Some(mut found) = self.join_first(kind, &[]).await? else { return Ok(false) };
         let start = Instant::now();
         if next_search.is_none_or(|time| time <= start) {
-            *next_search = Some(start + AFTER_FAILURE);
+            *next_search = Some(start + SCAN_RETRY_DELAY);
             let mut floods = Vec::new();
             while !found.is_empty() && floods.len() < MOST_FLOODS {
                 floods.append(&mut found);

@@ -17,14 +17,14 @@ use crate::store::events::{Event, Log, Position};
 use crate::store::lock;
 
 /// The polling interval while notifications from other processes can't be received.
-const POLL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The interval of the search for events whose publisher died before it numbered them.
-const RESCUE: Duration = Duration::from_secs(1);
+const RESCUE_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval of heartbeats, which report the topic's current position to every reader.
-const HEARTBEAT: Duration = Duration::from_secs(10);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
 /// The time without a successful read after which the feed ends its streams, so that their clients
 /// reconnect to another instance.
-const PATIENCE: Duration = Duration::from_secs(30);
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum size of the cache of recent events that all readers share, in bytes.
 const LARGEST_RECENT: usize = 4 << 20;
 /// Maximum size of one reader's queue, in bytes. A queue that exceeds it is emptied, and the reader
@@ -132,7 +132,8 @@ impl Recent {
 #[derive(Default)]
 struct State {
     recent: Recent,
-    /// Whether the database has been unreachable for `PATIENCE`, or the connection pool is closed.
+    /// Whether the database has been unreachable for `STALL_TIMEOUT`, or the connection pool is
+    /// closed.
     is_cut_off: bool,
     /// The last event that was read. It is `None` before the first read.
     head: Option<Position>,
@@ -305,13 +306,13 @@ impl Feed {
         state.queues.values_mut().for_each(Queue::wake);
     }
 
-    /// Awaits `step`, and cuts the readers off if the feed makes no progress for `PATIENCE`. This
-    /// is needed because database statements may have no timeout.
+    /// Awaits `step`, and cuts the readers off if the feed makes no progress for `STALL_TIMEOUT`.
+    /// This is needed because database statements may have no timeout.
     async fn supervise(&self, step: impl Future<Output = Shared>) -> Shared {
         let mut step = pin!(step);
         loop {
             let head = lock(&self.state).head;
-            if let Ok(result) = timeout(PATIENCE, &mut step).await {
+            if let Ok(result) = timeout(STALL_TIMEOUT, &mut step).await {
                 return result;
             }
             if lock(&self.state).head == head {
@@ -325,7 +326,7 @@ impl Feed {
         let now = Instant::now();
         if *heartbeat <= now {
             self.refresh().await?;
-            *heartbeat = now + HEARTBEAT;
+            *heartbeat = now + HEARTBEAT_INTERVAL;
             self.log.store.expire_events();
             for queue in lock(&self.state).queues.values_mut() {
                 queue.is_told = true;
@@ -334,7 +335,7 @@ impl Feed {
             return Ok(());
         }
         if *rescue <= now {
-            *rescue = now + RESCUE;
+            *rescue = now + RESCUE_INTERVAL;
             self.numbering.run(&self.log).await?;
         }
         let _turn = self.refreshed.lock().await;
@@ -345,11 +346,11 @@ impl Feed {
 /// Runs a feed until its last reader is gone.
 async fn follow(feed: Weak<Feed>, topic: &'static str, signals: Arc<Signals>) {
     let mut received = signals.subscribe();
-    let mut rescue = Instant::now() + RESCUE;
-    let mut heartbeat = Instant::now() + HEARTBEAT;
+    let mut rescue = Instant::now() + RESCUE_INTERVAL;
+    let mut heartbeat = Instant::now() + HEARTBEAT_INTERVAL;
     let mut failing_since = None;
     // The listener may not have begun yet, so the first wait is short.
-    let mut pause = POLL;
+    let mut pause = POLL_INTERVAL;
     loop {
         let signal = async {
             while match received.recv().await {
@@ -370,13 +371,13 @@ async fn follow(feed: Weak<Feed>, topic: &'static str, signals: Arc<Signals>) {
                 tracing::warn!(topic, "cannot read the topic, so its streams are stalled: {error}");
                 Instant::now()
             });
-            if since.elapsed() >= PATIENCE {
+            if since.elapsed() >= STALL_TIMEOUT {
                 feed.cut_off();
             }
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         } else {
             failing_since = None;
         }
-        pause = if signals.is_deaf() { POLL } else { RESCUE };
+        pause = if signals.is_deaf() { POLL_INTERVAL } else { RESCUE_INTERVAL };
     }
 }

@@ -13,7 +13,7 @@ use crate::store::events::{Log, NumberingOutcome};
 
 /// The pause after a round. Events that are committed meanwhile are numbered together in the next
 /// round.
-const COLLECT: Duration = Duration::from_millis(8);
+const ROUND_INTERVAL: Duration = Duration::from_millis(8);
 /// Maximum number of rounds in one call of `Numbering::run`, which limits how long a reader waits.
 const MOST_ROUNDS: usize = 64;
 
@@ -50,7 +50,7 @@ impl Numbering {
                     Ok(false) => continue,
                     Err(error) => tracing::warn!(log.topic, "cannot number the events: {error}"),
                 }
-                sleep(COLLECT).await;
+                sleep(ROUND_INTERVAL).await;
                 if self.requests.fetch_sub(served, Ordering::AcqRel) == served {
                     return;
                 }
@@ -71,7 +71,7 @@ impl Numbering {
         for _ in 0..MOST_ROUNDS {
             match log.number().await? {
                 NumberingOutcome::Idle => return Ok(true),
-                NumberingOutcome::Lost => sleep(COLLECT / 4).await,
+                NumberingOutcome::Lost => sleep(ROUND_INTERVAL / 4).await,
                 NumberingOutcome::Numbered { has_more } => {
                     log.announce(&self.signals);
                     if !has_more {

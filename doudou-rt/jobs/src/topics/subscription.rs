@@ -18,12 +18,13 @@ use crate::store::{Due, NewJob, Store, millis};
 
 /// The most events whose jobs are stored in one transaction.
 const BATCH: usize = 256;
-/// The time for which a batch waits for each further event, and its total waiting time. Waiting is
-/// needed even during a backlog: another task reads the response body, so events become ready only
-/// one at a time.
-const LINGER: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(100));
+/// The time for which a batch waits for each further event. Waiting is needed even during a
+/// backlog: another task reads the response body, so events become ready only one at a time.
+const NEXT_EVENT_TIMEOUT: Duration = Duration::from_millis(2);
+/// The total time for which a batch waits for further events.
+const MAX_BATCH_WAIT: Duration = Duration::from_millis(100);
 /// The pause after a problem.
-const PAUSE: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// Maximum length of a stored error message, in bytes.
 const LONGEST_PROBLEM: usize = 2000;
 
@@ -138,8 +139,8 @@ async fn receive<T>(
     let start = Instant::now();
     let mut batch = vec![first?];
     while batch.len() < BATCH
-        && start.elapsed() < LINGER.1
-        && let Ok(Some(next)) = timeout(LINGER.0, stream.next()).await
+        && start.elapsed() < MAX_BATCH_WAIT
+        && let Ok(Some(next)) = timeout(NEXT_EVENT_TIMEOUT, stream.next()).await
     {
         batch.push(next);
     }
@@ -205,7 +206,7 @@ impl Follower {
                 "a subscription is stalled"
             );
         }
-        self.row().halt(&problem, is_gone, millis(PAUSE)).await
+        self.row().halt(&problem, is_gone, millis(RETRY_DELAY)).await
     }
 
     /// Stores the jobs of the events that exist now, for a test. Returns whether there were any.

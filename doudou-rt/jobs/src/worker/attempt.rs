@@ -32,7 +32,7 @@ const SPARE_ATTEMPTS: u32 = 3;
 const MOST_LOST: u32 = 5;
 /// Maximum time for which a job's transaction waits for the lock on the job's row. The transaction
 /// holds a connection meanwhile.
-const LOCKED: Duration = Duration::from_secs(5);
+const ROW_LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The result of an attempt.
 pub(crate) struct Ended {
@@ -176,12 +176,13 @@ async fn run(kind: &Kind, store: &Store, job: &Claimed) -> Result<(), Failure> {
     // The job's row is locked last, so that a paused worker doesn't prevent a takeover.
     let work = |store: Store| async move {
         call(store.db.neutral()).await?;
-        let completion = tokio::time::timeout(LOCKED, store.complete(&job.lease, kind.keep));
+        let completion =
+            tokio::time::timeout(ROW_LOCK_TIMEOUT, store.complete(&job.lease, kind.keep));
         let Ok(is_complete) = completion.await else {
             tracing::warn!(
                 "the job's row is locked, so its transaction is rolled back and retried later"
             );
-            return Err(Failure::snooze(LOCKED));
+            return Err(Failure::snooze(ROW_LOCK_TIMEOUT));
         };
         if is_complete? {
             Ok(())

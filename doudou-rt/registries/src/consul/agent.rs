@@ -15,7 +15,7 @@ use crate::failure::describe;
 pub(super) const PROVIDER: &str = "consul";
 
 /// Timeout of a request, without the time for which it blocks.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(3);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Settings)]
 #[expect(clippy::struct_field_names, reason = "a field has the name of its variable")]
@@ -66,7 +66,7 @@ impl Agent {
     }
 
     pub(super) fn request(&self, method: Method, path: &str) -> Request {
-        self.client.request(method).literal(path).timeout(TIMEOUT)
+        self.client.request(method).literal(path).timeout(REQUEST_TIMEOUT)
     }
 
     pub(super) async fn send(&self, request: Request) -> Result<Answer, BoxError> {

@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use self::agent::{Agent, ConsulSettings};
 
 /// The longest delay before a failed query is repeated.
-const LONGEST_RETRY: Duration = Duration::from_secs(5);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 
 /// Finds services in Consul, and lists a server there through
 /// [`Server::announce`](doudou_rt::Server::announce). Clones share their connections and queries.
@@ -72,7 +72,7 @@ impl Consul {
     }
 
     fn new(agent: Agent) -> Self {
-        Self(Polled::new(agent).every(LONGEST_RETRY))
+        Self(Polled::new(agent).every(MAX_RETRY_DELAY))
     }
 }
 

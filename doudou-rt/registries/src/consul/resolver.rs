@@ -8,11 +8,11 @@ use doudou_rt::registry::Endpoint;
 use doudou_rt::registry::discover::{InvalidEndpoint, Resolve, Resolved};
 use serde::Deserialize;
 
-use super::agent::{Agent, PROVIDER, TIMEOUT};
+use super::agent::{Agent, PROVIDER, REQUEST_TIMEOUT};
 use crate::metadata::Metadata;
 
 /// Time for which a query blocks. It is short, so that a frozen agent is soon noticed.
-const WAIT: Duration = Duration::from_secs(5);
+const BLOCKING_QUERY_WAIT: Duration = Duration::from_secs(5);
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
@@ -64,11 +64,13 @@ impl Resolve for Agent {
         // After a failure, the next query must not block.
         let index = std::mem::take(last_index);
         let mut request = self.request(Method::GET, "/v1/health/service/").path("service", service);
-        request = request.query("index", &index).query("wait", &format!("{}s", WAIT.as_secs()));
+        request = request
+            .query("index", &index)
+            .query("wait", &format!("{}s", BLOCKING_QUERY_WAIT.as_secs()));
         for tag in &self.required_tags {
             request = request.query("tag", tag);
         }
-        let answer = self.send(request.timeout(WAIT + TIMEOUT)).await?;
+        let answer = self.send(request.timeout(BLOCKING_QUERY_WAIT + REQUEST_TIMEOUT)).await?;
         let not_understood =
             || format!("{}: the response isn't that of Consul; check the port", self.url());
         let header = answer.headers.get("x-consul-index").and_then(|value| value.to_str().ok());

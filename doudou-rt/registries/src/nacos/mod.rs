@@ -18,7 +18,7 @@ use self::api::Api;
 use self::settings::NacosSettings;
 
 /// The longest delay before a failed query is repeated.
-const LONGEST_RETRY: Duration = Duration::from_secs(5);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 
 /// Finds services in Nacos, and lists a server there through
 /// [`Server::announce`](doudou_rt::Server::announce). Clones share their connections and queries.
@@ -70,7 +70,7 @@ impl Nacos {
     }
 
     fn new(settings: NacosSettings) -> Self {
-        Self(Polled::new(Api::new(settings)).every(LONGEST_RETRY))
+        Self(Polled::new(Api::new(settings)).every(MAX_RETRY_DELAY))
     }
 }
 

@@ -16,7 +16,7 @@ use serde_json::Value;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use crate::registry::node::{self, Node, PATIENCE};
+use crate::registry::node::{self, Node, WAIT_TIMEOUT};
 
 /// Answers with its node's name. Only the next release has `POST /discount`.
 #[derive(Clone)]
@@ -99,7 +99,7 @@ pub(crate) async fn until(what: &str, mut condition: impl AsyncFnMut() -> bool) 
             sleep(Duration::from_millis(20)).await;
         }
     };
-    timeout(PATIENCE, wait).await.unwrap_or_else(|_| panic!("timeout: {what}"));
+    timeout(WAIT_TIMEOUT, wait).await.unwrap_or_else(|_| panic!("timeout: {what}"));
 }
 
 /// Returns the body of a management page, whatever its status.

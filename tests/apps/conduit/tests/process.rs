@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use std::process::Command;
 use std::sync::mpsc::{Receiver, channel};
 
-use doudou_test_support::program::{self, PATIENCE, Program};
+use doudou_test_support::program::{self, Program, WAIT_TIMEOUT};
 use doudou_test_support::{mysql_server, needs, postgres_server};
 
 use crate::pages;
@@ -114,7 +114,7 @@ fn check(database: &str) {
     follow(&format!("\n{}{MORE}", shown.trim_end()), &conduit.wait_for_address());
 
     // The pages sign Ada up twice, and the second transaction fails.
-    let mail = mails.recv_timeout(PATIENCE).unwrap();
+    let mail = mails.recv_timeout(WAIT_TIMEOUT).unwrap();
     assert!(mail.contains("RCPT TO:<ada@example.com>") && mail.contains("Hello, ada!"), "{mail}");
     conduit.signal("TERM");
     assert_eq!(conduit.exit_code(), Some(0));

@@ -166,10 +166,10 @@ pub async fn keys(server: &'static TestServer) -> Result<String> {
     for _ in 0..ROUNDS {
         for (has_keys, database, engine, samples) in &mut cases {
             if *has_keys {
-store(engine, (1..KEYS).cycle().take(JOBS)).await?
-} else {
-engine.store(JOBS).await.map(drop)?
-}
+                store(engine, (1..KEYS).cycle().take(JOBS)).await?
+            } else {
+                engine.store(JOBS).await.map(drop)?
+            }
             database.run("VACUUM ANALYZE").await?;
             let mut working = engine.work(100).await?;
             let first = next_start(&mut working).await?;
@@ -196,7 +196,7 @@ engine.store(JOBS).await.map(drop)?
 
 /// Counts the statements of idle workers in the server's log.
 pub async fn idle(server: &'static TestServer) -> Result<String> {
-    const TIME: Duration = Duration::from_secs(30);
+    const IDLE_PERIOD: Duration = Duration::from_secs(30);
     server.run("ALTER SYSTEM SET log_line_prefix = '%d '").await?;
     server.run("SELECT pg_reload_conf()").await?;
     let mut workers = Vec::new();
@@ -210,14 +210,14 @@ pub async fn idle(server: &'static TestServer) -> Result<String> {
     let log = server.process.as_ref().ok_or("the server isn't private")?.home.join("log");
     sleep(Duration::from_secs(5)).await;
     let before = std::fs::read_to_string(&log)?.len();
-    sleep(TIME).await;
+    sleep(IDLE_PERIOD).await;
     let log = std::fs::read_to_string(&log)?;
     let mut rows = Vec::new();
     for (name, working, database) in workers {
         let start = format!("{} LOG:", database.name);
         assert!(log[..before].contains(&start), "statements aren't logged");
         let count = log[before..].lines().filter(|line| line.starts_with(&start)).count();
-        rows.push(vec![name.text(), format!("{:.2}", count as f64 / TIME.as_secs_f64())]);
+        rows.push(vec![name.text(), format!("{:.2}", count as f64 / IDLE_PERIOD.as_secs_f64())]);
         working.stop().await?;
     }
     Ok(table(&["an idle worker", "statements per second"], &rows))

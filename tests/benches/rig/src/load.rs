@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use crate::Error;
 
 /// Response timeout, long enough for a server under Valgrind.
-const TIMEOUT: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A named request and its expected status.
 #[derive(Debug, Clone, Copy)]
@@ -282,6 +282,6 @@ impl Load {
 fn connect(address: SocketAddr) -> io::Result<TcpStream> {
     let stream = TcpStream::connect(address)?;
     stream.set_nodelay(true)?;
-    stream.set_read_timeout(Some(TIMEOUT))?;
+    stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
     Ok(stream)
 }

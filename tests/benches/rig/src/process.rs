@@ -15,7 +15,7 @@ use crate::{Error, cpu, load};
 pub const WORKERS: usize = 1;
 
 /// Startup timeout, long enough for a server under Valgrind.
-const PATIENCE: Duration = Duration::from_secs(120);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Parses the first command-line argument as an address.
 ///
@@ -113,7 +113,7 @@ impl Server {
         command.env_remove("RUST_LOG").envs(environment.iter().copied());
         let process = command.stdin(Stdio::null()).stdout(Stdio::null()).spawn()?;
         let server = Self { process, address };
-        load::wait_for(address, PATIENCE)?;
+        load::wait_for(address, STARTUP_TIMEOUT)?;
         Ok(server)
     }
 

@@ -7,7 +7,7 @@ use std::thread::{sleep, spawn};
 use std::time::{Duration, Instant};
 
 /// The time that each round trip takes longer. Threads keep it, since tokio's timers are too coarse.
-const DELAY: Duration = Duration::from_millis(1);
+const ADDED_LATENCY: Duration = Duration::from_millis(1);
 
 /// Returns an address that leads to `target`.
 pub fn before(target: &str) -> io::Result<String> {
@@ -32,7 +32,7 @@ fn join(mut client: TcpStream, target: &str) -> io::Result<()> {
     });
     spawn(move || {
         for (sent, bytes) in in_flight {
-            sleep(DELAY.saturating_sub(sent.elapsed()));
+            sleep(ADDED_LATENCY.saturating_sub(sent.elapsed()));
             server.write_all(&bytes)?;
         }
         server.shutdown(Shutdown::Both)

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use doudou_distributed_tests::dao::{self, entry};
 use doudou_rt::db::{self, Db};
-use doudou_test_support::program::PATIENCE;
+use doudou_test_support::program::WAIT_TIMEOUT;
 use futures_util::future::join_all;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
@@ -86,12 +86,12 @@ async fn an_abandoned_request_keeps_its_place_between_its_statements_for_a_while
             // The place is kept for a second, so the clock stands still until the first write. A
             // blocking task keeps it from advancing by itself.
             let (release, released) = std::sync::mpsc::channel::<()>();
-            tokio::task::spawn_blocking(move || released.recv_timeout(PATIENCE));
+            tokio::task::spawn_blocking(move || released.recv_timeout(WAIT_TIMEOUT));
             tokio::time::pause();
             drop(held);
             let start = Instant::now();
             while !node.app.db.exists(entry::all()).await.unwrap() {
-                assert!(start.elapsed() < PATIENCE, "nothing is written");
+                assert!(start.elapsed() < WAIT_TIMEOUT, "nothing is written");
             }
             tokio::time::resume();
             drop(release);

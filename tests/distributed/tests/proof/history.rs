@@ -33,7 +33,7 @@ use crate::until;
 /// Two clients share each of the first rows. A surge writes the others.
 const CLIENTS: i32 = 16;
 const ROWS: i32 = 200;
-const TIMEOUT: Duration = Duration::from_secs(4);
+const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 /// The end of a write whose outcome is unknown.
 const NEVER: i64 = i64::MAX;
 
@@ -70,9 +70,11 @@ impl Log {
         let start = self.clock.fetch_add(1, SeqCst) + 1;
         let written = |()| Write(start);
         let result = match verb {
-            Verb::Get => client.read(row).timeout(TIMEOUT).await.map(|value| Read(Some(value))),
-            Verb::Put => client.set(row, start).timeout(TIMEOUT).await.map(written),
-            Verb::Post => client.announce(row, start).timeout(TIMEOUT).await.map(written),
+            Verb::Get => {
+                client.read(row).timeout(CALL_TIMEOUT).await.map(|value| Read(Some(value)))
+            }
+            Verb::Put => client.set(row, start).timeout(CALL_TIMEOUT).await.map(written),
+            Verb::Post => client.announce(row, start).timeout(CALL_TIMEOUT).await.map(written),
         };
         let call = match &result {
             Ok(operation) => (*operation, start, self.clock.fetch_add(1, SeqCst) + 1),
@@ -167,7 +169,7 @@ async fn check(sheds: bool, seed: u64) {
     for fault in faults {
         log.progress().await;
         let node = random.random_range(0..3);
-        let time = TIMEOUT.mul_f64(random.random_range(0.5..1.2));
+        let time = CALL_TIMEOUT.mul_f64(random.random_range(0.5..1.2));
         match fault {
             Fault::Pause => replicas.pause(node, time).await,
             Fault::Kill => replicas.replace(&[node]).await,

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use doudou_rt::db::Db;
 use doudou_rt::server::Handle;
 use doudou_rt::{Config, Server};
-use doudou_test_support::program::{self, PATIENCE, Program};
+use doudou_test_support::program::{self, Program, WAIT_TIMEOUT};
 use futures_util::future::join_all;
 use tonic::Code;
 
@@ -226,7 +226,7 @@ fn nginx(site: &Site) -> (Program, String) {
     let mut nginx = program::start(&mut command, home, [("PATH", &*path)]);
     let start = Instant::now();
     while TcpStream::connect(&address).is_err() {
-        assert!(nginx.is_running() && start.elapsed() < PATIENCE, "nginx does not listen");
+        assert!(nginx.is_running() && start.elapsed() < WAIT_TIMEOUT, "nginx does not listen");
         std::thread::sleep(Duration::from_millis(10));
     }
     (nginx, address)

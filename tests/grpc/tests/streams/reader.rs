@@ -1,6 +1,6 @@
 //! Reads a stream over any protocol as the same steps.
 
-use doudou_test_support::program::PATIENCE;
+use doudou_test_support::program::WAIT_TIMEOUT;
 use http::HeaderMap;
 use http_body_util::BodyExt as _;
 use prost::Message;
@@ -76,7 +76,7 @@ impl Reader {
         name: &str,
         headers: &[(&str, &str)],
     ) -> Self {
-        let client = Client::builder().no_proxy().timeout(PATIENCE);
+        let client = Client::builder().no_proxy().timeout(WAIT_TIMEOUT);
         let client =
             if protocol == Protocol::Grpc { client.http2_prior_knowledge() } else { client };
         let client = client.build().unwrap();

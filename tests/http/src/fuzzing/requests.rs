@@ -14,7 +14,7 @@ use crate::fuzzing::choices::Choices;
 use crate::fuzzing::values::{Values, escaped};
 
 /// Hang detection limit, long enough for a debug build on a busy machine.
-const PATIENCE: Duration = Duration::from_mins(3);
+const HANG_TIMEOUT: Duration = Duration::from_mins(3);
 
 /// Defines the fuzz entry point for the listed cases, each served by its mock.
 macro_rules! services {
@@ -88,7 +88,7 @@ fn ask<S: Service>(service: &S, document: &Value, choices: &mut Choices<'_>) -> 
             (status, answer.into_body().collect().await.unwrap().to_bytes())
         };
         runtime
-            .block_on(async { tokio::time::timeout(PATIENCE, answer).await })
+            .block_on(async { tokio::time::timeout(HANG_TIMEOUT, answer).await })
             .unwrap_or_else(|_| panic!("no answer to {shown}"))
     });
     // A mock never fails, so a 5xx status is a bug.

@@ -9,7 +9,7 @@ use doudou_build::Error;
 use crate::fuzzing::choices::Choices;
 
 /// Hang detection limit, long enough for a debug build on a busy machine.
-const PATIENCE: Duration = Duration::from_mins(3);
+const HANG_TIMEOUT: Duration = Duration::from_mins(3);
 
 /// Tokens of the service language, used in mutations.
 const WORDS: &[&str] = &[
@@ -96,7 +96,7 @@ pub fn run(bytes: &[u8]) -> bool {
     let builder =
         doudou_test_support::cases::builder(&scratch.0, &name).out_dir(scratch.0.join("out"));
     let result = builder.try_compile("svc.rs");
-    assert!(started.elapsed() < PATIENCE, "{:?} for\n{shown}", started.elapsed());
+    assert!(started.elapsed() < HANG_TIMEOUT, "{:?} for\n{shown}", started.elapsed());
     match &result {
         // The builder options of the `snake_case` case name a type that a mutation may have
         // renamed.

@@ -14,18 +14,21 @@ use tokio::time::{sleep, timeout};
 use super::Settings;
 
 /// Timeout of an etcd request.
-const TIMEOUT: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Timeout of the first attempt if etcd has other members. It doubles with each timeout.
-const FIRST_ATTEMPT: Duration = Duration::from_secs(1);
+const FIRST_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Delay between attempts after the second, such as during a leader election.
-const PAUSE: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 const TIMED_OUT: &str = "etcd didn't answer in time";
 
-/// Keep-alive interval and timeout. etcd disconnects clients that ping more often than every 5 s.
-const PING: (Duration, Duration) = (Duration::from_secs(6), Duration::from_secs(4));
+/// Interval between keep-alive pings. etcd disconnects clients that ping more often than every 5 s.
+const PING_INTERVAL: Duration = Duration::from_secs(6);
+
+/// Timeout of a keep-alive ping.
+const PING_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// A lazily established connection.
 pub(super) struct Connection {
@@ -52,10 +55,9 @@ impl Connection {
         if let Some(connected) = &*current {
             return Ok(connected.clone());
         }
-        let (interval, wait) = PING;
         let mut options = ConnectOptions::new()
-            .with_connect_timeout(TIMEOUT)
-            .with_keep_alive(interval, wait)
+            .with_connect_timeout(REQUEST_TIMEOUT)
+            .with_keep_alive(PING_INTERVAL, PING_TIMEOUT)
             .with_keep_alive_while_idle(false)
             // Make a partitioned etcd member fail instead of serving stale data.
             .with_require_leader(true);
@@ -76,7 +78,8 @@ impl Connection {
         Ok(connected)
     }
 
-    /// Sends a request that is safe to repeat, and retries it on other members within [`TIMEOUT`].
+    /// Sends a request that is safe to repeat, and retries it on other members within
+    /// [`REQUEST_TIMEOUT`].
     pub(super) async fn call<T, F>(&self, request: impl Fn(Client) -> F) -> Result<T, String>
     where
         F: Future<Output = Result<T, Error>>,
@@ -84,7 +87,7 @@ impl Connection {
         let has_others = self.settings.endpoints.len() > 1;
         let mut last_error = TIMED_OUT.to_owned();
         let attempts = async {
-            let mut limit = if has_others { FIRST_ATTEMPT } else { TIMEOUT };
+            let mut limit = if has_others { FIRST_ATTEMPT_TIMEOUT } else { REQUEST_TIMEOUT };
             let mut pause = Duration::ZERO;
             loop {
                 match self.client().await {
@@ -102,10 +105,10 @@ impl Connection {
                     return Err(last_error.clone());
                 }
                 sleep(pause).await;
-                pause = PAUSE;
+                pause = RETRY_DELAY;
             }
         };
-        timeout(TIMEOUT, attempts).await.unwrap_or(Err(last_error))
+        timeout(REQUEST_TIMEOUT, attempts).await.unwrap_or(Err(last_error))
     }
 
     #[cfg(feature = "etcd-tls")]
@@ -153,7 +156,11 @@ async fn first_responding(members: &[String], options: &ConnectOptions) -> Resul
     let mut errors = Vec::new();
     // Once a majority has failed, retrying them is faster than waiting for a silent member.
     while let Ok(Some(attempt)) = {
-        let limit = if errors.len() * 2 > members.len() { FIRST_ATTEMPT * 2 } else { TIMEOUT * 2 };
+        let limit = if errors.len() * 2 > members.len() {
+            FIRST_ATTEMPT_TIMEOUT * 2
+        } else {
+            REQUEST_TIMEOUT * 2
+        };
         timeout(limit, attempts.join_next()).await
     } {
         match attempt.unwrap_or_else(|error| Err(error.to_string())) {
@@ -173,9 +180,9 @@ fn is_outage(error: &Error) -> bool {
     }
 }
 
-/// Applies [`TIMEOUT`] to an etcd request.
+/// Applies [`REQUEST_TIMEOUT`] to an etcd request.
 pub(super) async fn within<T>(answer: impl Future<Output = Result<T, Error>>) -> Result<T, String> {
-    match timeout(TIMEOUT, answer).await {
+    match timeout(REQUEST_TIMEOUT, answer).await {
         Ok(answer) => answer.map_err(|error| error.to_string()),
         Err(_) => Err(TIMED_OUT.to_owned()),
     }

@@ -18,8 +18,11 @@ use crate::Endpoint;
 
 const TARGET: &str = "doudou_rt::registry::discover::etcd::follow";
 
-/// Initial and maximum retry delay.
-pub(super) const RETRY: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(5));
+/// Initial retry delay.
+pub(super) const FIRST_RETRY_DELAY: Duration = Duration::from_millis(250);
+
+/// Maximum retry delay.
+pub(super) const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 
 /// Number of keys per page.
 const PAGE: i64 = 500;
@@ -41,8 +44,8 @@ pub(super) async fn follow(
         service,
         publisher,
         // A node needs time to notice its lost lease, and to back off.
-        view: LastKnown::new(settings.lease * 2 + RETRY.1),
-        backoff: Backoff::new(RETRY.0, RETRY.1),
+        view: LastKnown::new(settings.lease * 2 + MAX_RETRY_DELAY),
+        backoff: Backoff::new(FIRST_RETRY_DELAY, MAX_RETRY_DELAY),
     };
     loop {
         let error = match connection.client().await {

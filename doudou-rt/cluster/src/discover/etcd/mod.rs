@@ -195,7 +195,7 @@ impl Etcd {
     /// Sets the lease duration, in whole seconds, from 1 s to a year.
     #[must_use]
     pub fn with_lease(self, lease: Duration) -> Self {
-        let lease = Duration::from_secs(lease.min(super::YEAR).as_secs().max(1));
+        let lease = Duration::from_secs(lease.min(super::MAX_INTERVAL).as_secs().max(1));
         Self::with(Settings { lease, ..Arc::unwrap_or_clone(self.settings) })
     }
 
@@ -384,7 +384,10 @@ mod tests {
 
     #[test]
     fn the_longest_lease_is_a_year() {
-        assert_eq!(Etcd::new(["a"]).unwrap().with_lease(Duration::MAX).lease(), super::super::YEAR);
+        assert_eq!(
+            Etcd::new(["a"]).unwrap().with_lease(Duration::MAX).lease(),
+            super::super::MAX_INTERVAL
+        );
     }
 
     #[test]

@@ -14,12 +14,12 @@ use super::super::backoff::Backoff;
 use super::super::failures::{self, OutageReporter};
 use super::EtcdError;
 use super::connection::{Connected, Connection, within};
-use super::follow::RETRY;
+use super::follow::{FIRST_RETRY_DELAY, MAX_RETRY_DELAY};
 
 const TARGET: &str = "doudou_rt::registry::discover::etcd::register";
 
 /// Interval between checks that the key still exists.
-const KEY_CHECK: Duration = Duration::from_secs(10);
+const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The gRPC status code `NOT_FOUND`.
 const NOT_FOUND: i32 = 5;
@@ -120,7 +120,7 @@ struct Registrar {
 impl Registrar {
     /// Keeps the node registered until `stopped` completes, then withdraws it.
     async fn work(mut self, mut stopped: oneshot::Receiver<()>) -> Result<(), String> {
-        let mut backoff = Backoff::new(RETRY.0, RETRY.1);
+        let mut backoff = Backoff::new(FIRST_RETRY_DELAY, MAX_RETRY_DELAY);
         loop {
             let error = tokio::select! {
                 biased;
@@ -209,7 +209,7 @@ impl Registrar {
                 self.status.send_replace(false);
                 return Err("the lease expired".to_owned());
             }
-            if checked.elapsed() >= KEY_CHECK {
+            if checked.elapsed() >= KEY_CHECK_INTERVAL {
                 self.ensure_key().await?;
                 checked = Instant::now();
             }

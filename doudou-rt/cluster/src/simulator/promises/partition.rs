@@ -22,7 +22,7 @@ enum Split {
     Mute,
 }
 
-pub(super) const BOUND: Duration = Duration::from_secs(30);
+pub(super) const MAX_HEALING_TIME: Duration = Duration::from_secs(30);
 
 fn part(cluster: &mut Cluster, shape: Split) {
     let nodes = cluster.world.machines.len();
@@ -88,7 +88,7 @@ pub(super) fn anything(seed: u64, most: usize) -> Measured {
         cluster.world.network.loss = 0.05;
     }
     let healed = heal(&mut cluster, shape, lasting);
-    if healed.is_none_or(|healed| healed > BOUND) {
+    if healed.is_none_or(|healed| healed > MAX_HEALING_TIME) {
         report(&format!(
             "{healed:?}: {nodes} nodes, {shape:?} for {lasting:?}, {} lost, {}",
             cluster.world.network.loss,
@@ -104,7 +104,7 @@ fn small_cluster_partitions_heal_within_30_seconds() {
     for nodes in [2, 3, 5] {
         for shape in [Split::Halves, Split::OneAlone, Split::EachAlone] {
             let promise = format!("{nodes} nodes, {shape:?} for 2 min");
-            check(&promise, BOUND, 3, |seed| {
+            check(&promise, MAX_HEALING_TIME, 3, |seed| {
                 heal(&mut Cluster::quiet(seed, nodes), shape, 120 * SECOND)
             });
         }
@@ -114,17 +114,17 @@ fn small_cluster_partitions_heal_within_30_seconds() {
 #[test]
 #[ignore = "needs an optimised build"]
 fn parts_of_any_shape_find_each_other_again_within_30_seconds() {
-    check("random partition of 2 to 12", BOUND, 25, |seed| anything(seed, 12));
+    check("random partition of 2 to 12", MAX_HEALING_TIME, 25, |seed| anything(seed, 12));
 }
 
 #[test]
 #[ignore = "needs an optimised build"]
 fn larger_parts_of_any_shape_find_each_other_again_within_30_seconds() {
-    check("random partition of 2 to 60", BOUND, size(4, 60), |seed| anything(seed, 60));
+    check("random partition of 2 to 60", MAX_HEALING_TIME, size(4, 60), |seed| anything(seed, 60));
     for shape in [Split::Halves, Split::OneAlone, Split::EachAlone] {
         let nodes = size(100, 200);
         let promise = format!("{nodes} nodes, {shape:?} for 2 min");
-        check(&promise, BOUND, 1, |seed| {
+        check(&promise, MAX_HEALING_TIME, 1, |seed| {
             heal(&mut Cluster::quiet(seed, nodes), shape, 120 * SECOND)
         });
     }

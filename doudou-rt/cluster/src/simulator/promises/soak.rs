@@ -44,7 +44,7 @@ fn trial(seed: u64) -> (&'static str, Duration, Measured) {
             let (deaths, _) = crash::falsely_dead(seed, nodes, 0.1, 2.0);
             ("false death", SECOND, (deaths == 0).then_some(Duration::ZERO))
         }
-        _ => ("partition", partition::BOUND, partition::anything(seed, nodes.max(3))),
+        _ => ("partition", partition::MAX_HEALING_TIME, partition::anything(seed, nodes.max(3))),
     }
 }
 

@@ -8,7 +8,7 @@ use doudou_db::{Error, Result};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::time::Instant;
 
-use super::{Event, Held, PAUSE, Supervisor, Turn, later};
+use super::{Event, Held, RETRY_DELAY, Supervisor, Turn, later};
 use crate::signals::Signal;
 use crate::store::{Change, Claimed, NextDue, duration};
 
@@ -66,8 +66,10 @@ impl Supervisor {
 
     pub(super) fn on_event(&mut self, event: Event) {
         let now = Instant::now();
-        let turn =
-            |has_failed: bool| Turn { is_busy: false, resumes: has_failed.then(|| now + PAUSE) };
+        let turn = |has_failed: bool| Turn {
+            is_busy: false,
+            resumes: has_failed.then(|| now + RETRY_DELAY),
+        };
         // The failure of a claim or an upkeep delays only its own lane.
         let result = match event {
             Event::Peeked(result) => {
@@ -84,7 +86,8 @@ impl Supervisor {
             Event::KeptUp(at, upkeep, result) => {
                 self.keeping_up = Turn::default();
                 self.lanes[at].upkeep = upkeep;
-                let next = result.as_ref().map_or(Some(now + PAUSE), |next| self.local((*next)?));
+                let next =
+                    result.as_ref().map_or(Some(now + RETRY_DELAY), |next| self.local((*next)?));
                 if let Some(next) = next {
                     // An upkeep that has left work behind continues at once.
                     self.lanes[at].collects_until.take_if(|_| next <= now);
@@ -125,7 +128,7 @@ impl Supervisor {
             self.next_renewal = start + self.worker.lease() / 3;
         }
         if !left.is_empty() {
-            self.next_renewal = self.next_renewal.min(now + PAUSE);
+            self.next_renewal = self.next_renewal.min(now + RETRY_DELAY);
         }
     }
 

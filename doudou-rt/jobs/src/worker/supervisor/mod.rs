@@ -26,16 +26,16 @@ use super::{Prepared, Upkeep};
 use crate::store::{Change, ClaimCursor, ClaimRequest, Claimed, Lease, NextDue, duration};
 
 /// The pause after an error of the database.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The time limit of a read or write. A connection to a server that has vanished may never fail.
-const PATIENCE: Duration = Duration::from_secs(30);
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of jobs in one claim, and of results in one write.
 const BATCH: usize = 1024;
 /// Minimum time between the starts of two upkeeps of a lane that has a backlog. Newly admitted jobs
 /// would wait behind the backlog anyway, and admitting them in large batches is cheaper.
-const COLLECT: Duration = Duration::from_millis(50);
+const MIN_UPKEEP_INTERVAL: Duration = Duration::from_millis(50);
 /// The timeout of the final write at shutdown, after the grace period has expired.
-const LAST_WRITE: Duration = Duration::from_secs(2);
+const FINAL_WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The scheduling state of one kind of job.
 #[derive(Default)]
@@ -203,7 +203,7 @@ impl Supervisor {
                     }
                 }
                 signal = signals.recv() => self.on_signal(signal),
-                () = sleep_until(wake.unwrap_or(now + PATIENCE)) => {}
+                () = sleep_until(wake.unwrap_or(now + DATABASE_TIMEOUT)) => {}
             }
         }
     }
@@ -271,7 +271,7 @@ impl Supervisor {
         let mut upkeep = std::mem::take(&mut lane.upkeep);
         lane.freed.drain(..).for_each(|key| upkeep.lines.add(&worker.kinds()[at].name, &key));
         lane.upkeep_due = None;
-        lane.collects_until = Some(Instant::now() + COLLECT);
+        lane.collects_until = Some(Instant::now() + MIN_UPKEEP_INTERVAL);
         self.keeping_up.is_busy = true;
         self.statements.spawn(async move {
             let next = limited(worker.keep_up(at, &mut upkeep)).await;
@@ -354,7 +354,7 @@ impl Supervisor {
                 .collect();
             self.worker.own().write(&changes, self.worker.lease()).await
         };
-        if !matches!(timeout(LAST_WRITE, last).await, Ok(Ok(left)) if left.is_empty()) {
+        if !matches!(timeout(FINAL_WRITE_TIMEOUT, last).await, Ok(Ok(left)) if left.is_empty()) {
             tracing::warn!("cannot release claimed jobs; they run again when their leases expire");
         }
         self.held.values().filter(|held| held.change.is_none()).count()
@@ -362,8 +362,9 @@ impl Supervisor {
 }
 
 async fn limited<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
-    let silent = |_| Error::Connection(format!("the database gave no answer within {PATIENCE:?}"));
-    timeout(PATIENCE, work).await.map_err(silent)?
+    let silent =
+        |_| Error::Connection(format!("the database gave no answer within {DATABASE_TIMEOUT:?}"));
+    timeout(DATABASE_TIMEOUT, work).await.map_err(silent)?
 }
 
 /// Adds a duration, which is cut to a year so that the sum can't overflow.

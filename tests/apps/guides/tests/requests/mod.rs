@@ -78,7 +78,7 @@ fn eventually(mut condition: impl FnMut() -> bool) {
     let start = Instant::now();
     while !condition() {
         // Some conditions need many requests, whose planted delay grows with the load.
-        assert!(start.elapsed() < 5 * program::PATIENCE, "the condition never holds");
+        assert!(start.elapsed() < 5 * program::WAIT_TIMEOUT, "the condition never holds");
         std::thread::sleep(Duration::from_millis(100));
     }
 }

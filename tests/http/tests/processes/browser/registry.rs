@@ -11,7 +11,7 @@ use doudou_rt::{Config, Server};
 use serde_json::{Value, json};
 
 use crate::browser::open::{open, screenshot};
-use crate::example::process::{Example, PATIENCE};
+use crate::example::process::{Example, WAIT_TIMEOUT};
 use crate::example::wire::Wire;
 
 fn node(name: &str, seed: &str) -> Example {
@@ -42,7 +42,7 @@ fn own_address(node: &Example) -> String {
         if let Some(address) = registry(node)["nodes"][0]["address"].as_str() {
             return address.to_owned();
         }
-        assert!(start.elapsed() < PATIENCE, "the node never joined");
+        assert!(start.elapsed() < WAIT_TIMEOUT, "the node never joined");
         thread::sleep(Duration::from_millis(20));
     }
 }

@@ -4,7 +4,7 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use doudou_test_support::program::{self, PATIENCE, Program};
+use doudou_test_support::program::{self, Program, WAIT_TIMEOUT};
 
 const PATH: (&str, &str) = ("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
 
@@ -86,7 +86,7 @@ pub(crate) fn find(nodes: &[Program], hosts: &[&str]) {
         while node.log().lines().rev().find_map(|line| line.strip_prefix("endpoints: "))
             != Some(&expected)
         {
-            assert!(start.elapsed() < PATIENCE, "the endpoints never become {hosts:?}");
+            assert!(start.elapsed() < WAIT_TIMEOUT, "the endpoints never become {hosts:?}");
             thread::sleep(Duration::from_millis(20));
         }
     }

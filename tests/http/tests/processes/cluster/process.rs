@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use doudou_test_support::program::{self, Program};
-pub(crate) use doudou_test_support::program::{PATIENCE, new_ip};
+pub(crate) use doudou_test_support::program::{WAIT_TIMEOUT, new_ip};
 
 /// The gossip port of all nodes.
 const PORT: &str = "7946";
@@ -66,7 +66,7 @@ impl Node {
     /// Returns the body of a 200 response, or `None`.
     pub(crate) fn get(&self, path: &str) -> Option<String> {
         let mut stream = TcpStream::connect(self.address?).ok()?;
-        stream.set_read_timeout(Some(PATIENCE)).ok()?;
+        stream.set_read_timeout(Some(WAIT_TIMEOUT)).ok()?;
         let request = format!("GET {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
         stream.write_all(request.as_bytes()).ok()?;
         let mut answer = String::new();
@@ -118,7 +118,11 @@ impl Node {
             if fits(&members) {
                 return;
             }
-            assert!(start.elapsed() < PATIENCE, "{} never sees {what}, but {members:#?}", self.ip);
+            assert!(
+                start.elapsed() < WAIT_TIMEOUT,
+                "{} never sees {what}, but {members:#?}",
+                self.ip
+            );
             std::thread::sleep(Duration::from_millis(10));
         }
     }

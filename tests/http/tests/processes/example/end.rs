@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use doudou_test_support::program::uninterrupted;
 
-use crate::example::process::{Example, PATIENCE, home};
+use crate::example::process::{Example, WAIT_TIMEOUT, home};
 use crate::example::wire::{Wire, request};
 
 /// A request whose body never completes. It stays in flight for `GDD_READ_TIMEOUT`.
@@ -114,7 +114,7 @@ fn the_service_manager_is_told_of_the_start_and_the_end() {
     let home = home();
     let path = home.join("notify");
     let manager = std::os::unix::net::UnixDatagram::bind(&path).unwrap();
-    manager.set_read_timeout(Some(PATIENCE)).unwrap();
+    manager.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     let next = || {
         let mut bytes = [0; 1024];
         let length = uninterrupted(|| manager.recv(&mut bytes)).unwrap();
@@ -146,7 +146,7 @@ fn timed_no_request_of_an_accepted_connection_is_lost_when_the_signal_comes() {
             // after the signal.
             let promised = !signalled.load(Ordering::SeqCst);
             for turn in 0.. {
-                assert!(start.elapsed() < PATIENCE, "the server doesn't stop");
+                assert!(start.elapsed() < WAIT_TIMEOUT, "the server doesn't stop");
                 let bytes = match (number + turn) % 4 {
                     0 => request("POST /page/users", "application/json", b"{}"),
                     1 => request("GET /users?dept=engineering", "", b""),
@@ -172,7 +172,7 @@ fn timed_no_request_of_an_accepted_connection_is_lost_when_the_signal_comes() {
         let clients: Vec<_> =
             (0..CLIENTS).map(|number| scope.spawn(move || client(number))).collect();
         while answered.load(Ordering::SeqCst) < REQUESTS {
-            assert!(start.elapsed() < PATIENCE, "the server doesn't answer");
+            assert!(start.elapsed() < WAIT_TIMEOUT, "the server doesn't answer");
             thread::sleep(Duration::from_millis(1));
         }
         signalled.store(true, Ordering::SeqCst);

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
-pub(crate) use doudou_test_support::program::PATIENCE;
+pub(crate) use doudou_test_support::program::WAIT_TIMEOUT;
 use doudou_test_support::program::{self, Program};
 
 /// A running example process.

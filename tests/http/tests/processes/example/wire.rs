@@ -6,7 +6,7 @@ use std::net::{Shutdown, TcpStream};
 use doudou_test_support::program::uninterrupted;
 use serde_json::Value;
 
-use crate::example::process::PATIENCE;
+use crate::example::process::WAIT_TIMEOUT;
 
 /// A raw connection.
 #[derive(Debug)]
@@ -55,8 +55,8 @@ impl Wire {
 
     pub(crate) fn try_connect(address: &str) -> std::io::Result<Self> {
         let stream = TcpStream::connect(address)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
-        stream.set_write_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
+        stream.set_write_timeout(Some(WAIT_TIMEOUT))?;
         stream.set_nodelay(true)?;
         Ok(Self { stream, buffer: Vec::new() })
     }

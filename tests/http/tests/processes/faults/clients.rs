@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use doudou_test_support::program::uninterrupted;
 
 use crate::faults::frames::{DATA, Frames, frame, post};
-use crate::faults::process::{MIB, PATIENCE, Target};
+use crate::faults::process::{MIB, Target, WAIT_TIMEOUT};
 use crate::faults::wire::Wire;
 
 #[test]
@@ -26,7 +26,7 @@ fn heads_that_come_byte_by_byte_are_cut_off_and_others_are_answered() {
         if slow.is_empty() {
             break;
         }
-        assert!(start.elapsed() < PATIENCE, "{} are still there", slow.len());
+        assert!(start.elapsed() < WAIT_TIMEOUT, "{} are still there", slow.len());
         sleep(Duration::from_millis(20));
     }
     assert!(slow.is_empty());
@@ -47,10 +47,10 @@ fn bodies_that_come_byte_by_byte_are_a_408_and_the_end_of_their_connection() {
         let start = Instant::now();
         // Poll while sending, because the response arrives before the body is complete.
         while wire.stream.peek(&mut [0]).is_err() {
-            assert!(start.elapsed() < PATIENCE, "the body may take any time");
+            assert!(start.elapsed() < WAIT_TIMEOUT, "the body may take any time");
             wire.send(piece).unwrap();
         }
-        wire.stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        wire.stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         wire.answer().unwrap().assert_problem(408);
         assert!(wire.ends());
     }

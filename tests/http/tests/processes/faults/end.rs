@@ -7,7 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::faults::frames::{self, ACK, Frames, GOAWAY, RST_STREAM, WINDOW_UPDATE, frame, get};
-use crate::faults::process::{PATIENCE, Target};
+use crate::faults::process::{Target, WAIT_TIMEOUT};
 use crate::faults::wire::{PING, Wire, request};
 
 /// State shared by the test's clients.
@@ -25,7 +25,7 @@ impl Known {
     fn signal_in_the_middle(&self, target: &Target) {
         let start = Instant::now();
         while self.pings.load(Ordering::SeqCst) < 2_000 {
-            assert!(start.elapsed() < PATIENCE, "the server doesn't answer");
+            assert!(start.elapsed() < WAIT_TIMEOUT, "the server doesn't answer");
             thread::sleep(Duration::from_millis(1));
         }
         self.signalled.store(true, Ordering::SeqCst);
@@ -42,7 +42,7 @@ fn ask(address: &str, number: usize, known: &Known) {
         let promised = !known.signalled.load(Ordering::SeqCst);
         let Ok(mut wire) = Wire::try_connect(address) else { return };
         for turn in 0.. {
-            assert!(start.elapsed() < PATIENCE, "the server doesn't end");
+            assert!(start.elapsed() < WAIT_TIMEOUT, "the server doesn't end");
             let (bytes, count) = match (number + turn) % 4 {
                 0 => (b"GET /slow/20 HTTP/1.1\r\nHost: x\r\n\r\n".to_vec(), &known.others),
                 1 => (request("POST /import", "text/plain", &[0; 100_000]), &known.others),
@@ -122,7 +122,7 @@ fn ask_by_frames(address: &str, known: &Known) {
         let mut next = 1;
         let mut goes_up_to = None::<u32>;
         while lives {
-            assert!(start.elapsed() < PATIENCE, "the server doesn't end");
+            assert!(start.elapsed() < WAIT_TIMEOUT, "the server doesn't end");
             while goes_up_to.is_none() && open.len() < AT_ONCE {
                 // A failed write shows up in the next read.
                 let _ = frames.send(&get(next, "/ping"));

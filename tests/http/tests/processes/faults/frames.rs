@@ -3,7 +3,7 @@
 use std::io::{ErrorKind, Read, Result, Write};
 use std::net::TcpStream;
 
-use crate::faults::process::PATIENCE;
+use crate::faults::process::WAIT_TIMEOUT;
 
 pub(crate) const DATA: u8 = 0;
 pub(crate) const HEADERS: u8 = 1;
@@ -60,8 +60,8 @@ impl Frames {
 
     pub(crate) fn try_connect(address: &str, settings: &[(u16, u32)]) -> Result<Self> {
         let mut stream = TcpStream::connect(address)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
-        stream.set_write_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
+        stream.set_write_timeout(Some(WAIT_TIMEOUT))?;
         stream.set_nodelay(true)?;
         let settings: Vec<u8> = settings
             .iter()

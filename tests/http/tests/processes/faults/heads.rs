@@ -3,7 +3,7 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::faults::process::{MIB, MODES, PATIENCE, Target, VERSIONS, curl_output};
+use crate::faults::process::{MIB, MODES, Target, VERSIONS, WAIT_TIMEOUT, curl_output};
 use crate::faults::wire::{PING, Wire};
 
 /// Repeats `piece` up to 100 MiB or until the response arrives, and returns the status.
@@ -19,7 +19,7 @@ fn status(target: &Target, start: &str, piece: &[u8]) -> u16 {
         wire.send(piece).unwrap();
         sent += piece.len();
     }
-    wire.stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    wire.stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     let answer = wire.answer().unwrap();
     for _ in 0..3 {
         wire.send(piece).expect("it is taken");
@@ -88,7 +88,7 @@ fn a_refused_head_is_explained_logged_and_counted() {
         // A line may follow its response.
         let start = Instant::now();
         while target.log().matches(" error=").count() < 6 {
-            assert!(start.elapsed() < PATIENCE, "a refusal is not logged");
+            assert!(start.elapsed() < WAIT_TIMEOUT, "a refusal is not logged");
             sleep(Duration::from_millis(5));
         }
         let log = target.log();

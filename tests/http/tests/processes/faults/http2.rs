@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use crate::faults::frames::{
     CONTINUATION, DATA, Frames, GOAWAY, PING, SETTINGS, beginning, frame, get, post, reset,
 };
-use crate::faults::process::{MIB, PATIENCE, Target};
+use crate::faults::process::{MIB, Target, WAIT_TIMEOUT};
 use crate::faults::wire::Wire;
 
 /// Repeats `piece` until `bytes` bytes are sent or a write blocks for two seconds.
@@ -63,7 +63,7 @@ fn reset_streams(target: &Target, memory: u64) {
     }
     let start = Instant::now();
     while active(&mut other) > 0 {
-        assert!(start.elapsed() < PATIENCE, "{} requests go on", active(&mut other));
+        assert!(start.elapsed() < WAIT_TIMEOUT, "{} requests go on", active(&mut other));
         sleep(Duration::from_millis(20));
     }
     target.assert_flat(before, memory);

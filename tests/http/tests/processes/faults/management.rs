@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use doudou_test_support::program;
 
-use crate::faults::process::{PATIENCE, Target, curl, curl_output};
+use crate::faults::process::{Target, WAIT_TIMEOUT, curl, curl_output};
 
 #[test]
 fn requests_with_a_foreign_host_or_a_sign_of_a_proxy_are_refused() {
@@ -52,7 +52,7 @@ fn nginx_with_its_defaults_reaches_the_health_but_not_the_pages() {
     let socket = format!("/proc/{}/cwd/socket", nginx.id());
     let start = Instant::now();
     while UnixStream::connect(&socket).is_err() {
-        assert!(nginx.is_running() && start.elapsed() < PATIENCE, "nginx does not listen");
+        assert!(nginx.is_running() && start.elapsed() < WAIT_TIMEOUT, "nginx does not listen");
         std::thread::sleep(Duration::from_millis(10));
     }
     for (page, status) in [("config", "403"), ("prometheus", "403"), ("health/live", "200")] {

@@ -4,7 +4,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::faults::frames::{Frames, get};
-use crate::faults::process::{PATIENCE, Target};
+use crate::faults::process::{Target, WAIT_TIMEOUT};
 use crate::faults::wire::{PING, Wire, request};
 
 /// The number of requests of a route.
@@ -76,7 +76,7 @@ fn the_metrics_count_every_request_once_whatever_becomes_of_it() {
     let start = Instant::now();
     // Requests from disconnected clients may not be counted yet.
     while expected.iter().any(|(path, expected)| count(&mut wire, path) < *expected) {
-        if start.elapsed() > PATIENCE {
+        if start.elapsed() > WAIT_TIMEOUT {
             break;
         }
         thread::sleep(Duration::from_millis(20));

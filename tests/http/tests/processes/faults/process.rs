@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use doudou_test_support::program::{self, Program};
-pub(crate) use doudou_test_support::program::{PATIENCE, say};
+pub(crate) use doudou_test_support::program::{WAIT_TIMEOUT, say};
 
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_fault-target");
 
@@ -99,7 +99,7 @@ impl Target {
     pub(crate) fn wait_for_files(&self, most: usize) {
         let start = Instant::now();
         while self.files() > most {
-            assert!(start.elapsed() < PATIENCE, "{} files are open", self.files());
+            assert!(start.elapsed() < WAIT_TIMEOUT, "{} files are open", self.files());
             std::thread::sleep(Duration::from_millis(20));
         }
     }

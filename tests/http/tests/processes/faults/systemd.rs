@@ -8,7 +8,7 @@ use std::process::Command;
 
 use doudou_test_support::program::uninterrupted;
 
-use crate::faults::process::{MODES, PATIENCE, PROGRAM, Target, curl};
+use crate::faults::process::{MODES, PROGRAM, Target, WAIT_TIMEOUT, curl};
 
 /// Kills the process when dropped.
 struct Activated(std::process::Child);
@@ -59,7 +59,7 @@ fn all_passed_sockets_are_served_and_the_management_is_found_by_name_or_port() {
 fn readiness_is_reported_to_an_abstract_socket() {
     let name = format!("doudou-test-{}", std::process::id());
     let manager = UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(&name).unwrap()).unwrap();
-    manager.set_read_timeout(Some(PATIENCE)).unwrap();
+    manager.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     let _target = Target::start(&[("NOTIFY_SOCKET", &format!("@{name}"))]);
     let mut message = [0; 8];
     uninterrupted(|| manager.recv(&mut message)).unwrap();

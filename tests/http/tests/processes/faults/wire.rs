@@ -5,7 +5,7 @@ use std::net::{Shutdown, TcpStream};
 
 use doudou_test_support::program::uninterrupted;
 
-use crate::faults::process::PATIENCE;
+use crate::faults::process::WAIT_TIMEOUT;
 
 /// A request for `GET /ping`.
 pub(crate) const PING: &str = "GET /ping HTTP/1.1\r\nHost: x\r\n\r\n";
@@ -47,8 +47,8 @@ impl Wire {
 
     pub(crate) fn try_connect(address: &str) -> Result<Self> {
         let stream = TcpStream::connect(address)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
-        stream.set_write_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
+        stream.set_write_timeout(Some(WAIT_TIMEOUT))?;
         stream.set_nodelay(true)?;
         Ok(Self { stream, buffer: Vec::new() })
     }

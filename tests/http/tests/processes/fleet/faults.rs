@@ -5,7 +5,7 @@ use std::time::Instant;
 use doudou_rt::client::Balance;
 
 use crate::fleet::load::Load;
-use crate::fleet::process::{Fleet, Node, PATIENCE, say};
+use crate::fleet::process::{Fleet, Node, WAIT_TIMEOUT, say};
 
 /// Waits for a run of 500 calls of which the node gets less than 2 %. Its fair share is 20 %.
 fn wait_until_avoided(load: &Load, node: &Node) {
@@ -17,7 +17,7 @@ fn wait_until_avoided(load: &Load, node: &Node) {
         if received < 10 {
             return;
         }
-        assert!(start.elapsed() < PATIENCE * 2, "the node still gets {received} of 500 calls");
+        assert!(start.elapsed() < WAIT_TIMEOUT * 2, "the node still gets {received} of 500 calls");
     }
 }
 

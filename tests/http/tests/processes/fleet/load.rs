@@ -12,7 +12,7 @@ use doudou_rt::registry::{Discover, Endpoints, Membership, Registry, StaticList}
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
-use crate::fleet::process::{Fleet, MEM_PORT, Node, PATIENCE, new_ip};
+use crate::fleet::process::{Fleet, MEM_PORT, Node, WAIT_TIMEOUT, new_ip};
 
 /// Number of concurrent callers.
 const CALLERS: usize = 16;
@@ -61,7 +61,10 @@ impl Load {
             |known| matches!(known, Endpoints::Known(known) if known.len() == fleet.nodes.len()),
         );
         runtime.block_on(async {
-            assert!(tokio::time::timeout(PATIENCE, all).await.is_ok(), "the callers don't join");
+            assert!(
+                tokio::time::timeout(WAIT_TIMEOUT, all).await.is_ok(),
+                "the callers don't join"
+            );
         });
         Self::begin(runtime, Some(membership), registry, balance)
     }

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use doudou_test_support::program::{self, Program};
-pub(crate) use doudou_test_support::program::{PATIENCE, new_ip, say};
+pub(crate) use doudou_test_support::program::{WAIT_TIMEOUT, new_ip, say};
 
 /// Service and gossip ports. Each node has its own address.
 const PORT: u16 = 6060;
@@ -80,7 +80,7 @@ impl Node {
             {
                 return number.parse().unwrap();
             }
-            assert!(start.elapsed() < PATIENCE, "{} doesn't say how many pings", self.name);
+            assert!(start.elapsed() < WAIT_TIMEOUT, "{} doesn't say how many pings", self.name);
             std::thread::sleep(Duration::from_millis(2));
         }
     }

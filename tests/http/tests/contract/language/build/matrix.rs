@@ -4,7 +4,7 @@ use super::table::{Row, rows};
 
 /// Returns the service with its implementation, and a block that calls it.
 pub(super) fn generate() -> (String, String) {
-    let mut source = Source::default();
+    let mut code = GeneratedCode::default();
     for (number, row) in rows().iter().enumerate() {
         // Locations that fit into one request share a method, which saves compile time.
         let (bodies, shared): (Vec<_>, Vec<_>) =
@@ -12,10 +12,10 @@ pub(super) fn generate() -> (String, String) {
         for locations in
             bodies.chunks(1).chain([&shared[..]]).filter(|locations| !locations.is_empty())
         {
-            source.push(&format!("{}_{number}", locations[0]), row, locations);
+            code.push(&format!("{}_{number}", locations[0]), row, locations);
         }
     }
-    let Source { declarations, definitions, calls } = source;
+    let GeneratedCode { declarations, definitions, calls } = code;
     let service = format!(
         "#[doudou_rt::service]\npub trait Matrix {{\n{declarations}}}\n\
          pub struct Echo;\nimpl Matrix for Echo {{\n{definitions}}}\n"
@@ -24,13 +24,13 @@ pub(super) fn generate() -> (String, String) {
 }
 
 #[derive(Default)]
-struct Source {
+struct GeneratedCode {
     declarations: String,
     definitions: String,
     calls: String,
 }
 
-impl Source {
+impl GeneratedCode {
     /// Adds a method that checks that all its arguments are equal and returns the value.
     fn push(&mut self, name: &str, row: &Row, locations: &[&str]) {
         let ty = &row.ty;

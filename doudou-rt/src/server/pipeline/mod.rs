@@ -47,8 +47,8 @@ pub(super) struct Pipeline {
     metrics: Option<Arc<Metrics>>,
     ids: Option<RequestIds>,
     /// Whether a generated id is added to the request headers.
-    shows_ids: bool,
-    trusted: Vec<Network>,
+    adds_id_header: bool,
+    trusted_proxies: Vec<Network>,
     logs: Option<Box<Logs>>,
     recorder: Option<Arc<Recorder>>,
     pub(super) failures: Option<Arc<Failures>>,
@@ -66,7 +66,8 @@ pub(super) struct Pipeline {
     /// The service routes, followed by the management routes.
     routes: Box<[&'static Route]>,
     /// Number of service routes in `routes`.
-    services: usize,
+    service_route_count: usize,
+    /// The management routes.
     pages: &'static [Route],
     /// Each route's `timeout` annotation; empty if no route has one.
     pub(super) timeouts: Box<[Option<Duration>]>,
@@ -76,32 +77,35 @@ pub(super) struct Pipeline {
 struct Logs {
     access: bool,
     /// Sampling threshold: `GDD_LOG_BODIES` scaled to the range of `u64`.
-    bodies: u64,
-    next: AtomicU64,
+    body_threshold: u64,
+    /// The number that is compared with the threshold for the next request.
+    next_sample: AtomicU64,
 }
 
 impl Logs {
+    /// Returns `None` if both logs are off.
     fn new(config: &Config) -> Option<Box<Self>> {
         let Config { access_log: access, log_bodies, .. } = *config;
         // The conversion saturates, so 1.0 becomes `u64::MAX`.
-        let bodies = (log_bodies * u64::MAX as f64) as u64;
-        let logs = Self { access, bodies, next: AtomicU64::new(random()) };
-        (access || bodies > 0).then(|| Box::new(logs))
+        let body_threshold = (log_bodies * u64::MAX as f64) as u64;
+        let logs = Self { access, body_threshold, next_sample: AtomicU64::new(random()) };
+        if access || body_threshold > 0 { Some(Box::new(logs)) } else { None }
     }
 
-    /// Whether the bodies of the next request are logged.
-    fn takes_bodies(&self) -> bool {
-        if self.bodies == 0 || !tracing::enabled!(target: BODIES, Level::DEBUG) {
+    /// Decides whether the bodies of the next request are logged.
+    fn samples_bodies(&self) -> bool {
+        if self.body_threshold == 0 || !tracing::enabled!(target: BODIES, Level::DEBUG) {
             return false;
         }
         // A Weyl sequence spreads the samples evenly.
-        let number = self.next.fetch_add(0x9e37_79b9_7f4a_7c15, Ordering::Relaxed);
-        self.bodies == u64::MAX || number < self.bodies
+        let sample = self.next_sample.fetch_add(0x9e37_79b9_7f4a_7c15, Ordering::Relaxed);
+        self.body_threshold == u64::MAX || sample < self.body_threshold
     }
 }
 
 /// State of a request from its arrival to its response.
 pub(super) struct Arrival {
+    /// `None` without metrics, which saves reading the clock.
     start: Option<Instant>,
     /// Index among the routes of the services and the management.
     pub(super) route: Option<usize>,
@@ -112,9 +116,12 @@ pub(super) struct Arrival {
 /// State needed only with trusted proxies or logging.
 #[derive(Default)]
 pub(super) struct Notes {
+    /// The client, if a trusted proxy has forwarded the request.
     origin: Option<Origin>,
+    /// The entry of the access log.
     record: Option<Record>,
-    bodies: Option<Arc<Redactor>>,
+    /// Set if the bodies are logged. It removes their secrets.
+    body_redactor: Option<Arc<Redactor>>,
 }
 
 /// Counts and copies a response body for the logs.
@@ -126,6 +133,8 @@ pub(super) struct Watch {
 }
 
 impl Pipeline {
+    /// Creates the steps that both `config` and `defaults` enable. `services` are the routes of all
+    /// services, and `pages` those of the management.
     pub(super) fn new(
         config: &Config,
         defaults: Defaults,
@@ -135,21 +144,22 @@ impl Pipeline {
         pages: &'static [Route],
         timeouts: Box<[Option<Duration>]>,
     ) -> Self {
-        let trusted = if defaults.forwarded { config.trusted_proxies.clone() } else { Vec::new() };
+        let trusted_proxies =
+            if defaults.forwarded { config.trusted_proxies.clone() } else { Vec::new() };
         let secret_names = Arc::new(SecretNames::new(&config.log_redact, &services));
         let has_secret_paths = services.iter().any(|route| secret_names.in_template(route.path));
         let metrics = metrics.filter(|_| defaults.metrics);
         let logs = Logs::new(config).filter(|_| defaults.access_log);
+        let needs_route =
+            router.uses_matches() || metrics.is_some() || logs.is_some() || has_secret_paths;
+
         Self {
-            needs_route: router.uses_matches()
-                || metrics.is_some()
-                || logs.is_some()
-                || has_secret_paths,
+            needs_route,
             copies_all_headers: PUBLIC.iter().any(|name| secret_names.contains(name)),
             metrics,
             ids: defaults.request_id.then(RequestIds::new),
-            shows_ids: true,
-            trusted,
+            adds_id_header: true,
+            trusted_proxies,
             logs,
             recorder: None,
             failures: None,
@@ -158,7 +168,7 @@ impl Pipeline {
             has_secret_paths,
             root: config.route_root_path.clone(),
             router,
-            services: services.len(),
+            service_route_count: services.len(),
             routes: services.into_iter().chain(pages).collect(),
             pages,
             timeouts,
@@ -167,10 +177,10 @@ impl Pipeline {
 
     /// Stops adding ids to request headers, for servers in which no code reads them.
     pub(super) fn keep_ids_from_requests(&mut self) {
-        self.shows_ids = false;
+        self.adds_id_header = false;
     }
 
-    /// Records the requests.
+    /// Turns the recording of requests on.
     pub(super) fn record_to(&mut self, recorder: Arc<Recorder>) {
         self.recorder = Some(recorder);
         self.needs_route = true;
@@ -178,7 +188,7 @@ impl Pipeline {
 
     /// Turns load shedding on.
     pub(super) fn shed_load(&mut self) {
-        self.entrance = Some(Entrance::new(self.services));
+        self.entrance = Some(Entrance::new(self.service_route_count));
         self.needs_route = true;
     }
 
@@ -192,19 +202,17 @@ impl Pipeline {
         work: BoxFuture<Response>,
     ) -> (Ticket, BoxFuture<Response>) {
         let writes = !method.is_safe();
-        match &self.entrance {
-            Some(entrance) => {
-                (Ticket::new(route, writes, true), entrance.admit(route, has_layers, work))
-            }
-            None => {
-                let mut ticket = Ticket::new(route, writes, false);
-                // Writes keep their order: one that ran late could undo a newer change.
-                if writes {
-                    ticket.add_effect();
-                }
-                (ticket, work)
-            }
+        let sheds = self.entrance.is_some();
+        let mut ticket = Ticket::new(route, writes, sheds);
+        if let Some(entrance) = &self.entrance {
+            return (ticket, entrance.admit(route, has_layers, work));
         }
+
+        // Writes keep their order: one that ran late could undo a newer change.
+        if writes {
+            ticket.add_effect();
+        }
+        (ticket, work)
     }
 
     /// Counts and logs a request that has met an overload.
@@ -215,16 +223,20 @@ impl Pipeline {
             let [_, trouble, cure] = resource.texts();
             tracing::warn!(target: "doudou_rt::overload", "shedding load: {method} {trouble}; {cure}");
         }
-        if let Some(metrics) = &self.metrics {
-            let route = self.route(route).map(|route| (self.root.join(route.path), route.method));
-            let labels = route.as_ref().map(|(path, method)| [&**path, method]);
-            metrics.observe_overload(labels, resource, verdict);
+
+        let Some(metrics) = &self.metrics else { return };
+        match self.route(route) {
+            Some(route) => {
+                let path = self.root.join(route.path);
+                metrics.observe_overload(Some([&*path, route.method]), resource, verdict);
+            }
+            None => metrics.observe_overload(None, resource, verdict),
         }
     }
 
     /// Whether [`note_origin`](Self::note_origin) or [`routed`](Self::routed) has any work.
     pub(super) fn has_optional_steps(&self) -> bool {
-        !self.trusted.is_empty() || self.has_secret_paths || self.logs.is_some()
+        !self.trusted_proxies.is_empty() || self.has_secret_paths || self.logs.is_some()
     }
 
     /// Starts tracking a request. `found` is its route, if that is already known.
@@ -235,12 +247,12 @@ impl Pipeline {
         present: Present,
         found: Option<Match>,
     ) -> Arrival {
-        Arrival {
-            start: self.metrics.is_some().then(Instant::now),
-            route: found.filter(|_| self.needs_route).map(|found| self.router.index(found)),
-            current: self.current(headers, present),
-            notes: None,
-        }
+        let start = if self.metrics.is_some() { Some(Instant::now()) } else { None };
+        let route = match found {
+            Some(found) if self.needs_route => Some(self.router.index(found)),
+            _ => None,
+        };
+        Arrival { start, route, current: self.current(headers, present), notes: None }
     }
 
     /// Runs the steps that need the route of a request.
@@ -267,10 +279,10 @@ impl Pipeline {
         request: &mut Request<B>,
         peer: SocketAddr,
     ) -> Option<Box<Notes>> {
-        if self.trusted.is_empty() {
+        if self.trusted_proxies.is_empty() {
             return None;
         }
-        let mut origin = Origin::find(request.headers_mut(), peer, &self.trusted)?;
+        let mut origin = Origin::find(request.headers_mut(), peer, &self.trusted_proxies)?;
         let forwarded = std::mem::take(&mut origin.forwarded);
         if forwarded != Forwarded::default() {
             request.extensions_mut().insert(forwarded);
@@ -278,6 +290,8 @@ impl Pipeline {
         Some(Box::new(Notes { origin: Some(origin), ..Notes::default() }))
     }
 
+    /// Adds the entry of the access log and the redactor of the body log to the notes of a request,
+    /// each only if the request is to be logged there.
     #[cold]
     fn note_logs<B>(
         &self,
@@ -288,18 +302,22 @@ impl Pipeline {
         peer: SocketAddr,
     ) {
         let logs_access = logs.access && tracing::enabled!(target: ACCESS, Level::INFO);
-        let logs_bodies = logs.takes_bodies();
+        let logs_bodies = logs.samples_bodies();
         if !logs_access && !logs_bodies {
             return;
         }
+
         let Arrival { current, notes, route, .. } = arrival;
         let notes = notes.get_or_insert_default();
         let method = request.method();
         let route = self.route(*route);
+
+        // The redactor remembers the secrets of the head, so it hides them in the bodies too.
         let redactor = Arc::new(Redactor::new(self.secret_names.clone()));
         redactor.remember_headers(request.headers());
         let template = route.or_else(|| self.similar_secret_route(input.path()));
         let target = redactor.target(input.target(), self.root.as_str(), template);
+
         if logs_access {
             notes.record = Some(Record {
                 start: Instant::now(),
@@ -318,13 +336,18 @@ impl Pipeline {
                 length: OnceLock::new(),
             });
         }
-        notes.bodies = logs_bodies.then_some(redactor);
+        if logs_bodies {
+            notes.body_redactor = Some(redactor);
+        }
     }
 
     /// Finds a route that matches `path` up to a secret parameter. A CORS preflight, a wrong method
     /// or a trailing slash matches no route, but still carries the secret.
     fn similar_secret_route(&self, path: &str) -> Option<&'static Route> {
-        let path = path.strip_prefix(self.root.as_str()).filter(|_| self.has_secret_paths)?;
+        if !self.has_secret_paths {
+            return None;
+        }
+        let path = path.strip_prefix(self.root.as_str())?;
         self.routes.iter().copied().find(|route| {
             crate::path::template::reaches(route.path, path, |segment| {
                 self.secret_names.in_template(segment)
@@ -332,7 +355,8 @@ impl Pipeline {
         })
     }
 
-    /// Copies the request head, so that its secrets can be removed from logged errors.
+    /// Copies the request head, so that its secrets can be removed from logged errors. Also returns
+    /// which of the headers that the server reads are present.
     #[inline]
     pub(super) fn input<B>(&self, request: &Request<B>) -> (Input, Present) {
         let target = request.uri().path_and_query().map_or("", |target| target.as_str());
@@ -346,8 +370,8 @@ impl Pipeline {
         if !self.has_secret_paths {
             return path;
         }
-        let route = self.route(self.index(method, &path));
-        let route = route.or_else(|| self.similar_secret_route(&path));
+        let matched = self.route(self.index(method, &path));
+        let route = matched.or_else(|| self.similar_secret_route(&path));
         Redactor::new(self.secret_names.clone()).target(&path, self.root.as_str(), route)
     }
 
@@ -378,12 +402,17 @@ impl Pipeline {
     /// Reads the id, trace, deadline and bookmark from the headers.
     #[inline(always)]
     fn current(&self, headers: &mut HeaderMap, present: Present) -> Current {
-        let caller = (present.bookmark || bookmark::is_used()).then(|| bookmark::caller(headers));
+        let needs_bookmark = present.bookmark || bookmark::is_used();
+        let caller = if needs_bookmark { Some(bookmark::caller(headers)) } else { None };
+        // The step of request ids also reads the trace and the deadline.
         let Some(ids) = &self.ids else { return Current { caller, ..Current::NOTHING } };
-        let id = match (present.request_id, self.shows_ids) {
-            (true, _) => ids.keep(headers),
-            (false, true) => ids.give(headers),
-            (false, false) => ids.new_id(),
+
+        let id = if present.request_id {
+            ids.keep(headers)
+        } else if self.adds_id_header {
+            ids.give(headers)
+        } else {
+            ids.new_id()
         };
         let trace = if present.traceparent {
             TraceContext::from_headers(headers).map(Box::new)
@@ -403,10 +432,13 @@ impl Pipeline {
     #[inline]
     pub(super) fn observe(&self, arrival: &Arrival, status: StatusCode) {
         if let (Some(metrics), Some(start)) = (&self.metrics, arrival.start) {
-            metrics.observe(arrival.route.unwrap_or(self.routes.len()), status, start.elapsed());
+            // Requests without a route share the index after the last route.
+            let route = arrival.route.unwrap_or(self.routes.len());
+            metrics.observe(route, status, start.elapsed());
         }
     }
 
+    /// Returns the route with this index among those of the services and the management.
     pub(super) fn route(&self, index: Option<usize>) -> Option<&'static Route> {
         self.routes.get(index?).copied()
     }
@@ -420,18 +452,21 @@ impl Pipeline {
     /// Returns the index of the matching route in `routes`. `path` includes the root path.
     #[cold]
     pub(super) fn index(&self, method: &Method, path: &str) -> Option<usize> {
-        let inner = |path: &str| {
-            if Manage::owns(path) {
-                Some(self.services + manage::route(self.pages, path)?)
-            } else {
-                Some(self.router.index(self.find(method, path)?))
-            }
-        };
         if self.root.is_empty() {
-            inner(path)
-        } else {
-            self.root.strip(path).and_then(|path| inner(&path))
+            return self.index_below_root(method, path);
         }
+        let below_root = self.root.strip(path)?;
+        self.index_below_root(method, &below_root)
+    }
+
+    /// Like [`index`](Self::index), for a path without the root path.
+    fn index_below_root(&self, method: &Method, path: &str) -> Option<usize> {
+        if Manage::owns(path) {
+            let page = manage::route(self.pages, path)?;
+            return Some(self.service_route_count + page);
+        }
+        let found = self.find(method, path)?;
+        Some(self.router.index(found))
     }
 }
 
@@ -439,7 +474,8 @@ impl Arrival {
     /// Returns the state of a request that is neither counted nor logged.
     #[cfg(any(feature = "grpc", feature = "mcp"))]
     pub(super) fn unobserved() -> Self {
-        let caller = bookmark::is_used().then(|| bookmark::caller(&HeaderMap::new()));
+        let caller =
+            if bookmark::is_used() { Some(bookmark::caller(&HeaderMap::new())) } else { None };
         Self {
             start: None,
             route: None,
@@ -459,11 +495,11 @@ impl Arrival {
         self.notes.as_ref()?.origin.as_ref().map(Origin::address)
     }
 
-    /// Returns a tee for the request body, if it is sampled.
+    /// Returns a tee that copies the request body to the body log, if the request is sampled.
     #[inline]
     pub(super) fn tee(&self, headers: &HeaderMap) -> Option<Tee> {
-        let redact = self.notes.as_ref()?.bodies.clone()?;
-        Some(Tee::new(Direction::Request, self.current.id.clone(), headers, redact))
+        let redactor = self.notes.as_ref()?.body_redactor.clone()?;
+        Some(Tee::new(Direction::Request, self.current.id.clone(), headers, redactor))
     }
 
     /// Logs that the head of the request was refused.
@@ -486,24 +522,34 @@ impl Arrival {
         headers: &HeaderMap,
         length: Option<u64>,
     ) -> Option<Watch> {
-        let Notes { mut record, bodies, .. } = *self.notes.take()?;
+        let Notes { mut record, body_redactor, .. } = *self.notes.take()?;
+        if record.is_none() && body_redactor.is_none() {
+            return None;
+        }
+
         if let Some(record) = &mut record {
             record.status = Some(status);
+            // The tenant and the trace may have been set since the arrival.
             record.tenant.clone_from(&self.current.tenant);
-            let trace = self.current.trace.as_ref();
-            record.trace_id = trace.map(|trace| trace.trace_id()).or(record.trace_id);
-            let declared = || headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok();
-            record.length = length.or_else(declared).map(OnceLock::from).unwrap_or_default();
+            if let Some(trace) = &self.current.trace {
+                record.trace_id = Some(trace.trace_id());
+            }
+            if let Some(length) = length.or_else(|| content_length(headers)) {
+                record.length = OnceLock::from(length);
+            }
         }
-        let tee = bodies
-            .map(|redact| Tee::new(Direction::Response, self.current.id.clone(), headers, redact))
-            .map(|tee| tee.with_status(status));
-        (record.is_some() || tee.is_some()).then(|| Watch {
-            record: record.map(Arc::new),
-            produced: 0,
-            tee,
-        })
+
+        let tee = body_redactor.map(|redactor| {
+            Tee::new(Direction::Response, self.current.id.clone(), headers, redactor)
+                .with_status(status)
+        });
+        Some(Watch { record: record.map(Arc::new), produced: 0, tee })
     }
+}
+
+/// Returns the value of `content-length`, if it is a number.
+fn content_length(headers: &HeaderMap) -> Option<u64> {
+    headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
 }
 
 impl Watch {

@@ -31,7 +31,9 @@ impl Pipeline {
         arrival: &mut Arrival,
         peer: &SocketAddr,
     ) -> Root {
-        let route = arrival.route.map_or(self.services, |route| route.min(self.services));
+        let route = arrival
+            .route
+            .map_or(self.service_route_count, |route| route.min(self.service_route_count));
         let origin = Origin::Request {
             route,
             peer: arrival.peer().map_or(peer.ip(), |address| address.ip()),

@@ -237,7 +237,7 @@ struct Inner {
 }
 
 impl Payload for Inner {
-    const HAS_RECEIVER: bool = true;
+    const IS_BRIDGED: bool = true;
 
     fn is_empty(&self) -> bool {
         self.bytes.is_empty()

@@ -16,7 +16,7 @@ use super::outgoing::{InFlight, Outgoing};
 use crate::body::Incoming;
 use crate::body::tee::Tee;
 use crate::context::input::Input;
-use crate::manage::Manage;
+use crate::manage::{Endpoints, Manage};
 use crate::server::connection::Connection;
 use crate::server::connection::port::Shared;
 use crate::server::pipeline::Arrival;
@@ -32,8 +32,9 @@ pub(super) type Request<B = hyper::body::Incoming> = http::Request<B>;
 
 /// The body of a request that enters the steps: hyper's, or that of the bridge.
 pub(super) trait Payload: Sized {
-    /// Whether the body names the code that answers it, which only [`Handler`] calls.
-    const HAS_RECEIVER: bool = false;
+    /// Whether the request stands for a call of gRPC or MCP. Its body then carries the code that
+    /// answers it, which only [`Handler`] calls.
+    const IS_BRIDGED: bool = false;
 
     fn is_empty(&self) -> bool;
 
@@ -104,14 +105,18 @@ impl hyper::service::Service<Request> for Dispatcher {
     type Error = Infallible;
     type Future = Exchange;
 
+    /// Starts a request. One that needs no optional step goes directly to its service. Any other
+    /// goes to the gRPC or MCP endpoint, or through [`Steps::call_in_steps`].
     #[inline]
     fn call(&self, mut request: Request) -> Exchange {
         let connection = &*self.steps.connection;
         let Shared { pipeline, peer: needs_peer, .. } = &*connection.shared;
         let (input, mut present) = pipeline.input(&request);
+        // From here on, `present.callee` means that the request was meant for another node.
         if present.callee {
             present.callee = !connection.shared.is_callee(request.headers_mut());
         }
+
         let Some(found) = self.steps.direct_route(&request, present) else {
             #[cfg(feature = "grpc")]
             if let Some((endpoint, target)) = self.steps.rpc_for(&request, present) {
@@ -123,12 +128,14 @@ impl hyper::service::Service<Request> for Dispatcher {
             }
             return self.steps.call_in_steps(request, input, present);
         };
+
         if *needs_peer {
             request.extensions_mut().insert(Peer(connection.peer));
         }
         let mut arrival = pipeline.arrive(request.headers_mut(), present, Some(found));
         let recording = pipeline.record(&request, &input, &mut arrival, &connection.peer);
         let method = request.method().clone();
+
         // Splitting the request before the branch, or in a function, would copy it once more.
         let work = if request.body().is_end_stream() {
             let (parts, _empty) = request.into_parts();
@@ -138,7 +145,9 @@ impl hyper::service::Service<Request> for Dispatcher {
             let body = Incoming::new(body, self.steps.connection.clone(), None, None);
             pipeline.router.call(Some(found), parts, Body::new(body))
         };
-        let (ticket, work) = pipeline.admit(arrival.route, &method, false, work);
+        let has_layers = false;
+        let (ticket, work) = pipeline.admit(arrival.route, &method, has_layers, work);
+
         let state =
             State { method, input, arrival, recording, special: None, ticket, is_bridged: false };
         Exchange::new(work, InFlight::begin(self.steps.connection.clone()), state)
@@ -168,11 +177,18 @@ impl Steps {
     ) -> Exchange {
         let connection = &*self.connection;
         let shared = &*connection.shared;
-        let begin = if B::HAS_RECEIVER { InFlight::inner } else { InFlight::begin };
-        let in_flight = begin(self.connection.clone());
-        let mut arrival = shared.pipeline.arrive(request.headers_mut(), present, None);
-        arrival.notes = shared.pipeline.note_origin(&mut request, connection.peer);
+        let pipeline = &shared.pipeline;
+        let in_flight = if B::IS_BRIDGED {
+            // The connection already counts the outer request.
+            InFlight::inner(self.connection.clone())
+        } else {
+            InFlight::begin(self.connection.clone())
+        };
+        let mut arrival = pipeline.arrive(request.headers_mut(), present, None);
+        arrival.notes = pipeline.note_origin(&mut request, connection.peer);
 
+        // Check the head and strip the root path. A refused request continues, so that it passes
+        // the layers, the metrics and the logs like any other.
         let root = &shared.config.route_root_path;
         let mut refusal = B::check_head(&request, connection, present);
         let is_bad_head = refusal.is_some();
@@ -183,70 +199,88 @@ impl Steps {
             refusal = Some(Box::new(RouteError::not_found()));
         }
 
+        // Find the route.
         let method = request.method().clone();
         let path = request.uri().path();
-        let manage = shared.manage.as_ref().filter(|manage| refusal.is_none() && manage.owns(path));
-        let is_management = manage.is_some() || shared.only_manage;
+        let endpoints =
+            shared.manage.as_ref().filter(|manage| refusal.is_none() && manage.owns(path));
+        let is_management = endpoints.is_some() || shared.only_manage;
         let mut found = None;
         if is_management || refusal.is_some() {
-            arrival.route = shared.pipeline.index(&method, input.path());
-        } else if shared.pipeline.needs_route {
-            found = shared.pipeline.find(&method, path);
-            arrival.route = found.map(|found| shared.pipeline.router.index(found));
+            // No service is called, so the route only labels the metrics and the logs.
+            arrival.route = pipeline.index(&method, input.path());
+        } else if pipeline.needs_route {
+            found = pipeline.find(&method, path);
+            arrival.route = found.map(|found| pipeline.router.index(found));
         }
-        shared.pipeline.routed(&mut arrival, &mut input, &request, connection.peer);
+        pipeline.routed(&mut arrival, &mut input, &request, connection.peer);
         if shared.peer {
             request.extensions_mut().insert(Peer(arrival.peer().unwrap_or(connection.peer)));
         }
 
-        let cors = shared.cors.as_ref().filter(|_| !is_management);
-        let cors = cors.map(|cors| cors.grant(request.headers()));
-        let fallback = shared.fallback.as_ref().filter(|_| found.is_none() && !is_bad_head);
-        let fallback = fallback.filter(|_| Unrouted::may_have(request.uri().path()));
-        if let Some(fallback) = fallback {
+        let cors = match &shared.cors {
+            Some(settings) if !is_management => Some(settings.grant(request.headers())),
+            _ => None,
+        };
+
+        // The fallback travels with the request, because a layer may still rewrite the path to
+        // that of a route.
+        let mut has_fallback = false;
+        if let Some(fallback) = &shared.fallback
+            && found.is_none()
+            && !is_bad_head
+            && Unrouted::may_have(request.uri().path())
+        {
             // The only other refusal is the 404 outside the root path.
             let is_outside_root = refusal.take().is_some();
             let full_path = if root.is_empty() { None } else { input.target().parse().ok() };
             let fallback = fallback.clone();
             request.extensions_mut().insert(Unrouted { fallback, full_path, is_outside_root });
+            has_fallback = true;
         }
 
         let recording = if is_management {
             None
         } else {
-            shared.pipeline.record(&request, &input, &mut arrival, &connection.peer)
+            pipeline.record(&request, &input, &mut arrival, &connection.peer)
         };
+
+        // `Handler` answers the requests that are refused, go to the fallback or are bridged.
+        let has_layers = !self.layers.is_empty();
+        let needs_handler = has_layers || refusal.is_some() || has_fallback || B::IS_BRIDGED;
         let work = if is_management {
-            self.manage(request, manage.is_some(), &arrival)
+            self.call_management(request, endpoints, &arrival)
         } else if let Some(cors) = &cors
             && let Some(response) = cors.preflight(&method, request.headers())
         {
             Box::pin(ready(response))
-        } else if self.layers.is_empty()
-            && refusal.is_none()
-            && fallback.is_none()
-            && !B::HAS_RECEIVER
-        {
-            let router = &shared.pipeline.router;
-            if request.body().is_empty() && arrival.notes.is_none() && router.is_generated() {
-                let (parts, _empty) = request.into_parts();
-                router.call(found, parts, Body::empty())
-            } else {
-                let (parts, body) = self.split(request, &arrival);
-                router.call(found, parts, Body::new(body))
-            }
-        } else {
+        } else if needs_handler {
             self.call_layers(request, found, refusal.as_deref(), &arrival)
+        } else if request.body().is_empty()
+            && arrival.notes.is_none()
+            && pipeline.router.is_generated()
+        {
+            let (parts, _empty) = request.into_parts();
+            pipeline.router.call(found, parts, Body::empty())
+        } else {
+            let (parts, body) = self.split(request, &arrival);
+            pipeline.router.call(found, parts, Body::new(body))
         };
-        // A bridged request without a route may be a health check.
-        let (ticket, work) = if is_management || found.is_none() && B::HAS_RECEIVER {
+
+        // Health checks are never shed, and a bridged request without a route may be one.
+        let is_never_shed = is_management || (B::IS_BRIDGED && found.is_none());
+        let (ticket, work) = if is_never_shed {
             (Ticket::NONE, work)
         } else {
-            shared.pipeline.admit(arrival.route, &method, !self.layers.is_empty(), work)
+            pipeline.admit(arrival.route, &method, has_layers, work)
         };
-        let special = (refusal.is_some() || cors.is_some() || is_management)
-            .then(|| Box::new(Special { refusal, cors, is_bad_head, is_management }));
-        let is_bridged = B::HAS_RECEIVER;
+
+        let special = if refusal.is_some() || cors.is_some() || is_management {
+            Some(Box::new(Special { refusal, cors, is_bad_head, is_management }))
+        } else {
+            None
+        };
+        let is_bridged = B::IS_BRIDGED;
         let state = State { method, input, arrival, recording, special, ticket, is_bridged };
         Exchange::new(work, in_flight, state)
     }
@@ -259,22 +293,25 @@ impl Steps {
         (parts, body.into_incoming(self.connection.clone(), arrival, tee))
     }
 
-    /// Answers a request for a management path, or else with 404.
+    /// Answers a request for a management path. `endpoints` is `None` for any other request to a
+    /// port that serves only the management, which gets a 404.
     #[cold]
-    fn manage(
+    fn call_management(
         &self,
         request: Request<impl Payload>,
-        has_path: bool,
+        endpoints: Option<&Arc<Endpoints>>,
         arrival: &Arrival,
     ) -> BoxFuture<Response> {
-        let Some(manage) = self.connection.shared.manage.clone().filter(|_| has_path) else {
+        let Some(endpoints) = endpoints.cloned() else {
             return Box::pin(ready(RouteError::NotFound.into_response()));
         };
         let peer = arrival.address().unwrap_or(self.connection.peer.ip());
-        let head = request.into_parts().0;
-        Box::pin(async move { manage.answer(head, peer).await })
+        let (head, _) = request.into_parts();
+        Box::pin(async move { endpoints.answer(head, peer).await })
     }
 
+    /// Passes a request through the layers, if there are any, to [`Handler`]. The request carries
+    /// its route or its refusal there.
     #[inline(never)]
     fn call_layers(
         &self,
@@ -291,12 +328,14 @@ impl Steps {
         {
             body.store_match(&parts, found);
         }
+
         let mut request = http::Request::from_parts(parts, body);
         if let Some(problem) = refusal {
             refusal::mark(&mut request, problem);
         } else if found.is_none() {
             Unrouted::mark_body(&mut request);
         }
+
         match &self.layers.0 {
             Some(layers) => layers.answer(request),
             None => Handler(router.clone()).answer(request),

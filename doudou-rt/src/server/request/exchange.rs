@@ -20,6 +20,7 @@ use crate::codec::disable_buffering;
 use crate::context::input::Input;
 use crate::context::{Current, X_REQUEST_ID, bookmark, no_route};
 use crate::error::ErrorFormat;
+use crate::overload::Entrance;
 use crate::server::connection::Connection;
 use crate::server::connection::port::Shared;
 use crate::server::panic::catch_panic_now;
@@ -72,8 +73,11 @@ impl Exchange {
 impl Future for Exchange {
     type Output = Result<http::Response<Outgoing>, Infallible>;
 
+    /// Polls the work with the request's state on the thread. Then it logs failures, applies load
+    /// shedding, and completes the response if there is one.
     #[inline(always)] // Saves a copy of the response.
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        // The spawner is only checking whether the client has reset this HTTP/2 request.
         if super::spawner::is_paused() {
             return Poll::Pending;
         }
@@ -85,42 +89,39 @@ impl Future for Exchange {
         let current = &state.arrival.current;
         let has_context =
             (current.is_known() || current.caller.is_some()) && !state.is_management();
-        state.swap(has_context);
+        state.swap_with_thread(has_context);
         let mut poll = Poll::Pending;
         // Returning the response through the guard would copy it twice. `Pending` owns nothing.
         let run = || mem::forget(mem::replace(&mut poll, work.as_mut().poll(context)));
         if let Err(panic) = catch_panic_now(run) {
             poll = Poll::Ready(after_panic(&panic));
         }
-        state.swap(has_context);
+        state.swap_with_thread(has_context);
+
         if state.input.has_failures() {
             state.log_failures(pipeline);
         }
+        // A 5xx may relay the overload of another service.
         if state.ticket.overload.is_some()
             || matches!(&poll, Poll::Ready(response) if response.status().as_u16() >= 500)
         {
-            state.meet_overload(&mut poll, pipeline);
+            state.handle_overload(&mut poll, pipeline);
         }
 
         let Poll::Ready(response) = &mut poll else {
             if let Some(entrance) = &pipeline.entrance {
-                let ticket = &mut state.ticket;
-                // A handler that awaits unknown work may be sending a mail or a payment.
-                if !mem::take(&mut ticket.waits_harmlessly) && !state.method.is_safe() {
-                    ticket.add_effect();
-                }
-                if let Some(backlog) = Backlog::take(ticket) {
-                    entrance.note(state.arrival.route, backlog);
-                }
+                state.note_wait(entrance);
             }
             if state.ticket.is_waiting_write()
                 && in_flight.connection.activity.has_client_left(take_waiter())
             {
                 abandon(work, &mut state.ticket);
+                // The work must be polled again, so that its queue sees the new ticket.
                 context.waker().wake_by_ref();
             }
             return Poll::Pending;
         };
+
         let observers = state.finish(response, in_flight);
         let in_flight = slot.take().expect("checked above");
         poll.map(|response| Ok(response.map(|body| Outgoing { body, observers, in_flight })))
@@ -132,9 +133,10 @@ impl State {
         self.special.as_ref().is_some_and(|special| special.is_management)
     }
 
-    /// Exchanges the request's input, ticket, context and recording with those of the thread.
+    /// Exchanges the request's input, ticket and recording with those of the thread, and its context
+    /// too if `has_context` is set. Call it before and after running the request's code.
     #[inline(always)]
-    fn swap(&mut self, has_context: bool) {
+    fn swap_with_thread(&mut self, has_context: bool) {
         self.input.swap();
         self.ticket.swap();
         if has_context {
@@ -145,32 +147,53 @@ impl State {
         }
     }
 
-    /// Sheds the request if a queue has refused it, and counts it at its end.
+    /// Tells load shedding about a poll that has ended in a wait: whether the request may now have
+    /// a side effect, and whether a queue has reported a backlog.
+    #[inline(always)]
+    fn note_wait(&mut self, entrance: &Entrance) {
+        // A handler that awaits unknown work may be sending a mail or a payment.
+        let waits_harmlessly = mem::take(&mut self.ticket.waits_harmlessly);
+        if !waits_harmlessly && !self.method.is_safe() {
+            self.ticket.add_effect();
+        }
+        if let Some(backlog) = Backlog::take(&mut self.ticket) {
+            entrance.note(self.arrival.route, backlog);
+        }
+    }
+
+    /// Answers an unfinished request with a 503 if a queue has refused it, or marks a finished one
+    /// that an overload has failed. The overload is counted once the request has a response.
     #[cold]
-    fn meet_overload(&mut self, poll: &mut Poll<Response>, pipeline: &Pipeline) {
-        let Self { ticket, arrival, .. } = self;
+    fn handle_overload(&mut self, poll: &mut Poll<Response>, pipeline: &Pipeline) {
+        let Self { ticket, arrival, method, .. } = self;
         if let Poll::Ready(response) = poll {
             overload::mark_failure(ticket, response);
         } else {
             let Some(response) = overload::shed(ticket) else { return };
             *poll = Poll::Ready(response);
         }
-        if let (Poll::Ready(response), false) = (poll, self.method.is_idempotent()) {
+
+        if let Poll::Ready(response) = poll
+            && !method.is_idempotent()
+        {
             overload::forbid_retry(ticket, response);
         }
         pipeline.observe_overload(arrival.route, *ticket);
     }
 
+    /// Logs the panics and the errors of layers that the request's code has stored, and passes them
+    /// to the recording and the overview.
     #[cold]
     fn log_failures(&mut self, pipeline: &Pipeline) {
         for (message, error) in self.input.take_failures() {
             pipeline.log_failure(&self.arrival.current, &self.method, &self.input, message, &error);
-            let error = format!("{message}: {error}");
+
+            let description = format!("{message}: {error}");
             if let Some(recording) = &mut self.recording {
-                recording.add_error(&self.input.loggable(&error));
+                recording.add_error(&self.input.loggable(&description));
             }
             if let Some(blame) = self.input.blame() {
-                blame.error = Some(error);
+                blame.error = Some(description);
             }
         }
     }
@@ -182,11 +205,16 @@ impl State {
         response: &mut Response,
         in_flight: &mut InFlight,
     ) -> Option<Box<Observers>> {
-        if let Some(problem) = self.special.as_mut().and_then(|special| special.refusal.take()) {
+        // A layer may have answered a refused request itself.
+        if let Some(special) = &mut self.special
+            && let Some(problem) = special.refusal.take()
+        {
             refusal::enforce(response, *problem);
         }
+
         let Connection { shared, activity, .. } = &*in_flight.connection;
-        if matches!(response.status().as_u16(), 429 | 500..) && !self.is_management() {
+        let is_failure = matches!(response.status().as_u16(), 429 | 500..);
+        if is_failure && !self.is_management() {
             let Self { arrival, ticket, input, recording, .. } = self;
             let status = response.status();
             shared.pipeline.observe_failure(
@@ -203,10 +231,12 @@ impl State {
         if no_route::has_status(response.status()) {
             no_route::update_mark(response, &self.method, self.input.path());
         }
+
         shared.pipeline.observe(&self.arrival, response.status());
         if let Some(recording) = &mut self.recording {
             recording.end(Outcome::Status(response.status().as_u16()));
         }
+
         if bookmark::is_used() {
             let caller = self.arrival.current.caller.as_deref();
             bookmark::send(caller, &self.method, response.headers_mut());
@@ -214,27 +244,39 @@ impl State {
         if self.input.is_private() && self.method.is_safe() {
             keep_private(response);
         }
-        let mut is_last = shared.draining.load(Ordering::Relaxed);
+
+        let mut closes_connection = shared.draining.load(Ordering::Relaxed);
         if let Some(special) = &mut self.special {
-            is_last |= special.is_bad_head;
+            closes_connection |= special.is_bad_head;
             if let Some(cors) = special.cors.take() {
                 cors.apply(response.headers_mut());
             }
         }
-        if response.status() == StatusCode::SWITCHING_PROTOCOLS
-            || self.method == Method::CONNECT && response.status().is_success()
-        {
+        let switches_protocols = response.status() == StatusCode::SWITCHING_PROTOCOLS
+            || (self.method == Method::CONNECT && response.status().is_success());
+        if switches_protocols {
             in_flight.connection.begin_upgrade();
-        } else if is_last && !activity.is_multiplexed() {
+        } else if closes_connection && !activity.is_multiplexed() {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
+
         let is_multiplexed = activity.is_multiplexed();
         let is_observed = self.arrival.notes.is_some() || !response.body().is_in_memory();
-        let observers = is_observed.then(|| self.observers(response, in_flight));
+        let observers = if is_observed { Some(self.observers(response, in_flight)) } else { None };
+
+        // An envelope may send an error with status 200. The metrics and the logs above have seen
+        // its real status.
         envelope::hide_status(response);
         if is_multiplexed && !self.allows_body(response.status()) {
             remove_body(response);
         }
+        self.add_request_id(response);
+        observers
+    }
+
+    /// Moves the request's id into the response, unless that has an id already.
+    #[inline(always)]
+    fn add_request_id(&mut self, response: &mut Response) {
         let headers = response.headers_mut();
         if let Some(id) = self.arrival.current.id.take()
             && !headers.keys().any(|name| *name == ID_NAME)
@@ -242,9 +284,9 @@ impl State {
             // Fails only if the header map is full.
             let _ = headers.try_append(X_REQUEST_ID, id);
         }
-        observers
     }
 
+    /// Whether HTTP lets the response to this request have a body.
     fn allows_body(&self, status: StatusCode) -> bool {
         self.method != Method::HEAD
             && !matches!(status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED)
@@ -254,12 +296,16 @@ impl State {
     /// If the conversion panics, the response is a 500 with problem details.
     #[cold]
     fn apply_error_format(&mut self, response: &mut Response, shared: &Shared) {
-        let path = self.input.path().to_owned();
+        let full_path = self.input.path().to_owned();
         let id = self.arrival.current.id.clone();
-        let path = shared.config.route_root_path.strip(&path).unwrap_or_default();
-        self.swap(true);
+        let path = shared.config.route_root_path.strip(&full_path).unwrap_or_default();
+
+        // The conversion runs the service's code, which may read the request's path and context.
+        let has_context = true;
+        self.swap_with_thread(has_context);
         let converted =
             catch_panic_now(|| match shared.pipeline.router.error_format(&self.method, &path) {
+                // A call of gRPC or MCP has no envelope.
                 Some(ErrorFormat::Envelope(_)) if self.is_bridged => {}
                 Some(format) => format.convert(response, id),
                 None => {}
@@ -267,7 +313,8 @@ impl State {
         if let Err(panic) = converted {
             *response = after_panic(&panic);
         }
-        self.swap(true);
+        self.swap_with_thread(has_context);
+
         self.log_failures(&shared.pipeline);
     }
 
@@ -277,6 +324,8 @@ impl State {
         let mut observers = Box::<Observers>::default();
         let status = response.status();
         let length = response.body().size_hint().exact();
+
+        // An event stream has no end of its own, so a shutdown stops it instead of waiting.
         if length.is_none() && is_event_stream(response.headers()) {
             let signal = in_flight.connection.shared.stop_streams.subscribe();
             observers.stop = Some(StreamStop::new(signal));
@@ -288,26 +337,25 @@ impl State {
             observers.is_silent = true;
             in_flight.mark_event_stream();
         }
+
+        // The stream of a topic or of a gRPC method stays open for hours. Over HTTP/1 it leaves
+        // hyper, which would keep its buffers for all that time.
         let has_body = self.allows_body(status) && !response.body().is_end_stream();
-        let Connection { activity, is_http_10, .. } = &*in_flight.connection;
         let is_topic = observers.stop.is_some()
             && response.headers().contains_key(X_STREAM_START)
             && self.method == Method::GET
             // The inner response of a gRPC call has no socket.
             && media_type::of(response.headers()) != MESSAGES;
-        if (is_topic || observers.is_silent) && has_body && !activity.is_multiplexed() {
-            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
-            // hyper announces the framing by this version.
-            *response.version_mut() = if is_http_10.load(Ordering::Relaxed) {
-                Version::HTTP_10
-            } else {
-                Version::HTTP_11
-            };
+        let is_long_stream = is_topic || observers.is_silent;
+        if is_long_stream && has_body && !in_flight.connection.activity.is_multiplexed() {
+            prepare_to_detach(response, &in_flight.connection);
             observers.detaches = true;
-            activity.await_flush();
         }
-        let length = if has_body { length } else { Some(0) };
-        observers.watch = self.arrival.watch(status, response.headers(), length);
+
+        let sent_length = if has_body { length } else { Some(0) };
+        observers.watch = self.arrival.watch(status, response.headers(), sent_length);
+
+        // A streamed body may still fail or panic, and the log then needs its request.
         if !response.body().is_in_memory() {
             self.input.release_large_body();
             observers.request = Some(LogContext {
@@ -321,6 +369,16 @@ impl State {
     }
 }
 
+/// Prepares a response whose body is sent [without hyper](super::detached) once hyper has flushed
+/// its head. The connection closes with that body.
+fn prepare_to_detach(response: &mut Response, connection: &Connection) {
+    response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+    // hyper announces the framing by this version.
+    let is_http_10 = connection.is_http_10.load(Ordering::Relaxed);
+    *response.version_mut() = if is_http_10 { Version::HTTP_10 } else { Version::HTTP_11 };
+    connection.activity.await_flush();
+}
+
 /// Keeps a response out of shared caches, unless the service has chosen how it is cached.
 #[inline(never)]
 fn keep_private(response: &mut Response) {
@@ -332,10 +390,11 @@ fn keep_private(response: &mut Response) {
     }
 }
 
-/// Tells the queues that the client of a write has left.
+/// Tells the queues that the client of a write has left. The work still runs to its end.
 #[cold]
 fn abandon(work: &mut BoxFuture<Response>, ticket: &mut Ticket) {
     ticket.is_abandoned = true;
+    // The pending future is only a placeholder, while the work is moved into its wrapper.
     let rest = mem::replace(work, Box::pin(std::future::pending()));
     *work = Box::pin(finish_abandoned(rest));
 }

@@ -10,10 +10,14 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::time::sleep;
 
 /// Pause after an accept error such as "too many open files".
-const ACCEPT_PAUSE: Duration = Duration::from_millis(500);
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(500);
 
-/// Silence after which TCP probes a client, and the interval of further probes.
-const KEEPALIVE: [Duration; 2] = [Duration::from_mins(1), Duration::from_secs(10)];
+/// Idle time after which TCP probes a client.
+const TCP_KEEPALIVE_TIME: Duration = Duration::from_mins(1);
+
+/// Interval of the further probes.
+#[cfg(any(target_os = "linux", target_os = "macos", windows))]
+const TCP_KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A listener whose connections have `TCP_NODELAY` set.
 pub(crate) struct Listener {
@@ -23,6 +27,7 @@ pub(crate) struct Listener {
 }
 
 impl Listener {
+    /// Accepts a connection, and sets `TCP_NODELAY` on it until connections are known to inherit it.
     fn poll_accept(
         &mut self,
         context: &mut Context<'_>,
@@ -37,7 +42,8 @@ impl Listener {
     }
 }
 
-/// Registers a listener with the current runtime.
+/// Sets the socket options that connections inherit, and registers a listener with the current
+/// runtime. An option that the system refuses is skipped.
 pub(crate) fn register(listener: StdListener) -> io::Result<Listener> {
     // By default, Linux queues megabytes and reports no progress until a third has been sent. A
     // slow reader would look stalled. Connections inherit this option; some sandboxes don't support
@@ -45,11 +51,13 @@ pub(crate) fn register(listener: StdListener) -> io::Result<Listener> {
     #[cfg(any(target_os = "linux", target_os = "android"))]
     let _ = socket2::SockRef::from(&listener).set_tcp_notsent_lowat(32 * 1024);
     let _ = socket2::SockRef::from(&listener).set_tcp_nodelay(true);
-    // It finds a client that has vanished during a quiet stream or WebSocket.
-    let keepalive = socket2::TcpKeepalive::new().with_time(KEEPALIVE[0]);
+
+    // TCP keepalive finds a client that has vanished during a quiet stream or WebSocket.
+    let keepalive = socket2::TcpKeepalive::new().with_time(TCP_KEEPALIVE_TIME);
     #[cfg(any(target_os = "linux", target_os = "macos", windows))]
-    let keepalive = keepalive.with_interval(KEEPALIVE[1]);
+    let keepalive = keepalive.with_interval(TCP_KEEPALIVE_INTERVAL);
     let _ = socket2::SockRef::from(&listener).set_tcp_keepalive(&keepalive);
+
     listener.set_nonblocking(true)?;
     Ok(Listener { socket: TcpListener::from_std(listener)?, passes_on_nodelay: false })
 }
@@ -63,23 +71,32 @@ pub(crate) async fn accept(listeners: &mut [Listener]) -> (TcpStream, SocketAddr
     loop {
         // A busy listener must not starve the others.
         listeners.rotate_left(1);
-        let next = poll_fn(|context| {
-            let mut polls = listeners.iter_mut().map(|listener| listener.poll_accept(context));
-            polls.find(Poll::is_ready).unwrap_or(Poll::Pending)
-        });
-        match next.await {
+        match poll_fn(|context| poll_accept_any(listeners, context)).await {
             Ok(accepted) => return accepted,
-            Err(error) if is_of_one_connection(&error) => {}
+            Err(error) if is_connection_error(&error) => {}
             Err(error) => {
                 tracing::warn!(target: "doudou_rt::server::accept", "couldn't accept a connection: {error}");
-                sleep(ACCEPT_PAUSE).await;
+                sleep(ACCEPT_RETRY_DELAY).await;
             }
         }
     }
 }
 
+/// Returns the result of the first listener that is ready.
+fn poll_accept_any(
+    listeners: &mut [Listener],
+    context: &mut Context<'_>,
+) -> Poll<io::Result<(TcpStream, SocketAddr)>> {
+    for listener in listeners {
+        if let Poll::Ready(result) = listener.poll_accept(context) {
+            return Poll::Ready(result);
+        }
+    }
+    Poll::Pending
+}
+
 /// Whether the error says only that a connection was gone before it was accepted.
-fn is_of_one_connection(error: &io::Error) -> bool {
+fn is_connection_error(error: &io::Error) -> bool {
     use io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset};
     matches!(error.kind(), ConnectionAborted | ConnectionRefused | ConnectionReset)
 }
@@ -95,14 +112,15 @@ pub(crate) fn accept_backlog(
     while has_capacity() {
         match listener.accept() {
             Ok((stream, peer)) => {
-                let stream =
-                    stream.set_nonblocking(true).and_then(|()| TcpStream::from_std(stream));
-                if let Ok(stream) = stream {
+                if stream.set_nonblocking(true).is_ok()
+                    && let Ok(stream) = TcpStream::from_std(stream)
+                {
                     open(stream, peer);
                 }
             }
-            Err(error) if is_of_one_connection(&error) => {}
+            Err(error) if is_connection_error(&error) => {}
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            // This includes `WouldBlock`, which means that the backlog is empty.
             Err(_) => return,
         }
     }
@@ -122,7 +140,7 @@ mod tests {
         let (stream, _) = accept(&mut listeners).await;
         let socket = socket2::SockRef::from(&stream);
         assert!(socket.keepalive().unwrap());
-        assert_eq!(socket.tcp_keepalive_time().unwrap(), KEEPALIVE[0]);
+        assert_eq!(socket.tcp_keepalive_time().unwrap(), TCP_KEEPALIVE_TIME);
     }
 
     #[tokio::test]

@@ -49,12 +49,15 @@ pub(super) async fn serve(
     let mut listeners = listeners.into_iter().map(register).collect::<io::Result<Vec<_>>>()?;
     let mut connections = Connections::new(layers, shared.clone());
     let mut tick = pin!(ticks.next());
+
+    // Accept connections until the shutdown begins, and check their timeouts at each tick.
     loop {
-        let is_draining = on_wake(async {
+        // `on_wake` keeps these rare events from being polled for each new connection.
+        let next_event = on_wake(async {
             tokio::select! {
                 biased;
-                () = reached(&mut stage, Stage::Draining) => true,
-                () = &mut tick => false,
+                () = reached(&mut stage, Stage::Draining) => Event::Shutdown,
+                () = &mut tick => Event::Tick,
             }
         });
         let accepting = async {
@@ -67,18 +70,20 @@ pub(super) async fn serve(
         // In a flood of connections, tokio's budget interrupts the last branch.
         tokio::select! {
             biased;
-            is_draining = is_draining => if is_draining { break },
+            event = next_event => if event == Event::Shutdown { break },
             () = accepting => {}
         }
         tick.set(ticks.next());
-        connections.sweep();
+        connections.check_timeouts();
     }
 
+    // Closing a listener would reset the connections that wait in its backlog.
     let has_capacity = || !shared.connection_limit.is_full();
     for listener in listeners {
         accept_backlog(listener, has_capacity, |stream, peer| connections.open(stream, peer));
     }
     shared.stop_streams.send_replace(true);
+
     let count = connections.count();
     if count == 0 {
         return Ok(0);
@@ -88,38 +93,54 @@ pub(super) async fn serve(
         "stopped listening, waiting up to {:?} for open requests",
         shared.config.grace_timeout
     );
-    connections.close(Activity::is_multiplexed);
+
+    // Drain. HTTP/2 connections are asked to close at once, and the others after `IDLE_GRACE`.
+    connections.request_close(Activity::is_multiplexed);
     let mut idle_grace = pin!(sleep(IDLE_GRACE));
-    let mut called = false;
-    let stop = connections.clock.advance();
+    let mut is_grace_over = false;
+    let stopped_at = connections.clock.advance();
     loop {
         tokio::select! {
             biased;
             () = connections.all_ended() => return Ok(0),
             () = reached(&mut stage, Stage::Aborting) => return Ok(connections.count_unfinished()),
-            () = &mut idle_grace, if !called => {
-                called = true;
-                connections.close(|_| true);
+            () = &mut idle_grace, if !is_grace_over => {
+                is_grace_over = true;
+                connections.request_close(|_| true);
             }
             () = &mut tick => {
                 tick.set(ticks.next());
-                connections.sweep();
-                connections.drop_abandoned(stop);
+                connections.check_timeouts();
+                connections.drop_abandoned(stopped_at);
             }
         }
     }
 }
 
-/// The open connections.
+/// An event that interrupts the accepting of connections.
+#[derive(PartialEq)]
+enum Event {
+    /// The timeouts are due to be checked.
+    Tick,
+    Shutdown,
+}
+
+/// A connection, and the task that serves it.
+struct Entry {
+    connection: Arc<Connection>,
+    task: JoinHandle<()>,
+}
+
+/// The open connections. Dropping the list aborts them.
 struct Connections {
     layers: Layers,
     shared: Arc<Shared>,
     clock: Arc<Clock>,
     limits: Limits,
     /// The timeouts that apply while the server is at its connection limit.
-    when_full: Limits,
+    limits_when_full: Limits,
     /// Open connections, and finished ones that are not yet freed.
-    open: Vec<(Arc<Connection>, JoinHandle<()>)>,
+    entries: Vec<Entry>,
     /// List length that triggers the next cleanup. Many short connections can fit between two
     /// ticks.
     reap_at: usize,
@@ -132,106 +153,128 @@ impl Connections {
             clock.allow_copies();
         }
         let limits = Limits::new(&shared.config, &clock);
-        let when_full = limits.when_full();
-        Self { layers, shared, clock, limits, when_full, open: Vec::new(), reap_at: REAP_SLACK }
+        let limits_when_full = limits.when_full();
+        Self {
+            layers,
+            shared,
+            clock,
+            limits,
+            limits_when_full,
+            entries: Vec::new(),
+            reap_at: REAP_SLACK,
+        }
     }
 
+    /// Spawns the task that serves an accepted connection.
     fn open(&mut self, stream: TcpStream, peer: SocketAddr) {
         let activity = Activity::new(self.clock.clone());
         let connection = Arc::new(Connection::new(self.shared.clone(), peer, activity));
         let layers = self.layers.clone();
         let permit = self.shared.connection_limit.try_acquire();
-        let work = protocol::serve(stream, connection.clone(), layers, permit);
-        self.open.push((connection, tokio::spawn(work)));
-        if self.open.len() > self.reap_at {
+        let task = tokio::spawn(protocol::serve(stream, connection.clone(), layers, permit));
+
+        self.entries.push(Entry { connection, task });
+        if self.entries.len() > self.reap_at {
             self.reap();
         }
     }
 
+    /// Frees finished connections, and counts the rest.
     fn count(&mut self) -> usize {
         self.reap();
-        self.open.len()
+        self.entries.len()
     }
 
     /// Counts the connections that would lose a request if they were dropped.
     fn count_unfinished(&mut self) -> usize {
         self.reap();
-        self.open.iter().filter(|(open, _)| !open.activity.is_expendable()).count()
+        self.entries.iter().filter(|entry| !entry.connection.activity.is_expendable()).count()
     }
 
-    /// Drops the connections that delay the shutdown, begun at tick `stop`, only because their
-    /// clients don't read.
-    fn drop_abandoned(&self, stop: u32) {
+    /// Drops the connections that delay the shutdown only because their clients don't read.
+    /// `stopped_at` is the tick at which the server stopped listening.
+    fn drop_abandoned(&self, stopped_at: u32) {
         let now = self.clock.advance();
-        for (connection, task) in &self.open {
-            if connection.activity.is_abandoned(&self.limits, stop, now) {
+        for Entry { connection, task } in &self.entries {
+            if connection.activity.is_abandoned(&self.limits, stopped_at, now) {
                 task.abort();
             }
         }
     }
 
-    /// Closes the connections that have timed out.
-    fn sweep(&mut self) {
+    /// Closes the connections that have timed out. Call it once per tick.
+    fn check_timeouts(&mut self) {
         self.reap();
         let now = self.clock.advance();
-        let limits =
-            if self.shared.connection_limit.is_full() { &self.when_full } else { &self.limits };
-        self.open.retain(|(connection, task)| {
+        let is_full = self.shared.connection_limit.is_full();
+        let limits = if is_full { &self.limits_when_full } else { &self.limits };
+
+        for Entry { connection, task } in &self.entries {
             let Connection { activity, peer, .. } = &**connection;
             if activity.is_multiplexed() {
                 self.shared.http2.note_streams(*peer, activity.open_requests());
             }
             match activity.verdict(limits, now) {
-                Verdict::Keep => true,
-                Verdict::Close => {
-                    activity.request_close();
-                    true
-                }
+                Verdict::Keep => {}
+                Verdict::Close => activity.request_close(),
                 Verdict::Drop(reason) => {
                     tracing::debug!(%peer, "dropping a connection: {reason}");
-                    // Keep the entry until the task has actually ended.
+                    // The entry stays until the task has actually ended.
                     task.abort();
-                    true
                 }
             }
-        });
-    }
-
-    /// Asks the selected connections to close after their open requests.
-    fn close(&self, which: impl Fn(&Activity) -> bool) {
-        for (connection, _) in self.open.iter().filter(|(open, _)| which(&open.activity)) {
-            connection.activity.request_close();
         }
     }
 
-    /// Frees finished connections.
-    fn reap(&mut self) {
-        self.open.retain_mut(|(_, task)| {
-            let end = if task.is_finished() { task.now_or_never() } else { None };
-            end.map(log_panic).is_none()
-        });
-        self.reap_at = 2 * self.open.len() + REAP_SLACK;
+    /// Asks the selected connections to close after their open requests.
+    fn request_close(&self, is_selected: impl Fn(&Activity) -> bool) {
+        for Entry { connection, .. } in &self.entries {
+            if is_selected(&connection.activity) {
+                connection.activity.request_close();
+            }
+        }
     }
 
+    /// Frees finished connections, and logs their panics.
+    fn reap(&mut self) {
+        self.entries.retain_mut(|Entry { task, .. }| {
+            if task.is_finished()
+                && let Some(result) = task.now_or_never()
+            {
+                log_panic(result);
+                return false;
+            }
+            true
+        });
+        self.reap_at = 2 * self.entries.len() + REAP_SLACK;
+    }
+
+    /// Waits until the tasks of all connections have ended.
+    ///
+    /// # Cancel safety
+    ///
+    /// An entry is removed only after its task has ended, so dropping the future loses none.
     async fn all_ended(&mut self) {
-        while let Some((_, task)) = self.open.last_mut() {
+        while let Some(Entry { task, .. }) = self.entries.last_mut() {
             log_panic(task.await);
-            self.open.pop();
+            self.entries.pop();
         }
     }
 }
 
 impl Drop for Connections {
     fn drop(&mut self) {
-        for (_, task) in &self.open {
-            task.abort();
+        for entry in &self.entries {
+            entry.task.abort();
         }
     }
 }
 
 /// Logs a panic that ended a connection's task, for example in the destructor of a body.
-fn log_panic(end: Result<(), JoinError>) {
-    if let Err(Ok(panic)) = end.map_err(JoinError::try_into_panic) {
+fn log_panic(result: Result<(), JoinError>) {
+    if let Err(error) = result
+        && let Ok(panic) = error.try_into_panic()
+    {
         tracing::error!(error = Panic(panic).message(), "a connection task panicked");
     }
 }

@@ -31,8 +31,13 @@ use crate::service::{BoxFuture, allocate};
 /// Start of the HTTP/2 preface, up to the byte at which the HTTP/1 parser can first fail.
 const PREFACE: &[u8] = b"PRI * HTTP/2";
 
-/// Counts a connection as open, for the limit and the metrics.
-type Counted = (Option<OwnedSemaphorePermit>, Option<OpenConnection>);
+/// Counts a connection as open until it is dropped.
+struct OpenGuard {
+    /// Its share of the connection limit.
+    _permit: Option<OwnedSemaphorePermit>,
+    /// Its entry in the metrics.
+    _metric: Option<OpenConnection>,
+}
 
 /// Returns the task that serves a connection until it closes, and then releases its permit. It is
 /// boxed, because spawning would copy the large future several times.
@@ -42,16 +47,18 @@ pub(crate) fn serve(
     layers: Layers,
     permit: Option<OwnedSemaphorePermit>,
 ) -> BoxFuture<()> {
-    let counted = (permit, connection.shared.pipeline.connection());
+    let guard = OpenGuard { _permit: permit, _metric: connection.shared.pipeline.connection() };
     let socket = Socket::new(stream, connection.clone());
     let Some(tls) = connection.shared.tls.clone() else {
-        return allocate().pin(serve_http(socket, None, connection, layers, counted));
+        return allocate().pin(serve_http(socket, None, connection, layers, guard));
     };
+
     allocate().pin(async move {
-        connection.activity.watch(waker().await);
+        // A request to close must wake this task even during the handshake.
+        connection.activity.watch(current_waker().await);
         match tls.handshake(socket, &connection.activity).await {
             Ok(Some((stream, version))) => {
-                serve_http(stream, Some(version), connection.clone(), layers, counted).await;
+                serve_http(stream, Some(version), connection.clone(), layers, guard).await;
             }
             Ok(None) => {}
             Err(error) => tracing::debug!(target: "doudou_rt::server::connection", peer = %connection.peer, %error, "a handshake failed"),
@@ -60,7 +67,7 @@ pub(crate) fn serve(
 }
 
 /// Returns the waker of the current task.
-fn waker() -> impl Future<Output = Waker> {
+fn current_waker() -> impl Future<Output = Waker> {
     poll_fn(|context| Poll::Ready(context.waker().clone()))
 }
 
@@ -78,38 +85,45 @@ async fn serve_http(
     version: Option<Version>,
     connection: Arc<Connection>,
     layers: Layers,
-    _counted: Counted,
+    _guard: OpenGuard,
 ) {
     let Connection { shared, peer, activity, .. } = &*connection;
-    activity.watch(waker().await);
+    activity.watch(current_waker().await);
     let service = Dispatcher { steps: Steps { connection: connection.clone(), layers } };
     let stream = Intercept::new(stream, connection.clone());
+
     // The rare cases are boxed to keep the task of an HTTP/1 connection small.
-    let end = if version == Some(Version::HTTP_2) {
+    let result = if version == Some(Version::HTTP_2) {
         Box::pin(serve_http2(stream, Bytes::new(), service)).await
     } else {
         let mut http = shared.http1.serve_connection(TokioIo::new(stream), service).with_upgrades();
         match drive(Pin::new(&mut http), activity, UpgradeableConnection::graceful_shutdown).await {
             Err(error) if error.is_parse() => {
-                Box::pin(after_parse_error(error, http.into_parts(), version.is_none())).await
+                Box::pin(after_parse_error(error, http.into_parts(), version)).await
             }
-            Err(error) => match continuation(&error, http) {
-                Some(rest) => return rest.await,
+            Err(error) => match detached_response(&error, http) {
+                Some(sending) => return sending.await,
                 None => Err(error),
             },
-            end => end,
+            Ok(()) => Ok(()),
         }
     };
-    if let Err(error) = end {
+    if let Err(error) = result {
         tracing::debug!(target: "doudou_rt::server::connection", %peer, %error, "a connection ended with an error");
     }
+
+    // After an upgrade, the application owns the socket. This task stays, so that the connection
+    // is still counted, and the write timeout and the shutdown can close it.
     if let Some(Some(upgrade)) = connection.upgrade.get() {
         upgrade.supervise().await;
     }
 }
 
-/// Returns the task that sends the rest of a response, if the error has [`detached`] its body.
-fn continuation(
+/// Returns the future that sends the rest of a response without hyper, or `None` for a real error.
+///
+/// A long stream takes the socket from hyper by failing with an error that contains its body; see
+/// [`detached`].
+fn detached_response(
     error: &hyper::Error,
     http: UpgradeableConnection<TokioIo<Intercept<impl Stream>>, Dispatcher>,
 ) -> Option<BoxFuture<()>> {
@@ -126,19 +140,26 @@ fn continuation(
 }
 
 /// Continues with HTTP/2 after its preface, and otherwise answers the head that hyper refused.
+///
+/// `negotiated` is the version that the TLS handshake has chosen, which rules out a switch.
 async fn after_parse_error(
     error: hyper::Error,
     parts: Option<http1::Parts<TokioIo<Intercept<impl Stream>>, Dispatcher>>,
-    may_switch: bool,
+    negotiated: Option<Version>,
 ) -> hyper::Result<()> {
     let Some(http1::Parts { mut io, read_buf, service, .. }) = parts else { return Err(error) };
     let connection = service.steps.connection.clone();
     let Connection { shared, activity, bad_head, .. } = &*connection;
-    if may_switch && read_buf.starts_with(PREFACE) && activity.is_before_first_request() {
+
+    if negotiated.is_none() && read_buf.starts_with(PREFACE) && activity.is_before_first_request() {
         return serve_http2(io.into_inner(), read_buf, service).await;
     }
-    let (problem, head) = HeadLimit::of(&shared.config).explain(&error, &read_buf);
-    if !io.inner_mut().substitute(head) {
+
+    // hyper's own response to the head has been discarded. It now reads a valid substitute, which
+    // the dispatcher refuses with `bad_head` like any other bad request.
+    let (problem, substitute) = HeadLimit::of(&shared.config).explain(&error, &read_buf);
+    let was_response_discarded = io.inner_mut().substitute(substitute);
+    if !was_response_discarded {
         return Err(error);
     }
     bad_head.get_or_init(|| Box::new(problem));
@@ -158,8 +179,10 @@ async fn serve_http2(
     let settings = &connection.shared.http2;
     let spawner = Spawner(connection.clone());
     let http = settings.builder(spawner).serve_connection(TokioIo::new(stream), service);
-    let end = drive(pin!(http), &connection.activity, http2::Connection::graceful_shutdown).await;
-    end.inspect_err(|error| settings.note_error(connection.peer, error))
+
+    let result =
+        drive(pin!(http), &connection.activity, http2::Connection::graceful_shutdown).await;
+    result.inspect_err(|error| settings.note_error(connection.peer, error))
 }
 
 /// Polls a connection to completion, and shuts it down gracefully on request.
@@ -168,17 +191,19 @@ fn drive<C: Future>(
     activity: &Activity,
     shut_down: fn(Pin<&mut C>),
 ) -> impl Future<Output = C::Output> {
-    let mut closing = false;
+    let mut is_closing = false;
     poll_fn(move |context| {
         let poll = http.as_mut().poll(context);
-        // Checked after polling, because the poll may have read a new request.
+        // Checked after polling, because the poll may have read a new request. A request whose
+        // head has partly arrived is still served.
         if poll.is_pending()
             && activity.is_close_requested()
-            && !closing
+            && !is_closing
             && !activity.is_within_head()
         {
-            closing = true;
+            is_closing = true;
             shut_down(http.as_mut());
+            // The shutdown takes effect only when the connection is polled.
             return http.as_mut().poll(context);
         }
         poll

@@ -36,6 +36,7 @@ trait DynService: Send + Sync {
     fn call(&self, route: Option<usize>, parts: Parts, body: Body) -> BoxFuture<Response>;
 }
 
+/// A service as a [`DynService`].
 struct Erased<T>(T);
 
 impl<T: Service> DynService for Erased<T> {
@@ -64,12 +65,14 @@ pub struct Router {
     /// The service or tuple as it was given. It answers the requests without a route.
     whole: Box<dyn DynService>,
     members: Vec<Member>,
+    /// The declared routes of all members, in order.
     routes: Vec<&'static Route>,
-    /// The results for the routes without parameters that precede all hand-written members.
+    /// The matches by path and method, for the routes without parameters that precede all
+    /// hand-written members.
     literals: TextMap<Vec<(Method, Match)>>,
     /// The paths of the generated members.
     paths: Paths,
-    /// The other members, which may match paths that they don't declare.
+    /// The indexes of the other members, which may match paths that they don't declare.
     handwritten: Vec<usize>,
     /// Whether [`Service::SENDS_ONLY_JSON`] holds for all members.
     pub(crate) sends_only_json: bool,
@@ -81,6 +84,7 @@ pub struct Router {
 }
 
 impl Router {
+    /// Creates the router of a service, or of a tuple of services.
     pub(crate) fn new<T: Service>(service: T) -> Self {
         let mut router = Self::empty(Box::new(Erased(service.clone())));
         service.add_to_router(&mut router);
@@ -111,6 +115,7 @@ impl Router {
         self.tools.extend(service.tools());
         #[cfg(feature = "grpc")]
         self.rpcs.extend(T::rpcs());
+
         let offset = self.routes.len();
         for description in T::descriptions() {
             self.routes.extend(description.routes);
@@ -118,29 +123,41 @@ impl Router {
         self.push(Member { service: Box::new(Erased(service)), offset }, T::IS_GENERATED);
     }
 
+    /// Appends a member whose routes are the last ones in `routes`. Only a generated member is
+    /// indexed by its paths.
     fn push(&mut self, member: Member, is_generated: bool) {
-        let number = self.members.len();
+        let index = self.members.len();
         if is_generated {
             for route in &self.routes[member.offset..] {
-                self.paths.insert(route.path, number);
+                self.paths.insert(route.path, index);
             }
         } else {
-            self.handwritten.push(number);
+            self.handwritten.push(index);
         }
         self.members.push(member);
     }
 
+    /// Fills `literals`, so that a path without parameters takes one look-up instead of a search.
     fn resolve_literals(&mut self) {
+        // `find` asks a single service directly.
         if self.members.len() == 1 {
             return;
         }
-        // A hand-written `route` may change its result while the server runs.
-        let first = self.handwritten.first().copied().unwrap_or(self.members.len());
-        let end = self.members.get(first).map_or(self.routes.len(), |member| member.offset);
-        for route in self.routes[..end].iter().filter(|route| !route.path.contains('{')) {
-            if let Ok(method) = route.method.parse()
+
+        // A hand-written `route` may change its result while the server runs, so only the matches
+        // of the members before it can be stored.
+        let first_handwritten = self.handwritten.first().copied().unwrap_or(self.members.len());
+        let stable_routes = match self.members.get(first_handwritten) {
+            Some(member) => &self.routes[..member.offset],
+            None => &self.routes[..],
+        };
+
+        for route in stable_routes {
+            let has_parameters = route.path.contains('{');
+            if !has_parameters
+                && let Ok(method) = route.method.parse()
                 && let Some(found) = self.search(&method, route.path)
-                && found.member < first
+                && found.member < first_handwritten
             {
                 self.literals.entry(route.path).or_default().push((method, found));
             }
@@ -163,7 +180,7 @@ impl Router {
         if self.members.len() == 1 {
             return Some(Match { member: 0, route: self.whole.route(method, path)? });
         }
-        self.literal(method, path).or_else(|| self.search(method, path))
+        self.find_literal(method, path).or_else(|| self.search(method, path))
     }
 
     /// Whether the path has a route for `method` or for any usual method.
@@ -171,32 +188,37 @@ impl Router {
         [method].into_iter().chain(&METHODS).any(|method| self.find(method, path).is_some())
     }
 
+    /// Returns the stored match of a route without parameters.
     #[inline(never)]
-    fn literal(&self, method: &Method, path: &str) -> Option<Match> {
-        self.literals.get(path)?.iter().find(|(known, _)| known == method).map(|(_, found)| *found)
+    fn find_literal(&self, method: &Method, path: &str) -> Option<Match> {
+        let matches = self.literals.get(path)?;
+        let (_, found) = matches.iter().find(|(declared, _)| declared == method)?;
+        Some(*found)
     }
 
-    /// Tries only the services that may have the path.
+    /// Returns the match of the earliest member, and tries only those that may have the path.
     fn search(&self, method: &Method, path: &str) -> Option<Match> {
-        let mut first = None::<Match>;
+        let mut earliest: Option<Match> = None;
         let mut try_members = |members: &[usize]| {
             for &member in members {
-                if first.is_some_and(|first| first.member <= member) {
+                // Each list is in ascending order, so its remaining members can't win either.
+                if earliest.is_some_and(|found| found.member <= member) {
                     break;
                 }
                 if let Some(route) = self.members[member].service.route(method, path) {
-                    first = Some(Match { member, route });
+                    earliest = Some(Match { member, route });
                 }
             }
         };
+
         self.paths.visit(&canonical(path), &mut try_members);
         try_members(&self.handwritten);
-        first
+        earliest
     }
 
     /// Returns the error format of the service that is responsible for a request.
     pub(crate) fn error_format(&self, method: &Method, path: &str) -> Option<ErrorFormat> {
-        let found = self.uses_matches().then(|| self.find(method, path)).flatten();
+        let found = if self.uses_matches() { self.find(method, path) } else { None };
         self.service(found).error_format(method, path)
     }
 
@@ -221,6 +243,7 @@ impl Router {
         self.service(found).call(found.map(|found| found.route), parts, body)
     }
 
+    /// Returns the member of a match, or else the whole service or tuple.
     #[inline]
     fn service(&self, found: Option<Match>) -> &dyn DynService {
         // An index that can panic would make the compiler copy the request in `call`.

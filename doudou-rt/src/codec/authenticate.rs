@@ -34,6 +34,8 @@ pub fn authenticate<A: Authenticate>(
     })
 }
 
+/// Tries the schemes of a route in their declared order. Returns the first caller that is accepted
+/// and has the route's roles and scopes, with the time for which its credentials are valid.
 #[allow(clippy::manual_async_fn)] // An explicit `Send` bound saves proving it in every handler.
 pub(super) fn try_schemes<A: Authenticate>(
     auth: &A,
@@ -43,25 +45,37 @@ pub(super) fn try_schemes<A: Authenticate>(
     async move {
         let mut refusals = Refusals::default();
         for &scheme in route.security {
-            let given = match find(scheme, parts) {
-                Ok(Some(given)) => given,
+            let credentials = match find_credentials(scheme, parts) {
+                Ok(Some(credentials)) => credentials,
                 Ok(None) => continue,
                 Err(Malformed) => {
                     refusals.add(&Error::unauthorized("the credentials are malformed"));
                     continue;
                 }
             };
+
+            // `Authenticate` leaves its findings in the task-local admission, so the validity and
+            // the refusal must be read within its scope.
             let attempt = async {
-                let result = auth.authenticate(given, &Caller::new(route, parts, scheme)).await;
-                let result = result.and_then(|principal| {
+                let authenticated =
+                    auth.authenticate(credentials, &Caller::new(route, parts, scheme)).await;
+                let authorized = authenticated.and_then(|principal| {
                     authorize(auth, &principal, route)?;
-                    Ok((principal, Admission::with(|admission| admission.validity)))
+                    Ok(principal)
                 });
-                result.inspect_err(|error| refusals.add(error)).ok()
+                match authorized {
+                    Ok(principal) => {
+                        Some((principal, Admission::with(|admission| admission.validity)))
+                    }
+                    Err(error) => {
+                        refusals.add(&error);
+                        None
+                    }
+                }
             };
             match ADMISSION.scope(Admission::new(route), attempt).await {
                 Some(accepted) => return Ok(accepted),
-                None => refusals.invalid_token |= scheme == Scheme::Bearer,
+                None => refusals.is_bearer_rejected |= scheme == Scheme::Bearer,
             }
         }
         Err(refusals)
@@ -116,6 +130,7 @@ pub fn known<P>(caller: Option<P>) -> Result<P, Rejection> {
     caller.ok_or_else(|| no_credentials().into())
 }
 
+/// Returns the 401 for a request without credentials.
 fn no_credentials() -> Problem {
     Problem::new(401).with_detail("the request has no credentials")
 }
@@ -123,42 +138,62 @@ fn no_credentials() -> Problem {
 /// Credentials that violate the syntax of their scheme.
 struct Malformed;
 
-fn find(scheme: Scheme, parts: &Parts) -> Result<Option<Credentials<'_>>, Malformed> {
+/// Returns the request's credentials for a scheme, or `None` if it has none.
+fn find_credentials(scheme: Scheme, parts: &Parts) -> Result<Option<Credentials<'_>>, Malformed> {
     match scheme {
-        Scheme::Basic => {
-            let Some(encoded) = authorization(parts, "basic") else { return Ok(None) };
-            let decoded = BASE64_STANDARD.decode(encoded).map_err(|_| Malformed)?;
-            let text = String::from_utf8(decoded).map_err(|_| Malformed)?;
-            let (user, password) = text.split_once(':').ok_or(Malformed)?;
-            let user = user.to_owned().into();
-            let password = password.to_owned().into();
-            Ok(Some(Credentials::Basic { user, password }))
-        }
+        Scheme::Basic => basic(parts),
         Scheme::Bearer => token(parts, "bearer"),
         Scheme::Token { prefix } => token(parts, prefix),
-        Scheme::ApiKey { place, name } => {
-            let key = match place {
-                KeyPlace::Header => super::header(&parts.headers, name),
-                KeyPlace::Query => parameter(parts, name),
-                // A logout may leave an empty cookie behind.
-                KeyPlace::Cookie => {
-                    cookie(&parts.headers, name).map(|key| key.filter(|key| !key.is_empty()))
-                }
-            };
-            // Shared caches know only the header `authorization` (RFC 9111, section 3.5).
-            if !matches!(key, Ok(None)) {
-                crate::context::input::mark_private();
-            }
-            Ok(key.map_err(|_| Malformed)?.map(Credentials::ApiKey))
-        }
+        Scheme::ApiKey { place, name } => api_key(parts, place, name),
     }
 }
 
+/// Reads `authorization: Basic …`, which holds `user:password` in base64 (RFC 7617).
+fn basic(parts: &Parts) -> Result<Option<Credentials<'_>>, Malformed> {
+    let Some(encoded) = authorization(parts, "basic") else { return Ok(None) };
+    let decoded = BASE64_STANDARD.decode(encoded).map_err(|_| Malformed)?;
+    let text = String::from_utf8(decoded).map_err(|_| Malformed)?;
+
+    // Only the password may contain a colon.
+    let (user, password) = text.split_once(':').ok_or(Malformed)?;
+    let user = user.to_owned().into();
+    let password = password.to_owned().into();
+    Ok(Some(Credentials::Basic { user, password }))
+}
+
+/// Reads the token after `prefix` in `authorization`. It must be one word of visible ASCII.
 fn token<'p>(parts: &'p Parts, prefix: &str) -> Result<Option<Credentials<'p>>, Malformed> {
-    let Some(token) = authorization(parts, prefix) else { return Ok(None) };
-    let token = str::from_utf8(token).map_err(|_| Malformed)?;
+    let Some(bytes) = authorization(parts, prefix) else { return Ok(None) };
+    let token = str::from_utf8(bytes).map_err(|_| Malformed)?;
     let is_token = !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic());
     if is_token { Ok(Some(Credentials::Bearer(token))) } else { Err(Malformed) }
+}
+
+/// Reads an API key, and keeps the response to a request that has one out of shared caches.
+fn api_key<'p>(
+    parts: &'p Parts,
+    place: KeyPlace,
+    name: &str,
+) -> Result<Option<Credentials<'p>>, Malformed> {
+    let key = match place {
+        KeyPlace::Header => super::header(&parts.headers, name),
+        KeyPlace::Query => query_parameter(parts, name),
+        // A logout may leave an empty cookie behind.
+        KeyPlace::Cookie => {
+            cookie(&parts.headers, name).map(|key| key.filter(|key| !key.is_empty()))
+        }
+    };
+
+    // Shared caches know only the header `authorization` (RFC 9111, section 3.5).
+    let is_absent = matches!(key, Ok(None));
+    if !is_absent {
+        crate::context::input::mark_private();
+    }
+
+    match key {
+        Ok(key) => Ok(key.map(Credentials::ApiKey)),
+        Err(_) => Err(Malformed),
+    }
 }
 
 /// Returns the credentials of the first `authorization` header with this scheme.
@@ -167,7 +202,8 @@ fn authorization<'p>(parts: &'p Parts, scheme: &str) -> Option<&'p [u8]> {
     lines.find_map(|line| after_scheme(line, scheme))
 }
 
-fn parameter<'p>(parts: &'p Parts, name: &str) -> Result<Option<Cow<'p, str>>, Rejection> {
+/// Returns the decoded value of the first query parameter with this name.
+fn query_parameter<'p>(parts: &'p Parts, name: &str) -> Result<Option<Cow<'p, str>>, Rejection> {
     let field = query_fields(parts.uri.query()).find(|(found, _)| found == name);
     field.map(|(_, key)| key.decode(name)).transpose()
 }
@@ -181,12 +217,16 @@ pub(super) struct Refusals {
     /// Whether the request has credentials that an optional login can't ignore.
     has_credentials: bool,
     /// Whether a bearer token was present and rejected (RFC 6750, section 3.1).
-    invalid_token: bool,
+    is_bearer_rejected: bool,
 }
 
 impl Refusals {
+    /// Records the error of one scheme.
     fn add(&mut self, error: &Error) {
-        self.has_credentials |= !Admission::with(|admission| admission.is_ignorable);
+        // An expired session cookie, for example, counts as no credentials.
+        let is_ignorable = Admission::with(|admission| admission.is_ignorable);
+        self.has_credentials |= !is_ignorable;
+
         // This logs an internal error even if a later scheme succeeds.
         let problem = error.to_problem();
         if self.problem.as_ref().is_none_or(|kept| kept.status < problem.status) {
@@ -194,15 +234,20 @@ impl Refusals {
         }
     }
 
+    /// Returns the kept problem, or a 401 if there were no credentials, with the challenges that
+    /// tell the client how to authenticate.
     fn into_rejection(self, route: &Route) -> Rejection {
-        let problem = self.problem.map_or_else(no_credentials, |problem| *problem);
+        let problem = match self.problem {
+            Some(problem) => *problem,
+            None => no_credentials(),
+        };
+
         let has_challenge = problem.declares_header(&WWW_AUTHENTICATE);
         let lacks_scope = problem.detail.as_ref().is_some_and(|text| text.starts_with(LACKS_SCOPE));
         let headers = match problem.status.as_u16() {
-            401 if !has_challenge => {
-                challenges(route, self.invalid_token.then_some(Scheme::Bearer))
-            }
-            403 if lacks_scope && self.invalid_token => {
+            401 if !has_challenge => challenges(route, self.is_bearer_rejected),
+            // A bearer token that lacks a scope gets a challenge too (RFC 6750, section 3.1).
+            403 if lacks_scope && self.is_bearer_rejected => {
                 let challenge = "Bearer realm=\"doudou\", error=\"insufficient_scope\"";
                 HeaderMap::from_iter([(WWW_AUTHENTICATE, HeaderValue::from_static(challenge))])
             }
@@ -213,19 +258,19 @@ impl Refusals {
 }
 
 /// Returns one header line per scheme, because many clients misparse comma-separated challenges.
-fn challenges(route: &Route, wrong: Option<Scheme>) -> HeaderMap {
-    const WRONG_TOKEN: HeaderValue =
+/// That of `Bearer` names the error if the request's token was rejected.
+fn challenges(route: &Route, is_bearer_rejected: bool) -> HeaderMap {
+    const INVALID_TOKEN: HeaderValue =
         HeaderValue::from_static("Bearer realm=\"doudou\", error=\"invalid_token\"");
-    let challenge = |scheme: &Scheme| {
-        if wrong == Some(*scheme) {
-            (WWW_AUTHENTICATE, WRONG_TOKEN)
-        } else {
-            (WWW_AUTHENTICATE, scheme.challenge())
-        }
-    };
+
     let mut headers = HeaderMap::new();
-    for (name, value) in route.security.iter().map(challenge) {
-        headers.append(name, value);
+    for &scheme in route.security {
+        let challenge = if scheme == Scheme::Bearer && is_bearer_rejected {
+            INVALID_TOKEN
+        } else {
+            scheme.challenge()
+        };
+        headers.append(WWW_AUTHENTICATE, challenge);
     }
     headers
 }

@@ -60,6 +60,7 @@ pub fn path<T: DeserializeOwned>(name: &str, segment: &str) -> Result<T, Rejecti
     let text = decode_segment(name, segment)?;
     let is_unsafe = leaves_folder(&text);
     let value = required(Place::Path, name, Some(text));
+    // Only a value that reaches the method is worth a warning.
     if is_unsafe && value.is_ok() {
         warnings::unsafe_path(name);
     }
@@ -68,10 +69,12 @@ pub fn path<T: DeserializeOwned>(name: &str, segment: &str) -> Result<T, Rejecti
 
 /// Whether `Path::join` would leave its folder with this text.
 fn leaves_folder(text: &str) -> bool {
-    matches!(text.as_bytes(), [b'/' | b'\\', ..])
-        || text.len() >= 2
-            && memchr::memchr(b'.', text.as_bytes()).is_some()
-            && text.split(['/', '\\']).any(|segment| segment == "..")
+    if matches!(text.as_bytes(), [b'/' | b'\\', ..]) {
+        return true;
+    }
+    // The quick tests save splitting most values.
+    let may_have_dots = text.len() >= 2 && memchr::memchr(b'.', text.as_bytes()).is_some();
+    may_have_dots && text.split(['/', '\\']).any(|segment| segment == "..")
 }
 
 /// Like [`path`], for a rest parameter.
@@ -85,6 +88,8 @@ pub fn path_rest<T: DeserializeOwned>(name: &str, segments: &str) -> Result<T, R
     required(Place::Path, name, Some(text))
 }
 
+/// Percent-decodes a path parameter. An empty one is a 404, because `/users/` is another path than
+/// `/users/{id}`.
 fn decode_segment<'a>(name: &str, segment: &'a str) -> Result<Cow<'a, str>, Rejection> {
     if segment.is_empty() {
         return Err(RouteError::NotFound.into());
@@ -104,6 +109,8 @@ pub fn required<T: DeserializeOwned>(
 ) -> Result<T, Rejection> {
     let Some(text) = text else { return Err(missing(place, name)) };
     match text {
+        // Moving the text into the value saves a copy. One with a space is needed again after an
+        // error, because it may be an HTTP date, or its spaces may stand for `+`.
         Cow::Owned(text) if !text.contains(' ') => {
             text::read(text.into()).map_err(|error| invalid(place, name, &error.to_string()))
         }
@@ -126,18 +133,21 @@ fn reread<T: DeserializeOwned>(
     {
         return Ok(date);
     }
+
+    // A client that doesn't encode a `+`, as in `10:00:00+02:00`, sends a space.
     let needs_plus = matches!(place, Place::Query | Place::Form)
         && text::read::<T>(text.replace(' ', "+").into()).is_ok();
     Err(invalid(place, name, &with_plus_hint(place, error, needs_plus)))
 }
 
-/// Adds a hint to the error of a value that would be valid with `+` in place of its spaces.
+/// Returns the text of an error. `needs_plus` says that the value would be valid with `+` in place
+/// of its spaces, and adds a hint.
 fn with_plus_hint(place: Place, error: &dyn fmt::Display, needs_plus: bool) -> String {
     if !needs_plus {
         return error.to_string();
     }
-    let place = if place == Place::Form { "form" } else { "query" };
-    format!("{error}; a `+` in a {place} is a space, write `%2B`")
+    let encoding = if place == Place::Form { "form" } else { "query" };
+    format!("{error}; a `+` in a {encoding} is a space, write `%2B`")
 }
 
 /// Reads a parameter that may be absent.
@@ -188,6 +198,7 @@ pub fn items<'a>(
         return default.iter().copied().map(Cow::Borrowed).collect();
     }
     let Some(separator) = separator else { return values };
+
     let mut items = Vec::new();
     for value in values.into_iter().filter(|value| !value.is_empty()) {
         match value {
@@ -206,8 +217,10 @@ pub fn sent_items<'a>(
     separator: Option<char>,
     default: &[&'a str],
 ) -> Vec<Cow<'a, str>> {
-    let default = if values.is_some() { &[] } else { default };
-    items(values.unwrap_or_default(), separator, default)
+    match values {
+        Some(values) => items(values, separator, &[]),
+        None => items(Vec::new(), separator, default),
+    }
 }
 
 /// The names and values of a query, decoded. Invalid UTF-8 becomes U+FFFD.
@@ -238,15 +251,22 @@ pub fn query_flattened<T: DeserializeOwned>(
     members: &[Member],
 ) -> Result<T, Rejection> {
     let fields = urlencoded::split(query.unwrap_or_default().as_bytes());
-    let mut pairs: Vec<_> = fields
-        .map(|(name, value)| match urlencoded::decode(name) {
-            Some(name) => (name, urlencoded::decode(value)),
-            None => (String::from_utf8_lossy(name), None),
-        })
-        .collect();
-    pairs.retain(|(name, _)| members.is_empty() || find_member(members, name.as_bytes()).is_some());
+    let mut pairs: Vec<_> = fields.map(|(name, value)| decode_pair(name, value)).collect();
+    if !members.is_empty() {
+        pairs.retain(|(name, _)| find_member(members, name.as_bytes()).is_some());
+    }
+    // The values of one name must be adjacent. The sort is stable, so they keep their order.
     pairs.sort_by(|(one, _), (other, _)| one.cmp(other));
     read_struct(members, pairs, &[])
+}
+
+/// Decodes a field of a query. If its name or its value isn't UTF-8, the value is `None`.
+#[inline]
+fn decode_pair<'q>(name: &'q [u8], value: &'q [u8]) -> text::Pair<'q> {
+    match urlencoded::decode(name) {
+        Some(name) => (name, urlencoded::decode(value)),
+        None => (String::from_utf8_lossy(name), None),
+    }
 }
 
 /// Reads the query parameters of a struct, with the arguments of [`text::read_fields`].
@@ -260,19 +280,25 @@ pub(super) fn read_struct<T: DeserializeOwned>(
         Err(TextError::Missing(field)) => return Err(missing(Place::Query, &field)),
         Err(TextError::Invalid { field, detail }) => (field, detail),
     };
+
+    // Read again with `+` in place of spaces, only to learn whether the error needs that hint. If
+    // the error names no field, any of them may be its cause.
     for (name, value) in &mut pairs {
-        if field.as_ref().is_none_or(|field| field == name) {
-            *value = value.take().map(|text| text.replace(' ', "+").into());
+        let is_suspect = field.as_ref().is_none_or(|field| field == name);
+        if is_suspect && let Some(text) = value {
+            *text = Cow::Owned(text.replace(' ', "+"));
         }
     }
     let retry = text::read_fields::<T>(members, &pairs, empty);
     let fails_again =
         matches!(retry, Err(TextError::Invalid { field: again, .. }) if again == field);
-    let detail = with_plus_hint(Place::Query, &detail, !fails_again);
-    Err(match field {
-        Some(field) => invalid(Place::Query, &field, &detail),
-        None => Problem::new(400).with_detail(format_args!("query: {detail}")).into(),
-    })
+    let needs_plus = !fails_again;
+
+    let message = with_plus_hint(Place::Query, &detail, needs_plus);
+    match field {
+        Some(field) => Err(invalid(Place::Query, &field, &message)),
+        None => Err(Problem::new(400).with_detail(format_args!("query: {message}")).into()),
+    }
 }
 
 /// Like [`query`], but ignores the fields `keys`, which hold credentials.
@@ -284,8 +310,9 @@ pub fn query_without<T: DeserializeOwned>(
     text: Option<&str>,
     keys: &[&str],
 ) -> Result<T, Rejection> {
+    // The names are compared after decoding, but the other fields stay encoded.
     let is_key =
-        |field: &str| urlencoded::query_fields(Some(field)).any(|pair| keys.contains(&&*pair.0));
+        |field: &str| urlencoded::query_fields(Some(field)).any(|(name, _)| keys.contains(&&*name));
     let others: Vec<_> =
         text.unwrap_or_default().split('&').filter(|field| !is_key(field)).collect();
     query(Some(&others.join("&")))
@@ -302,7 +329,8 @@ pub fn header<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<Cow<'h, s
     if lines.any(|other| other != value) {
         warnings::repeated_header(name)?;
     }
-    utf8(value.as_bytes(), Place::Header, name).map(|text| Some(Cow::Borrowed(text)))
+    let text = utf8(value.as_bytes(), Place::Header, name)?;
+    Ok(Some(Cow::Borrowed(text)))
 }
 
 /// Returns the comma-separated elements of all lines of a header.
@@ -340,23 +368,28 @@ pub fn cookie_alike<'h>(
     name: &str,
 ) -> Result<Option<Cow<'h, str>>, Rejection> {
     let mut first = None;
-    let mut differing = None;
+    let mut conflicting_names = None;
     for (sent, value) in cookies(headers, name) {
         mark_private();
         if sent == name {
             return decode_cookie((sent, value)).map(Some);
         }
+
+        // A conflict is reported only at the end, because the exact name may still follow.
         let (first_name, first_value) = *first.get_or_insert((sent, value));
-        differing = differing
-            .or((sent != first_name && value != first_value).then_some((sent, first_name)));
+        if conflicting_names.is_none() && sent != first_name && value != first_value {
+            conflicting_names = Some((sent, first_name));
+        }
     }
-    match differing {
+
+    match conflicting_names {
         Some((sent, other)) => Err(conflict(Place::Cookie, sent, other)),
         None => first.map(decode_cookie).transpose(),
     }
 }
 
-/// Returns the cookies whose names are like `name`.
+/// Returns the sent name and the encoded value of each cookie whose name is `name`, or another
+/// spelling of it.
 #[inline]
 pub(super) fn cookies<'h>(
     headers: &'h HeaderMap,
@@ -370,9 +403,12 @@ pub(super) fn cookies<'h>(
             if rest.is_empty() {
                 rest = lines.next()?.as_bytes();
             }
+
             let end = memchr::memchr(b';', rest).unwrap_or(rest.len());
             let pair = rest[..end].trim_ascii_start();
             rest = rest.get(end + 1..).unwrap_or_default();
+
+            // The first letter rules out most cookies before they are parsed.
             if pair.first().is_some_and(|first| first.eq_ignore_ascii_case(&initial))
                 && let Some(equals) = pair.iter().position(|byte| *byte == b'=')
                 && let Ok(sent) = str::from_utf8(&pair[..equals])
@@ -384,6 +420,7 @@ pub(super) fn cookies<'h>(
     })
 }
 
+/// Percent-decodes the value of a cookie. Its name is only for the error.
 fn decode_cookie<'h>((name, value): (&str, &'h [u8])) -> Result<Cow<'h, str>, Rejection> {
     let text = utf8(value, Place::Cookie, name)?;
     if memchr::memchr(b'%', value).is_none() {
@@ -392,22 +429,28 @@ fn decode_cookie<'h>((name, value): (&str, &'h [u8])) -> Result<Cow<'h, str>, Re
     percent_decode_str(text).decode_utf8().map_err(|_| not_utf8(Place::Cookie, name))
 }
 
+/// Returns the bytes as text, or the 400 for the parameter `name`.
 fn utf8<'h>(bytes: &'h [u8], place: Place, name: &str) -> Result<&'h str, Rejection> {
     std::str::from_utf8(bytes).map_err(|_| not_utf8(place, name))
 }
 
+/// Returns the 400 for a parameter whose value isn't UTF-8.
 pub(super) fn not_utf8(place: Place, name: &str) -> Rejection {
     invalid(place, name, text::NOT_UTF8)
 }
 
+/// Returns the 400 for a required parameter that wasn't sent.
 pub(super) fn missing(place: Place, name: &str) -> Rejection {
     refuse(400, place, name, MISSING, &format_args!("{place} `{name}` is missing"))
 }
 
+/// Returns the 400 for a parameter with a wrong value. `detail` says what is wrong.
 pub(super) fn invalid(place: Place, name: &str, detail: &str) -> Rejection {
     refuse(400, place, name, detail, &format_args!("{place} `{name}`: {detail}"))
 }
 
+/// Returns the rejection of a parameter. `sentence` becomes the detail of the problem, and `detail`
+/// that of its only finding in `errors`.
 pub(super) fn refuse(
     status: u16,
     place: Place,

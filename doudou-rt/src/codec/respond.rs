@@ -33,6 +33,7 @@ impl<F: Future<Output = Result<Response, Rejection>>> Future for Respond<F> {
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Response> {
         let this = self.project();
         match this.answer.poll(context) {
+            // The usual case needs no conversion, and avoids the call.
             Poll::Ready(Ok(response)) if this.format.is_none() => Poll::Ready(response),
             Poll::Ready(answer) => Poll::Ready(convert(answer, *this.format)),
             Poll::Pending => Poll::Pending,
@@ -40,6 +41,8 @@ impl<F: Future<Output = Result<Response, Rejection>>> Future for Respond<F> {
     }
 }
 
+/// Turns a rejection into its response, and converts problem details to `format`, if there is one.
+/// It isn't inlined, so that all methods share one copy.
 #[inline(never)]
 fn convert(answer: Result<Response, Rejection>, format: Option<ErrorFormat>) -> Response {
     let response = answer.unwrap_or_else(Rejection::into_response);

@@ -5,11 +5,13 @@ thread_local! {
     pub(super) static VISITS: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
 
+/// Creates the look-up of these verbs and templates.
 fn lookup(routes: &[(&'static str, &'static str)]) -> &'static Lookup {
     let routes = routes.iter().map(|(verb, path)| Route::new("", verb, path)).collect::<Vec<_>>();
     Box::leak(Box::new(Lookup::new(routes.leak())))
 }
 
+/// Returns the index and the parameters of the route that must match.
 fn found<'p>(lookup: &'static Lookup, method: &Method, path: &'p str) -> (usize, [&'p str; 3]) {
     lookup.find(method, path).unwrap()
 }
@@ -94,68 +96,131 @@ fn an_empty_route_table_returns_not_found() {
     assert_eq!(lookup(&[]).find::<0>(&Method::GET, "/"), Err(RouteError::NotFound));
 }
 
-/// Reference implementation that tries every route.
-fn plainly<'p>(
+/// Pseudo-random numbers that are the same in every run.
+struct Random {
+    state: u64,
+}
+
+impl Random {
+    fn below(&mut self, end: usize) -> usize {
+        self.state = mix(self.state);
+        (self.state >> 33) as usize % end
+    }
+
+    fn pick<'t>(&mut self, texts: &[&'t str]) -> &'t str {
+        texts[self.below(texts.len())]
+    }
+
+    /// Returns a path of one to four of these segments.
+    fn path(&mut self, segments: &[&str]) -> String {
+        let mut path = String::new();
+        for _ in 0..=self.below(4) {
+            path.push('/');
+            path.push_str(self.pick(segments));
+        }
+        path
+    }
+
+    /// Returns a verb, and a path of one to four segments. Of three segments, `parameters_in_three`
+    /// are parameters on average, and the others are among `texts`.
+    fn verb_and_path(
+        &mut self,
+        texts: &[&str],
+        parameters_in_three: usize,
+    ) -> (&'static str, String) {
+        let mut path = String::new();
+        for number in 0..=self.below(4) {
+            if self.below(3) < parameters_in_three {
+                path += &format!("/{{p{number}}}");
+            } else {
+                path.push('/');
+                path.push_str(self.pick(texts));
+            }
+        }
+        (self.pick(&VERBS), path)
+    }
+}
+
+/// Returns the segments of a path or a template.
+fn segments_of(path: &str) -> Vec<&str> {
+    path.split('/').skip(1).collect()
+}
+
+/// Returns for each segment of a template whether it is a parameter. Of two templates that match
+/// a path, the one with the lesser list wins.
+fn parameter_mask(template: &str) -> Vec<bool> {
+    segments_of(template).iter().map(|segment| segment.starts_with('{')).collect()
+}
+
+/// Whether a path matches a template in which each parameter is a whole segment.
+fn matches_by_segments(template: &str, path: &str) -> bool {
+    let expected = segments_of(template);
+    let sent = segments_of(path);
+    expected.len() == sent.len()
+        && expected.iter().zip(&sent).all(|(expected, sent)| {
+            if expected.starts_with('{') { !sent.is_empty() } else { expected == sent }
+        })
+}
+
+/// Reference implementation that tries every route. Returns the index and the parameters of the
+/// route that wins.
+fn try_every_route<'p>(
     routes: &[(&str, &str)],
     verb: &str,
     path: &'p str,
 ) -> Option<(usize, Vec<&'p str>)> {
-    let segments = |path: &'p str| path.split('/').skip(1).collect::<Vec<_>>();
-    let matches = |template: &str| {
-        let template: Vec<&str> = template.split('/').skip(1).collect();
-        let path = segments(path);
-        template.len() == path.len()
-            && template
-                .iter()
-                .zip(&path)
-                .all(|(t, p)| if t.starts_with('{') { !p.is_empty() } else { t == p })
+    // The path is matched first, and the verb only among the routes with the best template.
+    let best_mask = routes
+        .iter()
+        .filter(|(_, template)| matches_by_segments(template, path))
+        .map(|(_, template)| parameter_mask(template))
+        .min()?;
+    let route_with = |wanted: &str| {
+        routes.iter().position(|&(declared, template)| {
+            declared == wanted
+                && matches_by_segments(template, path)
+                && parameter_mask(template) == best_mask
+        })
     };
-    let shape = |path: &str| -> Vec<bool> { path.split('/').map(|s| s.starts_with('{')).collect() };
-    let best = routes.iter().map(|route| route.1).filter(|path| matches(path)).map(shape).min()?;
-    let has = |verb| {
-        routes
-            .iter()
-            .position(|route| route.0 == verb && matches(route.1) && shape(route.1) == best)
+    let operation = match route_with(verb) {
+        Some(operation) => operation,
+        None if verb == "HEAD" => route_with("GET")?,
+        None => return None,
     };
-    let operation = has(verb).or_else(|| if verb == "HEAD" { has("GET") } else { None })?;
-    let values = best.iter().skip(1).zip(segments(path)).filter(|(param, _)| **param);
-    Some((operation, values.map(|(_, value)| value).collect()))
+
+    let mut values = Vec::new();
+    for (segment, &is_parameter) in segments_of(path).into_iter().zip(&best_mask) {
+        if is_parameter {
+            values.push(segment);
+        }
+    }
+    Some((operation, values))
 }
 
 #[test]
 fn the_look_up_finds_what_trying_every_route_finds() {
-    let mut state = 7;
-    let mut below = |end: usize| {
-        state = mix(state);
-        (state >> 33) as usize % end
-    };
+    let mut random = Random { state: 7 };
     let texts = ["a", "b", "ab", "a-long-segment", "a-long-segment2", "op1", "op2", "op12"];
+    // Requests also have segments that no route has.
+    let sent_texts: Vec<&str> = texts.into_iter().chain(["", "c", "op3", "op"]).collect();
+
     let mut hits = 0;
     for _ in 0..60 {
-        let mut request = |values: &[&str], params: usize| {
-            let path: String = (0..=below(4))
-                .map(|number| {
-                    if below(3) < params {
-                        format!("/{{p{number}}}")
-                    } else {
-                        format!("/{}", values[below(values.len())])
-                    }
-                })
-                .collect();
-            (VERBS[below(VERBS.len())], path)
-        };
-        let routes: Vec<(&'static str, &'static str)> =
-            (0..60).map(|_| request(&texts, 1)).map(|(verb, path)| (verb, &*path.leak())).collect();
+        let mut routes: Vec<(&'static str, &'static str)> = Vec::new();
+        for _ in 0..60 {
+            let (verb, template) = random.verb_and_path(&texts, 1);
+            routes.push((verb, &*template.leak()));
+        }
         let lookup = lookup(&routes);
-        let values: Vec<&str> = texts.into_iter().chain(["", "c", "op3", "op"]).collect();
+
         for _ in 0..100 {
-            let (verb, path) = request(&values, 0);
+            let (verb, path) = random.verb_and_path(&sent_texts, 0);
             let method = Method::from_bytes(verb.as_bytes()).unwrap();
             let found = lookup.find::<4>(&method, &path).ok();
-            let expected = plainly(&routes, verb, &path).map(|(operation, values)| {
-                let mut filled = [""; 4];
-                filled[..values.len()].copy_from_slice(&values);
-                (operation, filled)
+            let expected = try_every_route(&routes, verb, &path).map(|(operation, values)| {
+                let mut padded = [""; 4];
+                padded[..values.len()].copy_from_slice(&values);
+                (operation, padded)
             });
             assert_eq!(found, expected, "{verb} {path} among {routes:?}");
             hits += usize::from(found.is_some());
@@ -173,6 +238,8 @@ fn a_look_up_takes_few_steps_however_many_routes_there_are() {
     });
     let routes: Vec<_> = paths.map(|path| ("GET", &*path.leak())).collect();
     let lookup = lookup(&routes);
+
+    // A search steps through a run of occupied slots, so the longest run bounds its work.
     let index = lookup.index.get_or_init(|| Index::new(lookup.routes));
     let slots = &index.table.slots;
     let chains = slots.split(|slot| slot.tag == FREE).map(<[Slot]>::len);
@@ -185,52 +252,80 @@ const KINDS: [&str; 8] = ["", "a", "ab", "{p}bb", "a{p}", "{p}", "{*p}", "end"];
 
 /// Returns the parameters of `path` if it matches the template, by trying every split.
 fn backtrack<'p>(template: &str, path: &'p str) -> Option<Vec<&'p str>> {
-    let Some((text, after)) = template.split_once('{') else {
-        return (template == path).then(Vec::new);
+    let Some((prefix, from_name)) = template.split_once('{') else {
+        return if template == path { Some(Vec::new()) } else { None };
     };
-    let path = path.strip_prefix(text)?;
-    let (name, after) = after.split_once('}')?;
-    (1..=path.len())
-        .filter(|&end| name.starts_with('*') || !path[..end].contains('/'))
-        .find_map(|end| Some([vec![&path[..end]], backtrack(after, &path[end..])?].concat()))
+    let from_value = path.strip_prefix(prefix)?;
+    let (name, later_template) = from_name.split_once('}')?;
+    let is_rest = name.starts_with('*');
+
+    // The shortest value that lets the remainder match wins.
+    for end in 1..=from_value.len() {
+        let (value, later_path) = from_value.split_at(end);
+        if !is_rest && value.contains('/') {
+            break;
+        }
+        if let Some(mut values) = backtrack(later_template, later_path) {
+            values.insert(0, value);
+            return Some(values);
+        }
+    }
+    None
+}
+
+/// Returns the position in [`KINDS`] of each segment of a template. Of two templates that match a
+/// path, the one with the lesser list wins. Segments after a rest parameter count from the right.
+fn precedence(template: &str) -> Vec<Option<usize>> {
+    let rest_end = match template.find("*p}") {
+        Some(start) => start + "*p}".len(),
+        None => template.len(),
+    };
+    let (up_to_rest, after_rest) = template.split_at(rest_end);
+
+    let mut segments: Vec<&str> = up_to_rest.split('/').collect();
+    segments.extend(segments_of(after_rest).into_iter().rev());
+    segments.push("end");
+    segments.into_iter().map(|segment| KINDS.iter().position(|kind| *kind == segment)).collect()
 }
 
 #[test]
 fn all_kinds_of_segments_follow_the_documented_precedence() {
-    let rank = |template: &str| {
-        let (left, right) =
-            template.split_at(template.find("*p}").map_or(template.len(), |at| at + 3));
-        let mut segments: Vec<_> = right.split('/').skip(1).collect();
-        segments.reverse();
-        let segments = left.split('/').chain(segments).chain(["end"]);
-        segments.map(|segment| KINDS.iter().position(|kind| *kind == segment)).collect::<Vec<_>>()
-    };
-    let mut state = 3;
-    let mut path = |segments: &[&str]| {
-        let mut below = |end: usize| {
-            state = mix(state);
-            (state >> 33) as usize % end
-        };
-        (0..=below(4)).flat_map(|_| ["/", segments[below(segments.len())]]).collect::<String>()
-    };
+    let mut random = Random { state: 3 };
     let mut hits = 0;
     for count in (1..40).cycle().take(200) {
-        let templates =
-            (0..count).map(|_| path(&["", "a", "a", "ab", "{p}bb", "a{p}", "{p}", "{p}", "{*p}"]));
-        let valid = templates
-            .filter(|template| !template.contains("//") && template.matches('*').count() < 2);
-        let routes: Vec<_> = valid.map(|template| ("GET", &*template.leak())).collect();
+        let mut routes: Vec<(&'static str, &'static str)> = Vec::new();
+        for _ in 0..count {
+            let template =
+                random.path(&["", "a", "a", "ab", "{p}bb", "a{p}", "{p}", "{p}", "{*p}"]);
+            // Only the last segment may be empty, and only one may be a rest parameter.
+            let is_valid = !template.contains("//") && template.matches('*').count() < 2;
+            if is_valid {
+                routes.push(("GET", &*template.leak()));
+            }
+        }
         let lookup = lookup(&routes);
+
         for _ in 0..40 {
-            let path = path(&["", "a", "a", "ab", "abb", "c"]);
-            let matches =
-                (0..routes.len()).filter_map(|at| Some((at, backtrack(routes[at].1, &path)?)));
-            let expected = matches.min_by_key(|(at, _)| rank(routes[*at].1));
-            let found = lookup.find::<4>(&Method::GET, &path).ok().map(|(at, values)| {
-                (at, values.into_iter().take_while(|value| !value.is_empty()).collect())
+            let path = random.path(&["", "a", "a", "ab", "abb", "c"]);
+            let mut matching = Vec::new();
+            for (index, &(_, template)) in routes.iter().enumerate() {
+                if let Some(values) = backtrack(template, &path) {
+                    matching.push((index, values));
+                }
+            }
+            let expected = matching.into_iter().min_by_key(|&(index, _)| {
+                let (_, template) = routes[index];
+                precedence(template)
+            });
+
+            // The look-up pads the parameters with empty strings.
+            let found = lookup.find::<4>(&Method::GET, &path).ok().map(|(index, padded)| {
+                let values: Vec<&str> =
+                    padded.into_iter().take_while(|value| !value.is_empty()).collect();
+                (index, values)
             });
             assert_eq!(found, expected, "{path} among {routes:?}");
-            assert_eq!(lookup.route(&Method::GET, &path), expected.map(|(at, _)| at));
+            assert_eq!(lookup.route(&Method::GET, &path), expected.map(|(index, _)| index));
             hits += usize::from(found.is_some());
         }
     }

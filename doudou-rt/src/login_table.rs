@@ -18,17 +18,25 @@ const COLUMNS: &str = "(id, kind, holder, parent, account, detail, created_at, e
 /// The longest lifetime, about 1,000 years. Adding it to a time can't overflow.
 pub(crate) const FOREVER: i64 = 32_000_000_000_000;
 
+/// Converts a time to milliseconds, at most [`FOREVER`].
 pub(crate) fn millis(time: Duration) -> i64 {
     time.as_millis().try_into().unwrap_or(FOREVER).min(FOREVER)
 }
 
+/// Converts milliseconds to a time. A negative number becomes zero.
 fn duration(millis: i64) -> Duration {
     Duration::from_millis(millis.try_into().unwrap_or(0))
 }
 
+/// Returns two lower-case hexadecimal digits for each byte.
 fn hex(bytes: &[u8]) -> String {
-    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
-    digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
+    const DIGITS: &[u8; 16] = b"0123456789abcdef";
+    let mut text = String::with_capacity(2 * bytes.len());
+    for &byte in bytes {
+        text.push(char::from(DIGITS[usize::from(byte >> 4)]));
+        text.push(char::from(DIGITS[usize::from(byte & 15)]));
+    }
+    text
 }
 
 /// Returns 256 bits from the system's random source.
@@ -43,6 +51,7 @@ pub(crate) fn new_secret() -> crate::Result<String> {
 pub(crate) fn digest(parts: &[&str]) -> String {
     let mut hasher = Sha256::new();
     for part in parts {
+        // The length keeps `["ab", "c"]` apart from `["a", "bc"]`.
         hasher.update((part.len() as u64).to_be_bytes());
         hasher.update(part);
     }
@@ -57,8 +66,20 @@ fn padded<T: Clone>(mut items: Vec<T>) -> Vec<T> {
     items
 }
 
-/// The id of a row, the milliseconds to add to its lifetime, and the longest lifetime before that.
-pub(crate) type Extension<'a> = (&'a str, i64, Duration);
+/// Returns the placeholders for a list of values, as in `?, ?, ?`.
+fn placeholders(count: usize) -> String {
+    vec!["?"; count].join(", ")
+}
+
+/// A conditional change to the lifetime of a row.
+#[derive(Clone, Copy)]
+pub(crate) struct Extension<'a> {
+    pub(crate) id: &'a str,
+    /// The milliseconds to add to the lifetime. They may be negative.
+    pub(crate) added_millis: i64,
+    /// The longest remaining lifetime that the row may have before the change.
+    pub(crate) max_remaining: Duration,
+}
 
 /// A row to insert.
 #[derive(Default)]
@@ -85,6 +106,15 @@ pub(crate) struct Row {
     pub(crate) remaining: Duration,
 }
 
+/// The account of a row, as [`Table::all`] returns it.
+pub(crate) struct Holding {
+    /// The digest by which the rows of the account are found.
+    pub(crate) holder: String,
+    /// The key of the account, as JSON.
+    pub(crate) account: String,
+    pub(crate) detail: String,
+}
+
 /// The fields of a [`Row`] in order, as [`Table::select_sql`] selects them.
 type Selected = (String, String, String, String, i64, i64);
 
@@ -94,19 +124,27 @@ impl Row {
     }
 }
 
+/// The parts of a statement that depend on the database.
+struct Fragments {
+    /// SQL for the name of the table.
+    table: String,
+    /// SQL for the current time.
+    now: String,
+}
+
+/// The table in one database or transaction.
 #[derive(Clone)]
 pub(crate) struct Table(pub(crate) Db);
 
 impl Table {
-    /// Returns SQL for the name of the table and for the current time.
-    fn sql(&self) -> (String, String) {
+    fn fragments(&self) -> Fragments {
         let store = Store::of(&self.0);
-        (store.table(TABLE), store.now())
+        Fragments { table: store.table(TABLE), now: store.now() }
     }
 
     /// Inserts a row. Also deletes expired rows in the background, at most once a minute.
     pub(crate) async fn insert(&self, new: New<'_>) -> db::Result<()> {
-        let (table, now) = self.sql();
+        let Fragments { table, now } = self.fragments();
         let sql =
             format!("INSERT INTO {table} {COLUMNS} VALUES (?, ?, ?, ?, ?, ?, {now}, {now} + ?)");
         let New { id, kind, holder, parent, account, detail, lifetime } = new;
@@ -118,36 +156,48 @@ impl Table {
         Ok(())
     }
 
+    /// Returns the valid row with this id.
     pub(crate) async fn find(&self, id: &str) -> db::Result<Option<Row>> {
-        Ok(self.0.query_by_id(&self.select_sql("own.id = ?"), id).await?.map(Row::new))
+        let sql = self.select_sql("own.id = ?");
+        let selected = self.0.query_by_id(&sql, id).await?;
+        Ok(selected.map(Row::new))
     }
 
+    /// Returns the valid rows with these ids.
     pub(crate) async fn find_all(&self, ids: &[&str]) -> db::Result<Vec<Row>> {
-        self.select(&format!("own.id IN ({})", vec!["?"; ids.len()].join(", ")), ids).await
+        let condition = format!("own.id IN ({})", placeholders(ids.len()));
+        self.select(&condition, ids).await
     }
 
+    /// Returns the valid rows of this kind that belong to an account.
     pub(crate) async fn list(&self, holder: &str, kind: &str) -> db::Result<Vec<Row>> {
         self.select("own.holder = ? AND own.kind = ?", &[holder, kind]).await
     }
 
     /// Returns the holder, the account and the detail of each valid row of this kind.
-    pub(crate) async fn all(&self, kind: &str) -> db::Result<Vec<(String, String, String)>> {
-        let (table, now) = self.sql();
+    pub(crate) async fn all(&self, kind: &str) -> db::Result<Vec<Holding>> {
+        let Fragments { table, now } = self.fragments();
         let sql = format!(
             "SELECT holder, account, detail FROM {table} WHERE kind = ? AND expires_at > {now}"
         );
-        self.0.internal().query(&sql, (kind,)).await
+        let rows = self.0.internal().query::<(String, String, String)>(&sql, (kind,)).await?;
+        Ok(rows
+            .into_iter()
+            .map(|(holder, account, detail)| Holding { holder, account, detail })
+            .collect())
     }
 
+    /// Returns the valid rows that meet a condition. `values` fill its placeholders.
     async fn select(&self, condition: &str, values: &[&str]) -> db::Result<Vec<Row>> {
         let values: Vec<db::Bound> = values.iter().copied().map(Into::into).collect();
         let rows = self.0.internal().query(&self.select_sql(condition), values).await?;
         Ok(rows.into_iter().map(Row::new).collect())
     }
 
-    /// Returns the query for the valid rows that meet a condition.
+    /// Returns the query for the valid rows that meet a condition on `own`. A row is valid if it
+    /// hasn't expired, and if its parent, where it has one, still exists.
     fn select_sql(&self, condition: &str) -> String {
-        let (table, now) = self.sql();
+        let Fragments { table, now } = self.fragments();
         format!(
             "SELECT own.id, own.parent, own.account, own.detail, {now} - own.created_at, \
              own.expires_at - {now} FROM {table} own LEFT JOIN {table} up ON up.id = own.parent \
@@ -155,7 +205,7 @@ impl Table {
         )
     }
 
-    /// Replaces the detail and the lifetime of a row, if its detail is `old`.
+    /// Replaces the detail and the lifetime of a row, if its detail is `old`. Returns whether it was.
     pub(crate) async fn swap(
         &self,
         id: &str,
@@ -163,17 +213,20 @@ impl Table {
         new: &str,
         lifetime: Duration,
     ) -> db::Result<bool> {
-        let (table, now) = self.sql();
+        let Fragments { table, now } = self.fragments();
         let sql = format!(
             "UPDATE {table} SET detail = ?, expires_at = {now} + ? WHERE id = ? AND detail = ?"
         );
-        Ok(self.0.internal().execute(&sql, (new, millis(lifetime), id, old)).await? > 0)
+        let updated = self.0.internal().execute(&sql, (new, millis(lifetime), id, old)).await?;
+        Ok(updated > 0)
     }
 
     /// Replaces the detail of a row, if it is `old`.
     pub(crate) async fn rewrite(&self, id: &str, old: &str, new: &str) -> db::Result<()> {
-        let sql = format!("UPDATE {} SET detail = ? WHERE id = ? AND detail = ?", self.sql().0);
-        self.0.internal().execute(&sql, (new, id, old)).await.map(drop)
+        let Fragments { table, .. } = self.fragments();
+        let sql = format!("UPDATE {table} SET detail = ? WHERE id = ? AND detail = ?");
+        self.0.internal().execute(&sql, (new, id, old)).await?;
+        Ok(())
     }
 
     /// Returns the remaining lifetimes of the existing rows. That of an expired one is zero.
@@ -181,9 +234,9 @@ impl Table {
         &self,
         ids: impl Iterator<Item = &str>,
     ) -> db::Result<HashMap<String, Duration>> {
-        let (table, now) = self.sql();
+        let Fragments { table, now } = self.fragments();
         let ids = padded(ids.map(db::Bound::from).collect::<Vec<_>>());
-        let marks = vec!["?"; ids.len()].join(", ");
+        let marks = placeholders(ids.len());
         let sql = format!("SELECT id, expires_at - {now} FROM {table} WHERE id IN ({marks})");
         let rows = self.0.internal().query::<(String, i64)>(&sql, ids).await?;
         Ok(rows.into_iter().map(|(id, left)| (id, duration(left))).collect())
@@ -191,56 +244,85 @@ impl Table {
 
     /// Inserts rows that have only a lifetime, all or none.
     pub(crate) async fn insert_all(&self, kind: &str, rows: &[Extension<'_>]) -> db::Result<()> {
-        let (table, now) = self.sql();
+        let Fragments { table, now } = self.fragments();
         let row = format!("(?, '{kind}', '', '', '', '', {now}, {now} + ?)");
         let sql =
             format!("INSERT INTO {table} {COLUMNS} VALUES {}", vec![row; rows.len()].join(", "));
-        let values = rows.iter().flat_map(|&(id, time, _)| [db::Bound::from(id), time.into()]);
-        self.0.internal().execute(&sql, values.collect::<Vec<_>>()).await?;
+
+        let mut values: Vec<db::Bound> = Vec::with_capacity(2 * rows.len());
+        for extension in rows {
+            values.push(extension.id.into());
+            values.push(extension.added_millis.into());
+        }
+
+        self.0.internal().execute(&sql, values).await?;
         Store::of(&self.0).expire(TABLE);
         Ok(())
     }
 
-    /// Extends all rows, or none if one is missing or has too long a lifetime.
+    /// Extends all rows, or none if one is missing or has too long a lifetime. Returns whether they
+    /// were extended.
     pub(crate) async fn extend_all_if(&self, rows: &[Extension<'_>]) -> db::Result<bool> {
         let store = Store::of(&self.0);
-        let all = padded(rows.to_vec());
+        let padded_rows = padded(rows.to_vec());
+
         // The product makes PostgreSQL take the argument for a number of 64 bits.
-        let by_id = format!("CASE id{} END", " WHEN ? THEN 0 * expires_at + ?".repeat(all.len()));
+        let by_id =
+            format!("CASE id{} END", " WHEN ? THEN 0 * expires_at + ?".repeat(padded_rows.len()));
         let sql = format!(
             "UPDATE {} SET expires_at = {} + {by_id} WHERE id IN ({}) AND expires_at - {} <= {by_id}",
             store.by_id(TABLE),
             store.not_before_now("expires_at"),
-            vec!["?"; all.len()].join(", "),
+            placeholders(padded_rows.len()),
             store.now(),
         );
-        let times = all.iter().flat_map(|&(id, time, _)| [db::Bound::from(id), time.into()]);
-        let limits = all.iter().flat_map(|&(id, _, most)| [id.into(), millis(most).into()]);
-        let values: Vec<_> =
-            times.chain(all.iter().map(|row| row.0.into())).chain(limits).collect();
+
+        // The values of the first `CASE`, of the `IN` and of the second `CASE`.
+        let mut values: Vec<db::Bound> = Vec::with_capacity(5 * padded_rows.len());
+        for row in &padded_rows {
+            values.push(row.id.into());
+            values.push(row.added_millis.into());
+        }
+        for row in &padded_rows {
+            values.push(row.id.into());
+        }
+        for row in &padded_rows {
+            values.push(row.id.into());
+            values.push(millis(row.max_remaining).into());
+        }
+
         // The error `None` rolls back an update that has missed a row.
         let update = async move |db: Db| match db.execute(&sql, values).await? {
             count if count == rows.len() as u64 => Ok(()),
             _ => Err(None::<db::Error>),
         };
+        // An update of one row can't succeed in part, so it needs no transaction.
         let db = self.0.internal();
         let result = if rows.len() == 1 { update(db).await } else { db.transaction(update).await };
-        result.map_or_else(|error| error.map_or(Ok(false), Err), |()| Ok(true))
+        match result {
+            Ok(()) => Ok(true),
+            Err(None) => Ok(false),
+            Err(Some(error)) => Err(error),
+        }
     }
 
-    /// Adds to the remaining lifetime of a row, if that is at most `most`.
+    /// Adds to the remaining lifetime of a row, if that is at most `max_remaining`. Returns whether
+    /// the row was extended.
     pub(crate) async fn extend_if(
         &self,
         id: &str,
         time: Duration,
-        most: Duration,
+        max_remaining: Duration,
     ) -> db::Result<bool> {
-        let (table, now) = self.sql();
+        let Fragments { table, now } = self.fragments();
+        // The new lifetime of an expired row counts from now.
         let start = Store::of(&self.0).not_before_now("expires_at");
         let sql = format!(
             "UPDATE {table} SET expires_at = {start} + ? WHERE id = ? AND expires_at - {now} <= ?"
         );
-        Ok(self.0.internal().execute(&sql, (millis(time), id, millis(most))).await? > 0)
+        let updated =
+            self.0.internal().execute(&sql, (millis(time), id, millis(max_remaining))).await?;
+        Ok(updated > 0)
     }
 
     /// Adds to the remaining lifetime of a row, and creates a missing one.
@@ -255,10 +337,11 @@ impl Table {
         Ok(())
     }
 
-    /// Returns whether this call has deleted the row.
+    /// Deletes a row. Returns whether this call has deleted it.
     pub(crate) async fn delete(&self, id: &str) -> db::Result<bool> {
-        let (table, _) = self.sql();
-        Ok(self.0.internal().execute(&format!("DELETE FROM {table} WHERE id = ?"), (id,)).await?
-            > 0)
+        let Fragments { table, .. } = self.fragments();
+        let sql = format!("DELETE FROM {table} WHERE id = ?");
+        let deleted = self.0.internal().execute(&sql, (id,)).await?;
+        Ok(deleted > 0)
     }
 }

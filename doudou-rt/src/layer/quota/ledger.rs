@@ -14,7 +14,7 @@ use tokio::time::{Instant, timeout};
 use super::lock;
 use super::share::{Grant, Order};
 use crate::db::{self, Db};
-use crate::login_table::Table;
+use crate::login_table::{Extension, Table};
 
 pub(super) const KIND: &str = "quota";
 
@@ -188,7 +188,7 @@ impl Ledger {
                     .filter(|item| is_part(item))
                     .map(|item| {
                         let Grant { amount, max_level, .. } = grant(item);
-                        (&*item.id, amount, max_level)
+                        Extension { id: &item.id, added_millis: amount, max_remaining: max_level }
                     })
                     .collect();
                 if changes.is_empty() {

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::Sessions;
 use crate::db::{self, Db, Keyed};
-use crate::login_table::Table;
+use crate::login_table::{Holding, Table};
 use crate::logins::api_keys;
 
 /// Maximum number of accounts in one query.
@@ -46,7 +46,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// Returns the missing accounts, each as the JSON of its key.
     async fn orphans(&self) -> db::Result<Vec<String>> {
         let mut accounts = BTreeSet::new();
-        for (holder, account, detail) in self.table.all(api_keys::KIND).await? {
+        for Holding { holder, account, detail } in self.table.all(api_keys::KIND).await? {
             let has_own_tag = || api_keys::tag(&detail).is_none_or(|tag| self.has_tag(&tag, false));
             if holder == self.holder(&account) && has_own_tag() {
                 accounts.insert((holder, account));

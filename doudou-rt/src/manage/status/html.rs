@@ -6,7 +6,7 @@ use std::time::Duration;
 use doudou_context::recording::INTERVALS;
 
 use super::report::Finding;
-use super::routes::{Row, list_url};
+use super::routes::{Interval, Row, list_url};
 use super::{Status, map};
 use crate::manage::html::Html;
 use crate::manage::requests::url;
@@ -47,12 +47,13 @@ impl Status {
             &Html::words(self.incidents().map(card)),
         ));
         if !self.routes.is_empty() {
-            let bars = self.routes.iter().flat_map(|row| &row.intervals);
-            let highest =
-                [0, 2].map(|column| bars.clone().map(|bar| bar[column]).fold(0.0, f32::max));
+            let intervals = self.routes.iter().flat_map(|row| &row.intervals);
+            let busiest = intervals.clone().map(|interval| interval.requests).fold(0.0, f32::max);
+            let slowest = intervals.map(|interval| interval.median_ms).fold(0.0, f32::max);
             let columns =
                 ["Route", "Requests", "Failed", "Median", "99th percentile", "Traffic", "Latency"];
-            let table = Html::table(columns, self.routes.iter().map(|route| row(route, highest)));
+            let table =
+                Html::table(columns, self.routes.iter().map(|route| row(route, busiest, slowest)));
             html.push(&Html::heading("Routes in the last ten minutes"));
             html.push(&Html::element("div", [("class", &"compact routes")], &table));
         }
@@ -119,11 +120,11 @@ fn symptoms(findings: &[Finding]) -> Html {
 }
 
 /// Renders a route. The charts of a column share one scale.
-fn row(row: &Row, [busiest, slowest]: [f32; 2]) -> [Html; 7] {
+fn row(row: &Row, busiest: f32, slowest: f32) -> [Html; 7] {
     let list = list_url(&row.service, &row.route);
     let name = [Html::text(&row.service), Html::link(&list, &Html::code(&row.route))];
-    let bars = |class: &str, column: usize, highest: f32| {
-        let values = row.intervals.iter().rev().map(|bar| bar[column]).enumerate();
+    let bars = |class: &str, value_of: fn(&Interval) -> f32, highest: f32| {
+        let values = row.intervals.iter().rev().map(value_of).enumerate();
         let bars = values.filter(|(_, value)| *value > 0.0).map(|(at, value)| {
             format!("M{at} {HEIGHT}v-{:.1}h.8V{HEIGHT}z", (value / highest * HEIGHT).max(1.5))
         });
@@ -157,7 +158,10 @@ fn row(row: &Row, [busiest, slowest]: [f32; 2]) -> [Html; 7] {
         },
         Html::text(Millis(row.median_ms)),
         Html::text(Millis(row.p99_ms)),
-        chart(Html::words([bars("rate", 0, busiest), bars("errors", 1, busiest)])),
-        chart(bars("latency", 2, slowest)),
+        chart(Html::words([
+            bars("rate", |interval| interval.requests, busiest),
+            bars("errors", |interval| interval.failures, busiest),
+        ])),
+        chart(bars("latency", |interval| interval.median_ms, slowest)),
     ]
 }

@@ -8,6 +8,8 @@ use std::any::type_name;
 use serde::de::{Deserialize, Deserializer, Error, Unexpected, Visitor};
 use serde_json::value::RawValue;
 
+use super::mismatch::mismatch;
+
 /// Maximum number of decimal places of a `Decimal`. Any number with this many digits fits.
 const MAX_SCALE: usize = 28;
 
@@ -67,7 +69,7 @@ fn check_digits(text: &str, is_big: bool) -> Result<(), &'static str> {
 }
 
 fn refusal<E: Error>(text: &str) -> impl FnOnce(&str) -> E {
-    move |wanted| E::custom(super::formats::mismatch(text, wanted))
+    move |wanted| E::custom(mismatch(text, wanted))
 }
 
 /// Checks the text for a visitor that may be that of a decimal.

@@ -1,6 +1,7 @@
 //! Error messages for dates and other formatted strings.
 
 use super::decimal;
+use super::mismatch::mismatch;
 use serde::de::{Error, Visitor};
 use std::any::type_name;
 use std::fmt;
@@ -18,15 +19,6 @@ const FORMATS: [(&str, &str); 9] = [
     ("ip_addr::Ipv4Addr>", "an IPv4 address like `192.0.2.1`"),
     ("ip_addr::Ipv6Addr>", "an IPv6 address like `2001:db8::1`"),
 ];
-
-/// Builds the error message for a `text` that doesn't have the expected format `wanted`.
-pub(super) fn mismatch(text: &str, wanted: &str) -> String {
-    if text.is_empty() {
-        format!("the value is empty, it should be {wanted}")
-    } else {
-        format!("`{text}` isn't {wanted}")
-    }
-}
 
 /// A string visitor whose errors show the value and an example, if the format is known.
 pub(super) struct WithExample<V>(pub(super) V);

@@ -23,10 +23,12 @@ pub(crate) mod header_out;
 pub(crate) mod json;
 mod lookup;
 mod media_type;
+mod mismatch;
 mod multipart;
 mod nested;
 mod parameter;
 pub(crate) mod passed;
+mod place;
 pub(crate) mod pointer;
 mod rejection;
 mod reply;
@@ -87,9 +89,11 @@ pub use multipart::{Multipart, Part, PartKind, body_or_parts, multipart, optiona
 pub use nested::form_as_json;
 #[doc(hidden)]
 pub use parameter::{
-    Place, cookie, cookie_alike, header, headers, items, list, optional, pairs, path, path_rest,
-    query, query_flattened, query_without, required, sent_items,
+    cookie, cookie_alike, header, headers, items, list, optional, pairs, path, path_rest, query,
+    query_flattened, query_without, required, sent_items,
 };
+#[doc(hidden)]
+pub use place::Place;
 pub use rejection::Rejection;
 #[doc(hidden)]
 pub use rejection::failed;

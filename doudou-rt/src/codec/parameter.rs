@@ -1,6 +1,6 @@
 //! Decodes path, query, form, header and cookie parameters.
 
-use super::fields::slots::conflict;
+use super::place::{Place, conflict, invalid, missing, not_utf8};
 use super::text::{self, TextError};
 use super::{Rejection, urlencoded, warnings};
 use crate::Problem;
@@ -12,44 +12,9 @@ use doudou_text::is_alike;
 use http::HeaderMap;
 use http::header::COOKIE;
 use percent_encoding::percent_decode_str;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::borrow::Cow;
 use std::fmt;
-
-/// The finding for an absent parameter.
-pub(super) const MISSING: &str = "is missing";
-
-/// Location of a parameter in a request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Place {
-    /// A segment of the path.
-    Path,
-    /// The query of the URL.
-    Query,
-    /// A header.
-    Header,
-    /// A cookie.
-    Cookie,
-    /// A urlencoded form in the body.
-    Form,
-    /// A part of a `multipart/form-data` body.
-    Part,
-}
-
-impl fmt::Display for Place {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Path => "path parameter",
-            Self::Query => "query parameter",
-            Self::Header => "header",
-            Self::Cookie => "cookie",
-            Self::Form => "form field",
-            Self::Part => "part",
-        })
-    }
-}
 
 /// Percent-decodes a path segment and parses it as the parameter `name`.
 ///
@@ -432,34 +397,6 @@ fn decode_cookie<'h>((name, value): (&str, &'h [u8])) -> Result<Cow<'h, str>, Re
 /// Returns the bytes as text, or the 400 for the parameter `name`.
 fn utf8<'h>(bytes: &'h [u8], place: Place, name: &str) -> Result<&'h str, Rejection> {
     std::str::from_utf8(bytes).map_err(|_| not_utf8(place, name))
-}
-
-/// Returns the 400 for a parameter whose value isn't UTF-8.
-pub(super) fn not_utf8(place: Place, name: &str) -> Rejection {
-    invalid(place, name, text::NOT_UTF8)
-}
-
-/// Returns the 400 for a required parameter that wasn't sent.
-pub(super) fn missing(place: Place, name: &str) -> Rejection {
-    refuse(400, place, name, MISSING, &format_args!("{place} `{name}` is missing"))
-}
-
-/// Returns the 400 for a parameter with a wrong value. `detail` says what is wrong.
-pub(super) fn invalid(place: Place, name: &str, detail: &str) -> Rejection {
-    refuse(400, place, name, detail, &format_args!("{place} `{name}`: {detail}"))
-}
-
-/// Returns the rejection of a parameter. `sentence` becomes the detail of the problem, and `detail`
-/// that of its only finding in `errors`.
-pub(super) fn refuse(
-    status: u16,
-    place: Place,
-    name: &str,
-    detail: &str,
-    sentence: &dyn fmt::Display,
-) -> Rejection {
-    let error = serde_json::json!({ "parameter": name, "in": place, "detail": detail });
-    Problem::new(status).with_detail(sentence).with("errors", [error]).into()
 }
 
 #[cfg(test)]

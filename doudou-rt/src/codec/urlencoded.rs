@@ -1,6 +1,6 @@
 //! Splits queries and urlencoded forms into fields.
 
-use super::parameter::not_utf8;
+use super::place::not_utf8;
 use super::{Place, Rejection};
 use percent_encoding::percent_decode;
 use std::borrow::Cow;

@@ -7,7 +7,7 @@ use doudou_text::escape::OneLine;
 use doudou_text::keep::KEEP;
 use doudou_text::{is_alike, is_first};
 
-use super::parameter::invalid;
+use super::place::invalid;
 use super::{Decoder, Place, Rejection};
 
 /// Maximum number of names that are reported for one place, because callers choose them.

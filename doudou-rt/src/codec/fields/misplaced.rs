@@ -16,7 +16,7 @@ use super::{Fields, Slot};
 use crate::body::shape::without_bom;
 use crate::codec::body::{check_encoding, collect, conformed, located};
 use crate::codec::multipart::is_multipart;
-use crate::codec::parameter::invalid;
+use crate::codec::place::invalid;
 use crate::codec::{Place, Rejection, Shape, form_pairs, from_json, strict};
 use crate::{Body, Problem};
 

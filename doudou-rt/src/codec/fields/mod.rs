@@ -17,7 +17,8 @@ use std::ops::Range;
 
 use serde::de::DeserializeOwned;
 
-use super::parameter::{invalid, not_utf8, read_struct};
+use super::parameter::read_struct;
+use super::place::{invalid, not_utf8};
 use super::{Place, Rejection, urlencoded, warnings};
 use crate::body::shape::Member;
 use index::Index;

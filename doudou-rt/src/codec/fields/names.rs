@@ -3,7 +3,7 @@
 use doudou_text::is_alike;
 
 use super::Fields;
-use crate::codec::parameter::invalid;
+use crate::codec::place::invalid;
 use crate::codec::{Place, Rejection};
 
 /// A sent name that stands for a declared one.

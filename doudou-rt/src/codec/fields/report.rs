@@ -12,7 +12,8 @@ use serde_json::Value;
 use super::names::split_item;
 use super::{Fields, MOST_FIELDS};
 use crate::codec::multipart::is_multipart;
-use crate::codec::parameter::{MISSING, cookies};
+use crate::codec::parameter::cookies;
+use crate::codec::place::MISSING;
 use crate::codec::pointer::{InBody, without_position};
 use crate::codec::{Multipart, Place, Rejection, form_pairs, is_form, pairs};
 

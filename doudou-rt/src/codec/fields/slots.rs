@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::names::Found;
 use super::values::is_list;
 use super::{Fields, MOST_FIELDS};
-use crate::codec::parameter::invalid;
+use crate::codec::place::{conflict, invalid};
 use crate::codec::{Place, Rejection, Shape, lenient_texts, warnings};
 
 /// The error for a list in place of a single value.
@@ -14,11 +14,6 @@ pub(in crate::codec) const NOT_A_LIST: &str = "it takes one value, but several w
 
 /// The error for a blank item of a list. Without it, the later ones would change their positions.
 pub(in crate::codec) const GAP: &str = "a blank item comes before another one";
-
-/// Returns the error for a field whose value differs from that of the spelling `other`.
-pub(in crate::codec) fn conflict(place: Place, name: &str, other: &str) -> Rejection {
-    invalid(place, name, &format!("it is also sent as `{other}`, with another value"))
-}
 
 /// The values that were sent for one name.
 #[expect(missing_debug_implementations, reason = "the values may be secret")]

@@ -8,7 +8,7 @@ use super::body::{check_encoding, content_type, unsupported};
 use super::fields::slots::{NOT_A_LIST, Spellings};
 use super::fields::values::{adapt, is_list};
 use super::fields::{Fields, Slot};
-use super::parameter::{invalid, not_utf8, refuse};
+use super::place::{invalid, not_utf8, refuse};
 use super::{BodyKind, Place, Rejection, Shape, nested, warnings};
 use crate::body::BodyError;
 use crate::body::content::Spool;

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::Part;
 use crate::Upload;
-use crate::codec::parameter::{invalid, missing};
+use crate::codec::place::{invalid, missing};
 use crate::codec::pointer::without_position;
 use crate::codec::{Place, Rejection, Shape, Slot, conform, strict};
 

@@ -3,7 +3,8 @@
 use super::TextError;
 use crate::codec::decimal;
 use crate::codec::fields::values::boolean;
-use crate::codec::formats::{WithExample, mismatch};
+use crate::codec::formats::WithExample;
+use crate::codec::mismatch::mismatch;
 use serde::de::{DeserializeOwned, Deserializer, IntoDeserializer, Visitor};
 use serde::forward_to_deserialize_any;
 use std::borrow::Cow;

@@ -2,28 +2,13 @@
 
 use http::{HeaderValue, Uri};
 
-use super::variables::{CORS_CREDENTIALS, CORS_ORIGINS};
-use super::{ConfigError, Overrides, WrongValue, parse};
+use super::parse;
 
 /// The value of `GDD_CORS_ORIGINS`.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Origins {
     Any,
     Listed(Vec<HeaderValue>),
-}
-
-/// Reads `GDD_CORS_ORIGINS` and `GDD_CORS_CREDENTIALS`; `None` if no origin is set.
-pub(crate) fn settings(overrides: &Overrides) -> Result<Option<(Origins, bool)>, ConfigError> {
-    let origins = overrides.read(&CORS_ORIGINS)?;
-    let credentials = overrides.read(&CORS_CREDENTIALS)?;
-    if credentials && !matches!(origins, Some(Origins::Listed(_))) {
-        return Err(ConfigError::Values(vec![WrongValue {
-            name: CORS_CREDENTIALS.name,
-            value: "on".to_owned(),
-            accepts: "`off` unless GDD_CORS_ORIGINS lists the origins by name",
-        }]));
-    }
-    Ok(origins.map(|origins| (origins, credentials)))
 }
 
 /// Parses `*` or comma-separated origins.

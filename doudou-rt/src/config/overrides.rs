@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::origin::Origins;
 use super::process::non_empty;
-use super::variables::{Fieldless, RECORD, RECORD_LIMIT};
+use super::variables::{CORS_CREDENTIALS, CORS_ORIGINS, Fieldless, RECORD, RECORD_LIMIT};
 use super::{Config, ConfigError, WrongValue};
 
 /// Values that a program has set for one server, in the syntax of the variables that they replace.
@@ -39,6 +40,20 @@ impl Overrides {
     pub(crate) fn read<T>(&self, variable: &Fieldless<T>) -> Result<T, ConfigError> {
         let value = self.given(variable)?.or_else(|| (variable.parse)(variable.default));
         Ok(value.expect("the default is valid"))
+    }
+
+    /// Reads `GDD_CORS_ORIGINS` and `GDD_CORS_CREDENTIALS`; `None` if no origin is set.
+    pub(crate) fn cors(&self) -> Result<Option<(Origins, bool)>, ConfigError> {
+        let origins = self.read(&CORS_ORIGINS)?;
+        let credentials = self.read(&CORS_CREDENTIALS)?;
+        if credentials && !matches!(origins, Some(Origins::Listed(_))) {
+            return Err(ConfigError::Values(vec![WrongValue {
+                name: CORS_CREDENTIALS.name,
+                value: "on".to_owned(),
+                accepts: "`off` unless GDD_CORS_ORIGINS lists the origins by name",
+            }]));
+        }
+        Ok(origins.map(|origins| (origins, credentials)))
     }
 
     /// Returns the bytes for recorded requests, or `None` if the server doesn't record. A server

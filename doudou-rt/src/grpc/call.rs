@@ -14,14 +14,11 @@ use super::decode::{self, Budget, BudgetShare, Value};
 use super::deferred::Deferred;
 use super::encode::Slot;
 use super::error::{Error, Step};
-use super::{Field, Label, Location, Rpc};
+use super::{Field, Label, Location, MESSAGE, Rpc};
 use crate::body::buffer;
 use crate::codec::{self, Answer, BodyKind, Rejection, Subscriber};
 use crate::context::input;
 use crate::{Body, EventStream, Problem, ProblemType, Response};
-
-/// The internal media type that marks an HTTP body as a protobuf request or response message.
-pub(super) const MESSAGE: &str = "application/x-doudou-message";
 
 /// The request extension that tells a generated handler about the gRPC call behind its HTTP
 /// request. It is inserted after the middleware layers, so that no layer can remove it.

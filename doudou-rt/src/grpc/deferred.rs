@@ -16,12 +16,11 @@ use http::request::Parts;
 use http_body::Frame;
 use http_body_util::StreamBody;
 
-use super::call::MESSAGE;
 use super::decode::{self, Budget, BudgetShare, Pieces, Value};
 use super::error::Error;
 use super::packed::Packed;
 use super::request::{self, blame};
-use super::{Field, Location, Rpc};
+use super::{Field, Location, MESSAGE, Rpc};
 use crate::codec::Rejection;
 use crate::codec::arguments::{Encoded, FORM};
 use crate::codec::passed::{Passed, Receive, Source, allowance};

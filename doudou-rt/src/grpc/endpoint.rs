@@ -7,7 +7,7 @@ use fnv::FnvHashMap;
 use prost_reflect::DescriptorPool;
 
 use super::Rpcs;
-use super::proto_json::Codec;
+use super::json_codec::Codec;
 use super::protocols::{Protocols, Target};
 use crate::path::RootPath;
 

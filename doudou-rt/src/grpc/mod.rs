@@ -51,6 +51,7 @@ pub(crate) mod endpoint;
 mod error;
 pub(crate) mod health;
 mod json;
+mod json_codec;
 pub(crate) mod packed;
 mod proto_json;
 pub(crate) mod protocols;
@@ -69,3 +70,6 @@ pub use crate::service::rpc::{
 };
 pub use call::Call;
 pub(crate) use call::Handover;
+
+/// The internal media type that marks an HTTP body as a protobuf request or response message.
+const MESSAGE: &str = "application/x-doudou-message";

@@ -1,4 +1,4 @@
-//! Converts between protobuf's JSON mapping, which browser clients send, and the binary format.
+//! Converts protobuf's JSON mapping, which browser clients send, to the binary format.
 //!
 //! A request is converted while it is parsed (protobuf.dev/programming-guides/json). prost-reflect
 //! isn't used for requests, because it would build a tree that takes sixty times the request's size
@@ -8,11 +8,8 @@ use std::borrow::Cow;
 use std::fmt;
 
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine as _};
-use bytes::Bytes;
-use connectrpc::ConnectError;
-use futures_util::StreamExt as _;
 use prost::Message as _;
-use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, MethodDescriptor};
+use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MessageDescriptor};
 use serde::de::{
     Deserialize as _, DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess,
     Unexpected, Visitor,
@@ -20,39 +17,9 @@ use serde::de::{
 use serde_json::value::RawValue;
 
 use super::encode::close;
-use super::packed::Packed;
-use super::protocols::{Messages, Reply};
 use super::wire::{WireType, key, varint};
-use crate::Problem;
 use crate::body::shape::without_bom;
 use crate::codec::exact_integer;
-
-/// Converts a call's messages from and to JSON. It holds the method's descriptor if the call uses
-/// JSON, and `None` if it is binary and needs no conversion.
-pub(crate) struct Codec(pub(super) Option<MethodDescriptor>);
-
-impl Codec {
-    pub(crate) fn request(&self, message: Bytes) -> Packed {
-        Packed { json: self.0.as_ref().map(MethodDescriptor::input), ..Packed::plain(message) }
-    }
-
-    pub(crate) fn reply(self, mut reply: Reply) -> Result<Reply, ConnectError> {
-        let Some(method) = self.0 else { return Ok(reply) };
-        let convert = move |message: Bytes| {
-            let json = || -> Result<Bytes, crate::BoxError> {
-                Ok(serde_json::to_vec(&DynamicMessage::decode(method.output(), message)?)?.into())
-            };
-            json().map_err(|error| super::status::of_problem(None, &Problem::internal(&*error)))
-        };
-        reply.body = match reply.body {
-            Messages::One(message) => Messages::One(convert(message)?),
-            Messages::Many(all) => {
-                Messages::Many(Box::pin(all.map(move |message| convert(message?))))
-            }
-        };
-        Ok(reply)
-    }
-}
 
 /// Converts a JSON message to binary protobuf, and appends the fields whose numbers satisfy
 /// `is_wanted` to `out`. After an error, `out` keeps the fields that were converted before it.

@@ -3,10 +3,9 @@
 
 use bytes::Bytes;
 
-use super::call::MESSAGE;
 use super::decode::{self, Budget, BudgetShare, Pieces, Value};
 use super::error::{Error, Step};
-use super::{Field, Label, Location, Rpc};
+use super::{Field, Label, Location, MESSAGE, Rpc};
 use crate::codec::Rejection;
 use crate::codec::arguments::{self, Content, Encoded, LONGEST};
 use crate::codec::passed::Receive;

@@ -7,9 +7,8 @@ use http::header::{
 };
 use http::response::Parts;
 
-use super::call::MESSAGE;
 use super::encode::Slot;
-use super::{Field, Rpc, status};
+use super::{Field, MESSAGE, Rpc, status};
 
 impl Rpc {
     /// Returns the field of the response message that holds the result for an HTTP status, and

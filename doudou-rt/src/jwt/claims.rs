@@ -7,7 +7,6 @@ use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use super::refusal::{Refusal, WRONG_CLAIMS};
-use super::rules::lists;
 
 pub(super) struct Claims {
     json: String,
@@ -140,6 +139,11 @@ fn find<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
         let mut dots = path.match_indices('.');
         dots.find_map(|(at, _)| find(value.get(&path[..at])?, &path[at + 1..]))
     })
+}
+
+/// Whether a claim is this text, or a list that has it.
+pub(super) fn lists(claim: &Value, text: &str) -> bool {
+    claim == text || claim.as_array().is_some_and(|items| items.iter().any(|item| item == text))
 }
 
 #[cfg(test)]

@@ -9,8 +9,9 @@ use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk};
 use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey};
 use serde_json::{Value, json};
 
+use super::claims::lists;
 use super::refusal::{Refusal, UNKNOWN_KEY};
-use super::rules::{ANY_TENANT, lists};
+use super::rules::ANY_TENANT;
 use super::token::{Token, algorithm};
 
 /// The length in base64 of a modulus with 2048 bits, which RFC 7518 requires.

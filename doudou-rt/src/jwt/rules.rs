@@ -4,6 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::{Value, json};
 
+use super::claims::lists;
 use super::refusal::Refusal;
 use super::token::{Standard, Token};
 
@@ -78,11 +79,6 @@ pub(super) fn wrong_issuer(token: &Token, expected: &[String]) -> Refusal {
 pub(super) fn expiry(token: &Token) -> Option<SystemTime> {
     let end = seconds(&token.standard.exp)?.checked_add(1)?;
     SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(end))
-}
-
-/// Whether a claim is this text, or a list that has it.
-pub(super) fn lists(claim: &Value, text: &str) -> bool {
-    claim == text || claim.as_array().is_some_and(|items| items.iter().any(|item| item == text))
 }
 
 fn seconds(claim: &Value) -> Option<u64> {

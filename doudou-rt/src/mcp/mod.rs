@@ -25,7 +25,7 @@ pub(crate) use message::{Call, Message};
 
 use crate::codec::Rejection;
 use crate::config::Overrides;
-use crate::config::origin::{self, Origins};
+use crate::config::origin::Origins;
 use crate::config::variables::{MCP_LIMIT, MCP_URL};
 use crate::path::RootPath;
 use crate::service::Router;
@@ -95,7 +95,7 @@ impl Endpoint {
             services: services.to_vec(),
             schemas: schemas.collect(),
             tools,
-            origins: origin::settings(overrides)?.map(|(origins, _)| origins),
+            origins: overrides.cors()?.map(|(origins, _)| origins),
             sign_in: SignIn::new(overrides.read(&MCP_URL)?)?,
             limit: overrides.read(&MCP_LIMIT)?,
         }))

@@ -5,8 +5,6 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::waterfall::Row;
-
 /// The number of runs from which work is folded, and a statement is pointed out.
 pub(crate) const REPEATED: u64 = 5;
 
@@ -15,6 +13,34 @@ pub(crate) const REPEATED: u64 = 5;
 pub(crate) struct Hint {
     pub(crate) text: String,
     pub(crate) name: String,
+}
+
+/// A line of a waterfall.
+#[derive(Debug, Clone, Default, Serialize)]
+pub(crate) struct Row {
+    pub(crate) depth: usize,
+    /// `request`, `job`, `call`, `statement`, `transaction`, `wait`, `span`, `log` or `missing`.
+    /// A line may also be a `pause`.
+    pub(crate) kind: String,
+    pub(crate) name: String,
+    pub(crate) service: String,
+    pub(crate) node: String,
+    pub(crate) start_ms: f64,
+    pub(crate) duration_ms: f64,
+    pub(crate) count: u32,
+    pub(crate) status: Option<u16>,
+    pub(crate) failed: bool,
+    pub(crate) unfinished: bool,
+    /// The end of the last run.
+    pub(crate) end_ms: f64,
+    /// The duration of the longest run, or 0 if it is unknown.
+    pub(crate) longest_ms: f64,
+    /// The name with a service for an address, or with shorter lists of columns.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) short: Option<String>,
+    /// The time since the start of a request or a job.
+    #[serde(skip)]
+    pub(super) age_ms: f64,
 }
 
 impl Row {

@@ -15,13 +15,13 @@ use std::sync::{Arc, Mutex};
 
 use doudou_context::recording::{Entry, Origin, Recorder};
 use filter::Filter;
-pub(crate) use lines::{Millis, REPEATED, short_sql};
+pub(crate) use lines::{Millis, REPEATED, Row, short_sql};
 pub(crate) use members::List;
 use part::Part;
 pub(crate) use part::{Summary, cut};
 pub(crate) use peers::{Peers, Question};
 pub(crate) use subscriber::RecordingLayer;
-pub(crate) use waterfall::{Row, Waterfall};
+pub(crate) use waterfall::Waterfall;
 
 use crate::config::host_name;
 use crate::context::secrets::SecretNames;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::Records;
-use super::lines::{self, Hint, REPEATED};
+use super::lines::{self, Hint, REPEATED, Row};
 use super::part::{Part, Summary};
 
 const MAX_ROWS: usize = 5000;
@@ -36,34 +36,6 @@ pub(crate) struct Waterfall {
     pub(crate) repeated: Vec<Repeated>,
     /// The number of spans that didn't fit.
     pub(crate) omitted: u64,
-}
-
-/// A line of a waterfall.
-#[derive(Debug, Clone, Default, Serialize)]
-pub(crate) struct Row {
-    pub(crate) depth: usize,
-    /// `request`, `job`, `call`, `statement`, `transaction`, `wait`, `span`, `log` or `missing`.
-    /// A line may also be a `pause`.
-    pub(crate) kind: String,
-    pub(crate) name: String,
-    pub(crate) service: String,
-    pub(crate) node: String,
-    pub(crate) start_ms: f64,
-    pub(crate) duration_ms: f64,
-    pub(crate) count: u32,
-    pub(crate) status: Option<u16>,
-    pub(crate) failed: bool,
-    pub(crate) unfinished: bool,
-    /// The end of the last run.
-    pub(crate) end_ms: f64,
-    /// The duration of the longest run, or 0 if it is unknown.
-    pub(crate) longest_ms: f64,
-    /// The name with a service for an address, or with shorter lists of columns.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) short: Option<String>,
-    /// The time since the start of a request or a job.
-    #[serde(skip)]
-    pub(super) age_ms: f64,
 }
 
 /// A statement that one part ran many times.

@@ -11,7 +11,7 @@ use http::header::{
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 
 use crate::config::Overrides;
-use crate::config::origin::{self, Origins};
+use crate::config::origin::Origins;
 use crate::layer::{EXPOSED_HEADERS, PREFLIGHT_MAX_AGE};
 use crate::{ConfigError, Problem, Response};
 
@@ -31,7 +31,7 @@ pub(crate) struct Grant {
 impl Cors {
     /// Reads the settings; `None` if no origin is set.
     pub(crate) fn new(overrides: &Overrides) -> Result<Option<Self>, ConfigError> {
-        Ok(origin::settings(overrides)?.map(|(origins, credentials)| Self { origins, credentials }))
+        Ok(overrides.cors()?.map(|(origins, credentials)| Self { origins, credentials }))
     }
 
     /// Decides whether the origin of a request may read the response.

@@ -1,0 +1,37 @@
+//! Adapts the request and the reply of a call that uses protobuf's JSON mapping.
+
+use bytes::Bytes;
+use connectrpc::ConnectError;
+use futures_util::StreamExt as _;
+use prost_reflect::{DynamicMessage, MethodDescriptor};
+
+use super::packed::Packed;
+use super::protocols::{Messages, Reply};
+use crate::Problem;
+
+/// Converts a call's messages from and to JSON. It holds the method's descriptor if the call uses
+/// JSON, and `None` if it is binary and needs no conversion.
+pub(crate) struct Codec(pub(super) Option<MethodDescriptor>);
+
+impl Codec {
+    pub(crate) fn request(&self, message: Bytes) -> Packed {
+        Packed { json: self.0.as_ref().map(MethodDescriptor::input), ..Packed::plain(message) }
+    }
+
+    pub(crate) fn reply(self, mut reply: Reply) -> Result<Reply, ConnectError> {
+        let Some(method) = self.0 else { return Ok(reply) };
+        let convert = move |message: Bytes| {
+            let json = || -> Result<Bytes, crate::BoxError> {
+                Ok(serde_json::to_vec(&DynamicMessage::decode(method.output(), message)?)?.into())
+            };
+            json().map_err(|error| super::status::of_problem(None, &Problem::internal(&*error)))
+        };
+        reply.body = match reply.body {
+            Messages::One(message) => Messages::One(convert(message)?),
+            Messages::Many(all) => {
+                Messages::Many(Box::pin(all.map(move |message| convert(message?))))
+            }
+        };
+        Ok(reply)
+    }
+}

@@ -7,7 +7,7 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// The last second of the year 9999, since 1970.
-const LATEST: Duration = Duration::from_secs(253_402_300_799);
+const MAX_SINCE_EPOCH: Duration = Duration::from_secs(253_402_300_799);
 
 /// A time in the format of `Last-Modified`, `Expires` and HTTP's other date headers (RFC 9110,
 /// section 5.6.7). It has whole seconds, and is also read from RFC 3339 in UTC.
@@ -23,7 +23,8 @@ impl HttpDate {
     /// Converts a `SystemTime`, chrono's `DateTime` or an `OffsetDateTime`. Fractions of a second are
     /// cut off, and a time outside the years 1970 to 9999 becomes the nearest one inside.
     pub fn new(time: impl Into<SystemTime>) -> Self {
-        let elapsed = time.into().duration_since(UNIX_EPOCH).unwrap_or_default().min(LATEST);
+        let elapsed =
+            time.into().duration_since(UNIX_EPOCH).unwrap_or_default().min(MAX_SINCE_EPOCH);
         Self(UNIX_EPOCH + Duration::from_secs(elapsed.as_secs()))
     }
 }

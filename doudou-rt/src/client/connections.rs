@@ -11,8 +11,11 @@ use reqwest::{ClientBuilder, Url};
 /// sent while the server closes the connection is lost.
 const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// HTTP/2 keep-alive interval and timeout.
-const PING: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(5));
+/// Interval of HTTP/2 keep-alive pings.
+const PING_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Time for which a ping may stay unanswered.
+const PING_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The connection on which a request is sent.
 #[derive(Debug, Clone, Copy)]
@@ -61,8 +64,8 @@ impl Settings {
             .user_agent(concat!("doudou/", env!("CARGO_PKG_VERSION")))
             .connect_timeout(self.connect_timeout)
             .pool_idle_timeout(POOL_IDLE_TIMEOUT)
-            .http2_keep_alive_interval(self.pings.then_some(PING.0))
-            .http2_keep_alive_timeout(PING.1)
+            .http2_keep_alive_interval(self.pings.then_some(PING_INTERVAL))
+            .http2_keep_alive_timeout(PING_TIMEOUT)
             .redirect(Policy::none())
             // With a limit of 0, reqwest does not clone the request.
             .retry(reqwest::retry::never().max_retries_per_request(0));

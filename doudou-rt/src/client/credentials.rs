@@ -21,10 +21,10 @@ use crate::config::Secret;
 use crate::{ConfigError, Settings};
 
 /// Minimum time between two requests for a token.
-const PAUSE: Duration = Duration::from_secs(1);
+const MIN_TOKEN_REQUEST_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The lifetime of a token if the provider states none.
-const DEFAULT_LIFETIME: Duration = Duration::from_secs(300);
+const DEFAULT_TOKEN_LIFETIME: Duration = Duration::from_secs(300);
 
 /// The account of a service at an OpenID Connect provider. A client that has it
 /// [fetches and renews](super::Client::with_client_credentials) its own access token.
@@ -220,7 +220,9 @@ impl Tokens {
 
 /// Returns the result of the last request for a token, until the pause is over.
 fn recent(last: &Option<Attempt>) -> Option<Result<Arc<Token>, String>> {
-    last.as_ref().filter(|last| last.ended.elapsed() < PAUSE).map(|last| last.result.clone())
+    last.as_ref()
+        .filter(|last| last.ended.elapsed() < MIN_TOKEN_REQUEST_INTERVAL)
+        .map(|last| last.result.clone())
 }
 
 /// A response of the token endpoint (RFC 6749, sections 5.1 and 5.2).
@@ -269,7 +271,7 @@ impl Grant {
         let seconds = reply.expires_in.and_then(|expires_in| {
             expires_in.as_u64().or_else(|| expires_in.as_str()?.parse().ok())
         });
-        let lifetime = seconds.map_or(DEFAULT_LIFETIME, Duration::from_secs).min(NO_LIMIT);
+        let lifetime = seconds.map_or(DEFAULT_TOKEN_LIFETIME, Duration::from_secs).min(NO_LIMIT);
         // `exp` is in whole seconds, so a token may expire almost a second early.
         let margin = (lifetime / 10).clamp(Duration::from_secs(1), Duration::from_secs(30));
         let usable_until = start + lifetime.saturating_sub(margin);

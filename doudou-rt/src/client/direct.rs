@@ -34,7 +34,7 @@ pub(super) fn begin(
     let options = request.options();
     let inherited = request.inherited_timeout();
     let mut request = request.prepare().map_err(ClientError::Request)?;
-    let default = matches!(channel, Channel::Default(_)).then_some(timeouts::CALL);
+    let default = matches!(channel, Channel::Default(_)).then_some(timeouts::DEFAULT_CALL_TIMEOUT);
     let own = options.timeout.or(default);
     let limit = own.into_iter().chain(inherited).min();
     if let (Some(limit), Some(_)) = (limit, options.timeout.or(inherited)) {

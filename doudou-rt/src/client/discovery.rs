@@ -19,7 +19,7 @@ const WELL_KNOWN: &str = "/.well-known/openid-configuration";
 const JSON: &str = "application/json";
 
 /// Timeout of one request, including its response body.
-const TIMEOUT: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Maximum size of a response, in bytes.
 const LIMIT: usize = 1 << 20;
@@ -71,7 +71,7 @@ impl Discovery {
         // A redirect could downgrade the connection, or pass a secret on.
         let http = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
         // Requests are rare, and an idle connection may have been closed meanwhile.
-        let http = http.timeout(TIMEOUT).pool_max_idle_per_host(0);
+        let http = http.timeout(REQUEST_TIMEOUT).pool_max_idle_per_host(0);
         let http = http.user_agent(concat!("doudou/", env!("CARGO_PKG_VERSION")));
         let http = if is_local { http.no_proxy() } else { http }.build();
         let http = http.map_err(|_| "can't be called without the system's CA certificates")?;

@@ -67,7 +67,7 @@ impl Nodes {
         channels: Channels,
         limits: Limits,
     ) -> Self {
-        let timeout = limits.timeout.unwrap_or(timeouts::CALL);
+        let timeout = limits.timeout.unwrap_or(timeouts::DEFAULT_CALL_TIMEOUT);
         // Without a budget for retries, only hedges draw from the default one.
         let rates = if limits.retries.has_budget() { limits.retries } else { Retries::default() };
         Self {

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-/// Initial and maximum backoff before retrying on the same node.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
+/// Initial backoff before retrying on the same node.
+const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Returns an exponential backoff with full jitter.
 pub(super) fn backoff(attempts: u32) -> Duration {
-    let (first, longest) = BACKOFF;
-    jitter(first.saturating_mul(1 << attempts.saturating_sub(1).min(16)).min(longest))
+    let doublings = attempts.saturating_sub(1).min(16);
+    jitter(INITIAL_BACKOFF.saturating_mul(1 << doublings).min(MAX_BACKOFF))
 }
 
 fn jitter(longest: Duration) -> Duration {

@@ -30,10 +30,11 @@ use crate::Problem;
 use crate::context::blame::{self, Dependency};
 
 /// An attempt that the call's deadline cuts shorter than this does not count towards an ejection.
-const FAIR: Duration = Duration::from_secs(1);
+const MIN_TIME_FOR_EJECTION: Duration = Duration::from_secs(1);
 
 /// Shortest and longest pause after a backup found no node or no budget.
-const RECHECK: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(1));
+const MIN_BACKUP_RETRY_DELAY: Duration = Duration::from_millis(10);
+const MAX_BACKUP_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 type Finished = Result<Answer, ClientError<Problem>>;
 
@@ -135,16 +136,19 @@ impl<'a> Attempts<'a> {
         let spec = self.spec;
         let now = Instant::now();
         if now >= spec.deadline {
-            let fair = spec.nodes.limits.attempt_timeout.unwrap_or(FAIR).min(FAIR);
-            self.running.drain(..).for_each(|running| spec.time_out(running, fair));
+            let attempt_timeout = spec.nodes.limits.attempt_timeout;
+            let min_time =
+                attempt_timeout.unwrap_or(MIN_TIME_FOR_EJECTION).min(MIN_TIME_FOR_EJECTION);
+            self.running.drain(..).for_each(|running| spec.time_out(running, min_time));
             return Some(Err(self.held.take().unwrap_or(ClientError::TimedOut { attempts: 1 })));
         }
         if self.hedge_at.take_if(|at| *at <= now).is_some() {
             self.hedge(now);
         }
         if self.backup_at.is_some_and(|at| at <= now) {
-            self.backup_at =
-                spec.attempt_timeout.map(|time| now + time.clamp(RECHECK.0, RECHECK.1));
+            self.backup_at = spec
+                .attempt_timeout
+                .map(|time| now + time.clamp(MIN_BACKUP_RETRY_DELAY, MAX_BACKUP_RETRY_DELAY));
             self.back_up();
         }
         None

@@ -56,7 +56,7 @@ impl CallSpec {
         let inherited = request.inherited_timeout();
         let mut request = request.prepare().map_err(ClientError::Request)?;
         let configured = options.timeout.or(limits.timeout);
-        let own = configured.unwrap_or(timeouts::CALL);
+        let own = configured.unwrap_or(timeouts::DEFAULT_CALL_TIMEOUT);
         let limit = own.min(inherited.unwrap_or(NO_LIMIT));
         request.overrides_timeout = matches!(nodes.channels.main, Channel::Custom(_))
             && (configured.is_some() || mode.is_streamed());

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// Default timeout of a call.
-pub(super) const CALL: Duration = Duration::from_secs(60);
+pub(super) const DEFAULT_CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Stands in for "no timeout". Unlike `Duration::MAX`, it can be added to an `Instant`.
 pub(super) const NO_LIMIT: Duration = Duration::from_secs(30 * 365 * 24 * 60 * 60);
@@ -11,11 +11,11 @@ pub(super) const NO_LIMIT: Duration = Duration::from_secs(30 * 365 * 24 * 60 * 6
 /// Returns the default idle timeout of a stream. A short call timeout must not undercut the
 /// server's keep-alive interval.
 pub(super) fn idle(call_timeout: Duration) -> Duration {
-    call_timeout.max(CALL)
+    call_timeout.max(DEFAULT_CALL_TIMEOUT)
 }
 
 /// Returns the default attempt timeout for a call that has `limit` in total. A call with its own
 /// long timeout is expected to be slow.
 pub(super) fn attempt(limit: Duration, has_own_timeout: bool) -> Duration {
-    (if has_own_timeout { limit } else { limit.min(CALL) }) / 4
+    (if has_own_timeout { limit } else { limit.min(DEFAULT_CALL_TIMEOUT) }) / 4
 }

@@ -25,10 +25,10 @@ use std::time::Duration;
 use tokio::time::{Instant, Sleep, sleep};
 
 /// Idle time after which a keep-alive comment is sent.
-const KEEP_ALIVE: Duration = Duration::from_secs(15);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Default age at which the protected stream of a topic is interrupted.
-const MAX_AGE: Duration = Duration::from_mins(1);
+const DEFAULT_MAX_STREAM_AGE: Duration = Duration::from_mins(1);
 
 const EVENT_STREAM: &str = "text/event-stream";
 
@@ -101,7 +101,8 @@ impl Subscriber {
     pub(crate) fn limit_age<T>(&mut self, events: &EventStream<T>) {
         let is_protected =
             events.start.as_ref().is_some_and(|start| self.is_secured || start.has_tenant);
-        if let Some(age) = events.max_age.or((is_protected && self.is_resumable).then_some(MAX_AGE))
+        if let Some(age) =
+            events.max_age.or((is_protected && self.is_resumable).then_some(DEFAULT_MAX_STREAM_AGE))
         {
             self.expiry = Some(super::expiry::limit(self.expiry.take(), age));
         }
@@ -306,13 +307,14 @@ impl<S: Stream<Item = Result<String, Problem>>> http_body::Body for Events<S> {
                 subscriber.end()
             }
             Poll::Pending => {
-                let keep_alive = this.keep_alive.get_or_insert_with(|| Box::pin(sleep(KEEP_ALIVE)));
+                let keep_alive =
+                    this.keep_alive.get_or_insert_with(|| Box::pin(sleep(KEEP_ALIVE_INTERVAL)));
                 ready!(keep_alive.as_mut().poll(context));
                 ":\n\n".to_owned()
             }
         };
         if let Some(keep_alive) = this.keep_alive {
-            keep_alive.as_mut().reset(Instant::now() + KEEP_ALIVE);
+            keep_alive.as_mut().reset(Instant::now() + KEEP_ALIVE_INTERVAL);
         }
         Poll::Ready(Some(Ok(Frame::data(text.into()))))
     }

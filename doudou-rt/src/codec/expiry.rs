@@ -13,7 +13,7 @@ use crate::service::admission::{RECHECK, Validity};
 use crate::{Authenticate, Problem, Route};
 
 /// Interval at which revocable credentials are verified again.
-const INTERVAL: Duration = Duration::from_secs(15);
+const REVOCATION_CHECK_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Returns a future that ends with the credentials, or `None` if they have no known end.
 pub(super) fn watch<A: Authenticate>(
@@ -61,7 +61,7 @@ async fn revocation<A: Authenticate>(
     first: Validity,
 ) -> Problem {
     loop {
-        sleep(INTERVAL).await;
+        sleep(REVOCATION_CHECK_INTERVAL).await;
         let auth = auth.clone();
         let parts = parts.clone();
         // In a task of its own, so that a client that stops reading holds no database connection.

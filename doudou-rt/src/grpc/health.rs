@@ -21,7 +21,7 @@ const NOT_SERVING: i32 = 2;
 const SERVICE_UNKNOWN: i32 = 3;
 
 /// The interval at which a `Watch` call polls the server's readiness.
-const INTERVAL: Duration = Duration::from_millis(500);
+const READINESS_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The check that a health request asks for, chosen by its service name.
 #[derive(Clone)]
@@ -74,7 +74,7 @@ impl Probe {
                 } else if is_stopped {
                     return Err(super::status::shutdown());
                 }
-                let _ = tokio::time::timeout(INTERVAL, stop.changed()).await;
+                let _ = tokio::time::timeout(READINESS_POLL_INTERVAL, stop.changed()).await;
             }
         })
     }

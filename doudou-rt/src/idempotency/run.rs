@@ -21,7 +21,7 @@ use crate::db::{self, Db};
 use crate::{Problem, Response};
 
 /// The time for which a repeat waits for the first request. It holds a connection meanwhile.
-const WAIT: Duration = Duration::from_secs(2);
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Maximum size in bytes of a recorded body.
 const MAX_ANSWER: usize = 1 << 20;
@@ -127,7 +127,7 @@ impl Keyed {
     ) -> Result<Response, Undo> {
         if let Some(key) = &self.key {
             db.await_session().await?;
-            match tokio::time::timeout(WAIT, key.claim(&db)).await {
+            match tokio::time::timeout(CLAIM_TIMEOUT, key.claim(&db)).await {
                 Ok(Err(db::Error::Duplicate(_))) => return Err(Undo::Taken),
                 // On MySQL, two that wait deadlock if the first request rolls back.
                 Ok(Err(db::Error::Deadlock | db::Error::LockTimeout | db::Error::Timeout))

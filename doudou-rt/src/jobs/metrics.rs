@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout_at};
 use super::queue::Queue;
 
 /// The time after which the metrics are served without those of the stored jobs.
-const PATIENCE: Duration = Duration::from_secs(5);
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the metrics of the attempts in this process, and of the jobs in the queues.
 pub(crate) async fn gather(queues: &[Queue]) -> prometheus::Result<Vec<MetricFamily>> {
@@ -25,7 +25,7 @@ pub(crate) async fn gather(queues: &[Queue]) -> prometheus::Result<Vec<MetricFam
     let retried = GaugeVec::new(retried, &["kind"])?;
     let workers = IntGauge::new("job_workers", "Workers that this process runs.")?;
     workers.set(queues.iter().filter(|queue| queue.has_worker()).count() as i64);
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + DATABASE_TIMEOUT;
     for queue in queues {
         let counts = timeout_at(deadline, counts(queue)).await;
         let Ok(Ok(counts)) = counts else {

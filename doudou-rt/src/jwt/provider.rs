@@ -20,10 +20,10 @@ use crate::client::discovery::{Discovery, Metadata};
 use crate::config::notice;
 
 /// Minimum time between two fetches that tokens with unknown keys cause.
-const PAUSE: Duration = Duration::from_secs(10);
+const MIN_FETCH_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The same while there are no keys at all.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
+const MIN_FETCH_INTERVAL_WITHOUT_KEYS: Duration = Duration::from_secs(1);
 
 /// Some providers serve their keys with only one of these media types.
 const KEY_SET: &str = "application/json, application/jwk-set+json, */*;q=0.1";
@@ -89,7 +89,7 @@ impl Provider {
             let refresh = provider.options.refresh;
             let failed = provider.state.load().failure.is_some();
             drop(provider);
-            sleep(if failed { refresh.min(PAUSE) } else { refresh }).await;
+            sleep(if failed { refresh.min(MIN_FETCH_INTERVAL) } else { refresh }).await;
         }
     }
 
@@ -176,7 +176,11 @@ impl Provider {
         self.start();
         let mut last = self.fetching.clone().lock_owned().await;
         let state = self.state.load_full();
-        let pause = if state.keys.is_empty() { FIRST_PAUSE } else { PAUSE };
+        let pause = if state.keys.is_empty() {
+            MIN_FETCH_INTERVAL_WITHOUT_KEYS
+        } else {
+            MIN_FETCH_INTERVAL
+        };
         if last.is_some_and(|last| last.elapsed() < pause) || suffice(&state.keys) {
             return state;
         }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use crate::Error;
 
 /// Minimum time between two log lines with the same reason.
-const INTERVAL: Duration = Duration::from_secs(10);
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Maximum number of characters that are logged of a value from a token.
 const LONGEST: usize = 200;
@@ -58,7 +58,7 @@ impl Log {
         let mut reasons = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let (last, count) = reasons.entry(reason).or_default();
         *count += 1;
-        last.is_none_or(|last| last.elapsed() >= INTERVAL).then(|| {
+        last.is_none_or(|last| last.elapsed() >= LOG_INTERVAL).then(|| {
             *last = Some(Instant::now());
             std::mem::take(count)
         })

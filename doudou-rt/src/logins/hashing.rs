@@ -10,7 +10,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use crate::{Error, Result};
 
 /// Maximum time that a request waits for a thread.
-const PATIENCE: Duration = Duration::from_secs(30);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Maximum memory of one hash in KiB, so that a damaged row can't exhaust the machine.
 pub(super) const MOST_MEMORY: u32 = 1 << 20;
@@ -59,7 +59,7 @@ pub(super) fn stamp(hash: &str) -> String {
 
 /// Waits for a turn in one of a hasher's queues.
 pub(super) async fn enter(queue: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit> {
-    let turn = tokio::time::timeout(PATIENCE, queue.clone().acquire_owned()).await;
+    let turn = tokio::time::timeout(QUEUE_TIMEOUT, queue.clone().acquire_owned()).await;
     Ok(turn.map_err(|_| Error::unavailable("timed out waiting to hash a password"))??)
 }
 

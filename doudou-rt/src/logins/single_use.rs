@@ -13,9 +13,10 @@ use crate::login_table::{New, Row, Table, digest};
 
 pub(super) const KIND: &str = "single-use";
 
-/// Maximum number of tokens per account and purpose within `WINDOW`, which bounds the mails.
+/// Maximum number of tokens per account and purpose within `RATE_LIMIT_WINDOW`, which bounds the
+/// mails.
 const MOST_TOKENS: usize = 5;
-const WINDOW: Duration = Duration::from_hours(1);
+const RATE_LIMIT_WINDOW: Duration = Duration::from_hours(1);
 
 impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// Returns a token that [`redeem`](Self::redeem) accepts once, and only for this purpose. The
@@ -92,7 +93,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     async fn check_count(&self, account: &str, detail: &str, most: usize) -> Result<()> {
         let rows = self.with_purpose(account, detail).await?;
-        let wait = |row: &Row| Some(WINDOW.checked_sub(row.age)?.min(row.remaining));
+        let wait = |row: &Row| Some(RATE_LIMIT_WINDOW.checked_sub(row.age)?.min(row.remaining));
         let waits: Vec<Duration> = rows.iter().filter_map(wait).collect();
         match waits.iter().min() {
             Some(wait) if waits.len() > most => Err(too_many("unused links", *wait).into()),

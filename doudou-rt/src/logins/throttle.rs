@@ -18,7 +18,7 @@ use crate::login_table::{Table, digest};
 use crate::{Context, Problem, Result};
 
 /// Time for which an address is known to an account after a login.
-const KNOWN_FOR: Duration = Duration::from_hours(90 * 24);
+const KNOWN_ADDRESS_LIFETIME: Duration = Duration::from_hours(90 * 24);
 
 #[derive(Clone)]
 struct Bucket {
@@ -156,7 +156,8 @@ impl Throttle {
         if allowed.has_failed {
             self.table.delete(&self.pair.id).await?;
         }
-        let missing = KNOWN_FOR.saturating_sub(allowed.known_for).max(Duration::from_millis(1));
+        let missing =
+            KNOWN_ADDRESS_LIFETIME.saturating_sub(allowed.known_for).max(Duration::from_millis(1));
         self.table.extend(&self.known, "known", missing).await
     }
 }

@@ -332,10 +332,10 @@ mod tests {
 
     use super::*;
 
-    const LIMIT: Duration = Duration::from_millis(900);
+    const CHECK_TIMEOUT: Duration = Duration::from_millis(900);
 
     fn health(checks: Vec<Check>) -> Health {
-        let health = Health::new(checks, LIMIT);
+        let health = Health::new(checks, CHECK_TIMEOUT);
         health.set_ready(true);
         health
     }
@@ -372,7 +372,7 @@ mod tests {
         ]);
         let start = Instant::now();
         let (status, body) = ask(&health, true).await;
-        assert_eq!(start.elapsed(), LIMIT);
+        assert_eq!(start.elapsed(), CHECK_TIMEOUT);
         assert_eq!((status, &body["status"]), (503, &json!(503)), "{body}");
         assert_eq!(body["detail"], "failing checks: database, queue, mail, files");
         assert_eq!(body["state"], "failing");
@@ -434,7 +434,7 @@ mod tests {
 
     #[tokio::test]
     async fn nothing_is_checked_before_the_start_and_after_the_first_signal() {
-        let health = Health::new(vec![check("database", || async { give_up() })], LIMIT);
+        let health = Health::new(vec![check("database", || async { give_up() })], CHECK_TIMEOUT);
         let (status, body) = ask(&health, true).await;
         assert_eq!((status, &body["state"]), (503, &json!("starting")));
         health.set_ready(false);

@@ -28,14 +28,16 @@ use crate::Response;
 use crate::service::BoxFuture;
 
 /// The length from which a poll counts as computing.
-const LONG_POLL: Duration = Duration::from_millis(1);
+const LONG_POLL_THRESHOLD: Duration = Duration::from_millis(1);
 /// One in this many requests is timed. It is prime, so that regular traffic hides no method.
 const SAMPLE: u8 = 97;
 /// The turns of the runtime before a handler computes. A probe needs several, one after the other.
 const TURNS: usize = 4;
 /// The shortest and the longest time between two starts of a method that computes after a wait.
-const PACE: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(20));
-const WARNING_PAUSE: Duration = Duration::from_secs(10);
+const MIN_START_INTERVAL: Duration = Duration::from_millis(2);
+const MAX_START_INTERVAL: Duration = Duration::from_millis(20);
+/// Minimum time between two warnings about shed requests.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
 thread_local! {
     static UNTIL_SAMPLE: Cell<u8> = const { Cell::new(0) };
@@ -74,12 +76,12 @@ impl Method {
         delay: impl Fn() -> Option<Duration>,
         poll: impl FnOnce() -> T,
     ) -> (T, Duration) {
-        let is_suspect = self.costs().iter().sum::<Duration>() >= LONG_POLL / 16;
+        let is_suspect = self.costs().iter().sum::<Duration>() >= LONG_POLL_THRESHOLD / 16;
         let before = is_suspect.then(&delay).flatten();
         let start = Instant::now();
         let result = poll();
         let time = start.elapsed();
-        let before = before.filter(|_| time >= LONG_POLL);
+        let before = before.filter(|_| time >= LONG_POLL_THRESHOLD);
         let waited = before.and_then(|before| delay()?.checked_sub(before));
         (result, time.saturating_sub(waited.unwrap_or_default()))
     }
@@ -87,9 +89,9 @@ impl Method {
     fn note(&self, phase: usize, time: Duration) {
         let average = self.costs()[phase];
         // A single long poll may only show that the system has preempted the thread.
-        let average = (average * 15 + time.min(average * 16 + LONG_POLL * 12)) / 16;
+        let average = (average * 15 + time.min(average * 16 + LONG_POLL_THRESHOLD * 12)) / 16;
         self.costs[phase].store(average.as_micros().try_into().unwrap_or(u32::MAX), Relaxed);
-        let is_light = self.costs().iter().sum::<Duration>() < LONG_POLL / 16;
+        let is_light = self.costs().iter().sum::<Duration>() < LONG_POLL_THRESHOLD / 16;
         // After a light first poll, the later ones are still unknown.
         if !is_light || phase == 1 {
             self.is_light.store(is_light && !self.throttle().is_active(), Relaxed);
@@ -135,7 +137,7 @@ impl Entrance {
     /// Returns whether a shed request is the first one for some time, and so should be logged.
     pub(crate) fn should_warn(&self) -> bool {
         let mut last = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_due = last.is_none_or(|last| last.elapsed() >= WARNING_PAUSE);
+        let is_due = last.is_none_or(|last| last.elapsed() >= WARNING_INTERVAL);
         if is_due {
             *last = Some(Instant::now());
         }
@@ -189,7 +191,7 @@ impl Entrance {
             let mut later = None;
             let response = poll_fn(|context| {
                 let (poll, time) = method.time(run_delay, || work.as_mut().poll(context));
-                let time = Some(time).filter(|time| *time >= LONG_POLL);
+                let time = Some(time).filter(|time| *time >= LONG_POLL_THRESHOLD);
                 match &mut later {
                     Some(later) => *later += time.unwrap_or_default(),
                     None => method.note(0, time.unwrap_or_default()),
@@ -211,7 +213,7 @@ impl Entrance {
             return yield_now().await;
         }
         let [first, later] = method.costs();
-        if first + later < LONG_POLL {
+        if first + later < LONG_POLL_THRESHOLD {
             return;
         }
         let Some(permit) = self.queue().acquire(Flow::current(None), Duration::MAX).await else {
@@ -223,10 +225,10 @@ impl Entrance {
         }
         // The next request waits for an idle thread too, so no permit is held while one computes.
         // Work that comes after a wait occupies no thread yet, so its starts are spaced.
-        if later / 2 < PACE.0 {
+        if later / 2 < MIN_START_INTERVAL {
             return permit.release_as(first + later);
         }
-        let pace = tokio::time::sleep(PACE.1.min(later / 2));
+        let pace = tokio::time::sleep(MAX_START_INTERVAL.min(later / 2));
         tokio::spawn(boxed(async move {
             pace.await;
             permit.release_as(first + later);
@@ -252,9 +254,10 @@ mod tests {
             let start = Instant::now();
             let delay = || Some(start.elapsed() * u32::from(is_starved));
             for _ in 0..4 {
-                method.note(0, method.time(delay, || std::thread::sleep(LONG_POLL * 10)).1);
+                method
+                    .note(0, method.time(delay, || std::thread::sleep(LONG_POLL_THRESHOLD * 10)).1);
             }
-            assert_eq!(method.costs()[0] < LONG_POLL, is_starved);
+            assert_eq!(method.costs()[0] < LONG_POLL_THRESHOLD, is_starved);
         }
     }
 }

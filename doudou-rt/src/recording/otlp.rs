@@ -32,7 +32,7 @@ use crate::context::redact::Redactor;
 use crate::service::BoxFuture;
 
 /// The time for which a stopping server waits for the collector.
-const FLUSH: Duration = Duration::from_secs(2);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 struct Otlp {
@@ -133,7 +133,9 @@ pub(super) fn start(records: &Arc<Records>) -> Option<BoxFuture<()>> {
             .build(),
     }));
     Some(Box::pin(async move {
-        let end = tokio::task::spawn_blocking(move || processor.shutdown_with_timeout(FLUSH)).await;
+        let end =
+            tokio::task::spawn_blocking(move || processor.shutdown_with_timeout(FLUSH_TIMEOUT))
+                .await;
         if let Ok(Err(error)) = end {
             tracing::warn!(%error, "the last spans didn't reach the collector");
         }

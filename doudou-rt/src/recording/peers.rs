@@ -28,7 +28,7 @@ impl fmt::Display for Silence {
 }
 
 /// The time that a member has to answer.
-const TIMEOUT: Duration = Duration::from_secs(4);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Maximum number of members that are asked at once, and of former members that are remembered.
 const MAX_MEMBERS: usize = 256;
@@ -135,7 +135,8 @@ impl Peers {
                         Err(Silence("wasn't asked, because the cluster is too large", None)),
                     );
                 }
-                let reply = match questions.ask(address, &question, TIMEOUT).await.as_deref() {
+                let reply = match questions.ask(address, &question, REPLY_TIMEOUT).await.as_deref()
+                {
                     None => Err(Silence("doesn't answer", None)),
                     Some(REFUSED) => Err(Silence(
                         "answers only members with a key",

@@ -16,7 +16,7 @@ use crate::service::BoxFuture;
 
 /// Time for which a stopping server keeps its entry. Clients learn meanwhile that it is draining,
 /// and of the server that replaces it.
-const NOTICE_TIME: Duration = Duration::from_secs(2);
+const DEREGISTRATION_DELAY: Duration = Duration::from_secs(2);
 
 /// Maximum time for that notice and the deregistration together.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -51,7 +51,14 @@ impl<S> Server<S> {
             Box::pin(async move {
                 if has_started(server.clone(), own.clone()).await {
                     let stopping = follow_checks(server, own.clone());
-                    announce_until(&registry, &own.0, has_registered, stopping, NOTICE_TIME).await;
+                    announce_until(
+                        &registry,
+                        &own.0,
+                        has_registered,
+                        stopping,
+                        DEREGISTRATION_DELAY,
+                    )
+                    .await;
                 }
             })
         }));

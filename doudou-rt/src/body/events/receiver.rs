@@ -13,8 +13,8 @@ use std::time::Duration;
 /// The most attempts in a row to resume a stream.
 const ATTEMPTS: u32 = 10;
 /// The pause before the first attempt. Each later one doubles.
-const FIRST_PAUSE: Duration = Duration::from_millis(250);
-const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+const FIRST_RESUME_DELAY: Duration = Duration::from_millis(250);
+const MAX_RESUME_DELAY: Duration = Duration::from_secs(10);
 
 /// The means to continue the stream of a topic.
 pub(crate) struct Resumption {
@@ -118,7 +118,7 @@ impl Receiver {
         while let Some(Resumption { last_id, reopen, .. }) = &mut self.resumption
             && self.attempts < ATTEMPTS
         {
-            let pause = LONGEST_PAUSE.min(FIRST_PAUSE * (1 << self.attempts));
+            let pause = MAX_RESUME_DELAY.min(FIRST_RESUME_DELAY * (1 << self.attempts));
             self.attempts += 1;
             // The readers of a stopped replica must not all return at the same moment.
             let shortened = pause / 1000 * (doudou_context::random() % 500) as u32;

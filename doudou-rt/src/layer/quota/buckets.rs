@@ -6,7 +6,7 @@ use std::time::Duration;
 use prometheus::{IntCounter, IntCounterVec, Opts};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::ledger::{GRACE, KIND, Ledger, Placed};
+use super::ledger::{BATCH_TIMEOUT, KIND, Ledger, Placed};
 use super::lock;
 use super::share::Grant;
 use crate::db::Db;
@@ -14,10 +14,10 @@ use crate::login_table::digest;
 
 /// Number of timeouts after which requests stop waiting for a slow database. After only one, a
 /// brief delay would let each instance admit a whole burst.
-pub(super) const PATIENCE: u32 = 3;
+pub(super) const TIMEOUTS_BEFORE_GIVING_UP: u32 = 3;
 
 /// Time after an error or a timeout before the next refill.
-const BACKOFF: Duration = Duration::from_secs(1);
+const REFILL_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Time that a probe adds to the row which all probes share.
 const PROBE_LIFETIME: Duration = Duration::from_mins(5);
@@ -85,13 +85,13 @@ impl Buckets {
     ) -> Option<Grant> {
         let result = loop {
             let since = self.ledger.owed_since(&progress);
-            let deadline = since + limit.min(GRACE);
+            let deadline = since + limit.min(BATCH_TIMEOUT);
             if let Ok(result) = timeout_at(deadline, &mut result).await {
                 break result.ok()?.inspect(|_| lock(&self.health).give_up_at = None);
             } else if self.ledger.owed_since(&progress) == since {
-                let delay = limit.min(GRACE) * (PATIENCE - 1);
+                let delay = limit.min(BATCH_TIMEOUT) * (TIMEOUTS_BEFORE_GIVING_UP - 1);
                 self.fall_back(&format!("no response within {:?}", deadline - since), delay);
-                break timeout(GRACE, result).await.ok()?.ok()?;
+                break timeout(BATCH_TIMEOUT, result).await.ok()?.ok()?;
             }
         };
         result.inspect_err(|error| self.fall_back(error, Duration::ZERO)).ok()
@@ -109,9 +109,9 @@ impl Buckets {
             let id = digest(&["probe"]);
             let write =
                 async { self.ledger.table().await?.extend(&id, KIND, PROBE_LIFETIME).await };
-            match timeout(GRACE, write).await {
+            match timeout(BATCH_TIMEOUT, write).await {
                 Ok(Ok(())) if start.elapsed() <= limit => lock(&self.health).give_up_at = None,
-                _ => sleep(BACKOFF).await,
+                _ => sleep(REFILL_RETRY_DELAY).await,
             }
         }
     }
@@ -126,7 +126,7 @@ impl Buckets {
     fn fall_back(&self, reason: &str, delay: Duration) {
         let mut health = lock(&self.health);
         let now = Instant::now();
-        health.retry_at = Some(now + BACKOFF);
+        health.retry_at = Some(now + REFILL_RETRY_DELAY);
         health.give_up_at = health.give_up_at.into_iter().chain([now + delay]).min();
         if health.warned_at.is_none_or(|time| time.elapsed() >= WARNING_INTERVAL) {
             health.warned_at = Some(now);

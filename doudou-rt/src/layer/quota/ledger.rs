@@ -26,7 +26,7 @@ const BATCH: usize = 200;
 const CLOCK_PRECISION: Duration = Duration::from_millis(1);
 
 /// Longest time for a batch, which continues in the background when its requests have given up.
-pub(super) const GRACE: Duration = Duration::from_secs(10);
+pub(super) const BATCH_TIMEOUT: Duration = Duration::from_secs(10);
 
 static LEDGERS: Mutex<Vec<Weak<Ledger>>> = Mutex::new(Vec::new());
 
@@ -89,7 +89,7 @@ impl Ledger {
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             // Opens the pool before the first request needs it. After a failure, that one tries again.
             let ledger = Arc::clone(&ledger);
-            runtime.spawn(async move { _ = timeout(GRACE, ledger.table()).await });
+            runtime.spawn(async move { _ = timeout(BATCH_TIMEOUT, ledger.table()).await });
         }
         ledger
     }
@@ -132,10 +132,10 @@ impl Ledger {
 
     async fn work(self: Arc<Self>) {
         while let Some(mut batch) = self.next_batch() {
-            let error = match timeout(GRACE, self.run(&mut batch)).await {
+            let error = match timeout(BATCH_TIMEOUT, self.run(&mut batch)).await {
                 Ok(Ok(())) => continue,
                 Ok(Err(error)) => error.to_string(),
-                Err(_) => format!("no response within {GRACE:?}"),
+                Err(_) => format!("no response within {BATCH_TIMEOUT:?}"),
             };
             for item in batch {
                 let _ = item.result.send(Err(error.clone()));

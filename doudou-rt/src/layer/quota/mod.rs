@@ -13,7 +13,7 @@ use std::{fmt, mem};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
 
-use self::buckets::{Buckets, PATIENCE};
+use self::buckets::{Buckets, TIMEOUTS_BEFORE_GIVING_UP};
 use self::ledger::{Placed, Progress};
 use self::share::Share;
 use crate::context::charges;
@@ -227,7 +227,7 @@ impl Quota {
                 let left = |since: Instant, timeouts: u32| {
                     self.timeout.saturating_mul(timeouts).saturating_sub(since.elapsed())
                 };
-                let wait = left(arrival.max(since), 1).min(left(since, PATIENCE));
+                let wait = left(arrival.max(since), 1).min(left(since, TIMEOUTS_BEFORE_GIVING_UP));
                 if !wait.is_zero() && self.buckets.is_responsive() {
                     return Ok(Some(wait));
                 }

@@ -28,7 +28,7 @@ const LEAK_DELAY: i128 = 50 * MILLISECOND;
 
 /// Time after which a rejection is checked against the shared bucket again. A reset, a refund or a
 /// corrected clock may have made room.
-const MAX_AGE: Duration = Duration::from_secs(2);
+const REJECTION_MAX_AGE: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
 pub(super) struct Share {
@@ -112,7 +112,7 @@ impl Share {
 
     /// Whether a long wait from [`covers`](Self::covers) rests on an old level of the bucket.
     pub(super) fn is_stale(&self, wait: Duration, now: u64) -> bool {
-        wait.min(Duration::from_nanos(now.saturating_sub(self.refilled_at))) > MAX_AGE
+        wait.min(Duration::from_nanos(now.saturating_sub(self.refilled_at))) > REJECTION_MAX_AGE
     }
 
     /// Undoes [`spend`](Self::spend). Returns whether the caller must see to [`Self::give_back`].

@@ -8,7 +8,7 @@ use std::time::Instant;
 use http::StatusCode;
 use prometheus::{IntCounterVec, Opts};
 
-use super::AFTERMATH;
+use super::FAILURE_RETENTION;
 use crate::context::blame::{Blame, Dependency};
 use crate::metrics::Metrics;
 use crate::recording::cut;
@@ -37,7 +37,7 @@ impl Failures {
             let mut reasons = self.reasons.lock().unwrap_or_else(PoisonError::into_inner);
             let (error, blamed) = reasons.entry(format!("{method} {path}")).or_default();
             *error = blame.error.map(|error| cut(&error, 2000));
-            blamed.retain(|_, time| now - *time < AFTERMATH);
+            blamed.retain(|_, time| now - *time < FAILURE_RETENTION);
             blamed.extend(blame.dependencies.into_iter().map(|dependency| (dependency, now)));
         }
     }

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use doudou_jobs::{Cause, State};
 use tokio::sync::Mutex;
 
-use super::MINUTE;
 use super::report::{Finding, UNATTENDED};
 use crate::context::blame::Dependency;
 use crate::jobs::Queue;
@@ -15,7 +14,13 @@ use crate::manage::requests::url;
 use crate::manage::times::Span;
 
 /// The time for which a report waits for the databases.
-const PATIENCE: Duration = Duration::from_secs(2);
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The longest time for which the findings of one reading are reused.
+const MAX_CACHE_TIME: Duration = Duration::from_mins(1);
+
+/// The time from which a retried job, a due job or the lag of a subscription is a problem.
+const TOLERATED_DELAY: Duration = Duration::from_mins(1);
 
 /// The number of jobs among which the most frequent error is chosen.
 const SAMPLE: usize = 100;
@@ -45,13 +50,13 @@ impl Cache {
                             found.push(unreadable(&service, &error.to_string()));
                         }
                     }
-                    *until = Some(Instant::now() + (20 * start.elapsed()).min(MINUTE));
+                    *until = Some(Instant::now() + (20 * start.elapsed()).min(MAX_CACHE_TIME));
                 }
                 found.clone()
             });
             task.await.ok()
         };
-        let found = tokio::time::timeout(PATIENCE, read).await.ok().flatten();
+        let found = tokio::time::timeout(DATABASE_TIMEOUT, read).await.ok().flatten();
         found.unwrap_or_else(|| {
             vec![unreadable(service, "no connection is free, or the database is slow")]
         })
@@ -89,14 +94,15 @@ async fn read(queue: &Queue, service: &str, found: &mut Vec<Finding>) -> doudou_
         if count.oldest_retried > 0 {
             let causes = queue.store.causes(&count.kind, State::Waiting, SAMPLE).await?;
             let age = duration(count.oldest_retried);
-            let note = age < MINUTE && causes.iter().all(|cause| cause.note.attempt < ATTEMPTS);
+            let note =
+                age < TOLERATED_DELAY && causes.iter().all(|cause| cause.note.attempt < ATTEMPTS);
             let text = format!("fails and is retried: the first error was {} ago", Span(age));
             found.push(Finding { note, ..finding("retried", text, causes.first()).lasting(age) });
         }
         if count.is_paused {
             let text = format!("is paused: {} due", count.due);
             found.push(Finding { note: true, ..finding("paused", text, None) });
-        } else if count.due > 0 && duration(count.oldest) >= MINUTE {
+        } else if count.due > 0 && duration(count.oldest) >= TOLERATED_DELAY {
             let age = duration(count.oldest);
             let text = format!("is late: {} due, the oldest for {}", count.due, Span(age));
             let mut late = finding("late", text, None).lasting(age);
@@ -111,7 +117,7 @@ async fn read(queue: &Queue, service: &str, found: &mut Vec<Finding>) -> doudou_
     }
     #[cfg(feature = "topics")]
     for standing in queue.subscriptions().await? {
-        let note = !standing.is_gone && duration(standing.lag) < MINUTE;
+        let note = !standing.is_gone && duration(standing.lag) < TOLERATED_DELAY;
         if !note || standing.problem.is_some() {
             let text = format!("lags by {}", Span(duration(standing.lag)));
             let finding =

@@ -34,13 +34,13 @@ use crate::context::blame::Dependency;
 use crate::recording::{Peers, Question};
 
 /// The time over which failures are counted.
-const MINUTE: Duration = Duration::from_mins(1);
+const FAILURE_WINDOW: Duration = Duration::from_mins(1);
 
 /// The longest time for which a past event is reported.
-const MEMORY: Duration = Duration::from_mins(5);
+const EVENT_RETENTION: Duration = Duration::from_mins(5);
 
 /// The longest time for which a counter shows a failure: a minute and one interval.
-const AFTERMATH: Duration = Duration::from_secs(70);
+const FAILURE_RETENTION: Duration = Duration::from_secs(70);
 
 /// Whether failures are frequent enough for a problem: one in twenty.
 fn is_frequent(failures: u64, all: u64) -> bool {
@@ -135,7 +135,9 @@ impl Status {
         let mut events = peers.registry.recent_events();
         events.sort_by_key(|event| event.at);
         let mut dead = BTreeMap::new();
-        for event in events.iter().filter(|event| event.at.elapsed().unwrap_or_default() < MEMORY) {
+        for event in
+            events.iter().filter(|event| event.at.elapsed().unwrap_or_default() < EVENT_RETENTION)
+        {
             match event.kind {
                 EventKind::Died => dead.insert(&event.member, event.at),
                 _ => dead.remove(&event.member),

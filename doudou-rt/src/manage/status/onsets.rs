@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use super::AFTERMATH;
+use super::FAILURE_RETENTION;
 use super::report::{Finding, LOCKED};
 use crate::manage::times::Span;
 
@@ -14,7 +14,7 @@ impl Onsets {
     /// Dates the problems. Adds the outages and locks that are over, because their symptoms still
     /// count, and would otherwise be taken for causes.
     pub(super) fn update(&mut self, findings: &mut Vec<Finding>, now: Instant) {
-        self.0.retain(|(.., last)| now - *last < AFTERMATH);
+        self.0.retain(|(.., last)| now - *last < FAILURE_RETENTION);
         for finding in findings.iter_mut().filter(|finding| !finding.note) {
             let known = self.0.iter().position(|(old, ..)| old.is_like(finding));
             let first = known.map_or(now, |index| self.0.remove(index).1);

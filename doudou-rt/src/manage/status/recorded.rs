@@ -11,10 +11,13 @@ use doudou_context::recording::{
 use super::counters::dead_callee;
 use super::report::{Example, Finding, LOCKED, Report, Traffic};
 use super::routes::{NOTICEABLE_MS, list_url};
-use super::{Failures, MEMORY, MINUTE, is_frequent};
+use super::{EVENT_RETENTION, FAILURE_WINDOW, Failures, is_frequent};
 use crate::context::blame::Dependency;
 use crate::manage::times::Span;
 use crate::recording::{REPEATED, Records, short_sql};
+
+/// The age from which unfinished work may count as hanging, even if its usual speed is unknown.
+const HANGING_AGE: Duration = Duration::from_mins(1);
 
 /// The number of runs of one query in a request from which they are a problem.
 const TOO_MANY_RUNS: u64 = 20;
@@ -107,7 +110,7 @@ pub(super) fn blame_jobs(records: &Records, jobs: &mut [Finding]) {
         let blamed = records.recorder.recordings().iter().find_map(|recording| {
             let entry = recording.entry();
             let is_own = entry.has_failed()
-                && entry.ended_ago() < MEMORY
+                && entry.ended_ago() < EVENT_RETENTION
                 && records.title(&entry).eq_ignore_ascii_case(&job.subject);
             is_own.then(|| failed_by(records, &entry))
         });
@@ -124,7 +127,7 @@ fn add_stuck(records: &Records, running: &[Arc<Recording>], report: &mut Report)
         let statement = blocked_statement(&entry);
         let exceeds =
             |past: &Tally| entry.took().as_secs_f64() * 1000.0 > 3.0 * past.percentile(99);
-        let is_old = entry.took() >= MINUTE;
+        let is_old = entry.took() >= HANGING_AGE;
         // A job, a long poll or an upload takes long by design.
         let is_problem = match (entry.origin, &statement, report.routes.get(&title)) {
             (Origin::Job { .. }, None, _) => continue,
@@ -155,7 +158,7 @@ fn add_callees(
     ended: &[Arc<Recording>],
     report: &mut Report,
 ) {
-    let window = records.recorder.complete_for().min(MINUTE);
+    let window = records.recorder.complete_for().min(FAILURE_WINDOW);
     let mut names = BTreeMap::new();
     let mut callees = BTreeMap::<String, (u64, u64, Option<Example>)>::new();
     for entry in
@@ -207,8 +210,10 @@ fn add_examples(
     report: &mut Report,
 ) {
     let mut seen = BTreeSet::new();
-    for entry in
-        ended.iter().map(|recording| recording.entry()).filter(|entry| entry.ended_ago() < MEMORY)
+    for entry in ended
+        .iter()
+        .map(|recording| recording.entry())
+        .filter(|entry| entry.ended_ago() < EVENT_RETENTION)
     {
         let Origin::Request { route, .. } = entry.origin else { continue };
         let route = records.route(route);
@@ -265,10 +270,10 @@ mod tests {
         };
         drop(start(request));
         start(Origin::Job { attempt: 1 })
-            .during(|| begin_statement("", "", Instant::now() - MINUTE));
+            .during(|| begin_statement("", "", Instant::now() - HANGING_AGE));
         for recording in records.recorder.recordings() {
             let mut entry = recording.entry();
-            entry.start -= MINUTE;
+            entry.start -= HANGING_AGE;
             entry.duration = None;
         }
         start(request).during(|| {

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use doudou_cluster::{MemberState, Members, Record};
 
-use super::MEMORY;
+use super::EVENT_RETENTION;
 use super::report::Finding;
 
 #[derive(Default)]
@@ -41,20 +41,22 @@ impl Restarts {
                 self.seen.push(Restart { time: now, name: member.name.clone(), old });
             }
         }
-        self.known
-            .retain(|name, (_, listed)| now - *listed < MEMORY || members.get(name).is_some());
+        self.known.retain(|name, (_, listed)| {
+            now - *listed < EVENT_RETENTION || members.get(name).is_some()
+        });
         // A process that has only lost its name to another is listed again under a new one.
         let is_running = |old: &Record| {
             let mut records = members.active().filter_map(|member| member.record.as_ref());
             records
                 .any(|record| record.registered_at == old.registered_at && record.port == old.port)
         };
-        self.seen.retain(|restart| now - restart.time < MEMORY && !is_running(&restart.old));
+        self.seen
+            .retain(|restart| now - restart.time < EVENT_RETENTION && !is_running(&restart.old));
     }
 
     pub(super) fn findings(&self) -> Vec<Finding> {
         let mut counts = BTreeMap::<_, (usize, Instant)>::new();
-        let recent = self.seen.iter().filter(|restart| restart.time.elapsed() < MEMORY);
+        let recent = self.seen.iter().filter(|restart| restart.time.elapsed() < EVENT_RETENTION);
         for Restart { time, name, old } in recent {
             counts.entry((&old.service, name)).or_insert((0, *time)).0 += 1;
         }

@@ -7,7 +7,7 @@ use doudou_context::recording::{History, INTERVAL, INTERVALS, Tally};
 use serde::Serialize;
 
 use super::report::{Example, Finding, PARTLY, Report, Traffic};
-use super::{MEMORY, MINUTE, is_frequent};
+use super::{EVENT_RETENTION, FAILURE_WINDOW, is_frequent};
 use crate::manage::requests::url;
 use crate::recording::Millis;
 
@@ -77,7 +77,7 @@ impl Traffic {
     pub(super) fn of(History { intervals, earlier, .. }: History) -> Self {
         Self {
             all: Tally::sum(&intervals),
-            recent: newest(&intervals, MINUTE, ENOUGH_REQUESTS),
+            recent: newest(&intervals, FAILURE_WINDOW, ENOUGH_REQUESTS),
             latest: newest(&intervals, 2 * INTERVAL, ENOUGH_REQUESTS / 2),
             usual: usual(&intervals, earlier),
             intervals: intervals.iter().map(|tally| Interval::of(tally).into_array()).collect(),
@@ -92,12 +92,12 @@ impl Traffic {
 }
 
 /// Sums the newest intervals that cover `min_window`. For a route with little traffic, it adds
-/// older ones until there are `min_requests`, but none older than [`MEMORY`].
+/// older ones until there are `min_requests`, but none older than [`EVENT_RETENTION`].
 fn newest(intervals: &VecDeque<Tally>, min_window: Duration, min_requests: u64) -> Tally {
     let mut total = Tally::default();
     let mut age = Duration::ZERO;
     for interval in intervals {
-        let needs_more = age < MEMORY && total.requests() < min_requests;
+        let needs_more = age < EVENT_RETENTION && total.requests() < min_requests;
         if age < min_window || needs_more {
             total = Tally::sum([&total, interval]);
         }

@@ -14,7 +14,7 @@ use crate::metrics::Reading;
 use crate::recording::Records;
 
 const PATHS: [&str; 3] = ["/items", "/cart", "/price"];
-const LONG: Duration = Duration::from_secs(20);
+const SLOW_REQUEST_TIME: Duration = Duration::from_secs(20);
 
 struct Node {
     name: &'static str,
@@ -44,13 +44,13 @@ impl Node {
         let recorder = &self.records.recorder;
         let mut root =
             recorder.request(origin, &mut Current::get(), "GET", path, std::iter::empty());
-        root.during(|| recording::add(kind, text, Instant::now(), LONG, true));
+        root.during(|| recording::add(kind, text, Instant::now(), SLOW_REQUEST_TIME, true));
         let outcome = status.map_or(Outcome::Done, Outcome::Status);
         root.end(outcome);
         let newest = recorder.recordings().remove(0);
         let mut entry = newest.entry();
-        entry.start -= LONG;
-        entry.duration = status.map(|_| LONG);
+        entry.start -= SLOW_REQUEST_TIME;
+        entry.duration = status.map(|_| SLOW_REQUEST_TIME);
         entry.spans[0] = recording::Span {
             start: entry.start,
             duration: entry.duration,
@@ -72,7 +72,7 @@ impl Node {
         recorded::add(&self.records, &failures, &mut report);
         for path in PATHS {
             let traffic = report.routes.entry(format!("GET {path}")).or_default();
-            let took = if traffic.slow.is_some() { LONG } else { Duration::ZERO };
+            let took = if traffic.slow.is_some() { SLOW_REQUEST_TIME } else { Duration::ZERO };
             for _ in 0..10 {
                 traffic.usual.count(Duration::ZERO, false);
                 traffic.recent.count(took, false);
@@ -247,10 +247,10 @@ fn an_outage_explains_its_symptoms_until_they_expire() {
         let start = Instant::now();
         let mut findings = vec![outage()];
         onsets.update(&mut findings, start);
-        onsets.update(&mut findings, start + LONG);
+        onsets.update(&mut findings, start + SLOW_REQUEST_TIME);
         assert_eq!(findings.remove(0).seconds, 20);
-        onsets.update(&mut cluster.stock[0].findings, start + 2 * LONG);
-        onsets.update(&mut findings, start + LONG + AFTERMATH);
+        onsets.update(&mut cluster.stock[0].findings, start + 2 * SLOW_REQUEST_TIME);
+        onsets.update(&mut findings, start + SLOW_REQUEST_TIME + FAILURE_RETENTION);
         assert!(findings.is_empty());
     }
     assert_eq!(cards(&status(&[recovered, overload])), ["stock earlier db:3306"]);

@@ -12,7 +12,7 @@ use tokio::sync::watch::Receiver;
 use super::onsets::Onsets;
 use super::report::{Finding, Report};
 use super::restarts::Restarts;
-use super::{Failures, MINUTE, counters, membership, recorded, registries};
+use super::{FAILURE_WINDOW, Failures, counters, membership, recorded, registries};
 use crate::config::host_name;
 use crate::context::blame::Dependency;
 use crate::manage::Health;
@@ -89,7 +89,7 @@ impl Watch {
             let now = watch.sources.reading();
             watch.date(&mut watch.judge(&now).findings);
             let mut readings = watch.readings();
-            readings.truncate((MINUTE.as_secs() / INTERVAL.as_secs()) as usize);
+            readings.truncate((FAILURE_WINDOW.as_secs() / INTERVAL.as_secs()) as usize);
             readings.push_front(now);
         }
     }

@@ -15,7 +15,7 @@ use super::ping::Pings;
 use crate::Config;
 
 /// How long a connection that has sent its last byte waits for the client to close.
-const LINGER: Duration = Duration::from_secs(2);
+const LINGER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The longest interval of pings. It is a quarter of the read timeout of common proxies.
 const PING_INTERVAL: Duration = Duration::from_secs(15);
@@ -49,7 +49,7 @@ impl Clock {
             .into_iter()
             .filter(|timeout| !timeout.is_zero())
             .min()
-            .unwrap_or(LINGER);
+            .unwrap_or(LINGER_TIMEOUT);
         let tick = (shortest / 4).clamp(Duration::from_millis(10), Duration::from_secs(1));
         let copies_from = AtomicU32::new(u32::MAX);
         Arc::new(Self { start: Instant::now(), tick, now: AtomicU32::new(0), copies_from })
@@ -106,7 +106,7 @@ impl Limits {
             read: clock.limit(config.read_timeout),
             write: clock.limit(config.write_timeout),
             idle: clock.limit(config.idle_timeout),
-            linger: clock.limit(LINGER),
+            linger: clock.limit(LINGER_TIMEOUT),
             ping: clock
                 .limit(config.idle_timeout / 4)
                 .into_iter()

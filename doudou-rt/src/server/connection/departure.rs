@@ -16,7 +16,7 @@ use tokio::net::TcpStream;
 use tokio::time::{Sleep, sleep};
 
 /// The interval of checks while unread bytes keep the socket readable, so that no event wakes it.
-const RECHECK: Duration = Duration::from_millis(25);
+const DISCONNECT_CHECK_INTERVAL: Duration = Duration::from_millis(25);
 
 #[derive(Debug, Default)]
 pub(super) struct Departure {
@@ -54,7 +54,7 @@ impl Departure {
         let readiness = stream.ready(Interest::READABLE).now_or_never();
         let has_left = matches!(readiness, Some(Ok(ready)) if ready.is_read_closed());
         self.has_left.store(has_left, Relaxed);
-        let mut timer = Box::pin(sleep(RECHECK));
+        let mut timer = Box::pin(sleep(DISCONNECT_CHECK_INTERVAL));
         if has_left || timer.poll_unpin(context).is_ready() {
             context.waker().wake_by_ref();
         }

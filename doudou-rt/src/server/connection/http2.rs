@@ -17,7 +17,7 @@ const CONNECTION_WINDOW: u32 = 16 << 20;
 const FEWEST_RESETS: usize = 1024;
 
 /// Minimum time between two warnings about the same limit.
-const WARNING_PAUSE: Duration = Duration::from_mins(1);
+const WARNING_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The HTTP/2 settings of a port.
 pub(crate) struct Http2 {
@@ -85,7 +85,7 @@ struct Throttle(Mutex<Option<Instant>>);
 impl Throttle {
     fn allows(&self) -> bool {
         let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_due = last.is_none_or(|last| last.elapsed() >= WARNING_PAUSE);
+        let is_due = last.is_none_or(|last| last.elapsed() >= WARNING_INTERVAL);
         if is_due {
             *last = Some(Instant::now());
         }

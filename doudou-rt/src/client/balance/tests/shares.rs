@@ -2,14 +2,14 @@
 
 use super::*;
 
-const STEP: Duration = Duration::from_millis(5);
+const CALL_DURATION: Duration = Duration::from_millis(5);
 
 /// Makes sequential calls of 5 ms with the keys `0..calls`. Returns the share of `n0`.
 fn share(cluster: &Cluster, calls: u32) -> f64 {
     let call = |key: &u32| {
         let pick = cluster.pick_key(u64::from(*key));
         let is_first = &**pick.base_url() == "http://n0:6060";
-        cluster.env.pass(STEP);
+        cluster.env.pass(CALL_DURATION);
         pick.finish(Outcome::Success);
         is_first
     };
@@ -23,7 +23,7 @@ fn pick_first(cluster: &Cluster, route: u64) -> Pick<Virtual> {
         if name(&pick) == "n0" {
             return pick;
         }
-        cluster.env.pass(STEP);
+        cluster.env.pass(CALL_DURATION);
         pick.finish(Outcome::Success);
     }
     panic!("n0 is never picked");
@@ -83,7 +83,7 @@ fn a_faster_canary_keeps_to_its_weight() {
             (0..3).map(|_| cluster.pick()).partition(|pick| name(pick) == "n0");
         canary_calls += canary.len();
         for picks in [canary, old] {
-            cluster.env.pass(STEP);
+            cluster.env.pass(CALL_DURATION);
             picks.into_iter().for_each(|pick| pick.finish(Outcome::Success));
         }
     }

@@ -52,7 +52,7 @@ pub(crate) trait ServerConnection: Send + Sync {
 /// `GDD_BODY_LIMIT`, and with [`BodyError::TooSlow`] when it stalls for `GDD_READ_TIMEOUT` or falls
 /// that far behind a rate of 500 bytes per second.
 pub struct Incoming {
-    source: Source,
+    source: InnerBody,
     /// Bytes left before the limit.
     remaining: u64,
     /// Created on the first wait, so a body that arrives with its head needs no timer.
@@ -65,7 +65,7 @@ pub struct Incoming {
 }
 
 /// The source of the bytes.
-enum Source {
+enum InnerBody {
     Wire(hyper::body::Incoming),
     /// A body transformed or wrapped by a layer, limited to `limit` bytes.
     Layer {
@@ -106,7 +106,7 @@ impl Incoming {
         let remaining = connection.config().body_limit;
         let extra = (client.is_some() || tee.is_some())
             .then(|| Box::new(Extra { client, tee, ..Extra::default() }));
-        let source = Source::Wire(body);
+        let source = InnerBody::Wire(body);
         Self { source, remaining, pace: None, ended: false, connection: Some(connection), extra }
     }
 
@@ -117,7 +117,7 @@ impl Incoming {
         B: Body<Data = Bytes, Error = BoxError> + Send + Sync + 'static,
     {
         let extra = client.is_some().then(|| Box::new(Extra { client, ..Extra::default() }));
-        let source = Source::Layer { body: Box::pin(body), limit: u64::MAX };
+        let source = InnerBody::Layer { body: Box::pin(body), limit: u64::MAX };
         Self { source, remaining: u64::MAX, pace: None, ended: false, connection: None, extra }
     }
 
@@ -132,7 +132,8 @@ impl Incoming {
     ) -> Self {
         use http_body_util::{BodyExt as _, Full};
         let limit = connection.config().body_limit;
-        let source = Source::Layer { body: Box::pin(Full::new(bytes).map_err(Into::into)), limit };
+        let source =
+            InnerBody::Layer { body: Box::pin(Full::new(bytes).map_err(Into::into)), limit };
         let extra =
             Some(Box::new(Extra { client, tee, receiver: Some(receiver), ..Extra::default() }));
         let connection = Some(connection);
@@ -207,7 +208,7 @@ impl Incoming {
             #[cfg(any(feature = "grpc", feature = "mcp"))]
             receiver: None,
         }));
-        let source = Source::Layer { body: Box::pin(remake(self)), limit };
+        let source = InnerBody::Layer { body: Box::pin(remake(self)), limit };
         Self { source, remaining: limit, pace: None, ended: false, connection, extra }
     }
 
@@ -254,11 +255,11 @@ impl Incoming {
 
     fn too_large(&self) -> BodyError {
         let limit = match &self.source {
-            Source::Wire(_) => self
+            InnerBody::Wire(_) => self
                 .connection
                 .as_ref()
                 .map_or(u64::MAX, |connection| connection.config().body_limit),
-            Source::Layer { limit, .. } => *limit,
+            InnerBody::Layer { limit, .. } => *limit,
         };
         BodyError::TooLarge { limit }
     }
@@ -267,7 +268,7 @@ impl Incoming {
         let Some(connection) = &self.connection else { return Poll::Pending };
         let timeout = connection.config().read_timeout;
         // The wrapped body enforces the timeout itself.
-        if timeout.is_zero() || matches!(self.source, Source::Layer { .. }) {
+        if timeout.is_zero() || matches!(self.source, InnerBody::Layer { .. }) {
             return Poll::Pending;
         }
         let pace = self.pace.get_or_insert_with(|| Box::new(Pace::new(timeout)));
@@ -275,7 +276,7 @@ impl Incoming {
     }
 }
 
-impl Source {
+impl InnerBody {
     fn poll_frame(
         &mut self,
         context: &mut Context<'_>,
@@ -367,7 +368,7 @@ impl Body for Incoming {
 
 impl Drop for Incoming {
     fn drop(&mut self) {
-        if let Source::Wire(body) = &self.source
+        if let InnerBody::Wire(body) = &self.source
             && !self.ended
             && !body.is_end_stream()
             && let Some(connection) = &self.connection

@@ -26,18 +26,20 @@ pub(super) enum Payload {
 
 impl Payload {
     /// Returns the content type and the finished body.
-    pub(super) fn finish(self) -> Result<(HeaderValue, Source), String> {
+    pub(super) fn finish(self) -> Result<(HeaderValue, RepeatableBody), String> {
         Ok(match self {
             Self::Bytes(content_type, bytes) => {
-                (HeaderValue::from_static(content_type), Source::Bytes(bytes))
+                (HeaderValue::from_static(content_type), RepeatableBody::Bytes(bytes))
             }
-            Self::Form(text) => (HeaderValue::from_static(FORM), Source::Bytes(text.into())),
+            Self::Form(text) => {
+                (HeaderValue::from_static(FORM), RepeatableBody::Bytes(text.into()))
+            }
             Self::Parts(parts) => {
                 let content_type = format!("multipart/form-data; boundary={}", parts.boundary);
                 let content_type = content_type.try_into();
                 let content_type = content_type
                     .map_err(|error: http::header::InvalidHeaderValue| error.to_string())?;
-                (content_type, Source::Parts(parts.finish()))
+                (content_type, RepeatableBody::Parts(parts.finish()))
             }
         })
     }
@@ -45,16 +47,16 @@ impl Payload {
 
 /// A body that can be sent repeatedly. Files are read by offset.
 #[derive(Debug, Clone)]
-pub(super) enum Source {
+pub(super) enum RepeatableBody {
     Bytes(Bytes),
     Parts(PartsBody),
 }
 
-impl From<Source> for reqwest::Body {
-    fn from(source: Source) -> Self {
+impl From<RepeatableBody> for reqwest::Body {
+    fn from(source: RepeatableBody) -> Self {
         match source {
-            Source::Bytes(bytes) => bytes.into(),
-            Source::Parts(parts) => Self::wrap(parts),
+            RepeatableBody::Bytes(bytes) => bytes.into(),
+            RepeatableBody::Parts(parts) => Self::wrap(parts),
         }
     }
 }

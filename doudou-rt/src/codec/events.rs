@@ -6,7 +6,7 @@
 use super::Rejection;
 use super::json::Writer;
 use super::reply::with_status;
-use crate::body::events::{Item, Source, X_STREAM_START};
+use crate::body::events::{Item, TopicEntry, X_STREAM_START};
 use crate::service::BoxFuture;
 use crate::service::admission::Validity;
 use crate::{Authenticate, Body, BoxError, EventStream, Problem, Response, Route, StreamError};
@@ -237,10 +237,10 @@ fn message(value: &impl Serialize, id: Option<String>) -> Result<String, StreamE
 /// Formats a position of a topic, with its event if there is one.
 fn topic_message(
     value: Option<&impl Serialize>,
-    source: Source,
+    source: TopicEntry,
     no_value: &str,
 ) -> Result<String, StreamError> {
-    let Source { id, origin, json } = source;
+    let TopicEntry { id, origin, json } = source;
     let data = value.map(|value| json.map_or_else(|| to_json(value), |json| Ok(json.into_bytes())));
     let data = data.map(|json| field("data", json?)).transpose()?;
     let data = data.as_deref().unwrap_or(no_value);

@@ -19,7 +19,7 @@ use crate::Problem;
 pub(crate) type Receive<'r> = &'r mut dyn FnMut(&str) -> Result<(), Rejection>;
 
 /// The arguments of a call that are fields of its method's form.
-pub(crate) trait Source: Send + Sync {
+pub(crate) trait FormArguments: Send + Sync {
     /// Returns the names, in the order of the method's parameters.
     fn names(&self) -> Vec<&'static str>;
 
@@ -35,7 +35,7 @@ pub(crate) trait Source: Send + Sync {
 
 /// The request extension with these arguments. It is added after the layers.
 #[derive(Clone)]
-pub(crate) struct Passed(pub(crate) Arc<dyn Source>);
+pub(crate) struct Passed(pub(crate) Arc<dyn FormArguments>);
 
 /// Returns the bytes of memory that the lists of a message with `size` bytes may take. Two bytes can
 /// stand for an item of any size. `limit` is that of the body.

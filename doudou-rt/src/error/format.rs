@@ -9,17 +9,18 @@ use crate::Response;
 use crate::context::{Current, X_REQUEST_ID};
 use crate::envelope::Envelope;
 
-/// Whether a service of this process has an error format. Other programs don't pay for [`Source`].
+/// Whether a service of this process has an error format. Other programs don't pay for
+/// [`ProblemInBody`].
 static ENABLED: AtomicBool = AtomicBool::new(false);
 
 /// A response extension with the problem in the body, which a layer may have compressed.
 #[derive(Clone)]
-struct Source(Problem);
+struct ProblemInBody(Problem);
 
 /// Records that `problem` is the body of a response.
 pub(super) fn mark(response: &mut Response, problem: Problem) {
     if ErrorFormat::is_enabled() {
-        response.extensions_mut().insert(Source(problem));
+        response.extensions_mut().insert(ProblemInBody(problem));
     }
 }
 
@@ -61,7 +62,7 @@ impl ErrorFormat {
 
     #[inline]
     pub(crate) fn applies_to(response: &Response) -> bool {
-        if response.extensions().get::<Source>().is_none() {
+        if response.extensions().get::<ProblemInBody>().is_none() {
             return false;
         }
         // A layer that turns an error into a success may have given it a body of its own.
@@ -78,7 +79,7 @@ impl ErrorFormat {
     /// response, while the problem keeps its own.
     #[cold]
     pub(crate) fn convert(self, response: &mut Response, request_id: Option<HeaderValue>) {
-        let Some(Source(mut problem)) = response.extensions_mut().remove() else { return };
+        let Some(ProblemInBody(mut problem)) = response.extensions_mut().remove() else { return };
         let is_sent_as_success = response.status().is_success();
         if !is_sent_as_success {
             problem.status = response.status();

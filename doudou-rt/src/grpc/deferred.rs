@@ -23,7 +23,7 @@ use super::request::{self, blame};
 use super::{Field, Location, MESSAGE, Rpc};
 use crate::codec::Rejection;
 use crate::codec::arguments::{Encoded, FORM};
-use crate::codec::passed::{Passed, Receive, Source, allowance};
+use crate::codec::passed::{FormArguments, Passed, Receive, allowance};
 use crate::context::input;
 use crate::{Body, Problem};
 
@@ -133,7 +133,7 @@ impl Deferred {
     }
 }
 
-impl Source for Deferred {
+impl FormArguments for Deferred {
     fn names(&self) -> Vec<&'static str> {
         self.passed().map(|(_, field)| field.key).collect()
     }

@@ -115,7 +115,7 @@ struct Shared {
 
 #[derive(Clone)]
 struct Issuer {
-    source: Source,
+    source: KeySource,
     /// The names or paths of the claims that hold roles.
     role_claims: Vec<String>,
     /// The same for scopes. It is empty by default.
@@ -124,7 +124,7 @@ struct Issuer {
 
 /// The origin of the keys.
 #[derive(Clone)]
-enum Source {
+enum KeySource {
     Own(Box<Own>),
     Provider(Arc<Provider>),
 }
@@ -185,7 +185,7 @@ impl<C> Jwt<C> {
     #[must_use]
     pub fn test() -> Self {
         let role_claims = settings::default_role_claims();
-        let source = Source::Own(Box::new(Own::test(type_name::<C>())));
+        let source = KeySource::Own(Box::new(Own::test(type_name::<C>())));
         Self::of(vec![Issuer { source, role_claims, scope_claims: Vec::new() }])
     }
 
@@ -241,11 +241,11 @@ impl<C> Jwt<C> {
     pub fn for_purpose<D>(&self, purpose: &str) -> Jwt<D> {
         let mut issuers = self.shared.issuers.clone();
         issuers.retain_mut(|issuer| match &mut issuer.source {
-            Source::Own(own) => {
+            KeySource::Own(own) => {
                 own.set_purpose(purpose);
                 true
             }
-            Source::Provider(_) => purpose == own::LOGIN,
+            KeySource::Provider(_) => purpose == own::LOGIN,
         });
         Jwt { origins: self.origins.clone(), ..Jwt::of(issuers) }
     }
@@ -303,8 +303,8 @@ impl<C> Jwt<C> {
         C: Serialize,
     {
         let mut results = self.shared.issuers.iter().map(|issuer| match &issuer.source {
-            Source::Own(own) => own.issue(claims),
-            Source::Provider(_) => Err(Failure::NoKey),
+            KeySource::Own(own) => own.issue(claims),
+            KeySource::Provider(_) => Err(Failure::NoKey),
         });
         let result = results.find(|result| !matches!(result, Err(Failure::NoKey)));
         result.unwrap_or(Err(Failure::NoKey)).map_err(IssueError)
@@ -331,7 +331,7 @@ impl<C> Jwt<C> {
             let shared = shared.clone();
             Box::pin(async move {
                 for issuer in &shared.issuers {
-                    if let Source::Provider(provider) = &issuer.source {
+                    if let KeySource::Provider(provider) = &issuer.source {
                         provider.ready().await?;
                     }
                 }
@@ -377,8 +377,8 @@ impl Shared {
         let mut kept = None::<Refusal>;
         for issuer in &self.issuers {
             let result = match &issuer.source {
-                Source::Own(own) if own.rules.has_issuer(token) => own.verify(token),
-                Source::Provider(provider) if provider.has_issuer(token) => {
+                KeySource::Own(own) if own.rules.has_issuer(token) => own.verify(token),
+                KeySource::Provider(provider) if provider.has_issuer(token) => {
                     provider.verify(token).await
                 }
                 _ => continue,
@@ -387,8 +387,8 @@ impl Shared {
             kept = kept.filter(|kept| kept.reason != UNKNOWN_KEY).or(Some(refusal));
         }
         let names = self.issuers.iter().flat_map(|issuer| match &issuer.source {
-            Source::Own(own) => own.rules.issuers.clone(),
-            Source::Provider(provider) => provider.issuers(),
+            KeySource::Own(own) => own.rules.issuers.clone(),
+            KeySource::Provider(provider) => provider.issuers(),
         });
         Err(kept.unwrap_or_else(|| rules::wrong_issuer(token, &names.collect::<Vec<_>>())))
     }

@@ -8,7 +8,7 @@ use super::own::{Own, Pair};
 use super::provider::{Options, Provider};
 use super::rules::Rules;
 use super::sign_in;
-use super::{Issuer, Source};
+use super::{Issuer, KeySource};
 use crate::Settings;
 use crate::client::discovery::Discovery;
 use crate::config::{Secret, notice};
@@ -115,7 +115,7 @@ impl JwtSettings {
         }
         let names = vec![name.to_owned()];
         let rules = Rules { issuers: names.clone(), audiences: names, audience_claim: None };
-        Ok(self.issuer(Source::Own(Box::new(Own::new(pairs, rules, self.jwt_lifetime, claims)))))
+        Ok(self.issuer(KeySource::Own(Box::new(Own::new(pairs, rules, self.jwt_lifetime, claims)))))
     }
 
     fn short_times(&self) -> Mistakes {
@@ -124,7 +124,7 @@ impl JwtSettings {
         too_short.map(|(name, _)| format!("{name} must be at least 1s")).collect()
     }
 
-    fn issuer(&self, source: Source) -> Issuer {
+    fn issuer(&self, source: KeySource) -> Issuer {
         Issuer {
             source,
             role_claims: self.role_claims(),
@@ -137,7 +137,7 @@ impl JwtSettings {
         Rules { issuers, audiences: self.jwt_audience.clone(), audience_claim }
     }
 
-    fn providers(&self, mut mistakes: Mistakes) -> Result<Vec<Source>, Mistakes> {
+    fn providers(&self, mut mistakes: Mistakes) -> Result<Vec<KeySource>, Mistakes> {
         // A secret that is left over from development must not be valid in production.
         for (name, value) in [("JWT_SECRET", &self.jwt_secret), ("JWT_KEY", &self.jwt_key)] {
             if value.is_some() {
@@ -166,7 +166,7 @@ impl JwtSettings {
             let query = self.jwt_doc_query.as_deref().unwrap_or_default();
             sign_in::offer(&providers[0], client, query);
         }
-        Ok(providers.into_iter().map(Source::Provider).collect())
+        Ok(providers.into_iter().map(KeySource::Provider).collect())
     }
 
     fn provider(&self, url: &str) -> Result<(Discovery, Options), String> {
@@ -186,7 +186,7 @@ impl JwtSettings {
         Ok((discovery, options))
     }
 
-    fn own(&self, claims: &'static str, mut mistakes: Mistakes) -> Result<Source, Mistakes> {
+    fn own(&self, claims: &'static str, mut mistakes: Mistakes) -> Result<KeySource, Mistakes> {
         let keys = self.jwt_key.as_ref().map(|pem| Pair::of_pem(pem.expose()).ok_or(BAD_KEY));
         let secrets =
             self.jwt_secret.as_ref().map(|secret| read_secrets(secret.expose()).ok_or(WEAK_SECRET));
@@ -221,7 +221,7 @@ impl JwtSettings {
         }
         let issuer = self.jwt_issuer.clone().unwrap_or_else(|| audiences[0].clone());
         let rules = Rules { audiences, ..self.rules(vec![issuer]) };
-        Ok(Source::Own(Box::new(Own::new(pairs, rules, self.jwt_lifetime, claims))))
+        Ok(KeySource::Own(Box::new(Own::new(pairs, rules, self.jwt_lifetime, claims))))
     }
 }
 

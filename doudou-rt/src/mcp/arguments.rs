@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 use super::{Arity, Location, Tool};
 use crate::codec::Rejection;
 use crate::codec::arguments::{self, Content, Encoded, FORM, LONGEST, refuse};
-use crate::codec::passed::{Passed, Receive, Source, allowance};
+use crate::codec::passed::{FormArguments, Passed, Receive, allowance};
 
 /// The arguments of a call by name.
 pub(crate) type Arguments<'a> = BTreeMap<String, &'a RawValue>;
@@ -156,7 +156,7 @@ impl Form {
     }
 }
 
-impl Source for Form {
+impl FormArguments for Form {
     fn allowance(&self) -> u64 {
         allowance(self.0.iter().map(|(.., value)| value.get().len()).sum(), 0)
     }

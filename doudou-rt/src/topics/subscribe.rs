@@ -6,7 +6,7 @@ use doudou_jobs::Job;
 use doudou_jobs::topics::{Delivery, Halt, Subscription};
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 
-use crate::body::events::{Item, Source};
+use crate::body::events::{Item, TopicEntry};
 use crate::error::Chain;
 use crate::{Error, EventStream, Problem, StreamError};
 
@@ -81,7 +81,7 @@ fn delivery<T>(
         StreamError::Broken(_) => halt(error.to_string()),
     })?;
     match source.map(|source| *source) {
-        Some(Source { id, origin: Some(origin), .. }) => {
+        Some(TopicEntry { id, origin: Some(origin), .. }) => {
             Ok(Some(Delivery { id, origin, job: value.and_then(handle) }))
         }
         _ if value.is_none() => Ok(None),

@@ -10,7 +10,7 @@ use futures_util::stream;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::body::events::{Item, Source, Start};
+use crate::body::events::{Item, Start, TopicEntry};
 use crate::context::bookmark;
 use crate::db::{self, Db};
 use crate::{Error, EventStream, ProblemType as _, Result, StreamError};
@@ -205,7 +205,7 @@ impl<T: Serialize + DeserializeOwned + Send + 'static> Topic<T> {
             })?;
         let origin = has_all_keys.then(|| entry.origin());
         let json = payload.filter(|_| has_all_keys).cloned();
-        Ok(Item { value, source: Some(Box::new(Source { id, origin, json })) })
+        Ok(Item { value, source: Some(Box::new(TopicEntry { id, origin, json })) })
     }
 }
 

@@ -41,7 +41,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 /// ```
 #[derive(Debug)]
 pub struct Download {
-    source: Source,
+    source: DownloadBody,
     file_name: Option<String>,
     is_inline: bool,
     content_type: Option<String>,
@@ -50,7 +50,7 @@ pub struct Download {
 }
 
 #[derive(Debug)]
-pub(crate) enum Source {
+pub(crate) enum DownloadBody {
     /// Content with random access.
     Content(Content),
     /// A stream and its size in bytes, if known.
@@ -60,7 +60,7 @@ pub(crate) enum Source {
 impl Download {
     /// Creates a download from bytes in memory.
     pub fn new(bytes: impl Into<Bytes>) -> Self {
-        Self::of(Source::Content(Content::Memory(bytes.into())))
+        Self::of(DownloadBody::Content(Content::Memory(bytes.into())))
     }
 
     /// A download of a file, which is read while it is sent.
@@ -76,7 +76,7 @@ impl Download {
     /// When the file can't be opened or isn't a regular file.
     pub async fn file(path: impl AsRef<Path>) -> io::Result<Self> {
         let (content, metadata) = content::open(path.as_ref()).await?;
-        let mut download = Self::of(Source::Content(content));
+        let mut download = Self::of(DownloadBody::Content(content));
         // Some platforms have no modification time.
         if let Ok(modified) = metadata.modified() {
             let since = modified.duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -111,10 +111,10 @@ impl Download {
             Ok(bytes) => Ok(Frame::data(bytes.into())),
             Err(error) => Err(error.into()),
         });
-        Self::of(Source::Stream(Body::stream(StreamBody::new(frames)), size))
+        Self::of(DownloadBody::Stream(Body::stream(StreamBody::new(frames)), size))
     }
 
-    fn of(source: Source) -> Self {
+    fn of(source: DownloadBody) -> Self {
         let file_name = None;
         let content_type = None;
         let etag = None;
@@ -185,8 +185,8 @@ impl Download {
     /// The size in bytes, if known in advance.
     pub fn size(&self) -> Option<u64> {
         match &self.source {
-            Source::Content(content) => Some(content.size()),
-            Source::Stream(_, size) => *size,
+            DownloadBody::Content(content) => Some(content.size()),
+            DownloadBody::Stream(_, size) => *size,
         }
     }
 
@@ -197,20 +197,20 @@ impl Download {
     /// Fails if the file, the stream or the connection fails.
     pub async fn bytes(self) -> io::Result<Bytes> {
         match self.source {
-            Source::Content(content) => content.bytes().await,
-            Source::Stream(body, _) => content::collect(body).await,
+            DownloadBody::Content(content) => content.bytes().await,
+            DownloadBody::Stream(body, _) => content::collect(body).await,
         }
     }
 
     /// Streams the content in chunks. The stream ends at the first error.
     pub fn chunks(self) -> impl Stream<Item = io::Result<Bytes>> + Send + Unpin + 'static {
         content::pieces(match self.source {
-            Source::Content(content) => content.whole(),
-            Source::Stream(body, _) => body,
+            DownloadBody::Content(content) => content.whole(),
+            DownloadBody::Stream(body, _) => body,
         })
     }
 
-    pub(crate) fn into_source(self) -> Source {
+    pub(crate) fn into_source(self) -> DownloadBody {
         self.source
     }
 

@@ -1,6 +1,6 @@
 //! Downloads that a client receives.
 
-use super::{Download, Source};
+use super::{Download, DownloadBody};
 use crate::Body;
 use crate::body::disposition::Disposition;
 use http::HeaderMap;
@@ -13,7 +13,7 @@ impl Download {
         let size = text(CONTENT_LENGTH).and_then(|size| size.parse().ok());
         let disposition = text(CONTENT_DISPOSITION).map(Disposition::parse).unwrap_or_default();
         Self {
-            source: Source::Stream(body, size),
+            source: DownloadBody::Stream(body, size),
             file_name: disposition.safe_file_name(),
             is_inline: disposition.kind == "inline",
             content_type: text(CONTENT_TYPE).map(str::to_owned),

@@ -65,11 +65,11 @@ pub(crate) struct Start {
 /// A value of a stream, a position in a topic, or both.
 pub(crate) struct Item<T> {
     pub(crate) value: Option<T>,
-    pub(crate) source: Option<Box<Source>>,
+    pub(crate) source: Option<Box<TopicEntry>>,
 }
 
 /// The place of an item in its topic.
-pub(crate) struct Source {
+pub(crate) struct TopicEntry {
     pub(crate) id: String,
     /// The facts for subscriptions, in a stream of all keys.
     pub(crate) origin: Option<String>,

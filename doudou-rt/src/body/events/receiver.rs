@@ -1,7 +1,7 @@
 //! Decodes the events of a response, and resumes the stream of a topic if it breaks.
 
 use super::parser::{Event, Parser};
-use super::{EventStream, Item, Source, StreamError};
+use super::{EventStream, Item, StreamError, TopicEntry};
 use crate::body::shape::{Shape, decode};
 use crate::service::BoxFuture;
 use crate::{Body, BoxError, Problem};
@@ -156,7 +156,7 @@ impl<T: DeserializeOwned> EventStream<T> {
                     let value = data.map(|data| decode(data.as_bytes(), shape)).transpose()?;
                     Ok(Item {
                         value,
-                        source: id.map(|id| Box::new(Source { id, origin, json: None })),
+                        source: id.map(|id| Box::new(TopicEntry { id, origin, json: None })),
                     })
                 },
             );

@@ -13,7 +13,7 @@ pub(super) use stored::Stored;
 use super::Client;
 use super::identity::{self, HeaderNames, Identity};
 use super::options::{self, Options};
-use super::payload::{Payload, Source};
+use super::payload::{Payload, RepeatableBody};
 use super::timeouts::NO_LIMIT;
 use super::transport::Transport;
 use crate::codec::text::{self, TextError};
@@ -101,7 +101,7 @@ pub(super) struct Prepared {
     url: String,
     sensitive_path: bool,
     headers: HeaderMap,
-    body: Option<Source>,
+    body: Option<RepeatableBody>,
     /// Whether the total timeout of a custom HTTP client is disabled.
     pub(super) overrides_timeout: bool,
     pub(super) envelope: Option<&'static crate::envelope::Envelope>,
@@ -131,8 +131,8 @@ impl Prepared {
     pub(super) fn body_size(&self) -> u64 {
         match &self.body {
             None => 0,
-            Some(Source::Bytes(bytes)) => bytes.len() as u64,
-            Some(Source::Parts(parts)) => http_body::Body::size_hint(parts).lower(),
+            Some(RepeatableBody::Bytes(bytes)) => bytes.len() as u64,
+            Some(RepeatableBody::Parts(parts)) => http_body::Body::size_hint(parts).lower(),
         }
     }
 
@@ -370,7 +370,7 @@ impl Request {
         // hyper states no length for an empty body, and some servers then answer 411.
         let is_empty = match &body {
             None => matches!(self.inner.method, Method::POST | Method::PUT | Method::PATCH),
-            Some(source) => matches!(source, Source::Bytes(bytes) if bytes.is_empty()),
+            Some(source) => matches!(source, RepeatableBody::Bytes(bytes) if bytes.is_empty()),
         };
         if is_empty {
             self.inner.headers.entry(CONTENT_LENGTH).or_insert(HeaderValue::from_static("0"));

@@ -5,7 +5,7 @@ mod range;
 
 use super::Rejection;
 use super::reply::with_status;
-use crate::body::download::Source;
+use crate::body::download::DownloadBody;
 use crate::{Body, Download, Problem, Response};
 use conditions::{Validators, Verdict};
 use http::header::{
@@ -60,7 +60,7 @@ pub fn download(
     }
     let size = download.size();
     let (body, length) = match download.into_source() {
-        Source::Content(content) => {
+        DownloadBody::Content(content) => {
             let size = content.size();
             let mut part = (0, size);
             if is_plain {
@@ -80,7 +80,7 @@ pub fn download(
             }
             (content.part(part.0, part.1), Some(part.1))
         }
-        Source::Stream(body, _) => (body, size),
+        DownloadBody::Stream(body, _) => (body, size),
     };
     if let Some(length) = length {
         response.headers_mut().insert(CONTENT_LENGTH, HeaderValue::from(length));

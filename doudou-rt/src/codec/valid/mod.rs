@@ -11,7 +11,7 @@ mod violation;
 pub use checkable::{Checkable, Unchecked};
 use path::components;
 pub use survey::Survey;
-use violation::Bound;
+use violation::ViolatedLimit;
 pub use violation::Violations;
 
 use super::pointer::{self, InBody};
@@ -282,7 +282,7 @@ pub struct Violation {
     rule: &'static str,
     detail: String,
     #[serde(flatten)]
-    bound: Option<Bound>,
+    bound: Option<ViolatedLimit>,
 }
 
 #[derive(Debug, Serialize)]

@@ -39,12 +39,12 @@ impl Violations {
 /// The bound of `length` or `range` that a value is beyond.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum Bound {
+pub(super) enum ViolatedLimit {
     Min(Number),
     Max(Number),
 }
 
-impl Bound {
+impl ViolatedLimit {
     /// Reads the bound from garde's message, which is the only place that has it.
     fn of(rule: &str, message: &str) -> Option<Self> {
         let comparison = match rule {
@@ -62,7 +62,7 @@ impl Bound {
 
 impl Violation {
     pub(super) fn new(at: Location, rule: &'static str, detail: String) -> Self {
-        Self { at, rule, bound: Bound::of(rule, &detail), detail }
+        Self { at, rule, bound: ViolatedLimit::of(rule, &detail), detail }
     }
 
     /// Returns the wire name of the parameter, or the path of the field with dots: `page.size`,
@@ -83,12 +83,12 @@ impl Violation {
 
     /// Returns the lower bound of `length` or `range`, if the value is below it.
     pub fn min(&self) -> Option<f64> {
-        if let Some(Bound::Min(bound)) = &self.bound { bound.as_f64() } else { None }
+        if let Some(ViolatedLimit::Min(bound)) = &self.bound { bound.as_f64() } else { None }
     }
 
     /// Returns the upper bound of `length` or `range`, if the value is above it.
     pub fn max(&self) -> Option<f64> {
-        if let Some(Bound::Max(bound)) = &self.bound { bound.as_f64() } else { None }
+        if let Some(ViolatedLimit::Max(bound)) = &self.bound { bound.as_f64() } else { None }
     }
 
     /// Returns garde's message, such as `greater than 100`.

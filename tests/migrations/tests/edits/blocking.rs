@@ -5,6 +5,9 @@ use doudou_schema::Connection;
 use doudou_schema::plan::{ApplyOptions, Options, Work};
 
 use super::consent::declare;
+use super::engine::{
+    ALL_ENGINES, Engine, MYSQL_FAMILY, NO_ENGINE, ONLY_SQLITE, POSTGRES_AND_SQLITE,
+};
 use super::project::Project;
 
 async fn connect(project: &Project) -> Connection {
@@ -25,35 +28,39 @@ async fn a_scan_or_copy_that_stops_writes_is_found_beyond_the_limit() {
     let partial = |length| {
         format!("#[dd(type = \"varchar({length})\", unique(where = \"id > 0\"))] n: String")
     };
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         let mut connection = connect(&project).await;
         for (before, after, blocked_on) in [
-            ("n: i32", "n: i64", "maps"),
-            ("n: i32", "n: i32, m: Option<i64>, #[dd(default = 7)] k: u8", ""),
-            ("n: i32", "#[dd(index)] n: i32", "s"),
-            ("n: Option<i32>", "n: i32", "s"),
-            ("n: i32", "n: i32, #[dd(generated = \"n + 1\", stored)] m: Option<i32>", "maps"),
-            ("n: i32", &format!("n: i32, {key} m: Option<i32>"), "s"),
-            ("n: i32", &format!("{key} n: i32"), "s"),
-            (&format!("{key} n: Option<i32>"), &format!("{key} n: i32"), "s"),
-            ("#[dd(fulltext)] n: String", "#[dd(fulltext)] n: String, m: Option<i32>", "ma"),
-            (&partial(20), &partial(30), "ps"),
+            ("n: i32", "n: i64", ALL_ENGINES),
+            ("n: i32", "n: i32, m: Option<i64>, #[dd(default = 7)] k: u8", NO_ENGINE),
+            ("n: i32", "#[dd(index)] n: i32", ONLY_SQLITE),
+            ("n: Option<i32>", "n: i32", ONLY_SQLITE),
+            ("n: i32", "n: i32, #[dd(generated = \"n + 1\", stored)] m: Option<i32>", ALL_ENGINES),
+            ("n: i32", &format!("n: i32, {key} m: Option<i32>"), ONLY_SQLITE),
+            ("n: i32", &format!("{key} n: i32"), ONLY_SQLITE),
+            (&format!("{key} n: Option<i32>"), &format!("{key} n: i32"), ONLY_SQLITE),
+            (
+                "#[dd(fulltext)] n: String",
+                "#[dd(fulltext)] n: String, m: Option<i32>",
+                MYSQL_FAMILY,
+            ),
+            (&partial(20), &partial(30), POSTGRES_AND_SQLITE),
         ] {
-            let case = format!("{}: {before} → {after}", project.letter);
+            let case = format!("{}: {before} → {after}", project.engine);
             project.sql("DROP TABLE IF EXISTS north_item").await.unwrap();
             declare(&project, before);
             sync(&mut connection, &project).await;
             project.sql("INSERT INTO north_item (id, n) VALUES (1, '1'), (2, '2')").await.unwrap();
             declare(&project, after);
             let plan = connection.plan(&project.declared(), &Options::default()).await.unwrap();
-            let blocks = blocked_on.contains(project.letter);
+            let blocks = blocked_on.contains(&project.engine);
             assert_eq!(connection.blocking(&plan, 2).await.unwrap(), [], "{case}");
             let found = connection.blocking(&plan, 1).await.unwrap();
             assert_eq!(!found.is_empty(), blocks, "{case}: {found:?}");
             let mut costs =
                 plan.statements.iter().map(|statement| connection.cost(statement).unwrap());
             let is_shown = costs.any(|cost| cost.blocks_writes() && cost.work != Work::None);
-            assert_eq!(is_shown, blocks || project.letter == 's', "{case}");
+            assert_eq!(is_shown, blocks || project.engine == Engine::Sqlite, "{case}");
             sync(&mut connection, &project).await;
         }
     }
@@ -61,7 +68,7 @@ async fn a_scan_or_copy_that_stops_writes_is_found_beyond_the_limit() {
 
 #[tokio::test]
 async fn a_copy_is_named_also_if_its_table_is_renamed() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         let mut connection = connect(&project).await;
         declare(&project, "n: i32");
         sync(&mut connection, &project).await;
@@ -76,8 +83,8 @@ async fn a_copy_is_named_also_if_its_table_is_renamed() {
         let child = "CREATE TABLE other (id int REFERENCES north_item (id)); INSERT INTO other VALUES (1), (1)";
         project.sql(child).await.unwrap();
         let checks_child = !connection.blocking(&plan, 1).await.unwrap().is_empty();
-        assert_eq!(checks_child, project.letter == 's');
-        let verb = if project.letter == 'p' { "rewrites" } else { "copies" };
+        assert_eq!(checks_child, project.engine == Engine::Sqlite);
+        let verb = if project.engine == Engine::Postgres { "rewrites" } else { "copies" };
         project.run("plan").prints(&format!("writes; {verb} the table"));
     }
 }

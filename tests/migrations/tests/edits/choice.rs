@@ -14,6 +14,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
+use super::engine::ALL_ENGINES;
 use super::project::Project;
 
 /// Makes a test act as a service.
@@ -322,7 +323,7 @@ fn a_named_profile_has_the_files_of_a_deployment_and_the_prefix() {
 
 #[tokio::test]
 async fn a_profile_drops_nothing_in_another_database() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("a: i32", "INSERT INTO north_item VALUES (1, 7)").await;
         super::consent::declare(&project, "");
         for (profile, text) in
@@ -342,7 +343,7 @@ async fn a_profile_drops_nothing_in_another_database() {
 #[tokio::test]
 async fn a_service_in_doubt_destroys_nothing_and_with_the_edition_fails() {
     use doudou_migration_tests::{after_dao, before_dao};
-    for project in Project::on("maps").await {
+    for project in Project::on(ALL_ENGINES).await {
         let db = connect(&project.url, &[("DB_SCHEMA", "other"), ("GDD_ENV", "dev")]).await;
         fails!(db.sync(dao::TABLES.with_edition()), Error::Config(_), "two databases");
         db.sync(before_dao::TABLES).await.unwrap();
@@ -389,7 +390,7 @@ async fn raw_sql_on_a_stand_in_for_the_server_warns_once() {
 
 #[tokio::test]
 async fn a_production_server_with_one_settings_file_is_in_no_doubt() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("a: i32", "INSERT INTO north_item VALUES (1, 7)").await;
         std::fs::write(project.root().join(".env"), format!("DATABASE_URL={}", project.url))
             .unwrap();
@@ -412,7 +413,7 @@ async fn a_production_server_with_one_settings_file_is_in_no_doubt() {
 
 #[tokio::test]
 async fn a_conflict_stops_only_drops_and_renames() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         let index = |order: u8| format!(r#"#[dd(index(name = "both", order = {order}))]"#);
         let a = format!("#[dd(unique)] {} a: i32", index(1));
         project

@@ -1,5 +1,6 @@
 //! Tests the limits of `--allow-data-loss` on every database.
 
+use super::engine::{ALL_BUT_POSTGRES, ALL_ENGINES, Engine, MYSQL_FAMILY, ONLY_POSTGRES, SERVERS};
 use super::project::Project;
 
 pub(super) fn declare(project: &Project, fields: &str) {
@@ -10,7 +11,7 @@ pub(super) fn declare(project: &Project, fields: &str) {
 
 #[tokio::test]
 async fn only_plans_for_people_show_a_value() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         declare(&project, "name: String");
         project.run("sync").ended(0);
         project.sql("INSERT INTO north_item VALUES (1, 'secret'), (2, 'a')").await.unwrap();
@@ -25,14 +26,14 @@ async fn only_plans_for_people_show_a_value() {
 
 #[tokio::test]
 async fn no_row_gets_a_zero_that_its_field_cannot_read() {
-    for (letters, attribute, ty) in [
-        ("map", "", "chrono::NaiveDate"),
-        ("maps", "", "std::net::IpAddr"),
-        ("mas", "", "Vec<i32>"),
-        ("maps", "#[dd(type = \"char(36)\")]", "uuid::Uuid"),
-        ("maps", "#[dd(type = \"varchar(9)\")]", "Size"),
+    for (engines, attribute, ty) in [
+        (SERVERS, "", "chrono::NaiveDate"),
+        (ALL_ENGINES, "", "std::net::IpAddr"),
+        (ALL_BUT_POSTGRES, "", "Vec<i32>"),
+        (ALL_ENGINES, "#[dd(type = \"char(36)\")]", "uuid::Uuid"),
+        (ALL_ENGINES, "#[dd(type = \"varchar(9)\")]", "Size"),
     ] {
-        for mut project in Project::on(letters).await {
+        for mut project in Project::on(engines).await {
             let optional = format!("{attribute} a: Option<{ty}>");
             declare(&project, &optional);
             project.run("sync").ended(0);
@@ -51,7 +52,7 @@ async fn no_row_gets_a_zero_that_its_field_cannot_read() {
 
 #[tokio::test]
 async fn the_rust_type_decides_whether_a_new_column_may_get_its_zero() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         declare(&project, "");
         project.run("sync").ended(0);
         project.sql("INSERT INTO north_item VALUES (1)").await.unwrap();
@@ -60,7 +61,7 @@ async fn the_rust_type_decides_whether_a_new_column_may_get_its_zero() {
             project.run("sync").ended(1).prints("regardless of flags");
         }
         declare(&project, "a: serde_json::Value");
-        if matches!(project.letter, 'a' | 'p') {
+        if matches!(project.engine, Engine::MariaDb | Engine::Postgres) {
             // These servers have no zero for JSON.
             project.run("sync").ended(1).prints("value after adding column");
             continue;
@@ -73,11 +74,11 @@ async fn the_rust_type_decides_whether_a_new_column_may_get_its_zero() {
 
 #[tokio::test]
 async fn a_row_that_is_committed_after_the_count_is_not_cut() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         declare(&project, "name: String");
         project.run("sync").ended(0);
         project.sql("INSERT INTO north_item VALUES (1, 'counted')").await.unwrap();
-        if project.letter == 's' {
+        if project.engine == Engine::Sqlite {
             project.sql("PRAGMA journal_mode = WAL").await.unwrap();
         }
         project.sql("BEGIN; INSERT INTO north_item VALUES (2, 'late')").await.unwrap();
@@ -93,7 +94,7 @@ async fn a_row_that_is_committed_after_the_count_is_not_cut() {
 
 #[tokio::test]
 async fn postgres_counts_the_generated_values_that_a_new_type_changes() {
-    for mut project in Project::on("p").await {
+    for mut project in Project::on(ONLY_POSTGRES).await {
         let half = "#[dd(generated = \"v / 2\", stored)] half: Option<f64>";
         declare(&project, &format!("v: i32, {half}"));
         project.run("sync").ended(0);
@@ -106,7 +107,7 @@ async fn postgres_counts_the_generated_values_that_a_new_type_changes() {
 
 #[tokio::test]
 async fn a_narrower_type_needs_no_flag_if_the_server_rejects_every_loss() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         for (old, new, late) in [
             ("bigint", "int unsigned", "-1"),
             ("varchar(9)", "varchar(3)", "'late'"),
@@ -135,7 +136,7 @@ async fn a_narrower_type_needs_no_flag_if_the_server_rejects_every_loss() {
 
 #[tokio::test]
 async fn a_dropped_and_an_added_column_of_one_type_suggest_a_rename() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         declare(&project, "a: i32");
         project.run("sync").ended(0);
         for (field, is_alike) in
@@ -149,7 +150,7 @@ async fn a_dropped_and_an_added_column_of_one_type_suggest_a_rename() {
 
 #[tokio::test]
 async fn a_key_is_not_narrowed_below_its_counter_without_a_flag() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         let table = "north_item (id bigint PRIMARY KEY AUTO_INCREMENT) AUTO_INCREMENT = 5000000000";
         project.sql(&format!("CREATE TABLE {table}")).await.unwrap();
         project.write("mod.rs", "#[derive(Table)] pub struct Item { #[dd(pk, auto)] id: i32 }");

@@ -4,21 +4,24 @@ use doudou_test_support::mysql_server::servers;
 use doudou_test_support::needs;
 
 use super::consent::declare;
+use super::engine::{ALL_ENGINES, Engine, MYSQL_FAMILY, ONLY_MARIADB, ONLY_MYSQL};
 use super::overview::section;
 use super::project::Project;
 use crate::cli::{self, Run};
 
 /// Returns a number that changes when `north_item` is copied.
 pub(super) async fn storage(project: &mut Project) -> String {
-    let view = match project.letter {
-        's' => {
+    let view = match project.engine {
+        Engine::Sqlite => {
             return project
                 .value("SELECT '' || rootpage FROM sqlite_schema WHERE name = 'north_item'")
                 .await;
         }
-        'p' => return project.value("SELECT pg_relation_filenode('north_item')").await,
-        'm' => "innodb_tables",
-        _ => "innodb_sys_tables",
+        Engine::Postgres => {
+            return project.value("SELECT pg_relation_filenode('north_item')").await;
+        }
+        Engine::MySql => "innodb_tables",
+        Engine::MariaDb => "innodb_sys_tables",
     };
     project.value(&format!("SELECT table_id FROM information_schema.{view} WHERE name = CONCAT(DATABASE(), '/north_item')")).await
 }
@@ -40,7 +43,7 @@ pub(super) async fn is_true(project: &mut Project, run: &Run, before: &str) -> R
         .filter(|line| line.starts_with("north_item"))
         .any(|line| line.contains("copies the table") || line.contains("rewrites the table"));
     // SQLite may give a table its former page again when it copies it twice.
-    let fits = is_listed == is_copied || project.letter == 's' && !is_copied;
+    let fits = is_listed == is_copied || project.engine == Engine::Sqlite && !is_copied;
     // The statements name their algorithm and lock, so the server refuses to block more.
     if fits && announces_copy(&run.out) == is_listed && !run.err.contains("refuses") {
         Ok(())
@@ -52,13 +55,13 @@ pub(super) async fn is_true(project: &mut Project, run: &Run, before: &str) -> R
 async fn expect_true_cost(project: &mut Project) {
     let before = storage(project).await;
     let run = project.run("sync --allow-drop").ended(0);
-    assert_eq!(is_true(project, &run, &before).await, Ok(()), "{}: {run:?}", project.letter);
+    assert_eq!(is_true(project, &run, &before).await, Ok(()), "{}: {run:?}", project.engine);
     assert!(!run.out.contains("estimate"), "{run:?}");
 }
 
 #[tokio::test]
 async fn a_table_is_copied_if_and_only_if_the_plan_says_so() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         declare(&project, "a: String, #[dd(index)] b: i32");
         project.run("sync").ended(0);
         project.sql("INSERT INTO north_item VALUES (1, 'a', 1)").await.unwrap();
@@ -119,7 +122,7 @@ async fn a_cost_without_a_trial_is_an_estimate() {
 
 #[tokio::test]
 async fn a_finished_index_build_outlasts_a_transaction() {
-    for mut project in Project::on("a").await {
+    for mut project in Project::on(ONLY_MARIADB).await {
         declare(&project, "code: String");
         project.run("sync").ended(0);
         project
@@ -157,16 +160,16 @@ async fn a_finished_index_build_outlasts_a_transaction() {
 
 #[tokio::test]
 async fn a_backfill_is_tried_and_foretold_before_its_column_is_added() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         declare(&project, "a: String");
         project.run("sync").ended(0);
         project.sql("INSERT INTO north_item VALUES (1, 'abc')").await.unwrap();
-        for (letters, fill, ty) in [
-            ("ma", "cast(a as signed)", "i32"),
-            ("maps", "a", "uuid::Uuid"),
-            ("m", "(select max(t.id) from north_item t)", "i32"),
+        for (engines, fill, ty) in [
+            (MYSQL_FAMILY, "cast(a as signed)", "i32"),
+            (ALL_ENGINES, "a", "uuid::Uuid"),
+            (ONLY_MYSQL, "(select max(t.id) from north_item t)", "i32"),
         ] {
-            if letters.contains(project.letter) {
+            if engines.contains(&project.engine) {
                 declare(&project, &format!("a: String, #[dd(fill = {fill:?})] b: {ty}"));
                 project.run("sync").ended(2).prints("the `fill` of");
                 assert_eq!(project.values().await.len(), 2, "{}", project.log);
@@ -196,7 +199,7 @@ async fn a_dropped_fulltext_index_is_taken_into_account() {
 async fn a_foreign_key_changes_without_a_copy() {
     const KEY: &str = "#[dd(index, references(Item.id))] a: i32";
     for is_script in [false, true] {
-        for mut project in Project::on("ma").await {
+        for mut project in Project::on(MYSQL_FAMILY).await {
             project.begin("#[dd(index)] a: i32", "INSERT INTO north_item VALUES (1, 1)").await;
             let before = storage(&mut project).await;
             let cascade = KEY.replace("Item.id", r#"Item.id, on_delete = "cascade""#);
@@ -225,7 +228,7 @@ async fn a_foreign_key_changes_without_a_copy() {
 #[tokio::test]
 async fn the_cost_follows_a_chosen_algorithm() {
     for algorithm in ["copy", "inplace", "instant"] {
-        for mut project in Project::on("ma").await {
+        for mut project in Project::on(MYSQL_FAMILY).await {
             project.begin("a: i32", "INSERT INTO north_item VALUES (1, 1)").await;
             declare(&project, "a: i32, b: Option<i32>");
             let before = storage(&mut project).await;
@@ -237,7 +240,7 @@ async fn the_cost_follows_a_chosen_algorithm() {
 
 #[tokio::test]
 async fn the_checks_of_a_script_lock_no_row() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         let row = "INSERT INTO north_item VALUES (1, 1, NULL)";
         project.begin("#[dd(index)] a: i32, b: Option<i32>", row).await;
         declare(&project, "#[dd(index, references(Item.id))] a: i32");
@@ -265,7 +268,7 @@ async fn a_required_column_can_become_a_reference_that_is_set_to_null() {
     };
     for (kept, old) in [("", ""), ("#[dd(index)]", ""), ("", "#[dd(references(Owner.id))]")] {
         for is_script in [false, true] {
-            for mut project in Project::on("ma").await {
+            for mut project in Project::on(MYSQL_FAMILY).await {
                 project.write("mod.rs", &structs(&format!("{kept} {old} a: i32")));
                 project.run("sync").ended(0);
                 let rows =

@@ -1,5 +1,6 @@
 //! `inspect --format mermaid`.
 
+use super::engine::{ALL_ENGINES, Engine, ONLY_SQLITE};
 use super::project::Project;
 
 const DRAW: &str = "inspect --format mermaid";
@@ -17,18 +18,18 @@ const SHOP: &str = "
 async fn the_guide_shows_the_diagram() {
     let guide = include_str!("../../../../docs/guides/reviewing-migrations.md");
     let shown = guide.split_once("```mermaid\n").unwrap().1.split_once("```").unwrap().0;
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.write("mod.rs", SHOP);
         project.run("--pre=shop_ sync").ended(0);
         let drawn = project.run(&format!("--pre=shop_ {DRAW}")).ended(0).out;
-        let text = if project.letter == 'p' { " text " } else { " varchar " };
+        let text = if project.engine == Engine::Postgres { " text " } else { " varchar " };
         assert_eq!(drawn, shown.replace(" varchar ", text));
     }
 }
 
 #[tokio::test]
 async fn only_the_named_tables_are_drawn() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.write("mod.rs", SHOP);
         project.run("sync").ended(0);
         let drawn = project.run(&format!("{DRAW} --tables north_Book,rev*")).ended(0).out;
@@ -41,7 +42,7 @@ async fn only_the_named_tables_are_drawn() {
 
 #[tokio::test]
 async fn odd_names_stay_text() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         let sql =
             r#"CREATE TABLE "north_""<b>订 单" ("编号" int, "a b}" int, "pk" int, "1%%" int)"#;
         project.sql(sql).await.unwrap();
@@ -55,7 +56,7 @@ async fn odd_names_stay_text() {
 
 #[tokio::test]
 async fn many_unrelated_tables_are_drawn_below_each_other() {
-    let mut project = Project::on("s").await.remove(0);
+    let mut project = Project::on(ONLY_SQLITE).await.remove(0);
     for number in 1..=9 {
         project.sql(&format!("CREATE TABLE north_{number} (id int)")).await.unwrap();
         assert_eq!(project.run(DRAW).ended(0).out.contains("direction LR"), number == 9);
@@ -64,7 +65,7 @@ async fn many_unrelated_tables_are_drawn_below_each_other() {
 
 #[tokio::test]
 async fn so_are_many_children_of_one_table() {
-    let mut project = Project::on("s").await.remove(0);
+    let mut project = Project::on(ONLY_SQLITE).await.remove(0);
     project.sql("CREATE TABLE north_parent (id integer PRIMARY KEY)").await.unwrap();
     for number in 1..=9 {
         project

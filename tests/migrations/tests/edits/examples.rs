@@ -1,5 +1,6 @@
 //! Edits whose exact results matter.
 
+use super::engine::{ALL_BUT_POSTGRES, ALL_ENGINES, Engine, MYSQL_FAMILY, ONLY_SQLITE, SERVERS};
 use super::package::Package;
 use super::project::Project;
 
@@ -35,7 +36,7 @@ async fn pending_renames_stay_pending() {
             #[dd(rename_from = "a")] b: i32,
             #[dd(rename_from = "b")] a: String,
         }"#;
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         declare(&project, old);
         project.run("sync").ended(0);
         declare(&project, new);
@@ -54,7 +55,7 @@ async fn pending_renames_stay_pending() {
 
 #[tokio::test]
 async fn a_column_in_another_case_keeps_its_field() {
-    for mut project in Project::on("mas").await {
+    for mut project in Project::on(ALL_BUT_POSTGRES).await {
         declare(&project, r#"table struct Book { #[dd(name = "Title", index)] title: String }"#);
         project.run("sync").ended(0);
         declare(&project, "table struct Book { #[dd(index)] title: String }");
@@ -76,16 +77,16 @@ async fn reversed_structs_work_under_other_prefixes() {
             ADD moods north_mood[] DEFAULT '{a}', ADD CONSTRAINT apart EXCLUDE (n WITH =);
         CREATE INDEX ON north_book (id) WHERE mood = 'c';
         ALTER SEQUENCE north_book_nr_seq RENAME TO numbers";
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.sql(common).await.unwrap();
-        if project.letter == 'p' {
+        if project.engine == Engine::Postgres {
             project.sql(postgres).await.unwrap();
         }
         project.run("sync -r").ended(0);
         let text = project.text();
         assert!(!text.contains("\"north_book") && !text.contains("north_mood"), "{text}");
         // SQLite converts the tables of other tools.
-        project.run(if project.letter == 's' { "sync" } else { "check" }).ended(0);
+        project.run(if project.engine == Engine::Sqlite { "sync" } else { "check" }).ended(0);
         for prefix in ["south_", "x"] {
             project.run(&format!("--pre={prefix} sync")).ended(0);
         }
@@ -93,7 +94,7 @@ async fn reversed_structs_work_under_other_prefixes() {
             project.run(&format!("--pre={prefix} check")).ended(0);
             project.run(&format!("--pre={prefix} sync -r")).ended(0).prints("nothing to do");
         }
-        if "ma".contains(project.letter) {
+        if project.engine.is_mysql_family() {
             project.sql("DROP TABLE north_book").await.unwrap();
             project.run("--pre=south_ check").ended(0);
             let renamed = r#"#[dd(name = "novel", rename_from = "book")] pub struct"#;
@@ -123,7 +124,7 @@ struct Book {
 pub enum Kind { Old }
 "#;
     let mut package = Package::default();
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         declare(&project, structs);
         project.run("sync").ended(0);
         let sql = "ALTER TABLE north_book DROP host, DROP back, ADD net_weight double, ADD note text,
@@ -146,7 +147,7 @@ pub enum Kind { Old }
         assert_has(&project, &["Book {\n    pub back: i32,", "cover: BookCover"]);
         package.add_with_rows(project).await;
     }
-    for mut project in Project::on("s").await {
+    for mut project in Project::on(ONLY_SQLITE).await {
         declare(&project, "table struct Book { pub id: u8, pub day: Option<chrono::NaiveDate> }");
         let sql = "CREATE TABLE north_book (id int, day date, stage boolean);
             INSERT INTO north_book VALUES (300, 'soon', 2)";
@@ -163,7 +164,7 @@ async fn an_embedded_struct_changes_when_its_tables_agree() {
     let structs = "table #[dd(skip)] struct Base { #[dd(index)] n: i32, m: i32 }
         table struct A { id: i32, #[dd(embed)] base: Base }
         table struct B { id: i32, #[dd(embed)] base: Base }";
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         declare(&project, structs);
         project.run("sync").ended(0);
         project.sql("ALTER TABLE north_a DROP n, ADD later int").await.unwrap();
@@ -180,7 +181,7 @@ async fn one_reverse_declares_an_index_that_a_foreign_key_no_longer_implies() {
         table #[dd(foreign_key(name = "own", columns(shelf), references(Shelf(id))))]
         struct Book { #[dd(pk)] id: i32, shelf: i32 }"#;
     for change in ["ADD KEY pair (shelf, id)", "DROP FOREIGN KEY own"] {
-        for mut project in Project::on("ma").await {
+        for mut project in Project::on(MYSQL_FAMILY).await {
             let tables = "CREATE TABLE north_shelf (id int PRIMARY KEY);
                 CREATE TABLE north_book (id int PRIMARY KEY, shelf int NOT NULL, KEY own (shelf),
                     CONSTRAINT own FOREIGN KEY (shelf) REFERENCES north_shelf (id))";
@@ -197,7 +198,7 @@ async fn one_reverse_declares_an_index_that_a_foreign_key_no_longer_implies() {
 
 #[tokio::test]
 async fn the_struct_of_a_table_that_was_renamed_in_sql_is_to_be_deleted() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         project
             .begin(
                 r#"#[dd(references(Item.id, name = "up"))] a: i32"#,

@@ -1,6 +1,7 @@
 //! Tests the values of existing rows, forgotten renames, and indexes of unknown origin.
 
 use super::consent::declare;
+use super::engine::{ALL_ENGINES, Engine, SERVERS};
 use super::overview::section;
 use super::project::{Project, Values};
 
@@ -51,13 +52,13 @@ async fn each_invented_value_is_named_with_and_without_records() {
     let fields = "o: i32, a: i64, b: String, c: bool, d: Size, e: f64, f: Vec<u8>, \
                   g: rust_decimal::Decimal, h: uuid::Uuid";
     for first in ["sync", "sync --records"] {
-        for mut project in Project::on("maps").await {
+        for mut project in Project::on(ALL_ENGINES).await {
             declare(&project, "o: Option<i32>");
             project.run(first).ended(0);
             project.sql("INSERT INTO north_item VALUES (1, NULL), (2, 5)").await.unwrap();
             let before = project.values().await;
             // PostgreSQL's `uuid` has no zero.
-            let last = if project.letter == 'p' { ", h: uuid::Uuid" } else { "\n" };
+            let last = if project.engine == Engine::Postgres { ", h: uuid::Uuid" } else { "\n" };
             declare(&project, &fields.replace(last, ""));
             let plan = project.run("sync --allow-data-loss").ended(0).out;
             assert_eq!(all_are_named(&mut project, &plan, &before).await, Ok(()), "{plan}");
@@ -70,7 +71,7 @@ async fn each_invented_value_is_named_with_and_without_records() {
 async fn with_the_edition_the_rows_of_a_new_enum_need_a_variant() {
     const STAGE: &str = "stage: Stage } #[repr(i32)] pub enum Stage { Open = 0, Done = 1";
     for field in ["size: Size", STAGE] {
-        for mut project in Project::on("maps").await {
+        for mut project in Project::on(ALL_ENGINES).await {
             project.begin("", "INSERT INTO north_item VALUES (1)").await;
             declare(&project, field);
             project.run("sync --dry-run").ended(0).prints("existing rows get");
@@ -96,7 +97,7 @@ async fn a_struct_that_looks_renamed_gets_the_hint() {
         let text = format!("#[derive(Table)] pub struct {name} {{ #[dd(pk)] id: i32, {fields} }}");
         project.write("mod.rs", &text);
     };
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         declare(&project, "Book", "title: String, pages: i32");
         project.run("sync").ended(0);
         for (fields, is_alike) in [
@@ -115,8 +116,8 @@ async fn a_struct_that_looks_renamed_gets_the_hint() {
 
 #[tokio::test]
 async fn with_the_edition_a_name_does_not_give_a_unique_index_away() {
-    for mut project in Project::on("map").await {
-        let name = if project.letter == 'p' { "" } else { "a_idx" };
+    for mut project in Project::on(SERVERS).await {
+        let name = if project.engine == Engine::Postgres { "" } else { "a_idx" };
         project.begin("a: i32", &format!("CREATE UNIQUE INDEX {name} ON north_item (a)")).await;
         project.run("sync --dry-run").ended(0).prints("will reject no more rows");
         project.set_edition();
@@ -131,7 +132,7 @@ async fn with_the_edition_a_name_does_not_give_a_unique_index_away() {
 
 #[tokio::test]
 async fn an_index_and_a_column_of_one_name_are_allowed_separately() {
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         project.begin("a: i32, isbn: i32", "CREATE UNIQUE INDEX isbn ON north_item (a)").await;
         declare(&project, "a: i32");
         project.run("sync").ended(1).prints("north_item.index:isbn,north_item.isbn");
@@ -146,7 +147,7 @@ async fn an_index_and_a_column_of_one_name_are_allowed_separately() {
 #[tokio::test]
 async fn a_named_foreign_key_of_the_first_records_is_known() {
     let key = |name: &str| format!(r#"#[dd(references(Item.id, name = "{name}"))] a: Option<i32>"#);
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         declare(&project, &key("first"));
         project.run("sync --records").ended(0);
         declare(&project, &key("second"));
@@ -160,7 +161,7 @@ async fn a_named_foreign_key_of_the_first_records_is_known() {
 
 #[tokio::test]
 async fn a_reverse_asks_before_it_skips_a_field_that_may_be_new() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         declare(&project, "a: i32, old: i32");
         project.run("sync --records").ended(0);
         project.sql("ALTER TABLE north_item DROP old").await.unwrap();

@@ -3,12 +3,13 @@
 use doudou_test_support::mysql_server;
 
 use super::consent::declare;
+use super::engine::{ALL_ENGINES, MYSQL_FAMILY, ONLY_SQLITE};
 use super::project::Project;
 
 #[tokio::test]
 async fn a_rename_is_suggested_only_if_the_pairing_is_unique() {
     for first in ["sync", "sync --records"] {
-        for mut project in Project::on("maps").await {
+        for mut project in Project::on(ALL_ENGINES).await {
             declare(&project, "given: String, family: String, age: i32");
             project.run(first).ended(0);
             declare(&project, "given_name: String, family_name: String, years: i32");
@@ -28,7 +29,7 @@ async fn a_rename_is_suggested_only_if_the_pairing_is_unique() {
 
 #[tokio::test]
 async fn a_conversion_that_loses_no_value_needs_no_flag() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         let text = |sql: &str| format!("#[dd(type = {sql:?})] s: String");
         project.begin(&text("varchar(4)"), "INSERT INTO north_item VALUES (1, 'abcd')").await;
         declare(&project, &text("char(4)"));
@@ -42,7 +43,7 @@ async fn a_conversion_that_loses_no_value_needs_no_flag() {
 
 #[tokio::test]
 async fn such_a_conversion_stops_for_a_value_that_is_written_meanwhile() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         project.begin(r#"#[dd(type = "decimal(6,2)")] n: rust_decimal::Decimal"#, "SELECT 1").await;
         declare(&project, r#"#[dd(type = "decimal(6,1)")] n: rust_decimal::Decimal"#);
         project.sql("BEGIN; INSERT INTO north_item VALUES (1, 1.25)").await.unwrap();
@@ -72,7 +73,7 @@ async fn such_a_conversion_needs_the_right_to_lock() {
 
 #[tokio::test]
 async fn a_refused_sync_gives_each_reason_once() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("a: i32, b: i32", "INSERT INTO north_item VALUES (1, 1, 1), (2, 1, 1)").await;
         declare(&project, "#[dd(unique)] a: i32");
         let run = project.run("sync").ended(1);
@@ -88,7 +89,7 @@ async fn a_refused_sync_gives_each_reason_once() {
 
 #[tokio::test]
 async fn a_plan_names_the_struct_that_another_branch_has_changed() {
-    for mut project in Project::on("s").await {
+    for mut project in Project::on(ONLY_SQLITE).await {
         let declare = |project: &Project, one: &str, two: &str| {
             project.declare(&format!("struct One {{ #[dd(pk)] id: i32, {one} }}\nstruct Two {{ #[dd(pk)] id: i32, {two} }}"));
         };
@@ -111,7 +112,7 @@ async fn a_reverse_asks_before_it_removes_a_declaration() {
         ("#[dd(default = 1)] a: i32", "`a` loses its default"),
         ("a: i64", "`a` changes from bigint to int"),
     ] {
-        for mut project in Project::on("maps").await {
+        for mut project in Project::on(ALL_ENGINES).await {
             project.begin("a: i32", "SELECT 1").await;
             project.answer("sync --reverse", "n").ended(0);
             declare(&project, field);
@@ -126,7 +127,7 @@ async fn a_reverse_asks_before_it_removes_a_declaration() {
 
 #[tokio::test]
 async fn a_reverse_edits_only_the_chosen_tables() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("a: i32", "CREATE TABLE north_one (id int PRIMARY KEY)").await;
         project.sql("CREATE TABLE north_two (id int PRIMARY KEY)").await.unwrap();
         declare(&project, "#[dd(unique)] a: i32, unsynced: i32");

@@ -8,6 +8,7 @@ mod choice;
 mod consent;
 mod costs;
 mod diagrams;
+mod engine;
 mod examples;
 mod guesses;
 mod messages;
@@ -36,6 +37,7 @@ mod variants;
 mod wrapper;
 mod zones;
 
+use engine::ALL_ENGINES;
 use package::Package;
 use project::Project;
 use trial::Trial;
@@ -71,7 +73,7 @@ async fn random_edits_from_both_sides_keep_the_promises() {
     let mut failures = 0;
     let mut synced = [0; 2];
     for seed in first..first + seeds {
-        for project in Project::on("maps").await {
+        for project in Project::on(ALL_ENGINES).await {
             let mut trial = Trial::new(project, seed).await;
             let outcome = run(&mut trial, seed).await;
             synced = [0, 1].map(|side| synced[side] + trial.synced[side]);
@@ -79,7 +81,7 @@ async fn random_edits_from_both_sides_keep_the_promises() {
             if let Err(promise) = outcome {
                 failures += 1;
                 println!("{}{}", project.text(), project.log);
-                println!("BROKEN with seed {seed} on `{}`: {promise}", project.letter);
+                println!("BROKEN with seed {seed} on `{}`: {promise}", project.engine);
             } else if seed < first + COMPILED {
                 package.add_with_rows(project).await;
             }

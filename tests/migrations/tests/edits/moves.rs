@@ -11,6 +11,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
+use super::engine::{ALL_ENGINES, Engine};
 use super::project::Project;
 use super::variable;
 
@@ -245,9 +246,9 @@ async fn kill(project: &mut Project, arguments: &str, lines: usize) {
     sync.kill().unwrap();
     sync.wait().unwrap();
     project.log += &format!("$ {arguments}\n{}\nkilled\n", seen.join("\n"));
-    let others = match project.letter {
-        's' => return,
-        'p' => {
+    let others = match project.engine {
+        Engine::Sqlite => return,
+        Engine::Postgres => {
             "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid() AND backend_type = 'client backend'"
         }
         _ => {
@@ -298,11 +299,11 @@ async fn random_moves_keep_every_value() {
     let mut failures = Vec::new();
     let mut seen = BTreeSet::new();
     for seed in first..first + seeds {
-        for mut project in Project::on("maps").await {
+        for mut project in Project::on(ALL_ENGINES).await {
             if let Err(problem) = run(&mut project, seed, &mut seen).await {
                 failures.push(format!(
                     "{}BROKEN with seed {seed} on `{}`: {problem}",
-                    project.log, project.letter
+                    project.log, project.engine
                 ));
             }
         }

@@ -1,10 +1,11 @@
 //! Tests when SQLite rebuilds a table, and what a rebuild keeps.
 
 use super::consent::declare;
+use super::engine::{ALL_ENGINES, ONLY_SQLITE};
 use super::project::Project;
 
 async fn with(fields: &str, rows: &str) -> Project {
-    let mut project = Project::on("s").await.remove(0);
+    let mut project = Project::on(ONLY_SQLITE).await.remove(0);
     declare(&project, fields);
     project.run("sync").ended(0);
     project.sql(&format!("INSERT INTO north_item VALUES {rows}")).await.unwrap();
@@ -49,7 +50,7 @@ async fn a_rebuild_keeps_the_statistics() {
 async fn numbers_are_rounded_as_on_the_servers() {
     let decimal = |scale| format!("#[dd(type = \"decimal(25,{scale})\")] n: rust_decimal::Decimal");
     let halves = "2.50 -2.50 3.50 -0.51 9.49 9.50";
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         for (before, after, values, expected) in [
             (
                 &*decimal(2),
@@ -74,7 +75,7 @@ async fn numbers_are_rounded_as_on_the_servers() {
             declare(&project, after);
             project.run("sync --allow-data-loss").ended(0);
             let found = cells(&mut project, "SELECT n FROM north_item ORDER BY id").await;
-            assert_eq!(found.join(" "), expected, "{}: {after}", project.letter);
+            assert_eq!(found.join(" "), expected, "{}: {after}", project.engine);
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Nothing is destroyed before its last reader has run, and no key precedes the fills of its columns.
 
+use super::engine::{ALL_BUT_POSTGRES, ALL_ENGINES, Engine, MYSQL_FAMILY, SERVERS};
 use super::overview::section;
 use super::project::Project;
 
@@ -8,8 +9,8 @@ const OLD: &str = "struct Orders { #[dd(pk)] id: i32 }
 const CITY: &str = "(SELECT city FROM north_shipment s WHERE s.id = north_orders.id)";
 const ALL: &str = "sync --allow-drop --allow-data-loss";
 
-async fn shops(letters: &str) -> Vec<Project> {
-    let mut projects = Project::on(letters).await;
+async fn shops(engines: &[Engine]) -> Vec<Project> {
+    let mut projects = Project::on(engines).await;
     for project in &mut projects {
         project.declare(OLD);
         project.run("sync").ended(0);
@@ -45,7 +46,7 @@ async fn a_later_loss_is_shown_and_needs_its_flag_before_anything_changes() {
             "--allow-data-loss",
         ),
     ] {
-        for mut project in shops("maps").await {
+        for mut project in shops(ALL_ENGINES).await {
             project.declare(&(orders(CITY) + shipment));
             let plan = project.run(&format!("plan{options}")).ended(0).out;
             assert!(section(&plan, "losses").concat().contains(loss), "{plan}");
@@ -63,18 +64,18 @@ async fn a_fill_that_uses_a_view_or_a_function_reads_everything() {
     const VIEW: &str = "CREATE VIEW cities AS SELECT id, city AS place FROM north_shipment";
     const ON_MYSQL: &str = "CREATE FUNCTION place(n int) RETURNS text READS SQL DATA RETURN (SELECT city FROM north_shipment WHERE id = n)";
     const ON_POSTGRES: &str = "CREATE FUNCTION place(n int) RETURNS text LANGUAGE sql AS 'SELECT city FROM north_shipment WHERE id = n'";
-    for (letters, [code, on_postgres], fill) in [
-        ("maps", [VIEW; 2], "(SELECT place FROM cities WHERE cities.id = north_orders.id)"),
-        ("map", [ON_MYSQL, ON_POSTGRES], "place(id)"),
+    for (engines, [code, on_postgres], fill) in [
+        (ALL_ENGINES, [VIEW; 2], "(SELECT place FROM cities WHERE cities.id = north_orders.id)"),
+        (SERVERS, [ON_MYSQL, ON_POSTGRES], "place(id)"),
     ] {
-        for mut project in shops(letters).await {
-            let code = if project.letter == 'p' { on_postgres } else { code };
+        for mut project in shops(engines).await {
+            let code = if project.engine == Engine::Postgres { on_postgres } else { code };
             project.sql(code).await.unwrap();
             let narrow =
                 r#"struct Shipment { #[dd(pk)] id: i32, #[dd(type = "varchar(2)")] city: String }"#;
             project.declare(&(orders(fill) + narrow));
             let run = project.run(ALL);
-            if project.letter == 'p' && code.contains("VIEW") {
+            if project.engine == Engine::Postgres && code.contains("VIEW") {
                 // PostgreSQL changes no type under a view.
                 run.ended(1);
                 assert_eq!(column(&mut project, "shipment", "city").await, "Oslo Rome");
@@ -92,7 +93,7 @@ async fn a_fill_may_use_the_old_or_the_new_name() {
     let renamed = r#"#[dd(rename_from = "shipment")] struct Delivery { #[dd(pk)] id: i32, #[dd(rename_from = "city", unique)] town: String }"#;
     for table in ["north_shipment", "north_delivery"] {
         for name in ["city", "town"] {
-            for mut project in shops("maps").await {
+            for mut project in shops(ALL_ENGINES).await {
                 project.declare(
                     &(orders(&CITY.replace("city", name).replace("north_shipment", table))
                         + renamed),
@@ -107,7 +108,7 @@ async fn a_fill_may_use_the_old_or_the_new_name() {
 
 #[tokio::test]
 async fn a_fill_sees_the_label_that_it_quotes() {
-    for mut project in Project::on("mas").await {
+    for mut project in Project::on(ALL_BUT_POSTGRES).await {
         let declare = |project: &Project, variant: &str, field: &str| {
             project.declare(&format!(
                 "#[derive(Value)] pub enum State {{ Open, {variant} }}
@@ -131,7 +132,7 @@ async fn a_fill_sees_the_label_that_it_quotes() {
 #[tokio::test]
 async fn keys_and_their_foreign_keys_follow_the_fills() {
     for rule in ["pk", "unique"] {
-        for mut project in Project::on("maps").await {
+        for mut project in Project::on(ALL_ENGINES).await {
             project.declare(
                 "struct Team { #[dd(pk)] id: i32 }
                  struct Member { #[dd(pk, references(Team.id))] team: i32, #[dd(pk)] seat: i32 }",
@@ -157,7 +158,7 @@ async fn keys_and_their_foreign_keys_follow_the_fills() {
 
 #[tokio::test]
 async fn a_foreign_key_that_keeps_its_values_for_another_key_gets_a_warning() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         let declare = |project: &Project, key: &str, name: &str| {
             project.declare(&format!(
                 "struct Team {{ #[dd(pk{key})] {name}: i32 }}
@@ -176,7 +177,7 @@ async fn a_foreign_key_that_keeps_its_values_for_another_key_gets_a_warning() {
 
 #[tokio::test]
 async fn a_write_to_a_source_in_another_table_is_reported_before_the_drop() {
-    for mut project in shops("maps").await {
+    for mut project in shops(ALL_ENGINES).await {
         project.declare(&(orders(CITY) + "struct Shipment { #[dd(pk)] id: i32 }"));
         project.run("sync --keep-column shipment.city").ended(0);
         project.sql("UPDATE north_shipment SET city = 'Bern' WHERE id = 1").await.unwrap();
@@ -186,7 +187,7 @@ async fn a_write_to_a_source_in_another_table_is_reported_before_the_drop() {
 
 #[tokio::test]
 async fn the_fill_of_a_new_table_is_no_copy() {
-    for mut project in shops("maps").await {
+    for mut project in shops(ALL_ENGINES).await {
         let place = orders(CITY).replace("Orders", "Place").replace("north_orders", "north_place");
         project.declare(&(OLD.replace(", city: String", "") + "\n" + &place));
         let refusal = project.refusable(ALL).await.unwrap().ended(1);
@@ -198,7 +199,7 @@ async fn the_fill_of_a_new_table_is_no_copy() {
 
 #[tokio::test]
 async fn a_source_stays_while_a_trigger_of_another_table_reads_it() {
-    for mut project in shops("ma").await {
+    for mut project in shops(MYSQL_FAMILY).await {
         // The running version uses only the orders.
         project.declare("struct Orders { #[dd(pk)] id: i32 }");
         super::replicated::start_declared(&project, "1.0").await;
@@ -219,7 +220,7 @@ async fn a_postponed_drop_holds_back_no_other_change() {
         ),
         ("#[dd(pk)] s: String", "#[dd(pk, auto)] id: i64, s: String"),
     ] {
-        for mut project in shops("maps").await {
+        for mut project in shops(ALL_ENGINES).await {
             project.declare(&format!("{OLD}\nstruct Other {{ {old} }}"));
             project.run("sync").ended(0);
             project.declare(&format!(
@@ -234,7 +235,7 @@ async fn a_postponed_drop_holds_back_no_other_change() {
 
 #[tokio::test]
 async fn a_fill_reads_a_float_before_it_is_rounded() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         project.begin("a: f64", "INSERT INTO north_item VALUES (1, 19.99)").await;
         super::consent::declare(&project, r#"a: f32, #[dd(fill = "a")] b: f64"#);
         project.refusable("sync").await.unwrap().ended(1).prints("--allow-data-loss");
@@ -246,7 +247,7 @@ async fn a_fill_reads_a_float_before_it_is_rounded() {
 /// A saved plan applies only if the statements are the same.
 #[tokio::test]
 async fn a_drop_that_no_fill_reads_stays_in_the_first_statements() {
-    for mut project in shops("maps").await {
+    for mut project in shops(ALL_ENGINES).await {
         let fill = "(SELECT max(s.id) FROM north_shipment s WHERE s.id = north_orders.id)";
         let orders = orders(fill).replace("city: Option<String>", "last: Option<i32>");
         project.declare(&(orders + "struct Shipment { #[dd(pk)] id: i32 }"));

@@ -1,6 +1,7 @@
 //! A sync drops only what a struct has made, or what the user names.
 
 use super::consent::declare;
+use super::engine::{ALL_ENGINES, Engine, MYSQL_FAMILY, ONLY_MYSQL, ONLY_POSTGRES, SERVERS};
 use super::project::Project;
 use crate::cli::Run;
 
@@ -9,29 +10,29 @@ const RULES: &str = r#"#[dd(unique, check = "a > 0")] a: i32, #[dd(references(It
 
 #[tokio::test]
 async fn with_records_a_default_name_proves_nothing() {
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         declare(&project, RULES);
         project.run("history").ended(0).prints("`sync --records`");
         project.run("sync --records").ended(0);
         declare(&project, PLAIN);
         project.run("sync").ended(0);
-        for (letters, clause) in [
-            ("map", "ADD CHECK (b > 5)"),
-            ("map", "ADD UNIQUE (b)"),
-            ("ma", "ADD UNIQUE KEY b_idx (b)"),
-            ("ma", "ADD KEY a_b_idx (a, b)"),
-            ("map", "ADD FOREIGN KEY (a) REFERENCES north_item (id)"),
-            ("map", "ADD g int GENERATED ALWAYS AS (a * 2) STORED"),
-            ("ma", "MODIFY b int NOT NULL CHECK (b > 5)"),
+        for (engines, clause) in [
+            (SERVERS, "ADD CHECK (b > 5)"),
+            (SERVERS, "ADD UNIQUE (b)"),
+            (MYSQL_FAMILY, "ADD UNIQUE KEY b_idx (b)"),
+            (MYSQL_FAMILY, "ADD KEY a_b_idx (a, b)"),
+            (SERVERS, "ADD FOREIGN KEY (a) REFERENCES north_item (id)"),
+            (SERVERS, "ADD g int GENERATED ALWAYS AS (a * 2) STORED"),
+            (MYSQL_FAMILY, "MODIFY b int NOT NULL CHECK (b > 5)"),
         ] {
-            if letters.contains(project.letter) {
+            if engines.contains(&project.engine) {
                 project.sql(&format!("ALTER TABLE north_item {clause}")).await.unwrap();
                 let refusal = project.run("sync").ended(1).out;
                 let flag = refusal.split_whitespace().last().unwrap().replace('\'', "");
                 project.run(&format!("sync {flag}")).ended(0);
             }
         }
-        let name = if project.letter == 'p' { "" } else { "b_idx" };
+        let name = if project.engine == Engine::Postgres { "" } else { "b_idx" };
         project.sql(&format!("CREATE UNIQUE INDEX {name} ON north_item (b)")).await.unwrap();
         declare(&project, "a: i32, #[dd(index)] b: i32");
         project.run("sync").ended(1).prints("no struct is known");
@@ -40,7 +41,7 @@ async fn with_records_a_default_name_proves_nothing() {
 
 #[tokio::test]
 async fn an_index_that_was_made_unique_by_hand_stays_unique() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         declare(&project, PLAIN);
         project.run("sync --records").ended(0);
         declare(&project, "a: i32, #[dd(index)] b: i32");
@@ -52,7 +53,7 @@ async fn an_index_that_was_made_unique_by_hand_stays_unique() {
 
 #[tokio::test]
 async fn an_unmanaged_index_does_not_disown_the_declared_rules() {
-    for mut project in Project::on("p").await {
+    for mut project in Project::on(ONLY_POSTGRES).await {
         declare(&project, r#"#[dd(index, check = "a <> ''")] a: String, b: i32"#);
         project.run("sync --records").ended(0);
         project.sql("CREATE INDEX ON north_item (b)").await.unwrap();
@@ -63,7 +64,7 @@ async fn an_unmanaged_index_does_not_disown_the_declared_rules() {
 
 #[tokio::test]
 async fn a_table_is_left_to_a_paused_gh_ost() {
-    for mut project in Project::on("m").await {
+    for mut project in Project::on(ONLY_MYSQL).await {
         project.begin("a: i32", "CREATE TABLE _north_item_ghc (hint text, value text)").await;
         declare(&project, PLAIN);
         project.run("sync").ended(2).prints("gh-ost is paused");
@@ -73,7 +74,7 @@ async fn a_table_is_left_to_a_paused_gh_ost() {
 
 #[tokio::test]
 async fn each_dropped_constraint_is_a_risk() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin(RULES, "SELECT 1").await;
         declare(&project, PLAIN);
         for arguments in ["plan", "plan --format sql", "plan --format json", "-q sync"] {
@@ -85,7 +86,7 @@ async fn each_dropped_constraint_is_a_risk() {
 
 #[tokio::test]
 async fn one_drop_is_allowed_and_another_column_is_kept() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project
             .begin("a: i32, #[dd(unique)] b: i32", "INSERT INTO north_item VALUES (1, 2, 3)")
             .await;
@@ -107,7 +108,7 @@ async fn one_drop_is_allowed_and_another_column_is_kept() {
 #[tokio::test]
 async fn a_forgotten_prefix_is_in_the_plan_and_with_the_edition_an_error() {
     const MISTAKE: &str = "a second set of tables";
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin(PLAIN, "SELECT 1").await;
         let run = |arguments: &str| {
             let mut command = std::process::Command::new(crate::cli::executable());
@@ -133,8 +134,8 @@ async fn a_forgotten_prefix_is_in_the_plan_and_with_the_edition_an_error() {
 
 #[tokio::test]
 async fn the_first_sync_with_records_drops_no_unmanaged_index() {
-    for mut project in Project::on("map").await {
-        let name = if project.letter == 'p' { "" } else { "b_idx" };
+    for mut project in Project::on(SERVERS).await {
+        let name = if project.engine == Engine::Postgres { "" } else { "b_idx" };
         project.begin(PLAIN, &format!("CREATE INDEX {name} ON north_item (b)")).await;
         project.run("sync --records").ended(1).prints("no struct is known");
         project.run("sync --records --allow-drop").ended(0);
@@ -143,9 +144,9 @@ async fn the_first_sync_with_records_drops_no_unmanaged_index() {
 
 #[tokio::test]
 async fn only_a_declared_collation_is_removed_without_a_flag() {
-    for mut project in Project::on("map").await {
-        let by_hand = match project.letter {
-            'p' => r#"ALTER TABLE north_item ALTER s TYPE text COLLATE "C""#,
+    for mut project in Project::on(SERVERS).await {
+        let by_hand = match project.engine {
+            Engine::Postgres => r#"ALTER TABLE north_item ALTER s TYPE text COLLATE "C""#,
             _ => "ALTER TABLE north_item MODIFY s varchar(255) COLLATE utf8mb4_bin NOT NULL",
         };
         project.begin("s: String", by_hand).await;

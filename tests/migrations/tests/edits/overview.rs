@@ -3,6 +3,7 @@
 use std::fs;
 
 use super::consent::declare;
+use super::engine::{ALL_ENGINES, Engine, MYSQL_FAMILY};
 use super::project::Project;
 
 const OLD: &str = "s: String, old: i32, #[dd(unique)] u: i32";
@@ -26,7 +27,7 @@ fn expect(plan: &str, heading: &str, texts: &[&str]) {
 
 #[tokio::test]
 async fn every_format_begins_with_losses_copies_and_invented_values() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin(OLD, ROWS).await;
         declare(&project, NEW);
         let plan = project.run("plan").ended(0).out;
@@ -57,7 +58,7 @@ async fn every_format_begins_with_losses_copies_and_invented_values() {
 
 #[tokio::test]
 async fn a_harmless_plan_has_no_overview() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         declare(&project, "#[dd(index)] a: i32, #[dd(references(Item.id))] b: i32");
         let plan = project.run("sync").ended(0).out;
         assert!(plan.split("\n\n").nth(1).unwrap().starts_with(['+', '~']), "{plan}");
@@ -66,20 +67,20 @@ async fn a_harmless_plan_has_no_overview() {
 
 #[tokio::test]
 async fn the_steps_after_a_backfill_are_in_the_overview_too() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("a: i32", "INSERT INTO north_item VALUES (1, 21)").await;
         declare(&project, r#"#[dd(fill = "a * 2")] b: i32"#);
         let plan = project.run("plan").ended(0).out;
         expect(&plan, "losses", &["drop column `a`", ": 1; dropped at the end"]);
         let is_copied = section(&plan, "blocking or copying").concat().contains("later, ");
-        assert_eq!(is_copied, project.letter != 'p', "{plan}");
+        assert_eq!(is_copied, project.engine != Engine::Postgres, "{plan}");
         assert!(section(&plan, "invented values").is_empty(), "{plan}");
     }
 }
 
 #[tokio::test]
 async fn a_saved_plan_shows_each_option_that_it_keeps() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("a: i32, b: i32", "CREATE TABLE north_old (id int)").await;
         declare(&project, "a: i64");
         let guards = ["--ignore-mentions", "--ignore-versions"];
@@ -109,7 +110,7 @@ async fn a_saved_plan_shows_each_option_that_it_keeps() {
 
 #[tokio::test]
 async fn an_ignored_version_is_named() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         super::replicated::start_service(&project, "a: i32").await;
         declare(&project, "");
         let plan = project.run("plan --ignore-versions").ended(0).out;
@@ -119,7 +120,7 @@ async fn an_ignored_version_is_named() {
 
 #[tokio::test]
 async fn the_records_are_announced() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("a: i32", "SELECT 1").await;
         for arguments in ["sync --records --dry-run", "sync --records"] {
             let run = project.run(arguments).ended(0).prints("create the table doudou_history");

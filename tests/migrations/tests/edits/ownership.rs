@@ -7,6 +7,7 @@ use doudou_test_support::fails;
 use doudou_test_support::orm::connect;
 use doudou_test_tables::dao;
 
+use super::engine::{ALL_ENGINES, MYSQL_FAMILY, ONLY_POSTGRES, ONLY_SQLITE, SERVERS};
 use super::project::Project;
 
 const REVERSE: &str = "sync --reverse";
@@ -27,7 +28,7 @@ fn declare(project: &Project, theirs: &str, ours: &str) {
 async fn the_command_changes_only_the_own_tables() {
     const THEIRS: &str = "#[dd(default = 1)] level: i32";
     const OURS: &str = "#[dd(references(Customer.id))] customer: Option<i32>";
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         declare(&project, "#[dd(default = 2, index)] level: i32, phone: Option<i32>", "");
         project.run("sync").ended(0);
         let definition = |project: &mut Project| project.run("--pre=north_c inspect").ended(0).out;
@@ -83,7 +84,7 @@ async fn the_command_changes_only_the_own_tables() {
 
 #[tokio::test]
 async fn check_reports_any_difference_without_advising_a_drop() {
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         declare(&project, "/** Theirs. */ a: i32, b: Option<i32>", "");
         project.run("sync").ended(0);
         list(&project, "\"customer\"");
@@ -107,7 +108,7 @@ async fn check_reports_any_difference_without_advising_a_drop() {
 
 #[tokio::test]
 async fn a_difference_is_a_fact_that_is_stated_once() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         let name = |length| format!(r#"#[dd(type = "varchar({length})")] name: String"#);
         declare(&project, &format!("{}, phone: Option<i32>, level: i32", name(80)), "");
         project.run("sync").ended(0);
@@ -137,7 +138,7 @@ async fn a_difference_is_a_fact_that_is_stated_once() {
 #[tokio::test]
 async fn a_service_leaves_them_alone_and_starts_if_it_can() {
     let tables = dao::TABLES.with_external(&["user"]);
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         let db = doudou_db::Db::test_on(&project.url, tables).await;
         assert_eq!(db.count(dao::user::ID.eq(1)).await.unwrap(), 0);
         let db = connect(&project.url, &[]).await;
@@ -157,7 +158,7 @@ async fn a_service_leaves_them_alone_and_starts_if_it_can() {
 
 #[tokio::test]
 async fn a_type_that_they_share_stays() {
-    for mut project in Project::on("p").await {
+    for mut project in Project::on(ONLY_POSTGRES).await {
         let note = |variant| {
             format!(
                 "#[derive(Value)] pub enum State {{ Open, {variant} }}
@@ -179,7 +180,7 @@ async fn a_type_that_they_share_stays() {
 #[tokio::test]
 async fn a_plan_names_the_parent_that_a_copy_locks() {
     const KEY: &str = "#[dd(references(Customer.id))] customer: i32, n: i32";
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         declare(&project, "", KEY);
         project.run("sync").ended(0);
         list(&project, "\"customer\"");
@@ -193,7 +194,7 @@ async fn a_plan_names_the_parent_that_a_copy_locks() {
 #[tokio::test]
 async fn the_keys_of_tenants_have_advice_of_their_own() {
     const KEY: &str = "#[dd(references(Customer.id))] customer: i32";
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         declare(&project, "org: i32", &format!("org: i32, {KEY}"));
         project.run("sync").ended(0);
         list(&project, "\"*\"");
@@ -209,7 +210,7 @@ async fn the_keys_of_tenants_have_advice_of_their_own() {
 
 #[tokio::test]
 async fn a_new_struct_omits_the_remembered_prefix() {
-    let mut project = Project::on("s").await.remove(0);
+    let mut project = Project::on(ONLY_SQLITE).await.remove(0);
     declare(&project, "", "");
     project.run("--pre= sync").ended(0);
     list(&project, "\"note\"]\r\ncrud-prefix = \"crm_\"\r\nignore-tables = [");

@@ -1,6 +1,7 @@
 //! With the edition, the command means the tables that the service means.
 
 use super::consent::declare;
+use super::engine::ALL_ENGINES;
 use super::project::Project;
 use crate::cli::{Run, executable};
 
@@ -14,7 +15,7 @@ fn run(project: &Project, arguments: &str) -> Run {
 }
 
 async fn projects() -> Vec<Project> {
-    let projects = Project::on("maps").await;
+    let projects = Project::on(ALL_ENGINES).await;
     for project in &projects {
         project.set_edition();
         declare(project, "a: i32");
@@ -60,7 +61,7 @@ async fn other_structs_or_databases_and_bare_tables_still_need_it() {
 
 #[tokio::test]
 async fn without_the_edition_it_needs_the_flag() {
-    for project in Project::on("maps").await {
+    for project in Project::on(ALL_ENGINES).await {
         declare(&project, "a: i32");
         run(&project, "plan").ended(0).prints("no prefix").prints("+ item");
     }

@@ -12,6 +12,7 @@ use doudou_schema::declared::Table;
 use doudou_test_support::{mysql_server, postgres_server};
 use sqlx::{AssertSqlSafe, Connection as _, Row as _};
 
+use super::engine::Engine;
 use crate::cli::{Run, executable};
 
 pub(super) const PREFIX: &str = "north_";
@@ -26,8 +27,7 @@ enum Client {
 }
 
 pub(super) struct Project {
-    /// `m` for MySQL, `a` for MariaDB, `p` for PostgreSQL and `s` for SQLite.
-    pub(super) letter: char,
+    pub(super) engine: Engine,
     pub(super) url: String,
     /// The statements and commands so far, for the message of a failure.
     pub(super) log: String,
@@ -37,20 +37,21 @@ pub(super) struct Project {
 }
 
 impl Project {
-    /// Returns an empty project on each server whose letter is among `letters`.
-    pub(super) async fn on(letters: &str) -> Vec<Self> {
+    /// Returns an empty project on each available database of these engines.
+    pub(super) async fn on(engines: &[Engine]) -> Vec<Self> {
         let mut all = Vec::new();
         for server in mysql_server::servers() {
             all.push(Self::on_mysql(server).await);
         }
-        for server in postgres_server::servers().iter().filter(|_| letters.contains('p')) {
+        let has_postgres = engines.contains(&Engine::Postgres);
+        for server in postgres_server::servers().iter().filter(|_| has_postgres) {
             all.push(Self::on_postgres(server).await);
         }
         let folder = tempfile::tempdir().unwrap();
         let url = format!("sqlite://{}/a.db?mode=rwc", folder.path().display());
         let client = Client::Sqlite(sqlx::SqliteConnection::connect(&url).await.unwrap());
-        all.push(Self::new('s', url, client, folder, ()));
-        all.retain(|project| letters.contains(project.letter));
+        all.push(Self::new(Engine::Sqlite, url, client, folder, ()));
+        all.retain(|project| engines.contains(&project.engine));
         if all.is_empty() {
             doudou_test_support::skip("DOUDOU_DATABASES omits its databases");
         }
@@ -60,9 +61,9 @@ impl Project {
     pub(super) async fn on_mysql(server: &'static mysql_server::TestServer) -> Self {
         let database = server.database("edits").await;
         let client = Client::MySql(database.connect().await);
-        let letter = if server.mariadb { 'a' } else { 'm' };
+        let engine = if server.mariadb { Engine::MariaDb } else { Engine::MySql };
         let mut project =
-            Self::new(letter, database.url.clone(), client, tempfile::tempdir().unwrap(), database);
+            Self::new(engine, database.url.clone(), client, tempfile::tempdir().unwrap(), database);
         project.sql("SET sql_mode = 'ANSI_QUOTES'").await.unwrap();
         project
     }
@@ -70,11 +71,17 @@ impl Project {
     pub(super) async fn on_postgres(server: &'static postgres_server::TestServer) -> Self {
         let database = server.database("edits").await;
         let client = Client::Postgres(database.connect().await);
-        Self::new('p', database.url.clone(), client, tempfile::tempdir().unwrap(), database)
+        Self::new(
+            Engine::Postgres,
+            database.url.clone(),
+            client,
+            tempfile::tempdir().unwrap(),
+            database,
+        )
     }
 
     fn new(
-        letter: char,
+        engine: Engine,
         url: String,
         client: Client,
         folder: tempfile::TempDir,
@@ -82,7 +89,7 @@ impl Project {
     ) -> Self {
         fs::create_dir_all(folder.path().join("src/domain")).unwrap();
         fs::write(folder.path().join("Cargo.toml"), super::package::manifest()).unwrap();
-        Self { letter, url, log: String::new(), client, folder, _database: Box::new(database) }
+        Self { engine, url, log: String::new(), client, folder, _database: Box::new(database) }
     }
 
     pub(super) fn root(&self) -> &Path {
@@ -136,9 +143,11 @@ impl Project {
     pub(super) async fn start_blocked(&mut self, arguments: &str) -> Child {
         let mut sync = self.start(arguments);
         sync.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
-        let waiting = match self.letter {
-            's' => "SELECT 'planned'",
-            'p' => "SELECT 1 FROM pg_locks WHERE pg_backend_pid() = ANY (pg_blocking_pids(pid))",
+        let waiting = match self.engine {
+            Engine::Sqlite => "SELECT 'planned'",
+            Engine::Postgres => {
+                "SELECT 1 FROM pg_locks WHERE pg_backend_pid() = ANY (pg_blocking_pids(pid))"
+            }
             _ => {
                 "SELECT 1 FROM information_schema.processlist WHERE db = DATABASE() AND state LIKE 'Waiting for table%'"
             }
@@ -197,7 +206,7 @@ impl Project {
     pub(super) async fn sql(&mut self, sql: &str) -> sqlx::Result<()> {
         self.log += &format!("> {sql}\n");
         // SQLite reloads definitions that another process has changed when it reads a table.
-        if self.letter == 's' {
+        if self.engine == Engine::Sqlite {
             self.query("SELECT name FROM sqlite_schema").await?;
         }
         self.query(sql).await.map(drop)
@@ -208,16 +217,17 @@ impl Project {
         let script: String =
             script.split_inclusive('\n').filter(|line| !line.starts_with('.')).collect();
         // PostgreSQL would run one text as one transaction.
-        let parts = script.splitn(if self.letter == 'p' { usize::MAX } else { 1 }, ";\n");
+        let parts =
+            script.splitn(if self.engine == Engine::Postgres { usize::MAX } else { 1 }, ";\n");
         let mut result = Ok(());
         for part in parts {
             if result.is_ok() {
                 result = self.sql(part).await;
             }
         }
-        let reset = match self.letter {
-            'p' => "ROLLBACK; RESET ALL",
-            's' => "ROLLBACK",
+        let reset = match self.engine {
+            Engine::Postgres => "ROLLBACK; RESET ALL",
+            Engine::Sqlite => "ROLLBACK",
             _ => "UNLOCK TABLES; SET sql_mode = 'ANSI_QUOTES', time_zone = DEFAULT",
         };
         // SQLite reports an error if no transaction is open.
@@ -275,9 +285,9 @@ impl Project {
     pub(super) async fn values(&mut self) -> Values {
         let columns =
             "SELECT table_name, column_name FROM information_schema.columns WHERE table_schema =";
-        let columns = match self.letter {
-            's' => "SELECT t.name, c.name FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table'".to_owned(),
-            'p' => format!("{columns} 'public'"),
+        let columns = match self.engine {
+            Engine::Sqlite => "SELECT t.name, c.name FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table'".to_owned(),
+            Engine::Postgres => format!("{columns} 'public'"),
             _ => format!("{columns} DATABASE()"),
         };
         let mut tables = BTreeMap::<_, Vec<_>>::new();

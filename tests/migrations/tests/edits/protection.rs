@@ -11,6 +11,7 @@ use doudou_test_support::{fails, needs};
 use doudou_test_tables::dao;
 
 use super::consent::declare;
+use super::engine::{ALL_ENGINES, Engine, ONLY_POSTGRES};
 use super::project::Project;
 use super::replicated::{replicated, until};
 
@@ -20,7 +21,7 @@ const LIFT_BY_URL: &str = "doudou-ddl --url URL unprotect";
 
 #[tokio::test]
 async fn the_command_needs_a_saved_plan() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("a: i32", "INSERT INTO north_item VALUES (1, 7)").await;
         project.run("protect").ended(0).prints("is protected now");
         project.run("protect").ended(0).prints("already");
@@ -51,7 +52,7 @@ async fn the_command_needs_a_saved_plan() {
 
 #[tokio::test]
 async fn no_service_changes_a_table() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         connect(&project.url, &[]).await.sync(dao::TABLES).await.unwrap();
         project.run("protect").ended(0);
         project.sql(r#"ALTER TABLE "user" DROP score"#).await.unwrap();
@@ -82,7 +83,7 @@ async fn no_service_changes_a_table() {
 
 #[tokio::test]
 async fn the_mark_holds_for_every_role_and_schema() {
-    for mut project in Project::on("p").await {
+    for mut project in Project::on(ONLY_POSTGRES).await {
         project.run("protect").ended(0);
         let role = format!("deployer_{}", std::process::id());
         let grants = format!(
@@ -120,9 +121,9 @@ fn tunnel(upstream: Arc<Mutex<String>>) -> String {
     address
 }
 
-async fn fail_over(letter: char) {
+async fn fail_over(engine: Engine) {
     let address = |url: &str| url.split(['@', '/']).nth(3).unwrap().to_owned();
-    let (mut project, replica) = replicated(letter).await;
+    let (mut project, replica) = replicated(engine).await;
     let upstream = Arc::new(Mutex::new(address(&project.url)));
     let url = project.url.replace(&address(&project.url), &tunnel(Arc::clone(&upstream)));
     project.begin("a: i32", "INSERT INTO north_item VALUES (1, 7)").await;
@@ -160,11 +161,11 @@ async fn fail_over(letter: char) {
 #[tokio::test]
 async fn a_promoted_replica_is_protected_and_another_server_on_mysql() {
     needs!(MySql);
-    fail_over('m').await;
+    fail_over(Engine::MySql).await;
 }
 
 #[tokio::test]
 async fn a_promoted_replica_is_protected_and_another_server_on_mariadb() {
     needs!(MariaDb);
-    fail_over('a').await;
+    fail_over(Engine::MariaDb).await;
 }

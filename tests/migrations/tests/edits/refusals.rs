@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use super::consent::declare;
+use super::engine::{ALL_ENGINES, Engine, MYSQL_FAMILY, ONLY_POSTGRES, SERVERS};
 use super::project::Project;
 use crate::cli::Run;
 
@@ -11,9 +12,15 @@ const FILLED: &str = r#"a: i32, #[dd(fill = "a * 2")] b: Option<i32>"#;
 /// Leaves the column `b` with a backfill that has begun, but has filled no row.
 async fn begin_backfill(project: &mut Project) {
     project.begin("a: i32", "INSERT INTO north_item VALUES (1, 21)").await;
-    let trigger = match project.letter {
-        's' => &super::unmanaged::trigger('s', "UPDATE ON north_item", "SELECT RAISE(FAIL, 'no')"),
-        'p' => &super::unmanaged::trigger('p', "UPDATE ON north_item", "RAISE 'no'"),
+    let trigger = match project.engine {
+        Engine::Sqlite => &super::unmanaged::trigger(
+            Engine::Sqlite,
+            "UPDATE ON north_item",
+            "SELECT RAISE(FAIL, 'no')",
+        ),
+        Engine::Postgres => {
+            &super::unmanaged::trigger(Engine::Postgres, "UPDATE ON north_item", "RAISE 'no'")
+        }
         _ => {
             "CREATE TRIGGER watch BEFORE UPDATE ON north_item FOR EACH ROW SIGNAL SQLSTATE '45000'"
         }
@@ -21,13 +28,13 @@ async fn begin_backfill(project: &mut Project) {
     project.sql(trigger).await.unwrap();
     declare(project, FILLED);
     project.run("sync --ignore-mentions").ended(2);
-    project.sql(super::unmanaged::drop_trigger(project.letter)).await.unwrap();
+    project.sql(super::unmanaged::drop_trigger(project.engine)).await.unwrap();
 }
 
 #[tokio::test]
 async fn an_older_struct_does_not_make_a_backfill_be_forgotten() {
     for (arguments, code) in [("sync", 1), ("sync --keep-column item.b", 0)] {
-        for mut project in Project::on("maps").await {
+        for mut project in Project::on(ALL_ENGINES).await {
             begin_backfill(&mut project).await;
             let before = project.dump().await;
             declare(&project, "a: i32");
@@ -43,7 +50,7 @@ async fn an_older_struct_does_not_make_a_backfill_be_forgotten() {
 
 #[tokio::test]
 async fn a_backfill_is_given_up_only_with_a_warning_or_with_its_column() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         begin_backfill(&mut project).await;
         declare(&project, "a: i32, b: Option<i32>");
         project.run("plan").ended(0).prints("the rows that it hasn't reached keep NULL");
@@ -55,7 +62,7 @@ async fn a_backfill_is_given_up_only_with_a_warning_or_with_its_column() {
 
 #[tokio::test]
 async fn a_refusal_under_the_lock_takes_its_records_back() {
-    for mut project in Project::on("p").await {
+    for mut project in Project::on(ONLY_POSTGRES).await {
         declare(&project, "name: String");
         project.run("sync --records").ended(0);
         project.sql("INSERT INTO north_item VALUES (1, 'counted')").await.unwrap();
@@ -71,7 +78,7 @@ async fn a_refusal_under_the_lock_takes_its_records_back() {
 
 #[tokio::test]
 async fn a_sync_that_the_server_would_reject_records_nothing() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         declare(&project, "a: i32");
         project.run("sync --records").ended(0);
         project.sql("CREATE TABLE _north_item_ghc (hint text, value text)").await.unwrap();
@@ -85,10 +92,10 @@ async fn a_sync_that_the_server_would_reject_records_nothing() {
 #[tokio::test]
 async fn a_late_refusal_leaves_no_table_for_the_records() {
     const SHORTER: &str = r#"#[dd(type = "varchar(3)")] name: String"#;
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         project.begin("name: String, a: i32", "INSERT INTO north_item VALUES (1, 'long', 1)").await;
         declare(&project, &format!("{SHORTER}, {FILLED}"));
-        if project.letter == 'p' {
+        if project.engine == Engine::Postgres {
             project.sql("BEGIN; INSERT INTO north_item VALUES (2, 'late', 2)").await.unwrap();
             let sync =
                 project.start_blocked("sync --allow-data-loss --lock-wait-timeout 300").await;
@@ -114,12 +121,12 @@ async fn a_terminated_sync_cancels_its_statement_and_lists_only_what_has_run() {
              #[derive(Table)] pub struct Part {{ #[dd(index)] id: i32 }}"
         )
     };
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         project.write("mod.rs", &structs("", "").replace("#[dd(index)]", ""));
         project.run("sync --records").ended(0);
         // The first statement would compute or wait for minutes.
-        let (structs, sql) = match project.letter {
-            'p' => (structs(SLOW, ""), ROWS),
+        let (structs, sql) = match project.engine {
+            Engine::Postgres => (structs(SLOW, ""), ROWS),
             _ => (structs("", "a: Option<i32>"), "BEGIN; SELECT * FROM north_item"),
         };
         project.write("mod.rs", &structs);

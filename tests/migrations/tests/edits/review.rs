@@ -1,6 +1,7 @@
 //! A reviewer sees every changed object, and every format has every finding.
 
 use super::consent::declare;
+use super::engine::{ALL_ENGINES, Engine, SERVERS};
 use super::project::Project;
 
 /// Returns the part of a Markdown plan that isn't folded away.
@@ -11,7 +12,7 @@ fn visible(project: &mut Project) -> String {
 
 #[tokio::test]
 async fn markdown_names_each_change_and_counts_each_drop() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project
             .begin("#[dd(index)] a: i32, #[dd(default = 7)] b: i32, c: i32, d: i32", "SELECT 1")
             .await;
@@ -40,7 +41,7 @@ async fn markdown_names_each_change_and_counts_each_drop() {
 #[tokio::test]
 async fn protection_keeps_an_index_that_sql_has_made() {
     for has_structs in [true, false] {
-        for mut project in Project::on("map").await {
+        for mut project in Project::on(SERVERS).await {
             project.begin("a: i32, #[dd(index)] b: i32", "SELECT 1").await;
             if !has_structs {
                 std::fs::remove_dir_all(project.root().join("src/domain")).unwrap();
@@ -48,7 +49,7 @@ async fn protection_keeps_an_index_that_sql_has_made() {
             project.run("protect").ended(0);
             project.run("history").ended(0).prints("protect");
             std::fs::create_dir_all(project.root().join("src/domain")).unwrap();
-            let name = if project.letter == 'p' { "" } else { "a_idx" };
+            let name = if project.engine == Engine::Postgres { "" } else { "a_idx" };
             project.sql(&format!("CREATE INDEX {name} ON north_item (a)")).await.unwrap();
             declare(&project, "a: i32, b: i32");
             project.run("plan --out a.plan").ended(0);
@@ -62,7 +63,7 @@ async fn protection_keeps_an_index_that_sql_has_made() {
 
 #[tokio::test]
 async fn the_protection_is_no_part_of_the_schema_and_ends_only_on_request() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("a: i32", "SELECT 1").await;
         project.run("protect").ended(0);
         let schema = project.run("--pre= inspect").ended(0).prints("north_item").out;
@@ -74,7 +75,7 @@ async fn the_protection_is_no_part_of_the_schema_and_ends_only_on_request() {
 
 #[tokio::test]
 async fn every_format_has_the_findings() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("a: i32", "INSERT INTO north_item VALUES (1, 1)").await;
         project.declare("struct Thing { #[dd(pk)] id: i32, a: i32 }");
         for arguments in ["plan", "plan --format sql", "check", "sync --dry-run"] {

@@ -4,6 +4,7 @@ use doudou_test_support::{mysql_server, needs};
 
 use super::consent::declare;
 use super::costs::{self, storage};
+use super::engine::{ALL_ENGINES, Engine, ONLY_SQLITE, SERVERS};
 use super::guesses::all_are_named;
 use super::project::Project;
 use super::trial::{HEAD, Trial};
@@ -92,8 +93,8 @@ async fn random_edits_end_alike_by_every_route() {
     let seeds = super::variable("DOUDOU_SOAK").map_or(1, |edits| edits.div_ceil(super::STEPS));
     let mut verdicts = [0; 2];
     for seed in first..first + seeds {
-        let others = Project::on("maps").await.into_iter().zip(Project::on("maps").await);
-        for (one, (two, three)) in Project::on("maps").await.into_iter().zip(others) {
+        let others = Project::on(ALL_ENGINES).await.into_iter().zip(Project::on(ALL_ENGINES).await);
+        for (one, (two, three)) in Project::on(ALL_ENGINES).await.into_iter().zip(others) {
             let mut trials = Vec::new();
             for project in [one, two, three] {
                 trials.push(Trial::new(project, seed).await);
@@ -155,9 +156,9 @@ async fn random_edits_end_alike_by_every_route() {
 
 #[tokio::test]
 async fn a_script_has_a_lock_timeout_and_no_refused_statement() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         let watch =
-            trigger(project.letter, "DELETE ON north_item", "DELETE FROM other WHERE OLD.b = 1");
+            trigger(project.engine, "DELETE ON north_item", "DELETE FROM other WHERE OLD.b = 1");
         project
             .begin(
                 "a: i32, b: i32, #[dd(unique)] c: i32",
@@ -169,9 +170,9 @@ async fn a_script_has_a_lock_timeout_and_no_refused_statement() {
             .await
             .unwrap();
         project.sql(&watch).await.unwrap();
-        let timeout = match project.letter {
-            'p' => "SET lock_timeout",
-            's' => ".timeout",
+        let timeout = match project.engine {
+            Engine::Postgres => "SET lock_timeout",
+            Engine::Sqlite => ".timeout",
             _ => "SET lock_wait_timeout = 10;",
         };
         project.run("plan --format sql").ended(0).prints(timeout);
@@ -194,7 +195,7 @@ async fn a_script_has_a_lock_timeout_and_no_refused_statement() {
 
 #[tokio::test]
 async fn a_script_cuts_only_as_many_values_as_it_says() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("s: String", "INSERT INTO north_item VALUES (1, 'long')").await;
         declare(&project, r#"#[dd(type = "varchar(2)")] s: String"#);
         let script = project.run("plan --format sql").ended(0).prints("the script loses data").out;
@@ -211,7 +212,7 @@ async fn a_script_cuts_only_as_many_values_as_it_says() {
 #[tokio::test]
 async fn nothing_is_destroyed_while_a_named_file_means_another_database() {
     for (mut project, staging) in
-        Project::on("maps").await.into_iter().zip(Project::on("maps").await)
+        Project::on(ALL_ENGINES).await.into_iter().zip(Project::on(ALL_ENGINES).await)
     {
         project.begin("a: i32", "INSERT INTO north_item VALUES (1, 7)").await;
         let file = project.root().join("staging");
@@ -241,7 +242,7 @@ async fn nothing_is_destroyed_while_a_named_file_means_another_database() {
 
 #[tokio::test]
 async fn a_script_that_announces_no_loss_rounds_no_value() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("n: f64", "INSERT INTO north_item VALUES (1, 1)").await;
         declare(&project, "n: i32");
         let script = project.run("plan --format sql").ended(0).out;
@@ -253,7 +254,7 @@ async fn a_script_that_announces_no_loss_rounds_no_value() {
 
 #[tokio::test]
 async fn a_stale_rebuild_changes_nothing_even_if_its_errors_are_ignored() {
-    let mut project = Project::on("s").await.remove(0);
+    let mut project = Project::on(ONLY_SQLITE).await.remove(0);
     project.begin("a: i32, b: Option<i32>", "INSERT INTO north_item VALUES (1, 2, 3)").await;
     let checked = r#"#[dd(check = "a > 0")] a: i32"#;
     declare(&project, checked);
@@ -311,7 +312,7 @@ async fn no_route_gives_a_timestamp_an_implicit_default_or_removes_one() {
 #[tokio::test]
 async fn a_script_drops_no_values_that_it_calls_absent() {
     for arguments in ["plan --format sql", "plan --format sql --drop-table old"] {
-        for mut project in Project::on("maps").await {
+        for mut project in Project::on(ALL_ENGINES).await {
             project.begin("a: Option<i32>", "CREATE TABLE north_old (id int)").await;
             let is_table = arguments.contains("old");
             declare(&project, if is_table { "a: Option<i32>" } else { "" });
@@ -329,7 +330,7 @@ async fn a_script_drops_no_values_that_it_calls_absent() {
 #[tokio::test]
 async fn with_the_edition_a_script_stops_in_another_database() {
     for (mut project, mut other) in
-        Project::on("map").await.into_iter().zip(Project::on("map").await)
+        Project::on(SERVERS).await.into_iter().zip(Project::on(SERVERS).await)
     {
         declare(&project, "a: i32");
         let lenient = project.run("plan --format sql").ended(0).prints("another database").out;

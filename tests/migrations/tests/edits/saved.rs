@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use super::consent::declare;
+use super::engine::{ALL_ENGINES, Engine, MYSQL_FAMILY, ONLY_SQLITE, SERVERS};
 use super::project::Project;
 use crate::cli::{Run, executable};
 
@@ -20,7 +21,8 @@ fn declare_two(project: &Project, item: &str, part: &str) {
 #[tokio::test]
 async fn only_the_reviewed_plan_runs() {
     const NEW: &str = r#"#[dd(type = "varchar(2)")] s: String"#;
-    for (mut project, other) in Project::on("maps").await.into_iter().zip(Project::on("maps").await)
+    for (mut project, other) in
+        Project::on(ALL_ENGINES).await.into_iter().zip(Project::on(ALL_ENGINES).await)
     {
         declare_two(&project, "s: String, old: i32", "#[dd(index(name = \"by_n\"))] n: i32");
         project.run("sync").ended(0);
@@ -43,27 +45,27 @@ async fn only_the_reviewed_plan_runs() {
             project.run(&apply).ended(1).prints("+ struct").prints(shown);
         }
         project.write("mod.rs", &reviewed);
-        for (letters, change, undo, shown) in [
+        for (engines, change, undo, shown) in [
             (
-                "maps",
+                ALL_ENGINES,
                 "ALTER TABLE north_item ADD mine int",
                 "ALTER TABLE north_item DROP mine",
                 "+ table `north_item`: column `mine`: i",
             ),
             (
-                "map",
+                SERVERS,
                 "ALTER TABLE north_item ALTER old SET DEFAULT 55",
                 "ALTER TABLE north_item ALTER old DROP DEFAULT",
                 "column `old`: i32, default = 55",
             ),
             (
-                "maps",
+                ALL_ENGINES,
                 "INSERT INTO north_item VALUES (2, 'long', 1)",
                 "DELETE FROM north_item WHERE id = 2",
                 ": 2",
             ),
         ] {
-            if letters.contains(project.letter) {
+            if engines.contains(&project.engine) {
                 project.sql(change).await.unwrap();
                 project.run(&apply).ended(1).prints("outdated").prints(shown);
                 project.sql(undo).await.unwrap();
@@ -81,7 +83,7 @@ async fn only_the_reviewed_plan_runs() {
 
 #[tokio::test]
 async fn a_stopped_run_continues() {
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         declare_two(&project, "a: i32", "a: i32");
         project.run("sync").ended(0);
         project
@@ -97,7 +99,7 @@ async fn a_stopped_run_continues() {
         project.sql("ALTER TABLE north_item DROP mine").await.unwrap();
         let progress = project.root().join("a.plan.progress");
         // PostgreSQL has left half an index. The others can continue on another machine.
-        if project.letter != 'p' {
+        if project.engine != Engine::Postgres {
             fs::remove_file(&progress).unwrap();
         }
         project.run(APPLY).ended(0);
@@ -108,7 +110,7 @@ async fn a_stopped_run_continues() {
 
 #[tokio::test]
 async fn a_backfill_is_applied_with_its_later_statements() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         project.begin("a: i32, old: String", "INSERT INTO north_item VALUES (1, 21, '')").await;
         declare(&project, r#"#[dd(fill = "a * 2", unique, check = "b > 0")] b: i32"#);
         project.run(SAVE).ended(0);
@@ -126,7 +128,7 @@ async fn a_backfill_is_applied_with_its_later_statements() {
 
 #[tokio::test]
 async fn a_killed_run_makes_no_other_edit() {
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         project.begin("a: i32", "SELECT 1").await;
         declare(&project, "#[dd(default = 1)] a: i32");
         project.run(SAVE).ended(0);
@@ -134,7 +136,7 @@ async fn a_killed_run_makes_no_other_edit() {
         let begun = format!("[{:?},null]", saved.split_whitespace().last().unwrap());
         fs::write(project.root().join("a.plan.progress"), begun).unwrap();
         project.run(&format!("{APPLY} --dry-run")).ended(0);
-        let edit = if project.letter == 'p' {
+        let edit = if project.engine == Engine::Postgres {
             "ALTER a TYPE smallint"
         } else {
             "MODIFY a smallint NOT NULL"
@@ -147,7 +149,7 @@ async fn a_killed_run_makes_no_other_edit() {
 #[tokio::test]
 async fn a_drop_is_neither_skipped_silently_nor_applied_twice() {
     let apply = format!("{APPLY} --allow-drop");
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         declare(&project, "a: Option<i32>");
         project.run("sync --records").ended(0);
         declare(&project, "");
@@ -165,7 +167,7 @@ async fn a_drop_is_neither_skipped_silently_nor_applied_twice() {
 
 #[tokio::test]
 async fn a_relative_path_binds_a_plan_to_one_file() {
-    let mut project = Project::on("s").await.remove(0);
+    let mut project = Project::on(ONLY_SQLITE).await.remove(0);
     declare(&project, "a: i32");
     project.run(&format!("{SAVE} --url sqlite://b.db?mode=rwc")).ended(0);
     let url = format!("sqlite://{}/b.db?mode=rwc", project.root().display());
@@ -174,7 +176,7 @@ async fn a_relative_path_binds_a_plan_to_one_file() {
 
 #[tokio::test]
 async fn a_file_survives_an_editor_but_no_edit() {
-    let mut project = Project::on("s").await.remove(0);
+    let mut project = Project::on(ONLY_SQLITE).await.remove(0);
     declare(&project, r#"#[dd(default = "'数 é'")] a: String"#);
     project.run(SAVE).ended(0);
     let path = project.root().join("a.plan");
@@ -202,7 +204,7 @@ async fn the_review_of_the_guide_works() {
         guide.lines().filter_map(|line| line.strip_prefix("$ doudou ddl ")).collect();
     assert_eq!(commands.len(), 8);
     for (mut project, mut staging) in
-        Project::on("maps").await.into_iter().zip(Project::on("maps").await)
+        Project::on(ALL_ENGINES).await.into_iter().zip(Project::on(ALL_ENGINES).await)
     {
         let book = "#[derive(Table)] pub struct Book { #[dd(pk)] id: i32, author: Option<String> }";
         for each in [&mut project, &mut staging] {
@@ -236,7 +238,7 @@ async fn the_review_of_the_guide_works() {
 #[tokio::test]
 async fn a_rehearsed_plan_runs_on_request_where_the_tables_are_equal() {
     for (mut staging, mut shard) in
-        Project::on("maps").await.into_iter().zip(Project::on("maps").await)
+        Project::on(ALL_ENGINES).await.into_iter().zip(Project::on(ALL_ENGINES).await)
     {
         staging.begin("a: i32, old: Option<i32>", "SELECT 1").await;
         shard.begin("a: i32, old: Option<i32>", "INSERT INTO north_item VALUES (1, 2, 3)").await;
@@ -256,7 +258,7 @@ async fn a_rehearsed_plan_runs_on_request_where_the_tables_are_equal() {
         shard.sql("UPDATE north_item SET old = NULL").await.unwrap();
         shard.sql("CREATE INDEX mine ON north_item (a)").await.unwrap();
         staging.run(&apply).ended(1).prints("outdated").prints("mine");
-        let on = if "ma".contains(shard.letter) { " ON north_item" } else { "" };
+        let on = if shard.engine.is_mysql_family() { " ON north_item" } else { "" };
         shard.sql(&format!("DROP INDEX mine{on}")).await.unwrap();
         staging.run(&apply).ended(0);
         shard.sql("SELECT new FROM north_item").await.unwrap();
@@ -266,7 +268,7 @@ async fn a_rehearsed_plan_runs_on_request_where_the_tables_are_equal() {
 
 #[tokio::test]
 async fn a_plan_follows_its_server_to_another_name() {
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         declare(&project, "a: i32");
         project.run(SAVE).ended(0);
         let url = project.url.replace("127.0.0.1", "localhost");
@@ -278,7 +280,7 @@ async fn a_plan_follows_its_server_to_another_name() {
 #[tokio::test]
 async fn a_continued_plan_undoes_no_hotfix() {
     const WIDE: &str = r#"#[dd(type = "varchar(100)")] s: String"#;
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         let narrow = WIDE.replace("100", "50");
         declare_two(&project, "a: i32", &narrow);
         project.run("sync").ended(0);

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use super::engine::{ALL_ENGINES, ONLY_POSTGRES};
 use super::project::Project;
 
 const STRUCTS: &str = "
@@ -11,7 +12,7 @@ const STRUCTS: &str = "
 
 /// Returns a project on each database, with the structs installed and these further tables.
 async fn installed(others: &[&str]) -> Vec<Project> {
-    let mut projects = Project::on("maps").await;
+    let mut projects = Project::on(ALL_ENGINES).await;
     for project in &mut projects {
         project.write("mod.rs", STRUCTS);
         project.run("sync").ended(0);
@@ -81,7 +82,7 @@ async fn an_installation_under_a_longer_prefix_is_left_alone() {
 
 #[tokio::test]
 async fn an_ignored_partition_is_not_dropped_with_its_parent() {
-    for mut project in Project::on("p").await {
+    for mut project in Project::on(ONLY_POSTGRES).await {
         project.write("mod.rs", STRUCTS);
         let family = "CREATE TABLE north_log (id int) PARTITION BY LIST (id);
             CREATE TABLE north_log_1 PARTITION OF north_log DEFAULT PARTITION BY LIST (id);

@@ -12,6 +12,7 @@ use doudou_test_support::selection::Server;
 use doudou_test_support::{mysql_server, needs};
 use futures_util::FutureExt as _;
 
+use super::engine::Engine;
 use super::project::Project;
 use super::replicated::start_version;
 use super::wrapper::{GUIDE, tool, with_wrapper, wrapped};
@@ -20,6 +21,24 @@ use super::wrapper::{GUIDE, tool, with_wrapper, wrapped};
 /// two values of `v`, and the fields before and after.
 const CASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/edits/tools.txt");
 const ROWS: usize = 200;
+
+/// A tool that changes a table by copying it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum OnlineTool {
+    GhOst,
+    Percona,
+}
+
+impl OnlineTool {
+    /// Returns whether the first column of a line in [`CASES`] lists this tool on this engine.
+    fn is_listed_in(self, tools: &str, engine: Engine) -> bool {
+        let own = match self {
+            Self::GhOst => 'g',
+            Self::Percona => 'p',
+        };
+        tools.contains(own) || engine.is_listed_in(tools)
+    }
+}
 
 fn declare(project: &Project, fields: &str) {
     let key = if fields.contains("id:") { "" } else { "#[dd(pk)] id: i32," };
@@ -45,7 +64,7 @@ async fn write(project: &mut Project, sql: &str) {
 /// Returns whether the tool has copied the table.
 async fn try_case(
     project: &mut Project,
-    letter: char,
+    online_tool: OnlineTool,
     tool: &str,
     case: &str,
     copies: bool,
@@ -53,7 +72,7 @@ async fn try_case(
     let [tools, one, other, before, after] = case.split(" | ").collect::<Vec<_>>()[..] else {
         panic!("{case}")
     };
-    let is_accepted = tools.contains([letter, project.letter]);
+    let is_accepted = online_tool.is_listed_in(tools, project.engine);
     // The two tables would get different times.
     if is_accepted && (!copies || after.contains("CURRENT_TIMESTAMP")) {
         return false;
@@ -71,7 +90,10 @@ async fn try_case(
     declare(project, &format!("{after}, n: i64"));
     if !is_accepted {
         let run = wrapped(project, "sync --allow-drop --allow-data-loss", tool);
-        assert!(run.err.contains("can't make this change safely"), "{letter}: {case}: {run:?}");
+        assert!(
+            run.err.contains("can't make this change safely"),
+            "{online_tool:?}: {case}: {run:?}"
+        );
         return false;
     }
     let value = |number: usize| [one, other][number % 2];
@@ -107,14 +129,14 @@ async fn try_case(
     let log = std::fs::read_to_string(log).unwrap();
     assert!(
         sync.wait().unwrap().success() && log.contains("_north_item_"),
-        "{letter}: {case}: {log}"
+        "{online_tool:?}: {case}: {log}"
     );
     project.run("check").ended(0);
     project.run("--pre=south_ sync --allow-drop").ended(0);
     let copied = project.query("SELECT *, v FROM north_item ORDER BY id").await.unwrap();
     let altered = project.query("SELECT *, v FROM south_item ORDER BY id").await.unwrap();
     let wrong = copied.iter().zip(&altered).find(|(copied, altered)| copied != altered);
-    assert_eq!((wrong, copied.len()), (None, altered.len()), "{letter}: {case}");
+    assert_eq!((wrong, copied.len()), (None, altered.len()), "{online_tool:?}: {case}");
     true
 }
 
@@ -171,40 +193,54 @@ fn a_tool_leaves_the_same_rows_or_is_refused_before_its_copy() {
         doudou_test_support::skip("gh-ost isn't installed");
     }
     let first = super::variable("DOUDOU_SEED").unwrap_or(0);
-    let mariadb = Server::MariaDb.is_selected().then(|| ('p', mysql_server::mariadb()));
-    let runs = [('g', server), ('p', server)].into_iter().chain(mariadb);
-    let runs: Vec<_> = runs
-        .map(|(letter, server)| {
+    let mut setups = vec![(OnlineTool::GhOst, server), (OnlineTool::Percona, server)];
+    if Server::MariaDb.is_selected() {
+        setups.push((OnlineTool::Percona, mysql_server::mariadb()));
+    }
+    let runs: Vec<_> = setups
+        .into_iter()
+        .map(|(online_tool, server)| {
             let percona = format!("{percona} --chunk-size 10 --sleep 0.01");
             std::thread::spawn(move || {
                 tokio::runtime::Runtime::new().unwrap().block_on(async {
                     let project = &mut Project::on_mysql(server).await;
-                    let (tool, hold) = match letter {
-                        'g' => (gh_ost(project), "--postpone-cut-over-flag-file=hold"),
-                        _ => (percona, "--sleep 600"),
+                    let (tool, hold) = match online_tool {
+                        OnlineTool::GhOst => {
+                            (gh_ost(project), "--postpone-cut-over-flag-file=hold")
+                        }
+                        OnlineTool::Percona => (percona, "--sleep 600"),
                     };
-                    let is_installed = letter == 'p' || has_gh_ost;
+                    let is_installed = online_tool == OnlineTool::Percona || has_gh_ost;
                     let mut copies = 0;
                     let mut failed = Vec::new();
                     for (number, case) in
                         std::fs::read_to_string(CASES).unwrap().lines().enumerate().skip(first)
                     {
                         let is_sampled = is_soak || number % 15 == 0;
-                        if is_sampled || letter == 'g' {
-                            let tried =
-                                try_case(project, letter, &tool, case, is_installed && is_sampled);
+                        if is_sampled || online_tool == OnlineTool::GhOst {
+                            let tried = try_case(
+                                project,
+                                online_tool,
+                                &tool,
+                                case,
+                                is_installed && is_sampled,
+                            );
                             match AssertUnwindSafe(tried).catch_unwind().await {
                                 Ok(is_copied) => copies += usize::from(is_copied),
                                 Err(_) => failed.push(number),
                             }
                         }
                     }
-                    println!("{letter} on {}: {copies} copies", server.name);
+                    println!("{online_tool:?} on {}: {copies} copies", server.name);
                     if is_installed {
                         project.sql("DROP TABLE IF EXISTS north_item").await.unwrap();
                         Box::pin(interrupt(project, &tool, hold)).await;
                     }
-                    assert!(failed.is_empty(), "{letter} on {}: the cases {failed:?}", server.name);
+                    assert!(
+                        failed.is_empty(),
+                        "{online_tool:?} on {}: the cases {failed:?}",
+                        server.name
+                    );
                 });
             })
         })

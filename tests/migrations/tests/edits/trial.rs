@@ -3,6 +3,7 @@
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use super::costs::{self, storage};
+use super::engine::Engine;
 use super::guesses::all_are_named;
 use super::project::{Project, Values, is_postponed};
 use super::unmanaged::{drop_trigger, trigger};
@@ -120,7 +121,8 @@ impl Trial {
     pub(super) fn entries(&mut self, section: &str, count: Option<usize>) -> Vec<String> {
         let lines = CATALOG.split_once(&format!("[{section}]\n")).unwrap().1.lines();
         let mut all: Vec<_> = (lines.map_while(|line| line.split_once(' ')))
-            .filter_map(|(letters, entry)| letters.contains(self.project.letter).then_some(entry))
+            .filter(|(letters, _)| self.project.engine.is_listed_in(letters))
+            .map(|(_, entry)| entry)
             .collect();
         if let Some(count) = count {
             all = (0..count).map(|_| all[self.below(all.len())]).collect();
@@ -167,7 +169,11 @@ impl Trial {
             let name = name.map_or_else(|| self.name(), str::to_owned);
             let sql = format!(
                 "ALTER TABLE north_item ADD {name} {}; UPDATE north_item SET {name} = {value} WHERE id = 1",
-                if self.project.letter == 's' { strict(definition) } else { definition.to_owned() },
+                if self.project.engine == Engine::Sqlite {
+                    strict(definition)
+                } else {
+                    definition.to_owned()
+                },
             );
             self.project.sql(&sql).await.expect(&sql);
         }
@@ -266,7 +272,7 @@ impl Trial {
     /// Syncs with a trigger, a view and a unique index on the table, and removes each that a refusal
     /// names. Returns the output of the runs.
     async fn sync_beside_unmanaged(&mut self, expected: &Values) -> Outcome<Option<Run>> {
-        let letter = self.project.letter;
+        let engine = self.project.engine;
         let values = self.project.values().await;
         let lost =
             values.keys().find(|key| !expected.contains_key(key) && !key.1.starts_with("up"));
@@ -277,11 +283,11 @@ impl Trial {
         let attach = format!(
             "CREATE UNIQUE INDEX unmanaged ON north_item (version, id);
              CREATE VIEW shown AS SELECT {column} FROM north_item; {}",
-            trigger(letter, "UPDATE ON north_item", &log)
+            trigger(engine, "UPDATE ON north_item", &log)
         );
         self.project.sql(&attach).await.expect(&attach);
         let mut earlier = String::new();
-        if letter != 's' {
+        if engine != Engine::Sqlite {
             // A sync that postpones a drop keeps all that is undeclared, and succeeds.
             let plain = self.project.refusable_unless("sync", is_postponed).await?;
             if plain.code == Some(0) || is_postponed(&plain) {
@@ -292,12 +298,12 @@ impl Trial {
         }
         let drop_index = format!(
             "DROP INDEX unmanaged{}",
-            if "ma".contains(letter) { " ON north_item" } else { "" }
+            if engine.is_mysql_family() { " ON north_item" } else { "" }
         );
         let mut run = self.project.refusable_unless("sync --allow-drop", is_postponed).await?;
         let has_index = self.project.sql(&drop_index).await.is_ok();
         ensure(
-            has_index || letter != 's' && run.out.contains("`unmanaged`"),
+            has_index || engine != Engine::Sqlite && run.out.contains("`unmanaged`"),
             "a dropped index is named",
         )?;
         ensure(
@@ -308,7 +314,7 @@ impl Trial {
         let rows = self.project.query(uses).await;
         ensure(rows.is_ok_and(|rows| rows.len() == 6), "the trigger and the view still work")?;
         self.project
-            .sql(&format!("ROLLBACK; DROP VIEW shown; {}", drop_trigger(letter)))
+            .sql(&format!("ROLLBACK; DROP VIEW shown; {}", drop_trigger(engine)))
             .await
             .unwrap();
         if run.code != Some(0) && ["watch", "shown"].iter().any(|name| run.err.contains(name)) {
@@ -355,7 +361,7 @@ impl Trial {
             return Ok(());
         }
         // SQLite records the type of a handwritten column with a rebuild.
-        if self.project.letter == 's' {
+        if self.project.engine == Engine::Sqlite {
             ensure(self.forward(values).await?, "a handwritten column is adopted")?;
             self.synced[1] -= 1;
         }

@@ -1,15 +1,18 @@
 //! Triggers, views, constraints and partitions that no struct declares.
 
 use super::consent::declare;
+use super::engine::{
+    ALL_BUT_POSTGRES, ALL_ENGINES, Engine, MYSQL_FAMILY, POSTGRES_AND_SQLITE, SERVERS,
+};
 use super::project::Project;
 use super::replicated::start_service;
 use super::wrapper::{ECHO, wrapped};
 
 /// Returns the SQL for the trigger `watch`, which runs a statement after each event.
-pub(super) fn trigger(letter: char, event: &str, body: &str) -> String {
+pub(super) fn trigger(engine: Engine, event: &str, body: &str) -> String {
     let head = format!("CREATE TRIGGER watch AFTER {event} FOR EACH ROW");
-    match letter {
-        'p' => format!(
+    match engine {
+        Engine::Postgres => format!(
             "CREATE OR REPLACE FUNCTION watch() RETURNS trigger LANGUAGE plpgsql \
              AS $$BEGIN {body}; RETURN NULL; END$$; {head} EXECUTE FUNCTION watch()"
         ),
@@ -17,8 +20,8 @@ pub(super) fn trigger(letter: char, event: &str, body: &str) -> String {
     }
 }
 
-pub(super) fn drop_trigger(letter: char) -> &'static str {
-    if letter == 'p' { "DROP FUNCTION watch CASCADE" } else { "DROP TRIGGER watch" }
+pub(super) fn drop_trigger(engine: Engine) -> &'static str {
+    if engine == Engine::Postgres { "DROP FUNCTION watch CASCADE" } else { "DROP TRIGGER watch" }
 }
 
 async fn begin(project: &mut Project) {
@@ -33,46 +36,46 @@ async fn begin(project: &mut Project) {
 async fn expect_refusal(project: &mut Project, arguments: &str, name: &str) {
     let before = project.values().await;
     let run = project.run(arguments);
-    assert!(run.code != Some(0) && run.err.contains(name), "{}: {run:?}", project.letter);
+    assert!(run.code != Some(0) && run.err.contains(name), "{}: {run:?}", project.engine);
     assert_eq!(project.values().await, before);
 }
 
 #[tokio::test]
 async fn a_change_that_would_break_code_is_refused_by_name() {
     const RENAMED: &str = r#"#[dd(rename_from = "a")] c: i32, b: i32"#;
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         begin(&mut project).await;
-        let letter = project.letter;
-        let own = trigger(letter, "INSERT ON north_item", "INSERT INTO other VALUES (NEW.a)");
+        let engine = project.engine;
+        let own = trigger(engine, "INSERT ON north_item", "INSERT INTO other VALUES (NEW.a)");
         let feeds = |list| {
             trigger(
-                letter,
+                engine,
                 "INSERT ON other",
                 &format!("INSERT INTO north_item {list} VALUES (2, 2, 2)"),
             )
         };
         let view = "CREATE VIEW watch AS SELECT i.a, o.b FROM north_item i, other o";
-        for (letters, object, fields) in [
-            ("maps", &*own, "b: i32"),
-            ("map", &own, RENAMED),
-            ("maps", view, "b: i32"),
-            ("ma", view, RENAMED),
-            ("ma", &feeds("").replace("INTO ", "").replace("VALUES", "VALUE"), "b: i32"),
+        for (engines, object, fields) in [
+            (ALL_ENGINES, &*own, "b: i32"),
+            (SERVERS, &own, RENAMED),
+            (ALL_ENGINES, view, "b: i32"),
+            (MYSQL_FAMILY, view, RENAMED),
+            (MYSQL_FAMILY, &feeds("").replace("INTO ", "").replace("VALUES", "VALUE"), "b: i32"),
             (
-                "map",
-                &trigger(letter, "DELETE ON other", "INSERT INTO log SELECT i.* FROM north_item i"),
+                SERVERS,
+                &trigger(engine, "DELETE ON other", "INSERT INTO log SELECT i.* FROM north_item i"),
                 "b: i32",
             ),
-            ("mas", &feeds(""), "a: i32, b: i32, c: Option<i32>"),
-            ("mas", &feeds(""), "b: i32, a: i32"),
-            ("maps", &feeds("(id, a, b)"), "a: i32, b: i32, c: i32"),
+            (ALL_BUT_POSTGRES, &feeds(""), "a: i32, b: i32, c: Option<i32>"),
+            (ALL_BUT_POSTGRES, &feeds(""), "b: i32, a: i32"),
+            (ALL_ENGINES, &feeds("(id, a, b)"), "a: i32, b: i32, c: i32"),
         ] {
-            if letters.contains(letter) {
+            if engines.contains(&engine) {
                 project.sql(object).await.unwrap();
                 declare(&project, fields);
                 expect_refusal(&mut project, "sync --allow-drop", "watch").await;
                 project
-                    .sql(if object == view { "DROP VIEW watch" } else { drop_trigger(letter) })
+                    .sql(if object == view { "DROP VIEW watch" } else { drop_trigger(engine) })
                     .await
                     .unwrap();
             }
@@ -80,7 +83,7 @@ async fn a_change_that_would_break_code_is_refused_by_name() {
         project.sql(view).await.unwrap();
         project.write("mod.rs", "#[derive(Table)] pub struct Part { id: i32 }");
         expect_refusal(&mut project, "sync --allow-drop --drop-table item", "watch").await;
-        if letter != 's' {
+        if engine != Engine::Sqlite {
             // The view's `b` belongs to another table.
             declare(&project, "a: i32");
             project.run("sync --allow-drop").ended(0);
@@ -90,23 +93,25 @@ async fn a_change_that_would_break_code_is_refused_by_name() {
 
 #[tokio::test]
 async fn a_backfill_fires_no_trigger_unasked() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         begin(&mut project).await;
-        let letter = project.letter;
+        let engine = project.engine;
         let log = "INSERT INTO other VALUES (1)";
-        project.sql(&trigger(letter, "UPDATE ON north_item", log)).await.unwrap();
+        project.sql(&trigger(engine, "UPDATE ON north_item", log)).await.unwrap();
         declare(&project, r#"a: i32, b: i32, #[dd(fill = "a")] c: i32"#);
         expect_refusal(&mut project, "sync", "`watch` would run for every row").await;
         project.run("sync --ignore-mentions --dry-run").ended(0);
         let guarded = |condition| {
-            trigger(letter, "UPDATE ON north_item", &format!("IF {condition} THEN {log}; END IF"))
+            trigger(engine, "UPDATE ON north_item", &format!("IF {condition} THEN {log}; END IF"))
         };
-        let aware = match letter {
-            's' => trigger(letter, "UPDATE OF a, b ON north_item", log),
-            'p' => guarded("current_setting('doudou.backfill', true) IS DISTINCT FROM 'on'"),
+        let aware = match engine {
+            Engine::Sqlite => trigger(engine, "UPDATE OF a, b ON north_item", log),
+            Engine::Postgres => {
+                guarded("current_setting('doudou.backfill', true) IS DISTINCT FROM 'on'")
+            }
             _ => guarded("@doudou_backfill IS NULL"),
         };
-        project.sql(&format!("{}; {aware}", drop_trigger(letter))).await.unwrap();
+        project.sql(&format!("{}; {aware}", drop_trigger(engine))).await.unwrap();
         project.run("sync").ended(0);
         project.sql("UPDATE north_item SET a = 2").await.unwrap();
         assert_eq!(project.query("SELECT * FROM other").await.unwrap().len(), 1);
@@ -115,7 +120,7 @@ async fn a_backfill_fires_no_trigger_unasked() {
 
 #[tokio::test]
 async fn only_a_rule_of_ours_is_dropped_without_a_flag() {
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         declare(
             &project,
             r#"#[dd(unique, check = "a > 0")] a: i32, #[dd(references(Item.id))] b: i32"#,
@@ -144,8 +149,8 @@ async fn only_a_rule_of_ours_is_dropped_without_a_flag() {
 
 #[tokio::test]
 async fn an_unmanaged_partition_does_not_go_unasked() {
-    for mut project in Project::on("map").await {
-        if project.letter == 'p' {
+    for mut project in Project::on(SERVERS).await {
+        if project.engine == Engine::Postgres {
             declare(&project, "");
             project
                 .sql(
@@ -191,9 +196,9 @@ async fn a_backfill_is_refused_if_triggers_are_hidden_or_oddly_named() {
         let account = project.database.account(&grants).await;
         project.run_at(&account.url, "sync").ended(1).prints("may fire triggers");
     }
-    for mut project in Project::on("ps").await {
+    for mut project in Project::on(POSTGRES_AND_SQLITE).await {
         begin(&mut project).await;
-        let sql = trigger(project.letter, "UPDATE ON north_item", "DELETE FROM other");
+        let sql = trigger(project.engine, "UPDATE ON north_item", "DELETE FROM other");
         project.sql(&sql.replace("TRIGGER watch", r#"TRIGGER "touch on update""#)).await.unwrap();
         declare(&project, FILLED);
         expect_refusal(&mut project, "sync", "touch on update").await;
@@ -249,11 +254,11 @@ async fn code_in_another_database_counts_if_it_names_this_one() {
 
 #[tokio::test]
 async fn a_column_that_a_trigger_omits_does_not_become_required() {
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         declare(&project, "a: Option<i32>");
         project.run("sync").ended(0);
         let body = "INSERT INTO north_item (id) VALUES (1)";
-        let sql = trigger(project.letter, "INSERT ON other", body);
+        let sql = trigger(project.engine, "INSERT ON other", body);
         project.sql(&format!("CREATE TABLE other (b int); {sql}")).await.unwrap();
         declare(&project, "a: i32");
         expect_refusal(&mut project, "sync", "watch").await;
@@ -262,7 +267,7 @@ async fn a_column_that_a_trigger_omits_does_not_become_required() {
 
 #[tokio::test]
 async fn an_unmanaged_primary_key_does_not_go_unasked() {
-    for mut project in Project::on("map").await {
+    for mut project in Project::on(SERVERS).await {
         project.sql("CREATE TABLE north_item (k int PRIMARY KEY)").await.unwrap();
         project.write("mod.rs", "#[derive(Table)] pub struct Item { k: i32 }");
         project.run("sync").ended(1).prints("--allow-drop");
@@ -271,7 +276,7 @@ async fn an_unmanaged_primary_key_does_not_go_unasked() {
 
 #[tokio::test]
 async fn a_new_version_keeps_a_column_that_was_widened_by_hand() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         start_service(&project, "n: i32").await;
         project.sql("ALTER TABLE north_item MODIFY n bigint NOT NULL").await.unwrap();
         start_service(&project, "n: i32, m: Option<i32>").await;

@@ -1,11 +1,12 @@
 //! The values that existing rows get for a new column.
 
 use super::consent::declare;
+use super::engine::{ALL_ENGINES, Engine, MYSQL_FAMILY};
 use super::project::Project;
 
 #[tokio::test]
 async fn a_backfill_stores_a_long_aggregate() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         declare(&project, "");
         project.run("sync").ended(0);
         let rows = "INSERT INTO north_item VALUES (1); CREATE TABLE parts (part longtext); \
@@ -30,14 +31,14 @@ async fn an_empty_list_has_both_spellings_on_every_database() {
         )
     };
     for [first, second] in [["'{}'", "'[]'"], ["'[]'", "('{}')"]] {
-        for mut project in Project::on("maps").await {
+        for mut project in Project::on(ALL_ENGINES).await {
             declare(&project, "");
             project.run("sync").ended(0);
             project.sql("INSERT INTO north_item VALUES (1)").await.unwrap();
             declare(&project, &fields(first));
             project.run("sync").ended(0);
             project.sql("INSERT INTO north_item (id) VALUES (2)").await.unwrap();
-            let list = if project.letter == 'p' { "{}" } else { "[]" };
+            let list = if project.engine == Engine::Postgres { "{}" } else { "[]" };
             let row = [list, list, "[]", "[]", "[]", "{}"].map(|value| Some(value.to_owned()));
             let rows = project.query("SELECT a, b, c, d, e, f FROM north_item").await.unwrap();
             assert_eq!(rows, [row.clone(), row], "{}", project.log);

@@ -1,5 +1,6 @@
 //! Changes of the variants of an enum, on every database.
 
+use super::engine::ALL_ENGINES;
 use super::project::Project;
 use super::unmanaged::{drop_trigger, trigger};
 
@@ -12,12 +13,12 @@ fn declare(project: &Project, variants: &str, default: &str) {
 
 #[tokio::test]
 async fn variants_are_inserted_renamed_and_removed_without_a_flag() {
-    for mut project in Project::on("maps").await {
+    for mut project in Project::on(ALL_ENGINES).await {
         declare(&project, "Open, Done", "Done");
         project.run("sync").ended(0);
         project.sql("INSERT INTO north_item VALUES (1, 'Open'), (2, 'Done')").await.unwrap();
         let sql = trigger(
-            project.letter,
+            project.engine,
             "DELETE ON north_item",
             "INSERT INTO log VALUES (OLD.state = 'Done')",
         );
@@ -26,10 +27,10 @@ async fn variants_are_inserted_renamed_and_removed_without_a_flag() {
             declare(&project, variants, "Open");
             project.run("sync").ended(1).prints("the trigger `watch`");
         }
-        project.sql(drop_trigger(project.letter)).await.unwrap();
-        if "ma".contains(project.letter) {
+        project.sql(drop_trigger(project.engine)).await.unwrap();
+        if project.engine.is_mysql_family() {
             let guarded = "IF @doudou_backfill IS NULL THEN SIGNAL SQLSTATE '45000'; END IF";
-            project.sql(&trigger(project.letter, "UPDATE ON north_item", guarded)).await.unwrap();
+            project.sql(&trigger(project.engine, "UPDATE ON north_item", guarded)).await.unwrap();
         }
         for (variants, second) in [
             ("Open, Busy, Done", "Done"),

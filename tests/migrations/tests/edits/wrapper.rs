@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use super::consent::declare;
+use super::engine::{Engine, MYSQL_FAMILY};
 use super::project::Project;
 use crate::cli::Run;
 
@@ -38,7 +39,7 @@ pub(super) fn wrapped(project: &Project, arguments: &str, wrapper: &str) -> Run 
 
 #[tokio::test]
 async fn a_wrapper_gets_plain_arguments_and_only_safe_statements() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         declare(&project, "a: i32");
         project.run("sync").ended(0);
         declare(&project, r#"#[dd(comment = "$HOME; {USER}")] a: i64"#);
@@ -87,7 +88,7 @@ async fn a_wrapper_gets_plain_arguments_and_only_safe_statements() {
 async fn the_names_that_the_tool_gives_constraints_are_no_drift() {
     let Some(tool) = tool() else { return };
     let tool = format!("{tool} --alter-foreign-keys-method=rebuild_constraints");
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         for ty in ["i8", "i16", "i32", "i64"] {
             project.write("mod.rs", &format!(r#"
                 #[derive(Table)] pub struct Shelf {{ #[dd(pk)] id: i32 }}
@@ -112,7 +113,7 @@ async fn the_names_that_the_tool_gives_constraints_are_no_drift() {
 
 #[tokio::test]
 async fn gh_ost_gets_no_table_that_it_would_reject_or_leave_with_drift() {
-    for mut project in Project::on("ma").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         for (attribute, problem) in [
             (r#"check(name = "positive", expr = "a > 0")"#, "names of the table's checks"),
             ("foreign_key(columns(a), references(Item(id)))", "foreign key"),
@@ -123,7 +124,7 @@ async fn gh_ost_gets_no_table_that_it_would_reject_or_leave_with_drift() {
             project.write("mod.rs", &item);
             project.run("sync --allow-drop").ended(0);
             project.write("mod.rs", &item.replace("i8", "i64"));
-            let problem = if project.letter == 'a' { "needs MySQL" } else { problem };
+            let problem = if project.engine == Engine::MariaDb { "needs MySQL" } else { problem };
             wrapped(&project, "plan", &format!("{ECHO} gh-ost --skip-metadata-lock-check"))
                 .ended(2)
                 .prints("can lose a write")

@@ -2,6 +2,7 @@
 
 use super::Project;
 use super::consent::declare;
+use super::engine::{Engine, MYSQL_FAMILY, ONLY_POSTGRES, SERVERS};
 
 const NOON: &str = "2026-07-01 12:00:00";
 
@@ -9,12 +10,12 @@ const NOON: &str = "2026-07-01 12:00:00";
 /// of the service. The servers are in UTC.
 async fn projects() -> Vec<Project> {
     let mut all = Vec::new();
-    for (letters, parameter, session) in [
-        ("am", "time_zone=Asia/Shanghai", "SET time_zone = '+08:00'"),
-        ("am", "loc=Asia/Shanghai", "SET time_zone = '+00:00'"),
-        ("p", "TimeZone=Asia/Shanghai", "SET TimeZone = 'Asia/Shanghai'"),
+    for (engines, parameter, session) in [
+        (MYSQL_FAMILY, "time_zone=Asia/Shanghai", "SET time_zone = '+08:00'"),
+        (MYSQL_FAMILY, "loc=Asia/Shanghai", "SET time_zone = '+00:00'"),
+        (ONLY_POSTGRES, "TimeZone=Asia/Shanghai", "SET TimeZone = 'Asia/Shanghai'"),
     ] {
-        for mut project in Project::on(letters).await {
+        for mut project in Project::on(engines).await {
             project.url += &format!("?{parameter}");
             project.sql(session).await.unwrap();
             all.push(project);
@@ -58,8 +59,10 @@ async fn existing_rows_get_the_local_time() {
         );
         project.run("sync").ended(0);
         for column in ["made", "seen"] {
-            let hours = match project.letter {
-                'p' => format!("extract(epoch FROM {column} - timezone('UTC', now())) / 3600"),
+            let hours = match project.engine {
+                Engine::Postgres => {
+                    format!("extract(epoch FROM {column} - timezone('UTC', now())) / 3600")
+                }
                 _ => format!("timestampdiff(MINUTE, utc_timestamp(), {column}) / 60"),
             };
             let hours = project.value(&format!("SELECT round({hours}) FROM north_item")).await;
@@ -84,7 +87,9 @@ async fn a_saved_plan_keeps_its_zone() {
 
 #[tokio::test]
 async fn the_trigger_of_a_fill_has_the_clock_of_its_backfill() {
-    for mut project in projects().await.into_iter().filter(|project| project.letter != 'p') {
+    for mut project in
+        projects().await.into_iter().filter(|project| project.engine != Engine::Postgres)
+    {
         project.begin("", "INSERT INTO north_item (id) VALUES (1)").await;
         project.run("sync --records").ended(0);
         let db = doudou_test_support::orm::connect(&project.url, &[]).await;
@@ -105,7 +110,7 @@ async fn the_trigger_of_a_fill_has_the_clock_of_its_backfill() {
 
 #[tokio::test]
 async fn a_zone_from_the_shell_is_named_and_gives_way() {
-    for project in Project::on("p").await {
+    for project in Project::on(ONLY_POSTGRES).await {
         declare(&project, "a: i32");
         let plan = |own| {
             let mut command = project.command("plan");
@@ -116,7 +121,7 @@ async fn a_zone_from_the_shell_is_named_and_gives_way() {
         plan("").ended(0).prints("PGTZ declares Asia/Tokyo");
         assert!(!format!("{:?}", plan("UTC").ended(0)).contains("Tokyo"));
     }
-    for project in Project::on("am").await {
+    for project in Project::on(MYSQL_FAMILY).await {
         declare(&project, "a: i32");
         let run = project.command("plan").envs([("TZ", "UTC"), ("DB_TIME_ZONE", "Local")]).output();
         crate::cli::Run::from(run.unwrap()).ended(0).prints("`loc=UTC`");
@@ -125,7 +130,9 @@ async fn a_zone_from_the_shell_is_named_and_gives_way() {
 
 #[tokio::test]
 async fn a_field_that_stays_naive_keeps_its_time() {
-    for mut project in projects().await.into_iter().filter(|project| project.letter == 'p') {
+    for mut project in
+        projects().await.into_iter().filter(|project| project.engine == Engine::Postgres)
+    {
         let field = "pub at: chrono::NaiveDateTime,";
         project.begin(field, &format!("INSERT INTO north_item VALUES (1, '{NOON}')")).await;
         declare(&project, &format!("#[dd(type = \"timestamptz\")] {field}"));
@@ -136,8 +143,12 @@ async fn a_field_that_stays_naive_keeps_its_time() {
 
 #[tokio::test]
 async fn the_reverse_names_rows_in_an_undeclared_zone() {
-    for mut project in Project::on("amp").await {
-        let ahead = if project.letter == 'p' { "INTERVAL '8 hours'" } else { "INTERVAL 8 HOUR" };
+    for mut project in Project::on(SERVERS).await {
+        let ahead = if project.engine == Engine::Postgres {
+            "INTERVAL '8 hours'"
+        } else {
+            "INTERVAL 8 HOUR"
+        };
         let row = format!("INSERT INTO north_item (id, create_time) VALUES (1, now() + {ahead})");
         project.begin("pub create_time: chrono::NaiveDateTime,", &row).await;
         project.run("sync --reverse").ended(0).prints("`north_item.create_time` is 0");
@@ -146,7 +157,7 @@ async fn the_reverse_names_rows_in_an_undeclared_zone() {
 
 #[tokio::test]
 async fn the_projects_zone_applies_to_a_database_that_a_flag_selects() {
-    for mut project in Project::on("am").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         declare(&project, "");
         std::fs::write(project.root().join(".env"), "DB_TIME_ZONE=+08:00").unwrap();
         std::fs::write(project.root().join("other.env"), "").unwrap();
@@ -170,7 +181,9 @@ async fn a_new_column_gets_the_same_default_as_a_new_row() {
         "(now() at time zone 'utc')",
         "timezone('Asia/Tokyo', now())",
     ];
-    for mut project in projects().await.into_iter().filter(|project| project.letter == 'p') {
+    for mut project in
+        projects().await.into_iter().filter(|project| project.engine == Engine::Postgres)
+    {
         project.begin("", "INSERT INTO north_item (id) VALUES (1)").await;
         let field = |(at, sql)| format!("#[dd(default = {sql:?})] c{at}: chrono::NaiveDateTime,");
         declare(&project, &DEFAULTS.iter().enumerate().map(field).collect::<String>());
@@ -223,7 +236,7 @@ async fn a_conversion_on_postgres_keeps_each_instant() {
     for zone in
         ["CET", "EET", "Europe/Dublin", "America/New_York", "Australia/Lord_Howe", "Asia/Shanghai"]
     {
-        for mut project in Project::on("p").await {
+        for mut project in Project::on(ONLY_POSTGRES).await {
             project.url += &format!("?TimeZone={zone}");
             project
                 .begin(LOCAL, &format!("SET TimeZone = '{zone}'; INSERT INTO north_item {TIMES}"))
@@ -253,7 +266,7 @@ async fn a_conversion_on_postgres_has_its_released_sql_unless_that_moves_a_row()
     ];
     for (zone, kept, moved) in cases {
         let released = format!(r#"USING ("at"::timestamp AT TIME ZONE '{zone}')::timestamp"#);
-        for mut project in Project::on("p").await {
+        for mut project in Project::on(ONLY_POSTGRES).await {
             project.url += &format!("?TimeZone={zone}");
             let row = format!("INSERT INTO north_item VALUES (1, '{kept}')");
             project.begin("pub at: chrono::NaiveDateTime,", &row).await;
@@ -272,7 +285,9 @@ async fn a_conversion_on_postgres_has_its_released_sql_unless_that_moves_a_row()
 
 #[tokio::test]
 async fn an_instant_in_an_external_table_is_no_drift_on_postgres() {
-    for mut project in projects().await.into_iter().filter(|project| project.letter == 'p') {
+    for mut project in
+        projects().await.into_iter().filter(|project| project.engine == Engine::Postgres)
+    {
         project
             .begin(
                 "pub at: chrono::NaiveDateTime,",
@@ -305,7 +320,7 @@ async fn each_command_checks_the_zone_until_it_is_confirmed() {
 
 #[tokio::test]
 async fn a_service_gets_another_zone_once_the_command_has_forgotten_its_own() {
-    for mut project in Project::on("amp").await {
+    for mut project in Project::on(SERVERS).await {
         declare(&project, "");
         let plain = project.url.clone();
         let start = async |zone| {
@@ -328,7 +343,7 @@ async fn a_service_gets_another_zone_once_the_command_has_forgotten_its_own() {
 
 #[tokio::test]
 async fn a_local_zone_in_the_url_is_warned_of_for_a_deployed_profile() {
-    for mut project in Project::on("am").await {
+    for mut project in Project::on(MYSQL_FAMILY).await {
         declare(&project, "");
         project.url += "?loc=Local";
         std::fs::write(project.root().join(".env.prod"), "").unwrap();

@@ -4,106 +4,164 @@ use std::collections::HashMap;
 
 use super::Compared;
 use crate::matching::{self, Case};
+use crate::plan::Conflict;
 use crate::postgres::expression;
-use crate::postgres::model::{Name, PartKey, Table};
+use crate::postgres::model::{Name, PartKey, Shape, Sql, Table};
 
-/// The new name of each renamed column.
+/// The new name of each renamed column, by its old name.
 type Renames = HashMap<String, String>;
 
+/// The name that a column has for a moment while it trades names with another one.
+const SWAP_NAME: &str = "doudou_swap";
+
 impl Compared {
+    /// Gives each renamed table its new name, also where another table names it as its parent or in
+    /// a foreign key.
     pub(super) fn rename_tables(&mut self) {
-        let names =
-            self.pairs.iter().filter_map(|pair| Some((&pair.old.as_ref()?.name, &pair.new.name)));
-        let names =
-            names.filter(|(old, new)| old != new).map(|(old, new)| (old.clone(), new.clone()));
-        let renames: HashMap<Name, Name> = names.collect();
+        let mut new_names: HashMap<Name, Name> = HashMap::new();
+        for pair in &self.pairs {
+            if let Some(old) = &pair.old
+                && old.name != pair.new.name
+            {
+                new_names.insert(old.name.clone(), pair.new.name.clone());
+            }
+        }
+
         for table in self.existing_mut() {
             let referenced = table.foreign_keys.iter_mut().map(|key| &mut key.reference.parent);
             for name in referenced.chain(&mut table.parents).chain([&mut table.name]) {
-                if let Some(new) = renames.get(name) {
-                    *name = new.clone();
+                if let Some(new_name) = new_names.get(name) {
+                    *name = new_name.clone();
                 }
             }
         }
     }
 
+    /// Finds the pending renames of columns, and records them in each pair. Gives the columns their
+    /// new names wherever an existing table uses them.
+    ///
+    /// Parents must come before their children in `pairs`.
     pub(super) fn rename_columns(&mut self) {
-        let mut all: HashMap<Name, Renames> = HashMap::new();
+        let mut renames_by_table: HashMap<Name, Renames> = HashMap::new();
         for pair in &mut self.pairs {
             let Some(old) = &mut pair.old else { continue };
-            let new = &pair.new;
+
             // A parent renames the column in its children too.
-            let inherited = old.parents.iter().filter_map(|parent| all.get(parent)).flatten();
-            let mut renames: Renames = inherited.map(|(a, b)| (a.clone(), b.clone())).collect();
-            let existing: Vec<_> = (old.columns.iter())
-                .map(|column| &**renames.get(&column.name).unwrap_or(&column.name))
-                .collect();
-            let declared = new.columns.iter().map(|column| {
-                let is_own = old.column(&column.stored).is_some_and(|old| !old.is_inherited);
-                matching::Name::new(&column.name, is_own.then_some(&column.stored))
-            });
-            let label = new.name.label(&self.home);
-            let declared = declared.collect::<Vec<_>>();
-            let differs = |a: usize, b: usize| {
-                let new = &new.columns[a];
-                let old = &old.columns[b];
-                (&new.ty.sql, new.is_required) != (&old.ty.sql, old.is_required)
-            };
-            match matching::Columns::pair(&label, &declared, &existing, Case::Sensitive, differs) {
+            let mut renames = Renames::new();
+            for parent in &old.parents {
+                if let Some(inherited) = renames_by_table.get(parent) {
+                    renames.extend(inherited.clone());
+                }
+            }
+
+            match pair_columns(old, &pair.new, &renames, &self.home) {
                 Ok(columns) => {
-                    renames.extend(
-                        columns.renames().map(|rename| (rename.from.clone(), rename.to.clone())),
-                    );
-                    pair.renames = columns.steps("doudou_swap");
+                    for rename in columns.renames() {
+                        renames.insert(rename.from.clone(), rename.to.clone());
+                    }
+                    pair.renames = columns.steps(SWAP_NAME);
                     self.kept.extend(columns.kept);
                 }
                 Err(conflict) => self.conflicts.push(conflict),
             }
+
             if !renames.is_empty() {
-                rename_in(old, &renames);
-                all.insert(old.name.clone(), renames);
+                rename_in_table(old, &renames);
+                renames_by_table.insert(old.name.clone(), renames);
             }
         }
+
+        // A foreign key also names the columns of the table that it references.
         for key in self.existing_mut().flat_map(|table| &mut table.foreign_keys) {
-            if let Some(renames) = all.get(&key.reference.parent) {
-                key.reference.references.iter_mut().for_each(|name| rename(name, renames));
+            if let Some(renames) = renames_by_table.get(&key.reference.parent) {
+                rename_all(&mut key.reference.references, renames);
             }
         }
     }
 }
 
-fn rename(name: &mut String, renames: &Renames) {
-    if let Some(new) = renames.get(name) {
-        name.clone_from(new);
+/// Pairs the wanted columns of a table with the existing ones, as they are named after the
+/// `inherited` renames of its parents. Fails if nothing shows whether two columns are swapped
+/// already.
+fn pair_columns(
+    old: &Table,
+    new: &Table,
+    inherited: &Renames,
+    home: &str,
+) -> Result<matching::Columns, Conflict> {
+    let existing: Vec<&str> = old
+        .columns
+        .iter()
+        .map(|column| inherited.get(&column.name).unwrap_or(&column.name).as_str())
+        .collect();
+
+    let mut declared = Vec::new();
+    for column in &new.columns {
+        // In a wanted column, `stored` is its `rename_from` if it has one. Only the parent can
+        // rename an inherited column.
+        let can_rename = old.column(&column.stored).is_some_and(|source| !source.is_inherited);
+        let renamed_from = if can_rename { Some(&column.stored) } else { None };
+        declared.push(matching::Name::new(&column.name, renamed_from));
     }
+
+    // The definitions show whether columns that trade names have done so already.
+    let differs = |new_position: usize, old_position: usize| {
+        let new_column = &new.columns[new_position];
+        let old_column = &old.columns[old_position];
+        new_column.ty.sql != old_column.ty.sql || new_column.is_required != old_column.is_required
+    };
+    matching::Columns::pair(&new.name.label(home), &declared, &existing, Case::Sensitive, differs)
 }
 
-fn rename_in(table: &mut Table, renames: &Renames) {
-    let mut names = Vec::new();
-    let mut expressions = Vec::new();
+/// Renames a table's own columns, and their uses in its expressions, keys and checks.
+fn rename_in_table(table: &mut Table, renames: &Renames) {
     for column in &mut table.columns {
-        names.push(&mut column.name);
-        expressions.extend(column.generated.as_mut().map(|generated| &mut generated.expression));
-    }
-    for shape in
-        table.indexes.iter_mut().map(|index| &mut index.shape).chain(&mut table.partition_key)
-    {
-        for part in &mut shape.parts {
-            match &mut part.key {
-                PartKey::Column(name) => names.push(name),
-                PartKey::Expression(sql) => expressions.push(sql),
-            }
+        rename_one(&mut column.name, renames);
+        if let Some(generated) = &mut column.generated {
+            rename_in_sql(&mut generated.expression, renames);
         }
-        names.extend(&mut shape.include);
-        expressions.extend(&mut shape.condition);
+    }
+    for index in &mut table.indexes {
+        rename_in_shape(&mut index.shape, renames);
+    }
+    if let Some(partition_key) = &mut table.partition_key {
+        rename_in_shape(partition_key, renames);
     }
     for key in &mut table.foreign_keys {
-        names.extend(key.reference.columns.iter_mut().chain(&mut key.reference.on_delete_sets));
+        rename_all(&mut key.reference.columns, renames);
+        rename_all(&mut key.reference.on_delete_sets, renames);
     }
-    names.into_iter().for_each(|name| rename(name, renames));
-    for sql in
-        expressions.into_iter().chain(table.checks.iter_mut().map(|check| &mut check.condition))
-    {
-        sql.text = expression::rename(&sql.text, |name| renames.get(name).cloned());
+    for check in &mut table.checks {
+        rename_in_sql(&mut check.condition, renames);
+    }
+}
+
+/// Renames the columns in the definition of an index or a partition key.
+fn rename_in_shape(shape: &mut Shape, renames: &Renames) {
+    for part in &mut shape.parts {
+        match &mut part.key {
+            PartKey::Column(name) => rename_one(name, renames),
+            PartKey::Expression(sql) => rename_in_sql(sql, renames),
+        }
+    }
+    rename_all(&mut shape.include, renames);
+    if let Some(condition) = &mut shape.condition {
+        rename_in_sql(condition, renames);
+    }
+}
+
+fn rename_in_sql(sql: &mut Sql, renames: &Renames) {
+    sql.text = expression::rename(&sql.text, |name| renames.get(name).cloned());
+}
+
+fn rename_all(names: &mut [String], renames: &Renames) {
+    for name in names {
+        rename_one(name, renames);
+    }
+}
+
+fn rename_one(name: &mut String, renames: &Renames) {
+    if let Some(new_name) = renames.get(name) {
+        name.clone_from(new_name);
     }
 }

@@ -75,8 +75,16 @@ impl Diff<'_> {
             };
             let name = new.name.beside(&index.name);
             if !index.is_inherited {
-                let comments = [source.map_or("", |source| &source.comment), &index.comment];
-                self.plan_comment(at, slot, &format!("INDEX {name}"), Some(&index.name), comments);
+                let target = format!("INDEX {name}");
+                let old_comment = source.map_or("", |source| &source.comment);
+                self.plan_comment(
+                    at,
+                    slot,
+                    &target,
+                    Some(&index.name),
+                    old_comment,
+                    &index.comment,
+                );
             }
             if let Some(previous) =
                 unpaired.iter().find(|old| source.is_none() && old.name == index.name)

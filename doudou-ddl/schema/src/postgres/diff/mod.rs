@@ -38,6 +38,9 @@ pub(super) struct Planned {
 }
 
 /// Plans the changes, and counts the rows at stake.
+///
+/// An attempt doesn't wait for the server: it notes its queries in [`Facts`]. Planning is repeated
+/// with their results until an attempt has no new query.
 pub(super) async fn plan(
     session: &mut Session,
     compared: &Compared,
@@ -49,10 +52,13 @@ pub(super) async fn plan(
     if !compared.refusals.is_empty() {
         return Err(Error::Definitions(compared.refusals.clone()));
     }
+
     let mut facts = Facts::default();
     loop {
         let planned = Diff::new(compared, options, &mut facts).run();
-        if !facts.learn(session).await.map_err(|fault| fault.during("counting the rows"))? {
+        let had_questions =
+            facts.learn(session).await.map_err(|fault| fault.during("counting the rows"))?;
+        if !had_questions {
             return planned;
         }
     }
@@ -85,10 +91,13 @@ struct Diff<'a> {
     compared: &'a Compared,
     options: &'a Options,
     facts: &'a mut Facts,
+    /// The position of each wanted table.
     positions: HashMap<Name, usize>,
+    /// One for each table that has been planned so far.
     states: Vec<State>,
     /// The enum types that are created, replaced or extended, so that no query can use them yet.
     unsettled_enums: HashSet<&'a Name>,
+    /// The enum types that a new type of the same name replaces.
     replaced_enums: HashSet<&'a Name>,
     /// The names of the wanted tables and indexes, and of new sequences.
     wanted_names: HashSet<Name>,
@@ -105,13 +114,12 @@ struct Diff<'a> {
 
 impl<'a> Diff<'a> {
     fn new(compared: &'a Compared, options: &'a Options, facts: &'a mut Facts) -> Self {
-        let names = compared.pairs.iter().map(|pair| &pair.new).flat_map(|table| {
-            table
-                .indexes
-                .iter()
-                .map(|index| table.name.beside(&index.name))
-                .chain([table.name.clone()])
-        });
+        let mut wanted_names = HashSet::new();
+        for table in compared.pairs.iter().map(|pair| &pair.new) {
+            wanted_names.insert(table.name.clone());
+            wanted_names.extend(table.indexes.iter().map(|index| table.name.beside(&index.name)));
+        }
+
         Self {
             compared,
             options,
@@ -120,7 +128,7 @@ impl<'a> Diff<'a> {
             states: Vec::with_capacity(compared.pairs.len()),
             unsettled_enums: HashSet::new(),
             replaced_enums: HashSet::new(),
-            wanted_names: names.collect(),
+            wanted_names,
             dropped_indexes: HashMap::new(),
             moved: HashSet::new(),
             steps: Vec::new(),
@@ -131,43 +139,60 @@ impl<'a> Diff<'a> {
         }
     }
 
+    /// Makes the plan from the facts that are known so far. The steps are sorted by their [`Slot`]
+    /// at the end.
     fn run(mut self) -> Result<Planned, Error> {
-        self.namespaces();
+        self.create_namespaces();
         self.plan_enums();
         self.rename_tables();
         self.drop_tables();
         self.place_tables();
-        for at in 0..self.compared.pairs.len() {
+
+        // Parents come before their children, which start from their state.
+        let table_count = self.compared.pairs.len();
+        for at in 0..table_count {
             self.states.push(self.inherited_state(at));
             self.plan_table(at);
             self.plan_checks(at);
             self.plan_indexes(at);
         }
-        (0..self.compared.pairs.len()).for_each(|at| self.plan_foreign_keys(at));
+        // A foreign key also depends on the state of the table that it references.
+        for at in 0..table_count {
+            self.plan_foreign_keys(at);
+        }
+
         self.join_unused_labels();
-        let most = self.most_statements();
-        step::arrange(&mut self.steps, most);
+        let max_statements = self.max_statements_per_transaction();
+        step::arrange(&mut self.steps, max_statements);
 
         let statements = self.steps.iter().map(|step| step.statement.clone()).collect();
         let mut plan = Plan { statements, kept: self.kept };
         self.compared.matched.report_swaps(&mut plan, &mut self.conflicts);
-        match (self.conflicts.is_empty(), self.refusals.is_empty()) {
-            (false, _) => Err(Error::Conflicts(self.conflicts)),
-            (_, false) => Err(Error::Definitions(self.refusals)),
-            _ => Ok(Planned { plan, steps: self.steps, warnings: self.warnings }),
+
+        if !self.conflicts.is_empty() {
+            return Err(Error::Conflicts(self.conflicts));
         }
+        if !self.refusals.is_empty() {
+            return Err(Error::Definitions(self.refusals));
+        }
+        Ok(Planned { plan, steps: self.steps, warnings: self.warnings })
     }
 
-    /// Returns the number of statements that the server has locks for. A new table takes about six.
-    fn most_statements(&mut self) -> usize {
+    /// Returns the number of statements that the server has locks for, or `usize::MAX` if that is
+    /// unknown. A new table takes about six locks.
+    fn max_statements_per_transaction(&mut self) -> usize {
         const QUERY: &str = "SELECT current_setting('max_locks_per_transaction')::int \
                              * current_setting('max_connections')::int / 6";
-        let answer = (!self.steps.is_empty()).then(|| self.facts.ask(QUERY)).flatten();
-        answer
-            .and_then(|rows| rows.as_ref().ok()?.first()?.value().parse().ok())
-            .unwrap_or(usize::MAX)
+        // An empty plan needs no query.
+        if self.steps.is_empty() {
+            return usize::MAX;
+        }
+        let Some(Ok(rows)) = self.facts.ask(QUERY) else { return usize::MAX };
+        rows.first().and_then(|row| row.value().parse().ok()).unwrap_or(usize::MAX)
     }
 
+    /// Returns the state with which a table starts. A change of a parent's column also changes that
+    /// of its children.
     fn inherited_state(&self, at: usize) -> State {
         let mut state = State { is_locked: self.moved.contains(&at), ..State::default() };
         for parent in self.parents(at).map(|parent| self.states[parent].clone()) {
@@ -179,13 +204,19 @@ impl<'a> Diff<'a> {
             state.passed_on.extend(parent.passed_on);
             state.is_locked |= parent.is_locked;
         }
-        match self.pair(at) {
-            // Attaching a table builds its missing indexes at once.
-            (new, Some(old)) if new.parents != old.parents || new.bound != old.bound => {
-                State { depth: state.depth, is_locked: true, ..State::default() }
-            }
-            _ => state,
+
+        if self.changes_parents(at) {
+            // The table is attached only after its new parents have changed, so those changes don't
+            // reach it. It stays locked, because attaching it builds its missing indexes at once.
+            return State { depth: state.depth, is_locked: true, ..State::default() };
         }
+        state
+    }
+
+    /// Whether an existing table gets other parents, or another partition bound.
+    fn changes_parents(&self, at: usize) -> bool {
+        let (new, Some(old)) = self.pair(at) else { return false };
+        new.parents != old.parents || new.bound != old.bound
     }
 
     /// Returns the wanted table and the existing one.
@@ -203,15 +234,17 @@ impl<'a> Diff<'a> {
         self.compared.pairs[at].old.as_ref()
     }
 
-    /// Returns the wanted parents of a table.
+    /// Returns the positions of a table's wanted parents. A parent outside the plan has none.
     fn parents(&self, at: usize) -> impl Iterator<Item = usize> {
         self.wanted_table(at).parents.iter().filter_map(|name| self.positions.get(name).copied())
     }
 
+    /// Returns a name as plans and messages show it: without the connection's own namespace.
     fn label(&self, name: &Name) -> String {
         name.label(&self.compared.home)
     }
 
+    /// Reports a difference in a table or a type that the plan leaves unchanged.
     fn keep(&mut self, name: &Name, reason: String) {
         self.kept.push(Kept { table: self.label(name), reason });
     }
@@ -222,37 +255,52 @@ impl<'a> Diff<'a> {
         self.add_on(old.unwrap_or(new), step);
     }
 
+    /// Adds a step on any table, and completes its cost and the risk of its changes.
+    ///
+    /// `table` is the existing one if there is one. Only that has an identifier and a size estimate.
     fn add_on(&mut self, table: &Table, mut step: Step) {
         step.statement.table = self.label(&table.name);
         step.statement.estimate = table.estimate;
-        if table.oid == 0 {
-            // No other session can see the new table.
+
+        let is_new_table = table.oid == 0;
+        if is_new_table {
+            // No other session can see the new table, so only a lock on another table counts.
             step.cost.work = Work::None;
-            step.cost.lock.take_if(|_| step.tables.is_empty());
+            if step.tables.is_empty() {
+                step.cost.lock = None;
+            }
         } else {
             step.tables.push(table.oid);
         }
+
+        // Writes wait while the statement reads or rewrites all rows.
         if step.cost.work != Work::None && step.cost.blocks_writes() {
-            let changes = &mut step.statement.changes;
-            changes.iter_mut().for_each(|change| change.risk = change.risk.max(Risk::Rebuild));
+            for change in &mut step.statement.changes {
+                change.risk = change.risk.max(Risk::Rebuild);
+            }
         }
         self.steps.push(step);
     }
 }
 
-/// Tells whether a wanted key can be made from an existing one.
+/// Tells whether a wanted key (the first argument) can be made from an existing one.
 type Rule<'a, T> = &'a dyn Fn(&T, &T) -> bool;
 
-/// Pairs each wanted key with an existing one. `rules` are tried in order.
+/// Pairs each wanted index or constraint with an existing one that no other has taken. Returns for
+/// each wanted key the position in `old`, or `None` if it must be created.
+///
+/// Each rule is tried on all keys before the next one, so that a loose match never takes the exact
+/// match of another key.
 fn pair_keys<T>(new: &[T], old: &[T], rules: &[Rule<'_, T>]) -> Vec<Option<usize>> {
-    let mut sources = vec![None; new.len()];
+    let mut sources: Vec<Option<usize>> = vec![None; new.len()];
     for rule in rules {
         for (at, key) in new.iter().enumerate() {
-            if sources[at].is_none() {
-                let is_free = |old| !sources.contains(&Some(old));
-                sources[at] = (0..old.len())
-                    .find(|position| rule(key, &old[*position]) && is_free(*position));
+            if sources[at].is_some() {
+                continue;
             }
+            let source = (0..old.len())
+                .find(|&position| rule(key, &old[position]) && !sources.contains(&Some(position)));
+            sources[at] = source;
         }
     }
     sources

@@ -16,74 +16,124 @@ use crate::postgres::expression::{self, mentions};
 use crate::postgres::model::{Column, Index, Role, Sql, Table, is_same_default, write};
 use crate::postgres::names::{LEFTOVER, conventional, identifier, string};
 
-/// Marks a change as one that loses values if any row is at stake.
+/// Adds counted rows to a change that alters their values. It loses data unless the count is 0.
 fn lossy(change: Change, stake: AtStake) -> Change {
     let risk = if stake.rows == Some(0) { Risk::MayFail } else { Risk::LosesData };
     // No flag allows a loss in uncounted rows.
-    Change { risk, allow: stake.rows.and(Some(Allow::DataLoss)), at_stake: Some(stake), ..change }
+    let allow = if stake.rows.is_some() { Some(Allow::DataLoss) } else { None };
+    Change { risk, allow, at_stake: Some(stake), ..change }
 }
 
+/// Returns a query for the number of rows with `NULL` in an existing column.
 fn count_nulls(table: &Table, column: &Column) -> String {
     count_where(table, &format!("num_nulls({}) = 1", identifier(&column.stored)))
 }
 
+/// Returns the SQL of a column's type, with its collation.
+fn type_with_collation(column: &Column) -> String {
+    format!("{}{}", column.ty.sql, write::collate(column.collation.as_ref()))
+}
+
 impl Diff<'_> {
+    /// Whether a column needs `ALTER COLUMN … TYPE`: for another type, modifier or collation.
     pub(super) fn changes_type(&self, old: &Column, new: &Column) -> bool {
-        (&old.ty.sql, &old.collation) != (&new.ty.sql, &new.collation) || self.is_replaced(new)
+        old.ty.sql != new.ty.sql || old.collation != new.collation || self.has_replaced_enum(new)
     }
 
-    fn is_replaced(&self, column: &Column) -> bool {
+    /// Whether a column gets another type, not only other modifiers or another collation.
+    fn changes_plain_type(&self, old: &Column, new: &Column) -> bool {
+        old.ty.plain != new.ty.plain || self.has_replaced_enum(new)
+    }
+
+    /// Whether the plan replaces a column's enum type with a new type of the same name.
+    fn has_replaced_enum(&self, column: &Column) -> bool {
         column.ty.enumeration.as_ref().is_some_and(|name| self.replaced_enums.contains(name))
     }
 
-    pub(super) fn alter_column(
+    /// Plans the changes that turn the column `old` of the existing `table` into `new`.
+    pub(super) fn change_column(
         &mut self,
         at: usize,
         table: &Table,
-        [old, new]: [&Column; 2],
+        old: &Column,
+        new: &Column,
         alter: &mut Alter,
     ) {
         let name = &new.name;
         if let (Some(generated), None) = (&old.generated, &new.generated) {
-            let mut plain = Change::new(Object::Column(name), Edit::set("no longer generated"));
+            let mut changed = Change::new(Object::Column(name), Edit::set("no longer generated"));
+            // A virtual column has no stored values that could stay.
             if !generated.is_stored {
-                plain = plain.forbidden(Cause::Unalterable, 1);
+                changed = changed.forbidden(Cause::Unalterable, 1);
             }
-            self.add(at, alter_column(table, name, "DROP EXPRESSION", plain));
+            self.add(at, alter_column(table, name, "DROP EXPRESSION", changed));
         }
         self.plan_counter(at, table, [old, new], &mut alter.after);
-        let mut required = self.nullability(at, [old, new], alter);
-        let fill = required.as_mut().and_then(|change| self.fill(table, [old, new], change));
-        if let Some(constraint) = old.unvalidated.as_ref().filter(|_| new.is_required) {
-            let checked =
-                Change::new(Object::Column(name), Edit::Verify("NOT NULL is validated".into()));
-            let checked =
-                self.with_violations(at, checked, Some(count_nulls(table, old)), "rows with NULL");
-            self.add(at, validate(table, Slot::ValidateChecks, constraint, checked));
-        }
-        let retypes = self.changes_type(old, new);
-        if let Some(fill) = fill.as_ref().filter(|_| !retypes)
-            && let Some(change) = &required
-            && (self.refusal_by_dependents(change, Needed::ColumnType(table, old)).is_some()
-                || table.indexes.iter().any(|index| index.role == Role::Primary)
-                    && !self.publications(table).is_empty())
+
+        // A column that becomes required may have rows with `NULL`, which then get `fill`.
+        let mut not_null = self.change_nullability(at, old, new, alter);
+        let fill = match &mut not_null {
+            Some(change) => self.count_nulls_and_choose_fill(table, old, new, change),
+            None => None,
+        };
+
+        // The old rows of a column that is `NOT NULL` only as `NOT VALID` may still be `NULL`.
+        if new.is_required
+            && let Some(constraint) = &old.unvalidated
         {
-            // A rewrite would fire no triggers, but a view or a policy forbids it, and subscribers
-            // wouldn't get its rows.
-            let column = identifier(name);
-            let stored = identifier(&old.stored);
-            let sql = format!("UPDATE {} SET {column} = {fill} WHERE {column} IS NULL", table.name);
-            let filled = Change::new(Object::Column(name), Edit::FillNulls(fill.clone()));
-            self.add(at, Step::new(Slot::Tables, sql, [filled]).work(Work::Scan));
-            self.states[at]
-                .values
-                .insert(name.clone(), Some(format!("coalesce({stored}, {fill})")));
-            self.states[at].is_locked = true;
-        } else if retypes || fill.is_some() {
-            self.retype(at, table, [old, new], fill.as_deref(), alter);
+            let edit = Edit::Verify("NOT NULL is validated".into());
+            let checked = Change::new(Object::Column(name), edit);
+            let query = count_nulls(table, old);
+            let counted = self.with_violations(at, checked, Some(query), "rows with NULL");
+            self.add(at, validate(table, Slot::ValidateChecks, constraint, counted));
         }
-        self.default(at, [old, new], retypes, alter);
-        alter.required.extend(required.map(|change| (name.clone(), change)));
+
+        // A rewrite through `ALTER COLUMN … TYPE` fills the rows too, even if the type stays.
+        let changes_type = self.changes_type(old, new);
+        if !changes_type
+            && let Some(fill) = &fill
+            && let Some(change) = &not_null
+            && self.must_fill_by_update(table, old, change)
+        {
+            self.fill_by_update(at, table, old, new, fill);
+        } else if changes_type || fill.is_some() {
+            self.retype(at, table, old, new, fill.as_deref(), alter);
+        }
+
+        if changes_type {
+            self.replace_default(at, old, new, alter);
+        } else {
+            self.change_default(at, old, new, alter);
+        }
+
+        if let Some(change) = not_null {
+            alter.required.push((name.clone(), change));
+        }
+    }
+
+    /// Whether the rows with `NULL` in a column must be filled by an `UPDATE`.
+    ///
+    /// A rewrite is preferred, because it fires no triggers. But a view or a policy on the column
+    /// forbids it, and subscribers wouldn't get its rows.
+    fn must_fill_by_update(&mut self, table: &Table, column: &Column, change: &Change) -> bool {
+        if self.refusal_by_dependents(change, Needed::ColumnType(table, column)).is_some() {
+            return true;
+        }
+        let has_primary_key = table.indexes.iter().any(|index| index.role == Role::Primary);
+        has_primary_key && !self.publications(table).is_empty()
+    }
+
+    /// Adds an `UPDATE` that replaces each `NULL` in a column with the SQL value `fill`.
+    fn fill_by_update(&mut self, at: usize, table: &Table, old: &Column, new: &Column, fill: &str) {
+        let column = identifier(&new.name);
+        let sql = format!("UPDATE {} SET {column} = {fill} WHERE {column} IS NULL", table.name);
+        let filled = Change::new(Object::Column(&new.name), Edit::FillNulls(fill.to_owned()));
+        self.add(at, Step::new(Slot::Tables, sql, [filled]).work(Work::Scan));
+
+        let future_value = format!("coalesce({}, {fill})", identifier(&old.stored));
+        let state = &mut self.states[at];
+        state.values.insert(new.name.clone(), Some(future_value));
+        state.is_locked = true;
     }
 
     /// Returns the names of the publications that send the rows of a table or of its partitions.
@@ -95,13 +145,19 @@ impl Diff<'_> {
              WHERE c.oid = {0} OR c.oid IN (SELECT relid FROM pg_partition_tree({0})) ORDER BY 1",
             table.oid
         );
-        let rows = self.facts.ask(&query).into_iter().flatten().flatten();
-        rows.map(|row| row.value().to_owned()).collect()
+        self.first_values(&query)
+    }
+
+    /// Returns the first value of each row of a query, or none if it has failed or is yet to run.
+    fn first_values(&mut self, query: &str) -> Vec<String> {
+        let Some(Ok(rows)) = self.facts.ask(query) else { return Vec::new() };
+        rows.iter().map(|row| row.value().to_owned()).collect()
     }
 
     /// Makes open sessions compile the triggers again that name a column. PL/pgSQL keeps the plans
     /// for its former type, and fails with them, until the function's row in the catalogue changes.
     fn recompile_triggers(&mut self, at: usize, table: &Table, column: &Column) {
+        // The query writes a statement for each function, which sets its cost to the same value.
         let query = format!(
             "SELECT DISTINCT format('ALTER FUNCTION %s COST %s', p.oid::regprocedure, procost) \
              FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid JOIN pg_language l ON l.oid = prolang \
@@ -110,148 +166,186 @@ impl Diff<'_> {
             table.oid,
             string(&column.stored)
         );
-        let rows = self.facts.ask(&query).into_iter().flatten().flatten();
-        for sql in rows.map(|row| row.value().to_owned()).collect::<Vec<_>>() {
-            let changed = Change::new(
-                Object::Column(&column.name),
-                Edit::Step("its trigger is compiled again".into()),
-            );
+        for sql in self.first_values(&query) {
+            let edit = Edit::Step("its trigger is compiled again".into());
+            let changed = Change::new(Object::Column(&column.name), edit);
             self.add(at, Step::new(Slot::Indexes, sql, [changed]));
         }
     }
 
+    /// Adds `ALTER COLUMN … TYPE`, which converts the values and replaces each `NULL` with `fill`.
+    /// If there is a `fill`, the type may be the same as before.
     fn retype(
         &mut self,
         at: usize,
         table: &Table,
-        [old, new]: [&Column; 2],
+        old: &Column,
+        new: &Column,
         fill: Option<&str>,
         alter: &mut Alter,
     ) {
         let name = &new.name;
+        let changes_type = self.changes_type(old, new);
         let conversion = self.conversion(table, old, new);
-        let spell = |column: &Column| {
-            format!("{}{}", column.ty.sql, write::collate(column.collation.as_ref()))
+
+        // Describe the change, and count the rows that it affects.
+        let edit = Edit::Type {
+            from: type_with_collation(old),
+            to: type_with_collation(new),
+            charsets: None,
+            changes_collation: old.collation != new.collation,
         };
-        let changed = Change::new(
-            Object::Column(name),
-            Edit::Type {
-                from: spell(old),
-                to: spell(new),
-                charsets: None,
-                changes_collation: old.collation != new.collation,
-            },
-        );
-        let blocked = self.refusal_by_dependents(&changed, Needed::ColumnType(table, old));
-        let changed = if conversion.is_exact {
-            changed
-        } else {
-            self.losses(at, table, [old, new], &conversion, changed)
-        };
-        if fill.is_some() || changed.risk == Risk::LosesData {
-            for publication in self.publications(table) {
-                self.warnings.push(format!(
-                    "`{}`: the publication `{publication}` doesn't send the new values of `{name}`; \
-                     make the same change on its subscribers",
-                    self.label(&table.name)
-                ));
-            }
+        let mut changed = Change::new(Object::Column(name), edit);
+        let refusal = self.refusal_by_dependents(&changed, Needed::ColumnType(table, old));
+        if !conversion.is_exact {
+            changed = self.with_conversion_losses(at, table, old, new, &conversion, changed);
         }
-        let changes = self.changes_type(old, new).then_some(changed);
-        let value = |column: &str| match (conversion.value(&identifier(column)), fill) {
-            (value, Some(fill)) => format!("coalesce({value}, ({fill})::{})", new.ty.sql),
-            (value, None) => value,
-        };
-        let mut clause = format!("ALTER COLUMN {} TYPE {}", identifier(name), spell(new));
-        let is_retyped = old.ty.plain != new.ty.plain || self.is_replaced(new);
-        if self.changes_type(old, new) {
+        if fill.is_some() || changed.risk == Risk::LosesData {
+            self.warn_of_publications(table, name);
+        }
+        if changes_type {
             self.recompile_triggers(at, table, old);
         }
-        let reindexes = is_retyped || old.collation != new.collation;
+
+        // Write the clause.
+        let new_value = |column: &str| {
+            let converted = conversion.value(&identifier(column));
+            match fill {
+                Some(fill) => format!("coalesce({converted}, ({fill})::{})", new.ty.sql),
+                None => converted,
+            }
+        };
+        let mut clause =
+            format!("ALTER COLUMN {} TYPE {}", identifier(name), type_with_collation(new));
+        if conversion.rewrites || fill.is_some() {
+            clause += &format!(" USING {}", new_value(name));
+            alter.work = Work::Rewrite;
+        } else if self.retype_scans_table(table, old, new) {
+            alter.work = alter.work.max(Work::Scan);
+        }
+        alter.clauses.push(clause);
+        // A fill alone is reported with the change to `NOT NULL`.
+        if changes_type {
+            alter.changes.push(changed);
+        }
+        alter.changes.extend(refusal);
+
+        // Record the effects, on which the plans for keys and checks depend.
+        let has_volatile_fill = fill.is_some_and(|fill| self.is_volatile(&Sql::new(fill)));
+        let future_value = if has_volatile_fill { None } else { Some(new_value(&old.stored)) };
+        self.states[at].values.insert(name.clone(), future_value);
+        if self.changes_plain_type(old, new) {
+            self.states[at].retyped.insert(name.clone());
+        }
+        if !conversion.is_exact || fill.is_some() {
+            self.states[at].converted.insert(name.clone());
+        }
+    }
+
+    /// Warns that a table's subscribers don't get the values that a rewrite changes in `column`.
+    fn warn_of_publications(&mut self, table: &Table, column: &str) {
+        let label = self.label(&table.name);
+        for publication in self.publications(table) {
+            self.warnings.push(format!(
+                "`{label}`: the publication `{publication}` doesn't send the new values of \
+                 `{column}`; make the same change on its subscribers"
+            ));
+        }
+    }
+
+    /// Whether a change of type that rewrites no row still reads them all, because the server
+    /// validates a check or builds an index again.
+    fn retype_scans_table(&self, table: &Table, old: &Column, new: &Column) -> bool {
+        let name = &new.name;
+        if table.checks.iter().any(|check| mentions(&check.condition.text, name)) {
+            return true;
+        }
+
+        let rebuilds_all = self.changes_plain_type(old, new) || old.collation != new.collation;
         // The server never keeps an index with an expression or a condition, nor a partitioned one.
         let is_rebuilt = |index: &Index| {
             let is_plain =
                 index.shape.expressions().next().is_none() && table.partition_key.is_none();
-            index.shape.uses(name) && (reindexes || !is_plain)
+            index.shape.uses(name) && (rebuilds_all || !is_plain)
         };
-        if conversion.rewrites || fill.is_some() {
-            clause += &format!(" USING {}", value(name));
-            alter.work = Work::Rewrite;
-        } else if table.checks.iter().any(|check| mentions(&check.condition.text, name))
-            || table.indexes.iter().any(is_rebuilt)
-        {
-            alter.work = alter.work.max(Work::Scan);
-        }
-        alter.push(clause, changes.into_iter().chain(blocked));
-        let is_known = fill.is_none_or(|fill| !self.is_volatile(&Sql::new(fill)));
-        let state = &mut self.states[at];
-        state.values.insert(name.clone(), is_known.then(|| value(&old.stored)));
-        state.retyped.extend(is_retyped.then(|| name.clone()));
-        state.converted.extend((!conversion.is_exact || fill.is_some()).then(|| name.clone()));
+        table.indexes.iter().any(is_rebuilt)
     }
 
     /// Returns `changed` with the rows that a conversion refuses, or else with those that it changes.
-    fn losses(
+    fn with_conversion_losses(
         &mut self,
         at: usize,
         table: &Table,
-        [old, new]: [&Column; 2],
+        old: &Column,
+        new: &Column,
         conversion: &Conversion,
         changed: Change,
     ) -> Change {
         let column = identifier(&old.stored);
-        if let Some(labels) =
-            new.ty.enumeration.as_ref().and_then(|name| self.compared.enums.get(name))
-        {
-            let field = self.options.field(&self.wanted_table(at).name.name, &new.name);
-            let stored =
-                old.ty.enumeration.as_ref().and_then(|name| self.compared.catalog.enums.get(name));
-            // The rows are counted before their labels are renamed.
-            let renames = field.iter().flat_map(|field| &field.renamed_labels);
-            let former = renames
-                .filter(|(_, new)| stored.is_some_and(|stored| !stored.contains(new)))
-                .map(|(old, _)| old);
-            let labels = label_list(&labels.iter().chain(former).cloned().collect::<Vec<_>>());
-            let query = count_where(
-                table,
-                &format!("NOT {} <@ ARRAY[{labels}]::text[]", conversion.labels(&column)),
-            );
-            return self.with_violations(
-                at,
-                changed,
-                Some(query),
-                "rows with a value that is no label",
-            );
+
+        // A conversion to an enum changes no value: each one is a label, or is refused.
+        if let Some(labels) = self.accepted_labels(at, old, new) {
+            let values = conversion.labels(&column);
+            let condition = format!("NOT {values} <@ ARRAY[{}]::text[]", label_list(&labels));
+            let query = count_where(table, &condition);
+            let cause = "rows with a value that is no label";
+            return self.with_violations(at, changed, Some(query), cause);
         }
+
+        // This query counts the values that the field couldn't read. Its first term only makes it
+        // fail for a value that the cast rejects.
         let field = self.options.field(&self.wanted_table(at).name.name, &new.name);
         let unreadable = conversion.unreadable(&column, field);
-        // The query fails for a value that the cast rejects.
-        let query = format!(
+        let count_refused = format!(
             "SELECT 0 * count({}) + count(*) FILTER (WHERE {}) FROM {}",
             conversion.value(&column),
             unreadable.as_deref().unwrap_or("false"),
             table.stored
         );
-        let refused = self.with_violations(at, changed.clone(), Some(query), Cause::Inconvertible);
-        if refused.is_refused(&[]) {
-            return refused;
+        let with_refused =
+            self.with_violations(at, changed.clone(), Some(count_refused), Cause::Inconvertible);
+        if with_refused.is_refused(&[]) {
+            return with_refused;
         }
-        let example = self.example(&conversion.shown(&column));
-        let count = |condition: String| {
+
+        // All values can be converted. Count those that don't stay the same.
+        let [before, after] = conversion.shown(&column);
+        let example = self.example_column(&before, &after);
+        let count = |condition: &str| {
             format!("SELECT count(*){example} FROM {} WHERE {condition}", table.stored)
         };
-        let mut query = count(conversion.changes(&column));
-        // Without a way back, no value is known to survive.
-        if self.facts.count(&query).is_err_and(|fault| fault.is_about_rows()) {
-            query = count(format!("num_nulls({column}) = 0"));
+        let mut count_changed = count(&conversion.changes(&column));
+        // That query converts each value back. Without a way back, no value is known to survive.
+        if self.facts.count(&count_changed).is_err_and(|fault| fault.is_about_rows()) {
+            count_changed = count(&format!("num_nulls({column}) = 0"));
         }
-        let what =
+        let cause =
             if conversion.zone.is_some() { wording::CHANGED_IN_ZONE } else { wording::CHANGED };
-        lossy(changed, self.count_rows(&table.name, query, what))
+        lossy(changed, self.count_rows(&table.name, count_changed, cause))
     }
 
-    /// Returns the second column of a count, for a value before and after its change.
-    fn example(&self, [before, after]: &[String; 2]) -> String {
+    /// Returns the values that the rows may hold now if a column is converted to a wanted enum, or
+    /// `None` for another type.
+    fn accepted_labels(&self, at: usize, old: &Column, new: &Column) -> Option<Vec<String>> {
+        let mut labels = self.compared.enums.get(new.ty.enumeration.as_ref()?)?.clone();
+
+        // The rows are counted before their labels are renamed.
+        if let Some(field) = self.options.field(&self.wanted_table(at).name.name, &new.name)
+            && let Some(old_enum) = &old.ty.enumeration
+            && let Some(stored_labels) = self.compared.catalog.enums.get(old_enum)
+        {
+            for (old_label, new_label) in &field.renamed_labels {
+                if !stored_labels.contains(new_label) {
+                    labels.push(old_label.clone());
+                }
+            }
+        }
+        Some(labels)
+    }
+
+    /// Returns the SQL that adds a second column to a count, with one value before and after its
+    /// change. It is empty if the plan must not show values.
+    fn example_column(&self, before: &str, after: &str) -> String {
         if self.options.shows_values {
             format!(", min(concat({before}, '{}', {after}))", wording::ARROW)
         } else {
@@ -260,165 +354,223 @@ impl Diff<'_> {
     }
 
     /// Returns `changed` with the rows in which a generated column gets another value, if its type
-    /// or that of a column which it reads changes.
-    pub(super) fn recomputed(
+    /// or that of a column which it reads changes. Returns `None` if no type changes, or if the rows
+    /// can't be counted in advance.
+    pub(super) fn with_recomputed_rows(
         &mut self,
         at: usize,
-        [old, new]: [&Column; 2],
+        old: &Column,
+        new: &Column,
         changed: &Change,
     ) -> Option<Change> {
-        let (wanted, table) = self.pair(at);
-        let table = table?;
+        let (wanted_table, Some(table)) = self.pair(at) else { return None };
         let sql = &new.generated.as_ref()?.expression.text;
+
+        // Pair the columns that the expression reads. One that is yet to be added has no values.
         let names: BTreeSet<_> = expression::columns(sql).into_iter().collect();
-        let inputs = names.iter().filter_map(|name| wanted.column(name));
-        let inputs: Vec<_> =
-            inputs.map(|input| Some([table.column(&input.name)?, input])).collect::<Option<_>>()?;
-        let is_retyped =
-            inputs.iter().chain([&[old, new]]).any(|[old, new]| self.changes_type(old, new));
-        // No query can use such a type yet.
-        if !is_retyped || !self.unsettled_enums.is_empty() {
+        let mut inputs = Vec::new();
+        for new_input in names.iter().filter_map(|name| wanted_table.column(name)) {
+            let old_input = table.column(&new_input.name)?;
+            inputs.push((old_input, new_input));
+        }
+
+        let changes_a_type = self.changes_type(old, new)
+            || inputs.iter().any(|(old_input, new_input)| self.changes_type(old_input, new_input));
+        if !changes_a_type {
             return None;
         }
-        // The effect of a new expression is intended, so only that of the types counts.
+        // No query can use an enum type that the plan creates or changes.
+        if !self.unsettled_enums.is_empty() {
+            return None;
+        }
+
+        // The effect of a new expression is intended, so only that of the types counts. The stored
+        // value is compared only if the new expression is invalid on the present columns.
         let mut before = format!("({sql})::{}", old.ty.sql);
-        if matches!(
-            self.facts.ask(&format!("EXPLAIN SELECT {before} FROM {}", table.stored)),
-            Some(Err(_))
-        ) {
+        let explain = format!("EXPLAIN SELECT {before} FROM {}", table.stored);
+        if matches!(self.facts.ask(&explain), Some(Err(_))) {
             before = identifier(&old.stored);
         }
+
+        // A subquery converts the inputs, and the expression is computed from those.
         let mut values = format!("{before} AS doudou_before");
-        for [old, new] in inputs {
-            let value = self.conversion(table, old, new).value(&identifier(&old.stored));
-            values += &format!(
-                ", {value}{} AS {}",
-                write::collate(new.collation.as_ref()),
-                identifier(&new.name)
-            );
+        for (old_input, new_input) in inputs {
+            let conversion = self.conversion(table, old_input, new_input);
+            let value = conversion.value(&identifier(&old_input.stored));
+            let collation = write::collate(new_input.collation.as_ref());
+            values += &format!(", {value}{collation} AS {}", identifier(&new_input.name));
         }
         let after = format!("({sql})::{}", new.ty.sql);
+        let example = self.example_column("doudou_before", &after);
         let query = format!(
-            "SELECT count(*){} FROM (SELECT {values} FROM {}) AS future \
+            "SELECT count(*){example} FROM (SELECT {values} FROM {}) AS future \
              WHERE to_jsonb(doudou_before) IS DISTINCT FROM to_jsonb({after})",
-            self.example(&["doudou_before".to_owned(), after.clone()]),
             table.stored
         );
         Some(lossy(changed.clone(), self.count_rows(&table.name, query, wording::CHANGED)))
     }
 
-    /// Adds the rows with `NULL` to a change to `NOT NULL`. Returns the value that replaces it.
-    fn fill(
+    /// Adds the rows with `NULL` to a `change` to `NOT NULL`. Returns the SQL value that replaces
+    /// `NULL`, if there are such rows and such a value. Without a value, the rows block the change.
+    ///
+    /// The change stays as it is if the rows can't be counted.
+    fn count_nulls_and_choose_fill(
         &mut self,
         table: &Table,
-        [old, new]: [&Column; 2],
+        old: &Column,
+        new: &Column,
         change: &mut Change,
     ) -> Option<String> {
         let stake = self.count_rows(&table.name, count_nulls(table, old), "rows with NULL");
-        let default = new.default.as_ref().filter(|default| !is_same_default(None, Some(default)));
-        let field = self.options.field(&table.name.name, &new.name);
-        let reads_zero = !field.is_some_and(is_parsed_text);
-        let default = default.map(|default| {
-            self.local_default(&new.ty, &default.text).unwrap_or(default.text.clone())
-        });
-        let fill = default.or_else(|| self.zero(new).filter(|_| reads_zero));
-        let is_fillable = stake.rows? > 0 && new.generated.is_none() && new.counter.is_none();
-        let fill = fill.filter(|_| is_fillable);
-        *change = match &fill {
-            Some(fill) => lossy(
-                Change {
-                    edit: Edit::NotNull { is_required: true, fill: Some(fill.clone()) },
-                    ..change.clone()
-                },
-                stake,
-            ),
-            None => Change { risk: Risk::MayFail, at_stake: Some(stake), ..change.clone() },
-        };
-        fill
+        let has_nulls = stake.rows? > 0;
+        let is_computed = new.generated.is_some() || new.counter.is_some();
+
+        if has_nulls
+            && !is_computed
+            && let Some(fill) = self.value_for_nulls(table, new)
+        {
+            change.edit = Edit::NotNull { is_required: true, fill: Some(fill.clone()) };
+            *change = lossy(change.clone(), stake);
+            return Some(fill);
+        }
+
+        change.risk = Risk::MayFail;
+        change.at_stake = Some(stake);
+        None
     }
 
-    /// Drops `NOT NULL`, or returns the change that sets it.
-    pub(super) fn nullability(
+    /// Returns the SQL value that can replace `NULL` in a wanted column: its default, or else the
+    /// zero of its type.
+    fn value_for_nulls(&self, table: &Table, column: &Column) -> Option<String> {
+        // `DEFAULT NULL` is the same as no default.
+        if let Some(default) = &column.default
+            && !is_same_default(None, Some(default))
+        {
+            let local = self.local_default(&column.ty, &default.text);
+            return Some(local.unwrap_or_else(|| default.text.clone()));
+        }
+
+        // A field that parses its text, such as a `Uuid`, can't read an empty one.
+        let field = self.options.field(&table.name.name, &column.name);
+        if field.is_some_and(is_parsed_text) {
+            return None;
+        }
+        self.zero(column)
+    }
+
+    /// Drops `NOT NULL`, or returns the change that sets it. The caller must put that change into
+    /// [`Alter::required`], because its statements depend on all other changes of the table.
+    pub(super) fn change_nullability(
         &mut self,
         at: usize,
-        [old, new]: [&Column; 2],
+        old: &Column,
+        new: &Column,
         alter: &mut Alter,
     ) -> Option<Change> {
         if old.is_required == new.is_required {
             return None;
         }
         self.states[at].passed_on.insert(new.name.clone(), new.clone());
+
         let edit = Edit::NotNull { is_required: new.is_required, fill: None };
         let changed = Change::new(Object::Column(&new.name), edit);
-        if !new.is_required {
-            alter.push(
-                format!("ALTER COLUMN {} DROP NOT NULL", identifier(&new.name)),
-                [changed.clone()],
-            );
+        if new.is_required {
+            return Some(changed);
         }
-        new.is_required.then_some(changed)
+        alter.push(format!("ALTER COLUMN {} DROP NOT NULL", identifier(&new.name)), changed);
+        None
     }
 
-    /// Sets `NOT NULL`. A validated check spares the scan under the strong lock.
-    pub(super) fn require(&mut self, at: usize, column: &str, required: Change, alter: &mut Alter) {
+    /// Sets `NOT NULL`.
+    ///
+    /// That alone scans the table under the strong lock. So a table that stays in use first gets a
+    /// temporary check, which is validated without blocking and then spares the scan.
+    pub(super) fn set_not_null(
+        &mut self,
+        at: usize,
+        column: &str,
+        change: Change,
+        alter: &mut Alter,
+    ) {
         let table = self.wanted_table(at);
         let name = identifier(column);
-        let set = format!("ALTER COLUMN {name} SET NOT NULL");
+        let set_not_null = format!("ALTER COLUMN {name} SET NOT NULL");
+
         let is_counter = table.column(column).is_some_and(|column| column.counter.is_some());
         if is_counter || !self.is_online(at) {
             alter.work = alter.work.max(Work::Scan);
-            return alter.push(set, [required]);
+            alter.push(set_not_null, change);
+            return;
         }
+
+        // Add the check without reading the rows.
         let position =
             table.columns.iter().position(|candidate| candidate.name == column).unwrap_or_default();
-        let check = conventional(&format!("{LEFTOVER}null_{position}"), &table.name.name, "check");
-        let check = identifier(&check);
-        let add = format!("ADD CONSTRAINT {check} CHECK ({name} IS NOT NULL) NOT VALID");
+        let check_name =
+            conventional(&format!("{LEFTOVER}null_{position}"), &table.name.name, "check");
+        let check = identifier(&check_name);
+        let add_check = format!("ADD CONSTRAINT {check} CHECK ({name} IS NOT NULL) NOT VALID");
         if self.compared.catalog.cluster.tables.is_empty() {
-            alter.push(add, [required]);
+            alter.push(add_check, change);
         } else {
             // Citus accepts this clause only in a statement of its own.
-            let sql = format!("ALTER TABLE {} {add}", table.name);
-            alter.after.push(Step::new(Slot::Tables, sql, [required]));
+            let sql = format!("ALTER TABLE {} {add_check}", table.name);
+            alter.after.push(Step::new(Slot::Tables, sql, [change]));
         }
-        let step = |slot, clause: &str, reason: &str| {
+
+        // After the commit, validate it, and replace it with `NOT NULL`.
+        let step = |slot: Slot, clause: &str, reason: &str| {
             let changed = Change::new(Object::Column(column), Edit::Step(reason.into()));
             Step::new(slot, format!("ALTER TABLE {} {clause}", table.name), [changed])
         };
-        let validate =
-            step(Slot::ValidateChecks, &format!("VALIDATE CONSTRAINT {check}"), "checked for NULL");
+        let validate_check = format!("VALIDATE CONSTRAINT {check}");
+        let drop_check = format!("DROP CONSTRAINT {check}");
+        let validation = step(Slot::ValidateChecks, &validate_check, "checked for NULL");
         alter.after.extend([
-            validate.lock(TableLock::ShareUpdateExclusive).work(Work::Scan),
-            step(Slot::Require, &set, "NOT NULL, as its check proves"),
-            step(
-                Slot::Require,
-                &format!("DROP CONSTRAINT {check}"),
-                "its check is no longer needed",
-            ),
+            validation.lock(TableLock::ShareUpdateExclusive).work(Work::Scan),
+            step(Slot::Require, &set_not_null, "NOT NULL, as its check proves"),
+            step(Slot::Require, &drop_check, "its check is no longer needed"),
         ]);
     }
 
-    /// Changes the default. A new type needs it set again, because the server doesn't convert it.
-    pub(super) fn default(
+    /// Sets or drops the default of a column that keeps its type, if the default differs.
+    pub(super) fn change_default(
         &mut self,
         at: usize,
-        [old, new]: [&Column; 2],
-        retypes: bool,
+        old: &Column,
+        new: &Column,
         alter: &mut Alter,
     ) {
-        let was = old.default.as_ref();
-        let is = new.default.as_ref();
-        let differs = !is_same_default(was, is);
-        if new.generated.is_some() || !differs && !retypes {
+        if new.generated.is_some() || is_same_default(old.default.as_ref(), new.default.as_ref()) {
             return;
         }
-        let column = format!("ALTER COLUMN {}", identifier(&new.name));
-        if was.is_some() && (retypes || is.is_none()) {
-            alter.clauses.push(format!("{column} DROP DEFAULT"));
+        if old.default.is_some() && new.default.is_none() {
+            alter.clauses.push(format!("ALTER COLUMN {} DROP DEFAULT", identifier(&new.name)));
         }
-        alter.clauses.extend(is.map(|default| format!("{column} SET DEFAULT {default}")));
-        if differs {
-            let [from, to] = [was, is].map(|default| Some(default?.text.clone()));
+        self.set_default(at, old, new, alter);
+    }
+
+    /// Drops the default of a column that gets another type, and sets the wanted one. That is needed
+    /// even if it is the same, because the server doesn't convert it.
+    fn replace_default(&mut self, at: usize, old: &Column, new: &Column, alter: &mut Alter) {
+        if new.generated.is_some() {
+            return;
+        }
+        if old.default.is_some() {
+            alter.clauses.push(format!("ALTER COLUMN {} DROP DEFAULT", identifier(&new.name)));
+        }
+        self.set_default(at, old, new, alter);
+    }
+
+    /// Sets the wanted default if there is one, and reports a change if it isn't the old one.
+    fn set_default(&mut self, at: usize, old: &Column, new: &Column, alter: &mut Alter) {
+        if let Some(default) = &new.default {
+            let column = identifier(&new.name);
+            alter.clauses.push(format!("ALTER COLUMN {column} SET DEFAULT {default}"));
+        }
+        if !is_same_default(old.default.as_ref(), new.default.as_ref()) {
+            let from = old.default.as_ref().map(|default| default.text.clone());
+            let to = new.default.as_ref().map(|default| default.text.clone());
             alter.changes.push(Change::new(Object::Column(&new.name), Edit::Default { from, to }));
         }
         self.states[at].passed_on.insert(new.name.clone(), new.clone());

@@ -12,6 +12,7 @@ use super::diff::live;
 use super::inspect::reverse::view_columns;
 use super::model::{Mapping, Schema};
 use super::{database, lower, sql};
+use crate::declared::names::is_of_migrations;
 use crate::declared::{Described, Table};
 use crate::dialect::{Dialect, Rows};
 use crate::matching::{Fate, Scope};
@@ -24,7 +25,8 @@ use crate::plan::{
 #[derive(Debug)]
 pub struct Connection(pub Box<database::Connection>);
 
-fn model(tables: &[Table]) -> Result<Schema, Error> {
+/// Converts declared tables to MySQL's model. Fails if MySQL can't hold one of them.
+fn to_schema(tables: &[Table]) -> Result<Schema, Error> {
     lower::schema(tables).map_err(Error::Conflicts)
 }
 
@@ -33,6 +35,8 @@ impl Connection {
         let lock_wait_timeout = waits.table.unwrap_or(options.lock_wait_timeout);
         let options = ConnectOptions { lock_wait_timeout, ..options.clone() };
         let connection = database::Connection::connect(&options).await?;
+
+        // Only the open connection shows whether the server is MariaDB, which accepts 0.
         if waits.table.is_some_and(|wait| wait.is_zero()) && !connection.server().is_mariadb() {
             let message = "MySQL has no lock wait timeout of 0: use a value from 1 on";
             return Err(Error::Options(message.to_owned()));
@@ -52,6 +56,7 @@ impl Connection {
         self.0.attempt(doing, sql).await
     }
 
+    /// Returns the holder of the lock. Dropping it releases the lock.
     pub(crate) async fn lock(&mut self, wait: Duration) -> Result<Box<dyn Send>, Error> {
         Ok(Box::new(self.0.lock_holder(wait).await?))
     }
@@ -62,11 +67,14 @@ impl Connection {
         options: &Options,
     ) -> Result<Plan, Error> {
         let options = &self.0.zoned(options);
+        let desired = to_schema(tables)?;
         let (mut plan, mut inexpressible) =
-            live::typed_plan(&mut self.0, &model(tables)?, options).await?;
+            live::typed_plan(&mut self.0, &desired, options).await?;
+
+        // Report the tables that the model can't express, unless they are ignored or unmanaged.
         let scope = Scope::new(options, [], []);
         inexpressible.retain(|kept| scope.fate(&kept.table) != Fate::Ignored);
-        plan.kept.extend(self.managed(inexpressible, &options.prefix));
+        plan.kept.extend(self.with_prefix(inexpressible, &options.prefix));
         Ok(plan)
     }
 
@@ -74,6 +82,8 @@ impl Connection {
         self.0.steps.of(statement).map(|step| step.cost)
     }
 
+    /// Returns the work during which a statement blocks writes, if its table has more than `rows`
+    /// rows.
     pub(crate) async fn blocking_work(
         &mut self,
         statement: &Statement,
@@ -90,7 +100,7 @@ impl Connection {
         apply: &ApplyOptions,
         progress: &mut dyn Progress,
     ) -> Result<Report, Error> {
-        let desired = model(tables)?;
+        let desired = to_schema(tables)?;
         let options = &self.0.zoned(options);
         match lock {
             AdvisoryLock::Take => {
@@ -102,14 +112,16 @@ impl Connection {
         }
     }
 
+    /// Returns the tables and views with the prefix, without those that record migrations. Also
+    /// returns the tables that the model can't express, with the reason.
     pub(crate) async fn inspect(&mut self, prefix: &str) -> Result<(Schema, Vec<Kept>), Error> {
         let database::Inspected { mut schema, inexpressible } =
             database::inspect(&mut self.0).await?;
         let server = self.0.server();
         schema.tables.retain(|table| server.has_prefix(&table.name, prefix));
-        schema.tables.retain(|table| !crate::declared::names::is_of_migrations(&table.name));
+        schema.tables.retain(|table| !is_of_migrations(&table.name));
         schema.views.retain(|view| server.has_prefix(view, prefix));
-        Ok((schema, self.managed(inexpressible, prefix)))
+        Ok((schema, self.with_prefix(inexpressible, prefix)))
     }
 
     pub(crate) async fn describe(
@@ -121,13 +133,16 @@ impl Connection {
         database::describe_declared(&mut self.0, declared, prefix, mapping).await
     }
 
+    /// Describes the views with the prefix as if they were tables. A view whose columns can't be
+    /// read is listed as omitted.
     pub(crate) async fn views(
         &mut self,
         prefix: &str,
         mapping: Mapping,
     ) -> Result<Described, Error> {
+        let (schema, _) = self.inspect(prefix).await?;
         let mut described = Described::default();
-        for name in self.inspect(prefix).await?.0.views {
+        for name in schema.views {
             match view_columns(&mut self.0, &name).await {
                 Ok(columns) => {
                     let view = super::model::Table { name, columns, ..Default::default() };
@@ -141,10 +156,16 @@ impl Connection {
         Ok(described)
     }
 
+    /// Returns a script that creates the tables with the prefix, and the tables that it omits.
     pub(crate) async fn definitions(&mut self, prefix: &str) -> Result<(String, Vec<Kept>), Error> {
         let (schema, omitted) = self.inspect(prefix).await?;
-        let create = |table| format!("\n{};\n", sql::create_table(table, true, self.0.server()));
-        let tables: String = schema.tables.iter().map(create).collect();
+        let mut tables = String::new();
+        for table in &schema.tables {
+            let with_foreign_keys = true;
+            let create = sql::create_table(table, with_foreign_keys, self.0.server());
+            tables += &format!("\n{create};\n");
+        }
+
         // A table may reference one that is created later.
         let script = format!(
             "SET NAMES utf8mb4;\nSET foreign_key_checks = 0;\n{tables}\nSET foreign_key_checks = 1;\n"
@@ -156,8 +177,9 @@ impl Connection {
         database::lock_status(&mut self.0).await
     }
 
+    /// Makes the checks of a run that go beyond the plan, for a script of the latest plan.
     pub(crate) async fn vet(&mut self, plan: &Plan, tables: &[Table]) -> Result<(), Error> {
-        script::vet(&mut self.0, plan, &model(tables)?).await
+        script::vet(&mut self.0, plan, &to_schema(tables)?).await
     }
 
     pub(crate) fn script(&self, plan: &Plan, show: &dyn Fn(&Statement, &str) -> String) -> String {
@@ -174,12 +196,13 @@ impl Connection {
 
     /// A failure is ignored: the server ends the session of a lost connection too.
     pub(crate) async fn close(self) -> Result<(), Error> {
-        let _ = self.0.into_driver().0.close().await;
+        let (driver, _) = self.0.into_driver();
+        let _ = driver.close().await;
         Ok(())
     }
 
     /// Keeps the entries whose table name has the prefix.
-    fn managed(&self, mut kept: Vec<Kept>, prefix: &str) -> Vec<Kept> {
+    fn with_prefix(&self, mut kept: Vec<Kept>, prefix: &str) -> Vec<Kept> {
         kept.retain(|kept| self.0.server().has_prefix(&kept.table, prefix));
         kept
     }

@@ -10,38 +10,37 @@ use crate::mysql::normalise::implied::replaces_default_collation;
 
 /// Returns the declaration of a table. It keeps the order of columns, keys and checks.
 pub(crate) fn table(table: &Table, server: &Server, mapping: Mapping) -> declared::Table {
+    // The canonical form also has the settings that the definition leaves implicit.
     let canonical = normalise::canonical(table, server);
-    let meant = &canonical.options;
-    // Size checks assume 4 bytes per character unless the struct names a charset.
-    let wide = server.charsets.widths.get(&server.charset).is_none_or(|width| *width == 4);
-    let inherited = meant.collation.as_deref() == Some(&*server.collation);
-    let (charset, collation) = if inherited && wide && !replaces_default_collation(server) {
-        (None, None)
-    } else {
-        charset(meant.charset.as_deref(), meant.collation.as_deref(), server)
-    };
-    let more: Vec<_> =
+    let options = &canonical.options;
+    let CharsetAttributes { charset, collation } = CharsetAttributes::of_table(options, server);
+    let other_options: Vec<_> =
         table.options.more.iter().map(|(name, value)| format!("{name}={value}")).collect();
-    let columns = table.columns.iter().zip(&canonical.columns);
-    let columns = columns.map(|(actual, canonical)| declared::Column {
-        nullable: canonical.nullable,
-        ..column(actual, meant, server, mapping)
-    });
+
+    let mut columns = Vec::new();
+    for (actual, canonical_column) in table.columns.iter().zip(&canonical.columns) {
+        let described = column(actual, options, server, mapping);
+        columns.push(declared::Column { nullable: canonical_column.nullable, ..described });
+    }
+    let primary_key = table
+        .primary_key
+        .as_ref()
+        .map(|key| declared::Index { is_named: false, ..index(key, table) });
+
     let mut declared = declared::Table {
         name: table.name.clone(),
         comment: table.options.comment.clone(),
-        columns: columns.collect(),
-        primary_key: (table.primary_key.as_ref())
-            .map(|key| declared::Index { is_named: false, ..index(key, table) }),
+        columns,
+        primary_key,
         indexes: table.indexes.iter().map(|key| index(key, table)).collect(),
         foreign_keys: table.foreign_keys.iter().map(|key| foreign_key(key, table)).collect(),
         checks: table.checks.iter().map(|constraint| check(constraint, table)).collect(),
         partition_by: table.partitioning.as_deref().map(values::partition_by),
-        engine: meant.engine.clone().filter(|engine| *engine != server.engine),
+        engine: options.engine.clone().filter(|engine| *engine != server.engine),
         charset,
         collation,
-        row_format: meant.row_format.clone(),
-        options: (!more.is_empty()).then(|| more.join(" ")),
+        row_format: options.row_format.clone(),
+        options: if other_options.is_empty() { None } else { Some(other_options.join(" ")) },
         has_wide_columns: mapping == Mapping::Wide,
         ..declared::Table::default()
     };
@@ -51,54 +50,66 @@ pub(crate) fn table(table: &Table, server: &Server, mapping: Mapping) -> declare
 
 /// Leaves out the names that indexes on fields get by default.
 pub(super) fn omit_index_names(table: &mut declared::Table) {
-    let first = table.first_index_on_field();
+    let first_on_field = table.first_index_on_field();
     for (at, index) in table.indexes.iter_mut().enumerate() {
-        let has_default = index.columns().all(|column| index.name == format!("{column}_idx"));
-        index.is_named = at < first || !has_default;
+        let is_on_field = at >= first_on_field;
+        let has_default_name = index.columns().all(|column| index.name == format!("{column}_idx"));
+        index.is_named = !(is_on_field && has_default_name);
     }
 }
 
-/// Leaves out the generated names of constraints that belong to one installation.
+/// Leaves out the generated names of constraints if the tables have a prefix. Such names contain a
+/// table's name with that prefix, so they belong to one installation.
+///
+/// `described` is the declaration of `table`, with its constraints in the same order.
 pub(super) fn omit_installed_names(described: &mut declared::Table, table: &Table, prefix: &str) {
     if prefix.is_empty() {
         return;
     }
+
     for (declared, key) in described.foreign_keys.iter_mut().zip(&table.foreign_keys) {
-        let is_generated = key.number(&table.name).is_some()
-            || [key.default_name(), key.qualified_name(&table.name)].contains(&key.name);
-        let twins = table.foreign_keys.iter().filter(|other| other.has_same_columns(key));
-        declared.is_named &= !is_generated || twins.count() > 1;
+        let is_named_by_server = key.number(&table.name).is_some();
+        let is_generated = is_named_by_server
+            || key.name == key.default_name()
+            || key.name == key.qualified_name(&table.name);
+        // Only their names tell keys on the same columns apart.
+        let on_same_columns =
+            table.foreign_keys.iter().filter(|other| other.has_same_columns(key)).count();
+        if is_generated && on_same_columns <= 1 {
+            declared.is_named = false;
+        }
     }
+
     for (declared, check) in described.checks.iter_mut().zip(&table.checks) {
-        declared.name.take_if(|_| check.has_generated_name(&table.name));
+        if check.has_generated_name(&table.name) {
+            declared.name = None;
+        }
     }
 }
 
+/// Returns the declaration of a column, without its nullability: the caller takes that from the
+/// canonical form. `table_options` are the canonical options of its table.
 fn column(
     column: &Column,
-    of_table: &TableOptions,
+    table_options: &TableOptions,
     server: &Server,
     mapping: Mapping,
 ) -> declared::Column {
     let ty = types::rust_type(&column.ty);
-    // MySQL shows a collation without a charset when the column inherits it from the table.
-    let (charset, collation) = if column.charset.is_none() && column.collation == of_table.collation
-    {
-        (None, None)
-    } else {
-        charset(column.charset.as_deref(), column.collation.as_deref(), server)
-    };
+    let CharsetAttributes { charset, collation } =
+        CharsetAttributes::of_column(column, table_options, server);
+    let generated = column.generated.as_ref().map(|generated| declared::Generated {
+        expression: generated.expression.clone(),
+        stored: generated.stored,
+    });
     declared::Column {
         name: column.name.clone(),
         sql_type: types::stated(&column.ty, &ty, mapping, server),
         default: column.default.as_ref().map(|value| values::default(value, &ty, &column.ty)),
         ty,
         on_update: column.on_update.map(values::current_timestamp),
-        auto: column.auto_increment.then_some(Auto::ByDefault),
-        generated: (column.generated.clone()).map(|generated| declared::Generated {
-            expression: generated.expression,
-            stored: generated.stored,
-        }),
+        auto: if column.auto_increment { Some(Auto::ByDefault) } else { None },
+        generated,
         comment: column.comment.clone(),
         charset,
         collation,
@@ -108,46 +119,85 @@ fn column(
     }
 }
 
-/// Returns the charset or the collation that fixes both. The charset alone is enough only if its
-/// default collation is the same in all server versions.
-fn charset(
-    charset: Option<&str>,
-    collation: Option<&str>,
-    server: &Server,
-) -> (Option<String>, Option<String>) {
-    let defaults = &server.charsets.defaults;
-    let Some(collation) = collation.or_else(|| defaults.get(charset?).map(String::as_str)) else {
-        return (charset.map(str::to_owned), None);
-    };
-    match defaults.iter().find(|(_, default)| *default == collation) {
-        Some((charset, _)) if !normalise::has_unstable_default(charset) => {
-            (Some(charset.clone()), None)
+/// The attributes `charset` and `collation` of a struct or a field. At most one is set, since each
+/// fixes the other. Neither is set if the inherited ones are right.
+#[derive(Default)]
+struct CharsetAttributes {
+    charset: Option<String>,
+    collation: Option<String>,
+}
+
+impl CharsetAttributes {
+    /// Returns the attributes for a table with these canonical options. It needs none if a new
+    /// table would get the same collation from the database.
+    fn of_table(options: &TableOptions, server: &Server) -> Self {
+        let has_database_collation = options.collation.as_deref() == Some(&*server.collation);
+        // Size checks assume 4 bytes per character unless the struct names a charset.
+        let has_assumed_width =
+            server.charsets.widths.get(&server.charset).is_none_or(|width| *width == 4);
+        if has_database_collation && has_assumed_width && !replaces_default_collation(server) {
+            return Self::default();
         }
-        _ => (None, Some(collation.to_owned())),
+        Self::stating(options.charset.as_deref(), options.collation.as_deref(), server)
+    }
+
+    /// Returns the attributes for a column. It needs none if it has the collation of its table.
+    fn of_column(column: &Column, table_options: &TableOptions, server: &Server) -> Self {
+        // MySQL shows a collation without a charset when the column inherits it from the table.
+        if column.charset.is_none() && column.collation == table_options.collation {
+            return Self::default();
+        }
+        Self::stating(column.charset.as_deref(), column.collation.as_deref(), server)
+    }
+
+    /// Returns the one attribute that fixes both. The charset alone is enough only if the collation
+    /// is its default, and that default is the same in all server versions.
+    fn stating(charset: Option<&str>, collation: Option<&str>, server: &Server) -> Self {
+        let default_collations = &server.charsets.defaults;
+        let implied_collation =
+            charset.and_then(|charset| default_collations.get(charset)).map(String::as_str);
+        let Some(collation) = collation.or(implied_collation) else {
+            return Self { charset: charset.map(str::to_owned), collation: None };
+        };
+
+        match default_collations.iter().find(|(_, default)| *default == collation) {
+            Some((charset, _)) if !normalise::has_unstable_default(charset) => {
+                Self { charset: Some(charset.clone()), collation: None }
+            }
+            _ => Self { charset: None, collation: Some(collation.to_owned()) },
+        }
     }
 }
 
-/// The name of a column as its definition spells it.
+/// Returns the name of a column as its definition spells it. A key may have it in another case.
 fn spelled(table: &Table, column: &str) -> String {
     table.column(column).map_or(column, |column| &column.name).to_owned()
 }
 
+/// Returns the declaration of an index of `table`, with its name stated.
 fn index(index: &Index, table: &Table) -> declared::Index {
+    // The model keeps the condition of a partial index in an extra last part.
     let condition = index.condition().map(str::to_owned);
-    let parts = &index.parts[..index.parts.len() - usize::from(condition.is_some())];
-    let parts = parts.iter().map(|part| declared::IndexPart {
-        prefix: part.prefix,
-        descending: part.descending,
-        ..declared::IndexPart::new(match &part.key {
+    let part_count = if condition.is_some() { index.parts.len() - 1 } else { index.parts.len() };
+
+    let mut parts = Vec::new();
+    for part in &index.parts[..part_count] {
+        let key = match &part.key {
             IndexKey::Column(name) => IndexKey::Column(spelled(table, name)),
             expression @ IndexKey::Expression(_) => expression.clone(),
-        })
-    });
+        };
+        parts.push(declared::IndexPart {
+            prefix: part.prefix,
+            descending: part.descending,
+            ..declared::IndexPart::new(key)
+        });
+    }
+
     declared::Index {
         name: index.name.clone(),
         is_named: true,
         kind: index.kind,
-        parts: parts.collect(),
+        parts,
         condition,
         method: index.method.as_deref().map(str::to_lowercase),
         parser: index.parser.clone(),
@@ -158,6 +208,8 @@ fn index(index: &Index, table: &Table) -> declared::Index {
     }
 }
 
+/// Returns the declaration of a foreign key of `table`. Its name is stated unless it has one column
+/// and the default name.
 fn foreign_key(key: &ForeignKey, table: &Table) -> declared::ForeignKey {
     declared::ForeignKey {
         name: key.name.clone(),
@@ -171,11 +223,15 @@ fn foreign_key(key: &ForeignKey, table: &Table) -> declared::ForeignKey {
     }
 }
 
+/// Returns the declaration of a check of `table`. An enforced check that is part of a column is
+/// declared on its field, without a name. Any other is declared on the struct.
 fn check(check: &Check, table: &Table) -> declared::Check {
-    let column =
-        check.column.as_deref().filter(|_| check.enforced).and_then(|name| table.column(name));
+    let column = match &check.column {
+        Some(name) if check.enforced => table.column(name),
+        _ => None,
+    };
     declared::Check {
-        name: check.name.clone().filter(|_| column.is_none()),
+        name: if column.is_some() { None } else { check.name.clone() },
         expression: check.expression.clone(),
         column: column.map(|column| column.name.clone()),
         not_enforced: !check.enforced,

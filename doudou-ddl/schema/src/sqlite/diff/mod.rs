@@ -67,11 +67,9 @@ pub(super) fn diff(
         for reason in ambiguous::warnings(table) {
             plan.kept.push(Kept { table: table.name.clone(), reason });
         }
-        for index in table
-            .indexes
-            .iter()
-            .filter(|index| index.kind == IndexKind::Fulltext && !search::is_held(table, index))
-        {
+        for index in table.indexes.iter().filter(|index| {
+            index.kind == IndexKind::Fulltext && !search::is_supported(table, index)
+        }) {
             let reason = format!(
                 "the full-text index `{}` is not created: SQLite needs plain columns and a primary key",
                 index.name

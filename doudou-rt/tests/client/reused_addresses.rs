@@ -18,7 +18,11 @@ const KEY: &str = "AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=";
 
 /// Counts its calls, and answers with a status and headers.
 #[derive(Clone, Default)]
-struct Counter(Arc<AtomicU32>, StatusCode, HeaderMap);
+struct Counter {
+    calls: Arc<AtomicU32>,
+    status: StatusCode,
+    headers: HeaderMap,
+}
 
 impl Service for Counter {
     fn descriptions() -> impl Iterator<Item = Description> {
@@ -33,10 +37,10 @@ impl Service for Counter {
 
     async fn call(self, request: Request<Body>) -> Response {
         assert!(!request.headers().contains_key("x-doudou-callee"));
-        self.0.fetch_add(1, Relaxed);
+        self.calls.fetch_add(1, Relaxed);
         let mut response = Response::new(Body::from("1"));
-        *response.status_mut() = self.1;
-        *response.headers_mut() = self.2;
+        *response.status_mut() = self.status;
+        *response.headers_mut() = self.headers;
         response
     }
 }
@@ -80,12 +84,12 @@ async fn only_the_same_cluster_and_service_answers() {
             Ok(_) => assert!(is_same),
             Err(error) => assert!(matches!(error.last(), ClientError::NoNode { .. }), "{error}"),
         }
-        assert_eq!(counter.0.load(Relaxed), u32::from(is_same));
+        assert_eq!(counter.calls.load(Relaxed), u32::from(is_same));
         for _ in 0..10 {
             post(&client([dead.clone(), alive.clone()])).await.unwrap();
             get(&client([dead.clone(), alive.clone()])).await.unwrap();
         }
-        assert!(is_same || counter.0.load(Relaxed) == 0);
+        assert!(is_same || counter.calls.load(Relaxed) == 0);
         // A released client names no callee.
         get(&client([plain])).await.unwrap();
     }
@@ -93,17 +97,17 @@ async fn only_the_same_cluster_and_service_answers() {
 
 #[tokio::test]
 async fn the_421_of_a_handler_is_not_retried() {
-    let counter = Counter(Arc::default(), StatusCode::MISDIRECTED_REQUEST, HeaderMap::new());
+    let counter = Counter { status: StatusCode::MISDIRECTED_REQUEST, ..Counter::default() };
     let (_node, endpoint) = discovered(counter.clone()).await;
     let error = post(&client([endpoint])).await.unwrap_err();
-    assert_eq!((error.status(), counter.0.load(Relaxed)), (Some(counter.1), 1));
+    assert_eq!((error.status(), counter.calls.load(Relaxed)), (Some(counter.status), 1));
 }
 
 #[tokio::test]
 async fn a_refusal_that_a_proxy_passes_on_is_not_retried() {
-    let mut counter = Counter(Arc::default(), StatusCode::MISDIRECTED_REQUEST, HeaderMap::new());
-    counter.2.insert("x-doudou-callee", "other".parse().unwrap());
+    let mut counter = Counter { status: StatusCode::MISDIRECTED_REQUEST, ..Counter::default() };
+    counter.headers.insert("x-doudou-callee", "other".parse().unwrap());
     let (_node, endpoint) = discovered(counter.clone()).await;
     let error = post(&client([Endpoint::new(&endpoint.base_url)])).await.unwrap_err();
-    assert_eq!((error.status(), counter.0.load(Relaxed)), (Some(counter.1), 1));
+    assert_eq!((error.status(), counter.calls.load(Relaxed)), (Some(counter.status), 1));
 }

@@ -15,7 +15,10 @@ use crate::otel::{PARENT, TRACE};
 
 /// Calls another service, and makes a span of its own.
 #[derive(Clone)]
-struct Relay(Client, SdkTracer);
+struct Relay {
+    client: Client,
+    tracer: SdkTracer,
+}
 
 const ROUTE: Route = Route::new("relay", "GET", "/relay/{how}");
 
@@ -29,7 +32,7 @@ impl Service for Relay {
     }
 
     async fn call(self, request: Request<Body>) -> Response {
-        let Self(client, tracer) = self;
+        let Self { client, tracer } = self;
         let (mut parts, _) = request.into_parts();
         let context = Context::new(&ROUTE, &mut parts, ());
         let show = |client: Client| async move {
@@ -54,7 +57,7 @@ async fn a_call_is_a_child_of_the_request_whose_handler_makes_it() {
     let shown = Server::new(Shown::default()).layer(layer()).config(config());
     let shown = Running::serve(shown).await;
     let client = Client::new(&format!("http://{}", shown.address)).unwrap();
-    let relay = Relay(client, recorder.tracer());
+    let relay = Relay { client, tracer: recorder.tracer() };
     let relay = Running::serve(Server::new(relay).layer(layer()).config(config())).await;
     let mut client = relay.client().await;
     let traceparent = format!("00-{TRACE}-{PARENT}-01");
@@ -81,7 +84,8 @@ async fn a_call_is_a_child_of_the_request_whose_handler_makes_it() {
 #[tokio::test]
 async fn a_span_that_the_handler_begins_is_a_child_and_one_elsewhere_isnt() {
     let recorder = Recorder::default();
-    let relay = Relay(Client::new("http://127.0.0.1:1").unwrap(), recorder.tracer());
+    let relay =
+        Relay { client: Client::new("http://127.0.0.1:1").unwrap(), tracer: recorder.tracer() };
     let layer = layer::otel(recorder.tracer());
     let relay = Running::serve(Server::new(relay).layer(layer).config(config())).await;
     relay.client().await.get("/relay/working", &[]).await;

@@ -11,7 +11,10 @@ use serde_json::{Value, json};
 
 use crate::worker::{App, ChoresJobs, ChoresWorker, HOUR, Nothing, config, database};
 
-struct Pages(reqwest::Client, String);
+struct Pages {
+    client: reqwest::Client,
+    url: String,
+}
 
 impl Pages {
     async fn serve(worker: impl Into<Worker>, db: &Db) -> Self {
@@ -19,16 +22,20 @@ impl Pages {
         let server = server.jobs(worker, db.clone()).bind().await.unwrap();
         let url = format!("http://{}/go-doudou/", server.local_addr());
         tokio::spawn(server.serve(pending()));
-        let client = reqwest::Client::builder().no_proxy();
-        Self(client.redirect(reqwest::redirect::Policy::none()).build().unwrap(), url)
+        let client = reqwest::Client::builder()
+            .no_proxy()
+            .redirect(reqwest::redirect::Policy::none())
+            .build()
+            .unwrap();
+        Self { client, url }
     }
 
     async fn text(&self, path: &str) -> String {
-        self.0.get(format!("{}{path}", self.1)).send().await.unwrap().text().await.unwrap()
+        self.client.get(format!("{}{path}", self.url)).send().await.unwrap().text().await.unwrap()
     }
 
     async fn post(&self, path: &str, headers: &[(&str, &str)]) -> u16 {
-        let request = self.0.post(format!("{}jobs/{path}", self.1));
+        let request = self.client.post(format!("{}jobs/{path}", self.url));
         let request =
             headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
         request.send().await.unwrap().status().as_u16()
@@ -53,7 +60,7 @@ impl Pages {
 async fn an_operator_sees_retries_and_cancels_jobs() {
     let db = database().await;
     let pages = Pages::serve(ChoresWorker::new(App::default()), &db).await;
-    let origin = pages.1.replace("/go-doudou/", "");
+    let origin = pages.url.replace("/go-doudou/", "");
 
     let id = ChoresJobs::sign_in("ada".into(), "hunter2".into()).later(&db).await.unwrap().unwrap();
     pages.until("/waiting/0/errors/0/attempt", "1").await;

@@ -344,11 +344,14 @@ mod tests {
     use super::*;
 
     /// Drops its permit at once, as a task does that is spawned on a closing runtime.
-    struct Numbered(u32, Arc<Mutex<Vec<u32>>>);
+    struct Numbered {
+        number: u32,
+        started: Arc<Mutex<Vec<u32>>>,
+    }
 
     impl Parcel for Numbered {
         fn start(self: Box<Self>, _: Permit) {
-            self.1.lock().unwrap().push(self.0);
+            self.started.lock().unwrap().push(self.number);
         }
 
         fn can_follow(&self) -> bool {
@@ -363,7 +366,7 @@ mod tests {
         let started = Arc::default();
         let mut ticket = Ticket::new(Some(0), true, true);
         let submit = |number| {
-            let parcel = Box::new(Numbered(number, Arc::clone(&started)));
+            let parcel = Box::new(Numbered { number, started: Arc::clone(&started) });
             let mut wait = Box::pin(queue.submit(Flow::current(None), Duration::MAX, parcel));
             assert!(wait.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
             wait
@@ -373,7 +376,7 @@ mod tests {
         // The lane learns that a write is slow.
         let slow = queue.order().pass_on(held.id, |_| true, Instant::now() + MAX_SHEDDABLE_WAIT);
         let number = |reply: Option<Reply>| {
-            (reply.unwrap().parcel.unwrap() as Box<dyn Any>).downcast::<Numbered>().unwrap().0
+            (reply.unwrap().parcel.unwrap() as Box<dyn Any>).downcast::<Numbered>().unwrap().number
         };
         assert_eq!([other, slow].map(number), [0, 1]);
         let _rest = ticket.during(|| (10..20_000).map(submit).collect::<Vec<_>>());

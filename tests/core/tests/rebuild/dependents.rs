@@ -60,7 +60,7 @@ async fn the_content_of_a_full_text_index_is_not_renamed_dropped_or_cut() {
             "struct U { n: i64 }",
         ] {
             let mut db = indexed("", index).await;
-            db.1.prune = true;
+            db.options.prune = true;
             let result = db.try_sync(structs, ALL).await;
             // A view follows the rename of its table.
             if index == view && structs.starts_with("#[dd(rename_from") {

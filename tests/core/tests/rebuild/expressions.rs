@@ -63,7 +63,8 @@ async fn the_plan_names_a_spelling_that_stays_ambiguous() {
         );
         std::fs::write(&file, structs).unwrap();
         let schema = doudou_ddl::parse(file.path(), "").unwrap().schema;
-        let plan = doudou_ddl::sqlite::plan(&mut db.0, &schema, &db.1).await.unwrap();
+        let plan =
+            doudou_ddl::sqlite::plan(&mut db.connection, &schema, &db.options).await.unwrap();
         assert_eq!(plan.kept.len(), notes, "{option}");
     }
 }

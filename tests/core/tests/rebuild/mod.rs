@@ -11,20 +11,27 @@ use std::time::Duration;
 use doudou_ddl::{Allow, Options, sqlite};
 use sqlx::{AssertSqlSafe, SqliteConnection};
 
-struct Database(SqliteConnection, Options);
+/// An SQLite database in memory.
+struct Database {
+    connection: SqliteConnection,
+    /// The options of its syncs.
+    options: Options,
+}
 
 impl Database {
     /// Returns a database that was made without structs. Its syncs don't prune.
     async fn handwritten(sql: &str) -> Self {
         let connection = sqlite::open("sqlite::memory:", Duration::ZERO).await.unwrap();
-        let mut db = Self(connection, Options::default());
+        let mut db = Self { connection, options: Options::default() };
         db.run(sql).await;
         db
     }
 
+    /// Returns a database with the tables of `structs`, after running the SQL in `rows`. Its syncs
+    /// prune.
     async fn new(structs: &str, rows: &str) -> Self {
         let mut db = Self::handwritten("").await;
-        db.1.prune = true;
+        db.options.prune = true;
         assert!(db.sync(structs, &[]).await, "{structs}");
         db.run(rows).await;
         db
@@ -33,53 +40,64 @@ impl Database {
     /// Returns the result of statements, or `error`, and undoes them.
     async fn probe(&mut self, sql: &str) -> String {
         self.run("BEGIN").await;
-        let rows =
-            sqlx::query_scalar(AssertSqlSafe(sql)).persistent(false).fetch_all(&mut self.0).await;
+        let result: sqlx::Result<Vec<String>> = sqlx::query_scalar(AssertSqlSafe(sql))
+            .persistent(false)
+            .fetch_all(&mut self.connection)
+            .await;
         self.run("ROLLBACK").await;
-        rows.map_or_else(|_| "error".to_owned(), |rows: Vec<String>| rows.join(" "))
+
+        match result {
+            Ok(rows) => rows.join(" "),
+            Err(_) => "error".to_owned(),
+        }
     }
 
+    /// Runs statements, and returns the first column of their rows, separated by spaces.
     async fn run(&mut self, sql: &str) -> String {
         let rows: Vec<String> =
-            sqlx::query_scalar(AssertSqlSafe(sql)).fetch_all(&mut self.0).await.unwrap();
+            sqlx::query_scalar(AssertSqlSafe(sql)).fetch_all(&mut self.connection).await.unwrap();
         rows.join(" ")
     }
 
+    /// Like [`try_sync`](Self::try_sync), but returns only whether the sync succeeded.
     async fn sync(&mut self, structs: &str, allow: &[Allow]) -> bool {
         self.try_sync(structs, allow).await.is_ok()
     }
 
-    /// Returns the reasons of a refusal. A sync must leave an empty plan, or the old definitions.
+    /// Changes the tables to match `structs`, or returns the reasons of the refusal.
+    ///
+    /// Asserts that a sync leaves nothing to plan, and that a refusal changes no definition.
     async fn try_sync(&mut self, structs: &str, allow: &[Allow]) -> Result<(), String> {
         let file = tempfile::NamedTempFile::with_suffix(".rs").unwrap();
         std::fs::write(&file, structs.replace("struct", "#[derive(Table)] struct")).unwrap();
         let parsed = doudou_ddl::parse(file.path(), "").unwrap();
         assert!(!parsed.diagnostics.has_errors(), "{}", parsed.diagnostics);
-        let options = self.1.clone();
-        let before = sqlite::definitions(&mut self.0, "").await.unwrap();
-        let planned = sqlite::plan(&mut self.0, &parsed.schema, &options).await.ok();
-        match sqlite::apply(&mut self.0, &parsed.schema, &options, allow, planned.as_ref()).await {
-            Ok(_) => {
-                assert_eq!(
-                    sqlite::plan(&mut self.0, &parsed.schema, &options).await.unwrap().statements,
-                    []
-                );
-                Ok(())
-            }
-            Err(error) => {
-                assert_eq!(sqlite::definitions(&mut self.0, "").await.unwrap(), before);
-                Err(match error {
-                    sqlite::Error::Refused(plan) => {
-                        let refused = plan.changes().filter(|change| change.is_refused(allow));
-                        refused
-                            .map(|change| format!("{}: {}\n", change.object, change.reason))
-                            .collect()
-                    }
-                    sqlite::Error::Conflict(conflict) => conflict.to_string(),
-                    error => panic!("{structs}: {error}"),
-                })
-            }
-        }
+
+        let connection = &mut self.connection;
+        let options = &self.options;
+        let schema = &parsed.schema;
+        let before = sqlite::definitions(&mut *connection, "").await.unwrap();
+        let planned = sqlite::plan(&mut *connection, schema, options).await.ok();
+        let applied =
+            sqlite::apply(&mut *connection, schema, options, allow, planned.as_ref()).await;
+
+        let Err(error) = applied else {
+            let remaining = sqlite::plan(&mut *connection, schema, options).await.unwrap();
+            assert_eq!(remaining.statements, []);
+            return Ok(());
+        };
+
+        assert_eq!(sqlite::definitions(&mut *connection, "").await.unwrap(), before);
+        let reasons: String = match error {
+            sqlite::Error::Refused(plan) => plan
+                .changes()
+                .filter(|change| change.is_refused(allow))
+                .map(|change| format!("{}: {}\n", change.object, change.reason))
+                .collect(),
+            sqlite::Error::Conflict(conflict) => conflict.to_string(),
+            error => panic!("{structs}: {error}"),
+        };
+        Err(reasons)
     }
 }
 
@@ -145,7 +163,7 @@ async fn undeclared_indexes_follow_renames_and_are_kept_only_on_request() {
     let renamed =
         "#[dd(rename_from = \"t\")] struct U { #[dd(unique, rename_from = \"a\")] c: u8 }";
     for (keep, expected) in [(true, "own u.c_idx"), (false, "u.c_idx")] {
-        db.1.keep_undeclared = keep;
+        db.options.keep_undeclared = keep;
         assert!(db.sync(renamed, &[Allow::Drop]).await);
         let indexes = "SELECT name FROM sqlite_schema WHERE type = 'index' ORDER BY name";
         assert_eq!(db.run(indexes).await, expected);
@@ -159,7 +177,8 @@ async fn a_kept_check_goes_when_it_is_edited_or_loses_its_column() {
         "",
     )
     .await;
-    db.1.keep_undeclared = true;
+    db.options.keep_undeclared = true;
+    // Each case says whether the checks with 71, 72 and 73 exist afterwards.
     for (structs, expected) in [
         (r#"struct T { #[dd(check = "a <> 73")] a: u8, b: u8 }"#, [false, true, true]),
         ("struct T { a: u8 }", [false, false, true]),

@@ -81,7 +81,7 @@ async fn a_rule_works_after_the_conversion_and_after_later_rebuilds() {
     ] {
         for keep_undeclared in [false, true] {
             let mut db = table(rest).await;
-            db.1.keep_undeclared = keep_undeclared;
+            db.options.keep_undeclared = keep_undeclared;
             assert_eq!(db.probe(&probe).await, expected, "before: {rest}");
             for more in ["", "more: Option<u8>", ""] {
                 let structs = format!("struct T {{ {FIELDS}, {more} }}");
@@ -89,8 +89,8 @@ async fn a_rule_works_after_the_conversion_and_after_later_rebuilds() {
                 assert_eq!(db.probe(&probe).await, expected, "{rest}");
             }
             // Only pruning removes it, and only with permission.
-            db.1.prune = true;
-            db.1.keep_undeclared = false;
+            db.options.prune = true;
+            db.options.keep_undeclared = false;
             let structs = format!("struct P {{ #[dd(pk)] id: i64 }} struct T {{ {FIELDS} }}");
             let refusal = db.try_sync(&structs, &[]).await.unwrap_err();
             assert!(refusal.contains("no struct declares it"), "{rest}: {refusal}");
@@ -208,7 +208,7 @@ async fn a_rule_that_the_struct_declares_is_not_kept_twice() {
          n int CHECK (N > 0) REFERENCES p ON DELETE CASCADE)",
     )
     .await;
-    db.1.prune = true;
+    db.options.prune = true;
     let structs = r#"struct P { #[dd(pk)] id: i64 } struct T {
         #[dd(pk, auto)] id: i64,
         #[dd(unique, collation = "utf8mb4_general_ci", default = "'x'")] a: String,
@@ -232,11 +232,11 @@ async fn the_foreign_keys_of_other_tables_keep_their_targets() {
             "CREATE TABLE c (v int REFERENCES {target}); CREATE TABLE broken (v REFERENCES c (v))"
         );
         let mut db = Database::new(table, &others).await;
-        db.1.prune = prune;
-        db.1.keep_undeclared = prune;
+        db.options.prune = prune;
+        db.options.keep_undeclared = prune;
         let refusal = db.try_sync(structs, ALL).await.unwrap_err();
         assert!(refusal.starts_with("table `c`") && refusal.contains("foreign key"), "{refusal}");
-        db.1.prune = false;
+        db.options.prune = false;
         assert_eq!(db.try_sync(&table.replace(" }", ", more: u8 }"), &[]).await, Ok(()));
     }
 }

@@ -99,16 +99,20 @@ async fn the_next_run_finishes_a_killed_one() {
     }
 }
 
-/// Interrupts a run before the statement with this number.
-struct StopAt(usize, usize);
+/// Interrupts a run before the statement with this `number`.
+struct StopAt {
+    number: usize,
+    /// The number of statements that have started.
+    started: usize,
+}
 
 impl Progress for StopAt {
     fn started(&mut self, _: usize, _: &Statement) {
-        self.1 += 1;
+        self.started += 1;
     }
 
     fn interrupted(&self) -> bool {
-        self.0 == self.1
+        self.number == self.started
     }
 }
 
@@ -125,7 +129,9 @@ async fn a_run_can_stop_before_any_statement() {
             column(&mut client, &sql).await;
             let options = Options::default();
             let apply = ApplyOptions::default();
-            let report = connection.apply(&changed, &options, &apply, &mut StopAt(number, 0)).await;
+            let report = connection
+                .apply(&changed, &options, &apply, &mut StopAt { number, started: 0 })
+                .await;
             let report = report.unwrap();
             sync(&mut connection, &changed).await;
             if !report.interrupted {
@@ -174,11 +180,14 @@ async fn a_build_reports_what_it_waits_for() {
 }
 
 /// Runs SQL between the planning and the first statement.
-struct Meanwhile<'a>(&'a Database, &'a str);
+struct Meanwhile<'a> {
+    database: &'a Database,
+    sql: &'a str,
+}
 
 impl Progress for Meanwhile<'_> {
     fn planned(&mut self, _: &rendered::Plan) {
-        on_a_thread(self.0.run(self.1)).unwrap();
+        on_a_thread(self.database.run(self.sql)).unwrap();
     }
 }
 
@@ -187,7 +196,7 @@ async fn a_value_that_is_written_after_the_count_is_not_lost() {
     for server in servers() {
         let database = server.database("meanwhile").await;
         database.run(&format!("{BEFORE}; ALTER TABLE t ALTER n TYPE numeric")).await.unwrap();
-        let mut meanwhile = Meanwhile(&database, "INSERT INTO t VALUES (2, 0.5)");
+        let mut meanwhile = Meanwhile { database: &database, sql: "INSERT INTO t VALUES (2, 0.5)" };
         let options = Options::default();
         let apply = ApplyOptions::default();
         let mut connection = connect(&database.url).await;

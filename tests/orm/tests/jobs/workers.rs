@@ -29,24 +29,28 @@ on_each_url!(
 
 /// Holds attempts up until the test opens it.
 #[derive(Clone)]
-pub(crate) struct Gate(Arc<(AtomicUsize, Semaphore)>);
+pub(crate) struct Gate {
+    arrivals: Arc<AtomicUsize>,
+    /// Has no permits, so attempts wait until it is closed.
+    semaphore: Arc<Semaphore>,
+}
 
 impl Gate {
     pub(crate) fn new() -> Self {
-        Self(Arc::new((AtomicUsize::new(0), Semaphore::new(0))))
+        Self { arrivals: Arc::new(AtomicUsize::new(0)), semaphore: Arc::new(Semaphore::new(0)) }
     }
 
     async fn pass(&self) {
-        self.0.0.fetch_add(1, SeqCst);
-        let _ = self.0.1.acquire().await;
+        self.arrivals.fetch_add(1, SeqCst);
+        let _ = self.semaphore.acquire().await;
     }
 
     pub(crate) fn arrived(&self) -> usize {
-        self.0.0.load(SeqCst)
+        self.arrivals.load(SeqCst)
     }
 
     pub(crate) fn open(&self) {
-        self.0.1.close();
+        self.semaphore.close();
     }
 
     /// Returns a kind that passes the gate and then runs `work`.

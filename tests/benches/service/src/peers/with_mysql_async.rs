@@ -12,14 +12,17 @@ use crate::Result;
 use crate::domain::Book;
 use crate::svc::Draft;
 
-pub(super) struct MysqlAsync(Pool, Sql);
+pub(super) struct MysqlAsync {
+    pool: Pool,
+    sql: Sql,
+}
 
 pub(super) fn connect(url: &str) -> Result<MysqlAsync> {
     // It uses no TLS by default, and doesn't know sqlx's parameter for that.
     let url = url.split('?').next().unwrap_or(url);
     let pool = format!("pool_min={POOL_SIZE}&pool_max={POOL_SIZE}&reset_connection=false");
     let pool = Pool::from_url(format!("{url}?{pool}&prefer_socket=false"))?;
-    Ok(MysqlAsync(pool, Sql::new(str::to_owned)))
+    Ok(MysqlAsync { pool, sql: Sql::new(str::to_owned) })
 }
 
 fn book(row: BookRow<NaiveDateTime>) -> Book {
@@ -32,31 +35,31 @@ fn in_utc(row: ArticleRow<u64, NaiveDateTime>) -> ArticleRow<u64> {
 
 impl Store for MysqlAsync {
     async fn read(&self, id: i64) -> Result<Book> {
-        Ok(book(self.0.get_conn().await?.exec_first(READ, (id,)).await?.ok_or("no row")?))
+        Ok(book(self.pool.get_conn().await?.exec_first(READ, (id,)).await?.ok_or("no row")?))
     }
 
     async fn page(&self, after: i64) -> Result<Vec<Book>> {
-        Ok(self.0.get_conn().await?.exec_map(PAGE, (after,), book).await?)
+        Ok(self.pool.get_conn().await?.exec_map(PAGE, (after,), book).await?)
     }
 
     async fn add(&self, Draft { title, price }: Draft) -> Result<Book> {
-        let mut connection = self.0.get_conn().await?;
+        let mut connection = self.pool.get_conn().await?;
         connection.exec_drop(INSERT, (title, price)).await?;
         let id = connection.last_insert_id();
         Ok(book(connection.exec_first(READ, (id,)).await?.ok_or("no row")?))
     }
 
     async fn edit(&self, id: i64, Draft { title, price }: Draft) -> Result<Book> {
-        let mut connection = self.0.get_conn().await?;
+        let mut connection = self.pool.get_conn().await?;
         connection.exec_drop(EDIT, (title, price, id)).await?;
         Ok(book(connection.exec_first(READ, (id,)).await?.ok_or("no row")?))
     }
 
     async fn articles(&self, offset: i64) -> Result<List> {
-        let mut connection = self.0.get_conn().await?;
+        let mut connection = self.pool.get_conn().await?;
         let count = connection.exec_first(COUNT, ()).await?.ok_or("no row")?;
         let rows = connection.exec_map(ARTICLES, (offset,), in_utc).await?;
         let ids: Vec<_> = rows.iter().map(|row| row.0).collect();
-        Ok(list(count, rows, connection.exec(&*self.1.tags[ids.len()], ids).await?))
+        Ok(list(count, rows, connection.exec(&*self.sql.tags[ids.len()], ids).await?))
     }
 }

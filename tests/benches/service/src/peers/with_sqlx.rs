@@ -10,12 +10,15 @@ use crate::Result;
 use crate::domain::Book;
 use crate::svc::Draft;
 
-pub(super) struct Sqlx<P>(P, Sql);
+pub(super) struct Sqlx<P> {
+    pool: P,
+    sql: Sql,
+}
 
 pub(super) async fn sqlite(url: &str) -> Result<Sqlx<Pool<Sqlite>>> {
     let options = url.parse::<SqliteConnectOptions>()?;
     let options = options.journal_mode(SqliteJournalMode::Wal).synchronous(SqliteSynchronous::Full);
-    Ok(Sqlx(Pool::connect_with(options).await?, Sql::new(str::to_owned)))
+    Ok(Sqlx { pool: Pool::connect_with(options).await?, sql: Sql::new(str::to_owned) })
 }
 
 pub(super) async fn mysql(url: &str) -> Result<Sqlx<Pool<MySql>>> {
@@ -25,11 +28,11 @@ pub(super) async fn mysql(url: &str) -> Result<Sqlx<Pool<MySql>>> {
     if !version.contains("MariaDB") {
         sql.add = INSERT.into();
     }
-    Ok(Sqlx(pool, sql))
+    Ok(Sqlx { pool, sql })
 }
 
 pub(super) async fn postgres(url: &str) -> Result<Sqlx<Pool<Postgres>>> {
-    Ok(Sqlx(Pool::connect(url).await?, Sql::new(numbered)))
+    Ok(Sqlx { pool: Pool::connect(url).await?, sql: Sql::new(numbered) })
 }
 
 /// Runs a statement with some arguments, and returns its rows.
@@ -46,38 +49,42 @@ macro_rules! store {
     ($pool:ty, $id:ty $(, $last_id:ident, $edit:ident)?) => {
         impl Store for Sqlx<$pool> {
             async fn read(&self, id: i64) -> Result<Book> {
-                let query = query_as(AssertSqlSafe(self.1.read.clone())).bind(id);
-                Ok(book(query.fetch_one(&mut *self.0.acquire().await?).await?))
+                let query = query_as(AssertSqlSafe(self.sql.read.clone())).bind(id);
+                Ok(book(query.fetch_one(&mut *self.pool.acquire().await?).await?))
             }
 
             async fn page(&self, after: i64) -> Result<Vec<Book>> {
-                Ok(rows!(self.0.acquire(), self.1.page, [after]).into_iter().map(book).collect())
+                Ok(rows!(self.pool.acquire(), self.sql.page, [after])
+                    .into_iter()
+                    .map(book)
+                    .collect())
             }
 
             async fn add(&self, Draft { title, price }: Draft) -> Result<Book> {
-                $(if &*self.1.add == INSERT {
-                    let connection = &mut *self.0.acquire().await?;
+                $(if &*self.sql.add == INSERT {
+                    let connection = &mut *self.pool.acquire().await?;
                     let insert = sqlx::query(INSERT).bind(title).bind(price);
                     let id = i64::try_from(insert.execute(&mut *connection).await?.$last_id())?;
                     return Ok(book(query_as(READ).bind(id).fetch_one(connection).await?));
                 })?
-                let query = query_as(AssertSqlSafe(self.1.add.clone())).bind(title).bind(price);
+                let query = query_as(AssertSqlSafe(self.sql.add.clone())).bind(title).bind(price);
                 // On SQLite, `fetch_one` would return the row before its commit.
-                let mut rows = query.fetch_all(&mut *self.0.acquire().await?).await?;
+                let mut rows = query.fetch_all(&mut *self.pool.acquire().await?).await?;
                 Ok(book(rows.pop().ok_or("no row")?))
             }
 
             $(async fn edit(&self, id: i64, Draft { title, price }: Draft) -> Result<Book> {
-                let connection = &mut *self.0.acquire().await?;
+                let connection = &mut *self.pool.acquire().await?;
                 sqlx::query($edit).bind(title).bind(price).bind(id).execute(&mut *connection).await?;
                 Ok(book(query_as(READ).bind(id).fetch_one(connection).await?))
             })?
 
             async fn articles(&self, offset: i64) -> Result<List> {
-                let count = query_scalar(COUNT).fetch_one(&mut *self.0.acquire().await?).await?;
-                let rows: Vec<ArticleRow<$id>> = rows!(self.0.acquire(), self.1.articles, [offset]);
+                let count = query_scalar(COUNT).fetch_one(&mut *self.pool.acquire().await?).await?;
+                let rows: Vec<ArticleRow<$id>> =
+                    rows!(self.pool.acquire(), self.sql.articles, [offset]);
                 let ids: Vec<_> = rows.iter().map(|row| row.0).collect();
-                Ok(list(count, rows, rows!(self.0.acquire(), self.1.tags[ids.len()], &ids)))
+                Ok(list(count, rows, rows!(self.pool.acquire(), self.sql.tags[ids.len()], &ids)))
             }
         }
     };

@@ -12,7 +12,12 @@ use crate::agreement::Running;
 /// A server with a fixed status, header lines and body. Its path `/accept` echoes that header, and
 /// `/login` is a page.
 #[derive(Clone)]
-struct Fixed(u16, &'static str, Vec<u8>);
+struct Fixed {
+    status: u16,
+    /// A line `name: value` for each header.
+    headers: &'static str,
+    body: Vec<u8>,
+}
 
 impl Service for Fixed {
     fn descriptions() -> impl Iterator<Item = Description> {
@@ -24,9 +29,13 @@ impl Service for Fixed {
     }
 
     async fn call(self, request: http::Request<Body>) -> Response {
-        let Self(status, headers, body) = match request.uri().path() {
-            "/accept" => Self(200, "", request.headers()["accept"].as_bytes().into()),
-            "/login" => Self(200, HTML, "<html>".into()),
+        let Self { status, headers, body } = match request.uri().path() {
+            "/accept" => Self {
+                status: 200,
+                headers: "",
+                body: request.headers()["accept"].as_bytes().into(),
+            },
+            "/login" => Self { status: 200, headers: HTML, body: "<html>".into() },
             _ => self,
         };
         let headers = headers.lines().filter_map(|line| line.split_once(": "));
@@ -39,7 +48,7 @@ impl Service for Fixed {
 const HTML: &str = "content-type: text/html";
 
 fn client(status: u16, headers: &'static str, body: impl Into<Vec<u8>>) -> ResponsesClient {
-    testing::client(Fixed(status, headers, body.into())).into()
+    testing::client(Fixed { status, headers, body: body.into() }).into()
 }
 
 #[tokio::test]
@@ -92,7 +101,8 @@ async fn an_undeclared_redirect_is_followed_unless_it_leads_to_a_page() {
     for (location, expected) in
         [("location: /accept", Some("text/plain")), ("location: /login", None)]
     {
-        let server = Running::start(Fixed(302, location, Vec::new())).await;
+        let server =
+            Running::start(Fixed { status: 302, headers: location, body: Vec::new() }).await;
         let text = ResponsesClient::new(&server.url()).unwrap().get_text().await;
         assert_eq!(text.ok().map(|body| body.text).as_deref(), expected);
     }
@@ -101,7 +111,11 @@ async fn an_undeclared_redirect_is_followed_unless_it_leads_to_a_page() {
 #[tokio::test]
 async fn an_envelope_may_have_the_media_type_of_problem_details() {
     for (body, is_declared) in [(r#"{"message": "a", "request_id": "b"}"#, true), ("{}", false)] {
-        let server = Fixed(400, "content-type: application/problem+json", body.into());
+        let server = Fixed {
+            status: 400,
+            headers: "content-type: application/problem+json",
+            body: body.into(),
+        };
         let result = NexusClient::from(testing::client(server)).project_delete("a".into()).await;
         assert_eq!(matches!(result, Err(ClientError::Service(_))), is_declared, "{body}");
     }

@@ -45,17 +45,19 @@ type Findings = Result<Vec<Finding>, Error>;
 /// A test that needs no database.
 type Prediction = fn(&Release, &Survey) -> Vec<Finding>;
 
+/// A test that may query the database.
 type Query = for<'a> fn(Review<'a>) -> Pin<Box<dyn Future<Output = Findings> + Send + 'a>>;
 
 /// The time at which a check runs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Phase {
-    /// Before the planner, which a refusal then spares.
+    /// Before the planner runs. After a refusal, the planner is skipped.
     Survey,
     /// When the statements are final.
     Plan,
 }
 
+/// The function that carries out a check, by the input that it needs.
 enum Test {
     /// It reads only the verdicts, before the planner and in `doudou diff`.
     Verdicts(Prediction),
@@ -65,28 +67,57 @@ enum Test {
     PlanOr(Query, Prediction),
 }
 
-/// The levels without and with the edition. `None` turns the check off.
-type Levels = [Option<Level>; 2];
+/// The level of a check's findings, which may depend on whether the package of the structs has the
+/// edition. `None` turns the check off.
+#[derive(Clone, Copy)]
+struct Levels {
+    without_edition: Option<Level>,
+    with_edition: Option<Level>,
+}
 
+impl Levels {
+    /// Returns levels that don't depend on the edition.
+    const fn always(level: Option<Level>) -> Self {
+        Self { without_edition: level, with_edition: level }
+    }
+
+    /// Returns the text for a cell of the manual's table.
+    fn describe(self) -> String {
+        let without_edition = self.without_edition.map_or("none", Level::name);
+        let with_edition = self.with_edition.map_or("none", Level::name);
+        if self.without_edition == self.with_edition {
+            with_edition.to_owned()
+        } else {
+            format!("{without_edition}; with the edition, {with_edition}")
+        }
+    }
+}
+
+/// A row of the table of checks.
 struct Check {
     name: &'static str,
     /// The line in the manual.
     finds: &'static str,
+    /// The levels in `doudou ddl sync`.
     command: Levels,
+    /// The levels in a program's own sync.
     service: Levels,
     test: Test,
 }
 
 impl Check {
+    /// Returns the level of the check's findings in this sync, or `None` if the check is off.
     fn level(&self, release: &Release) -> Option<Level> {
         let levels = if release.role == Role::Command { self.command } else { self.service };
-        levels[usize::from(release.has_edition)]
+        if release.has_edition { levels.with_edition } else { levels.without_edition }
     }
 
+    /// Gives the findings of this check its name and their level.
     fn label(&self, level: Level, findings: Vec<Finding>) -> impl Iterator<Item = Finding> {
         findings.into_iter().map(move |finding| Finding { check: self.name, level, ..finding })
     }
 
+    /// Returns the form of the test that needs no database, if there is one.
     fn prediction(&self) -> Option<Prediction> {
         match self.test {
             Test::Verdicts(test) | Test::PlanOr(_, test) => Some(test),
@@ -108,10 +139,11 @@ pub(crate) async fn run(
         let review = Review { release, connection, pass, changed_tables };
         let findings = match check.test {
             Test::Verdicts(test) if phase == Phase::Survey => test(release, &pass.survey),
-            Test::Database(own, query) if phase == own => query(review).await?,
+            Test::Database(its_phase, query) if phase == its_phase => query(review).await?,
             Test::PlanOr(query, _) if phase == Phase::Plan => query(review).await?,
             _ => continue,
         };
+
         if level == Level::Error && !findings.is_empty() {
             let conflicts = findings.into_iter().map(|finding| Conflict {
                 table: finding.table.unwrap_or_default(),
@@ -129,12 +161,14 @@ pub(crate) fn predict(release: &Release, survey: &Survey) -> Vec<Finding> {
     predict_with(CHECKS.iter(), release, survey)
 }
 
-/// Returns the findings that follow from the verdicts alone.
+/// Returns the findings that follow from the verdicts alone. Unlike [`predict`], it leaves out the
+/// checks that read the plan when there is one.
 pub(crate) fn of_verdicts(release: &Release, survey: &Survey) -> Vec<Finding> {
     let checks = CHECKS.iter().filter(|check| matches!(check.test, Test::Verdicts(_)));
     predict_with(checks, release, survey)
 }
 
+/// Runs the predictions of `checks`, and skips the checks that are off or have none.
 fn predict_with(
     checks: impl Iterator<Item = &'static Check>,
     release: &Release,
@@ -152,19 +186,13 @@ fn predict_with(
 /// Returns the manual's table of the checks, in Markdown.
 #[must_use]
 pub fn checks_table() -> String {
-    let cell = |[without, with]: Levels| {
-        let word = |level: Option<Level>| level.map_or("none", Level::name);
-        if without == with {
-            word(with).to_owned()
-        } else {
-            format!("{}; with the edition, {}", word(without), word(with))
-        }
-    };
     let mut table =
         "| Check | Finds | Command | Service | `doudou diff` |\n|---|---|---|---|---|\n".to_owned();
-    for check @ Check { name, finds, command, service, .. } in CHECKS {
+    for check in CHECKS {
+        let Check { name, finds, .. } = check;
+        let command = check.command.describe();
+        let service = check.service.describe();
         let diff = if check.prediction().is_some() { "yes" } else { "no" };
-        let [command, service] = [*command, *service].map(cell);
         let _ = writeln!(table, "| `{name}` | {finds} | {command} | {service} | {diff} |");
     }
     table

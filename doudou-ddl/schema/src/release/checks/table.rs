@@ -21,11 +21,11 @@ const UNREADABLE_ZERO: &str = "unreadable-zero";
 /// The checks whose findings the command always prints to standard error, where scripts read them.
 pub const ON_STANDARD_ERROR: [&str; 3] = [FORGOTTEN_PREFIX, UNREADABLE_ZERO, PLANNER];
 
-const OFF: Levels = [None; 2];
-const NOTE: Levels = [Some(Level::Note); 2];
-const WARNING: Levels = [Some(Level::Warning); 2];
-const REFUSAL: Levels = [Some(Level::Refusal); 2];
-const ERROR: Levels = [Some(Level::Error); 2];
+const OFF: Levels = Levels::always(None);
+const NOTE: Levels = Levels::always(Some(Level::Note));
+const WARNING: Levels = Levels::always(Some(Level::Warning));
+const REFUSAL: Levels = Levels::always(Some(Level::Refusal));
+const ERROR: Levels = Levels::always(Some(Level::Error));
 
 pub(super) const CHECKS: &[Check] = &[
     Check {
@@ -80,7 +80,7 @@ pub(super) const CHECKS: &[Check] = &[
     Check {
         name: FORGOTTEN_PREFIX,
         finds: "A new table that exists already with `DB_PREFIX`.",
-        command: [Some(Level::Warning), Some(Level::Error)],
+        command: Levels { without_edition: Some(Level::Warning), with_edition: Some(Level::Error) },
         service: OFF,
         test: Test::Database(Phase::Plan, |review| Box::pin(prefix::forgotten(review))),
     },
@@ -157,22 +157,28 @@ pub(super) const CHECKS: &[Check] = &[
     Check {
         name: "missing-variant",
         finds: "A new enum column without a `default` or a `fill`, in a table with rows.",
-        command: [None, Some(Level::Refusal)],
-        service: [None, Some(Level::Refusal)],
+        command: Levels { without_edition: None, with_edition: Some(Level::Refusal) },
+        service: Levels { without_edition: None, with_edition: Some(Level::Refusal) },
         test: Test::PlanOr(|review| Box::pin(variants::for_rows(review)), variants::predict),
     },
     Check {
         name: "missing-variant-elsewhere",
         finds: "The same in an empty table, because another database may have rows.",
-        command: [None, Some(Level::Warning)],
-        service: [None, Some(Level::Warning)],
+        command: Levels { without_edition: None, with_edition: Some(Level::Warning) },
+        service: Levels { without_edition: None, with_edition: Some(Level::Warning) },
         test: Test::Database(Phase::Plan, |review| Box::pin(variants::in_empty_tables(review))),
     },
     Check {
         name: "wrong-zone",
         finds: "A `fill` that converts Unix times in another zone than the declared one.",
-        command: [Some(Level::Warning), Some(Level::Refusal)],
-        service: [Some(Level::Warning), Some(Level::Refusal)],
+        command: Levels {
+            without_edition: Some(Level::Warning),
+            with_edition: Some(Level::Refusal),
+        },
+        service: Levels {
+            without_edition: Some(Level::Warning),
+            with_edition: Some(Level::Refusal),
+        },
         test: Test::Database(Phase::Plan, |review| Box::pin(clocks::wrong_zone(review))),
     },
     Check {

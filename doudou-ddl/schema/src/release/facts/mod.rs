@@ -58,6 +58,7 @@ pub(crate) struct Facts {
 }
 
 impl Facts {
+    /// Creates the facts with only the records and the structs, and nothing from the tables yet.
     pub(crate) fn new(kind: Kind, records: Records, wanted: Vec<Table>) -> Self {
         Self {
             kind,
@@ -82,46 +83,68 @@ impl Facts {
         find(own.full_name()).or_else(|| find(former_name(own)?))
     }
 
-    /// Whether a text column of `actual` has a charset or a collation that neither its struct `own`
-    /// nor a recorded one accounts for.
+    /// Whether the text column `name` of `actual` has a charset or a collation that neither its
+    /// struct `own` nor a recorded one accounts for. It was then set outside doudou.
     pub(crate) fn has_undeclared_collation(&self, own: &Table, actual: &Table, name: &str) -> bool {
         let Some(field) = own.column(name) else { return false };
         let stored = actual.column(name).or_else(|| actual.column(field.renamed_from.as_deref()?));
         let Some(column) = stored else { return false };
-        let states_one = |column: &Column| {
-            let mut sql = column.sql_type.iter().chain(&column.extra);
-            column.collation.is_some()
-                || column.charset.is_some()
-                || sql
-                    .any(|sql| ["collate", "charset", "set"].iter().any(|word| mentions(sql, word)))
-        };
-        let converts_table = [(&own.charset, &actual.charset), (&own.collation, &actual.collation)]
-            .iter()
-            .any(|(new, old)| new.is_some() && new != old);
-        let options = Aspect::Options.of(field);
-        let names = field.renamed_from.iter().chain(&field.earlier_names).chain([&field.name]);
-        states_one(column)
-            && !states_one(field)
-            && !converts_table
-            && !self.kind.checks_unmanaged()
-            && matches!(self.kind.capacity(own, field), Capacity::Text(_) | Capacity::Labels(_))
-            && discriminant(&field.ty) == discriminant(&column.ty)
+        if !states_collation(column) || states_collation(field) {
+            return false;
+        }
+
+        // A struct that gives the whole table another charset or collation accounts for its
+        // columns.
+        let converts_charset = own.charset.is_some() && own.charset != actual.charset;
+        let converts_collation = own.collation.is_some() && own.collation != actual.collation;
+        if converts_charset || converts_collation || self.kind.checks_unmanaged() {
+            return false;
+        }
+
+        let is_text =
+            matches!(self.kind.capacity(own, field), Capacity::Text(_) | Capacity::Labels(_));
+        let keeps_kind_of_type = discriminant(&field.ty) == discriminant(&column.ty);
+        is_text
+            && keeps_kind_of_type
             && !self.shares_collation(own, &field.name)
-            && self.records.declarations(own).all(|used| {
-                let mut known = names.clone().filter(|name| used.column(name).is_some());
-                used.means(meaning::TABLE, &meaning::of_table(own))
-                    && known.all(|name| used.means(&Aspect::Options.key(name), &options))
-            })
+            && self.has_always_had_options(own, field)
+    }
+
+    /// Whether all recorded structs declare the same options, such as the collation, as `own` does
+    /// for the table and for `field`. They may know the field under a former name.
+    fn has_always_had_options(&self, own: &Table, field: &Column) -> bool {
+        let table_options = meaning::of_table(own);
+        let field_options = Aspect::Options.of(field);
+        for used in self.records.declarations(own) {
+            if !used.means(meaning::TABLE, &table_options) {
+                return false;
+            }
+            for name in field.renamed_from.iter().chain(&field.earlier_names).chain([&field.name]) {
+                if used.column(name).is_some()
+                    && !used.means(&Aspect::Options.key(name), &field_options)
+                {
+                    return false;
+                }
+            }
+        }
+        true
     }
 
     /// Whether a column follows the collation of other columns, in a foreign key or a full-text index.
     fn shares_collation(&self, own: &Table, name: &String) -> bool {
-        let mut keys = self.wanted.iter().flat_map(|table| &table.foreign_keys);
-        let mut searches = own.indexes.iter().filter(|index| index.kind == IndexKind::Fulltext);
-        own.foreign_keys.iter().any(|key| key.columns.contains(name))
-            || keys.any(|key| key.parent == own.full_name() && key.references.contains(name))
-            || searches
-                .any(|index| index.parts.len() > 1 && index.columns().any(|column| column == name))
+        let is_referencing = own.foreign_keys.iter().any(|key| key.columns.contains(name));
+
+        let mut all_keys = self.wanted.iter().flat_map(|table| &table.foreign_keys);
+        let is_referenced =
+            all_keys.any(|key| key.parent == own.full_name() && key.references.contains(name));
+
+        let is_searched_with_others = own.indexes.iter().any(|index| {
+            index.kind == IndexKind::Fulltext
+                && index.parts.len() > 1
+                && index.columns().any(|column| column == name)
+        });
+
+        is_referencing || is_referenced || is_searched_with_others
     }
 
     /// Returns the transitions (doudou's triggers and views) of the existing table `actual`, whose struct
@@ -130,28 +153,42 @@ impl Facts {
     /// That includes transitions recorded under a former name of the table, unless another table now has
     /// that name.
     pub(crate) fn transitions_of(&self, own: &Table, actual: &Table) -> Vec<&Transition> {
-        let name = |table: &Table| table.full_name().to_string();
-        let mut names: Vec<_> = former_names(own).chain([name(own)]).collect();
-        names.retain(|former| self.actual.iter().all(|table| name(table) != *former));
-        names.push(name(actual));
+        let full_name = |table: &Table| table.full_name().to_string();
+
+        let mut names: Vec<_> = former_names(own).chain([full_name(own)]).collect();
+        // Remove the names that any table has now, and then add that of this table itself.
+        names.retain(|name| self.actual.iter().all(|table| full_name(table) != *name));
+        names.push(full_name(actual));
+
         self.records
             .transitions
             .iter()
             .filter(|transition| names.contains(&transition.table))
             .collect()
     }
+
+    /// Whether any existing table has a column whose `fill` may still have to run.
+    fn may_need_backfill(&self) -> bool {
+        self.wanted.iter().any(|own| self.table_of(own).is_some_and(|actual| may_fill(own, actual)))
+    }
 }
 
 impl Release {
+    /// Reads the facts for one pass from the database.
     pub(crate) async fn read(&self, connection: &mut Connection) -> Result<Facts, Error> {
         let mut facts =
             Facts::new(connection.kind(), store::read(connection).await?, self.tables.clone());
-        let is_plain = facts.records.is_empty()
+
+        // Without records, external tables and attributes that the planner ignores, the command
+        // has nothing to decide. It passes the structs to the planner as they are.
+        let needs_only_planner = self.role == Role::Command
+            && facts.records.is_empty()
             && self.external_tables.is_empty()
             && !facts.wanted.iter().any(former::has_history);
-        if self.mode == Mode::Off || self.role == Role::Command && is_plain {
+        if self.mode == Mode::Off || needs_only_planner {
             return Ok(Facts { is_shallow: true, ..facts });
         }
+
         former::recall_renames(&mut facts.wanted, &mut facts.records);
         if self.role == Role::Development {
             former::undo_renames(&mut facts.wanted, &facts.records.versions);
@@ -159,48 +196,56 @@ impl Release {
         facts.actual = self.describe(connection, &facts.wanted).await?;
         former::choose_former_names(&mut facts.wanted, &facts.actual);
         self.fit_local_times(connection, &mut facts);
-        let may_fill =
-            |own: &Table| facts.table_of(own).is_some_and(|actual| may_fill(own, actual));
-        if facts.wanted.iter().any(may_fill) {
+
+        // A `fill` that uses a view or a routine may read columns that it doesn't name.
+        if facts.may_need_backfill() {
             let query = connection.dialect().code_names();
-            let names = connection.query("reading the routines and views", query).await?;
-            facts.code = names.iter().flatten().flatten().map(|name| name.to_lowercase()).collect();
+            let rows = connection.query("reading the routines and views", query).await?;
+            facts.code = rows.iter().flatten().flatten().map(|name| name.to_lowercase()).collect();
         }
+
         for own in &facts.wanted {
             let Some(actual) = facts.table_of(own) else { continue };
             let name = actual.full_name();
             let transitions: Vec<_> =
                 facts.transitions_of(own, actual).into_iter().cloned().collect();
-            if may_concern_others(own, actual) {
+
+            if may_affect_unmanaged_objects(own, actual) {
+                // During a table's rename, the view with its next name is doudou's own.
                 let alias = transitions.iter().find(|transition| transition.is_alias());
                 let next_name = alias.map_or(&own.name, |transition| &transition.target);
                 let mut found = unmanaged_objects::read(connection, &name, next_name).await?;
-                found.retain(|object| !(self.ignores_mentions && object.is_code()));
+                if self.ignores_mentions {
+                    found.retain(|object| !object.is_code());
+                }
                 facts.unmanaged_objects.insert(name.clone(), found);
             }
-            for transition in
-                transitions.iter().filter(|transition| transition.stage == Stage::Open)
-            {
+
+            // Only an open transition is expected to have its trigger or view.
+            for transition in &transitions {
+                if transition.stage != Stage::Open {
+                    continue;
+                }
                 let health = health(connection, transition, &name).await?;
-                facts
-                    .faults
-                    .extend((health != Health::Sound).then_some((transition.number, health)));
+                if health != Health::Sound {
+                    facts.faults.insert(transition.number, health);
+                }
             }
-            for transition in facts
-                .records
-                .transitions
-                .iter_mut()
-                .filter(|transition| transitions.contains(transition))
-            {
-                if !transition.is_alias() && transition.table != name.to_string() {
-                    transition.table = name.to_string();
-                    facts.moved.insert(transition.number);
+
+            // Give the transitions of a renamed table its present name. That of the table's rename
+            // itself keeps the old name.
+            for recorded in &mut facts.records.transitions {
+                let is_of_column = transitions.contains(recorded) && !recorded.is_alias();
+                if is_of_column && recorded.table != name.to_string() {
+                    recorded.table = name.to_string();
+                    facts.moved.insert(recorded.number);
                 }
             }
         }
         Ok(facts)
     }
 
+    /// Whether this sync may drop tables that have no struct, either all or some named ones.
     pub(crate) fn drops_tables(&self) -> bool {
         self.options.prune || !self.options.dropped_tables.is_empty()
     }
@@ -212,41 +257,74 @@ impl Release {
         connection: &mut Connection,
         wanted: &[Table],
     ) -> Result<Vec<Table>, Error> {
-        let mut named: Vec<_> = wanted.iter().map(without_history).collect();
-        for table in wanted {
-            for name in table.renamed_from.iter().chain(&table.earlier_names) {
-                if named
-                    .iter()
-                    .all(|other| other.name != *name || other.namespace != table.namespace)
-                {
-                    named.push(Table { name: name.clone(), ..without_history(table) });
-                }
-            }
-        }
+        let named = under_all_names(wanted);
+        // The tables with this prefix are read too, although they have no struct.
         let prefix = if self.drops_tables() { &self.options.prefix } else { NO_TABLES };
-        let warnings = connection.take_warnings();
+
+        let earlier_warnings = connection.take_warnings();
         let mut tables = connection.describe_like(&named, prefix).await?.tables;
-        if self.drops_tables() {
-            let key = |table: &Table| table.full_name().to_string().to_lowercase();
-            let names: BTreeSet<_> = named.iter().map(key).collect();
-            let others = tables.iter().filter(|table| !names.contains(&key(table)));
-            let own =
-                wanted.iter().map(|table| Name::new(&table.name, table.renamed_from.as_ref()));
-            let scope = Scope::new(&self.options, own, others.map(|table| &*table.name));
-            let is_dropped =
-                |table: &Table| scope.fate(&table.full_name().to_string()) == Fate::Dropped;
-            tables.retain(|table| names.contains(&key(table)) || is_dropped(table));
-        }
         // Discard the warnings of this call. They concern generating structs from tables, which a
         // sync doesn't do.
-        connection.set_warnings(warnings);
+        connection.set_warnings(earlier_warnings);
+
+        if self.drops_tables() {
+            self.retain_named_or_dropped(&mut tables, &named, wanted);
+        }
         Ok(tables)
     }
+
+    /// Removes from `existing` the tables that this sync leaves alone: those that have none of the
+    /// names in `named`, and aren't to be dropped. `wanted` has the structs.
+    fn retain_named_or_dropped(
+        &self,
+        existing: &mut Vec<Table>,
+        named: &[Table],
+        wanted: &[Table],
+    ) {
+        let lower_name = |table: &Table| table.full_name().to_string().to_lowercase();
+        let names: BTreeSet<_> = named.iter().map(lower_name).collect();
+        let is_named = |table: &Table| names.contains(&lower_name(table));
+
+        let declared =
+            wanted.iter().map(|table| Name::new(&table.name, table.renamed_from.as_ref()));
+        let undeclared = existing.iter().filter(|table| !is_named(table)).map(|table| &*table.name);
+        let scope = Scope::new(&self.options, declared, undeclared);
+        let is_dropped =
+            |table: &Table| scope.fate(&table.full_name().to_string()) == Fate::Dropped;
+
+        existing.retain(|table| is_named(table) || is_dropped(table));
+    }
+}
+
+/// Returns the structs without their migration attributes, and a copy for each former name that no
+/// other struct has. The existing table may have any of these names.
+fn under_all_names(wanted: &[Table]) -> Vec<Table> {
+    let mut named: Vec<_> = wanted.iter().map(without_history).collect();
+    for table in wanted {
+        for name in table.renamed_from.iter().chain(&table.earlier_names) {
+            let is_taken =
+                named.iter().any(|other| other.name == *name && other.namespace == table.namespace);
+            if !is_taken {
+                named.push(Table { name: name.clone(), ..without_history(table) });
+            }
+        }
+    }
+    named
+}
+
+/// Whether a column has a charset or a collation of its own, as an attribute or in its raw SQL.
+fn states_collation(column: &Column) -> bool {
+    if column.collation.is_some() || column.charset.is_some() {
+        return true;
+    }
+    // `set` is for `CHARACTER SET`.
+    let mut raw_sql = column.sql_type.iter().chain(&column.extra);
+    raw_sql.any(|sql| mentions(sql, "collate") || mentions(sql, "charset") || mentions(sql, "set"))
 }
 
 /// Whether the migration of this table could affect unmanaged objects: the table may be renamed, or
 /// a column may be renamed, dropped, added or backfilled by a trigger.
-fn may_concern_others(own: &Table, actual: &Table) -> bool {
+fn may_affect_unmanaged_objects(own: &Table, actual: &Table) -> bool {
     own.name != actual.name
         || own.columns.len() > actual.columns.len()
         || actual.columns.iter().any(|column| own.column(&column.name).is_none())
@@ -267,15 +345,25 @@ async fn health(
 ) -> Result<Health, Error> {
     let dialect = connection.dialect();
     let doing = format!("checking the trigger or view for `{table}`.`{}`", transition.target);
-    let mut probes = Vec::new();
-    let query = if transition.is_alias() {
-        dialect.working_view(table, &TableName { name: transition.target.clone(), ..table.clone() })
-    } else {
-        probes = dialect.trigger_probes(&transition.name(), table, &transition.target);
-        dialect.working_trigger(&transition.name(), table)
-    };
-    if !connection.query(&doing, &query).await?.is_empty() {
+
+    if transition.is_alias() {
+        let view = TableName { name: transition.target.clone(), ..table.clone() };
+        let query = dialect.working_view(table, &view);
+        let works = !connection.query(&doing, &query).await?.is_empty();
+        return Ok(if works { Health::Sound } else { Health::Lost });
+    }
+
+    let query = dialect.working_trigger(&transition.name(), table);
+    let is_known_to_work = !connection.query(&doing, &query).await?.is_empty();
+    if is_known_to_work {
         return Ok(Health::Sound);
+    }
+
+    // On some databases, the catalogue isn't conclusive. They have probes: statements that change
+    // nothing, and whose error shows what is wrong with the trigger.
+    let probes = dialect.trigger_probes(&transition.name(), table, &transition.target);
+    if probes.is_empty() {
+        return Ok(Health::Lost);
     }
     for (probe, health) in &probes {
         match connection.attempt(&doing, &probe.sql).await {
@@ -288,5 +376,5 @@ async fn health(
             Err(error) => return Err(error),
         }
     }
-    Ok(if probes.is_empty() { Health::Lost } else { Health::Sound })
+    Ok(Health::Sound)
 }

@@ -32,53 +32,62 @@ impl Release {
         if !self.ignores_versions {
             return Vec::new();
         }
-        let mut heeding = Self { ignores_versions: false, ..self.clone() }.decide(&survey.facts);
-        heeding.differences.retain(|difference| !difference.verdict.ids().is_empty());
-        heeding.differences
+
+        let waiting_release = Self { ignores_versions: false, ..self.clone() };
+        let mut differences = waiting_release.decide(&survey.facts).differences;
+        // Only a verdict that other versions have caused has their ids.
+        differences.retain(|difference| !difference.verdict.ids().is_empty());
+        differences
     }
 
+    /// Whether this version has completed a startup on this database before.
     fn has_started(&self, records: &Records) -> bool {
         records.version(&self.version.id).is_some_and(|own| own.has_started)
     }
 
+    /// Computes the tables to migrate to in this pass, the verdict on each difference, and the
+    /// tasks. It runs no SQL.
     pub(crate) fn decide(&self, facts: &Facts) -> Bridge {
-        let Facts { kind, records, wanted, actual, .. } = facts;
+        let Facts { records, wanted, .. } = facts;
         if facts.is_shallow {
             return Bridge { tables: wanted.clone(), ..Bridge::default() };
         }
-        // If a version's record is missing, or written by a newer doudou, assume that the version
-        // needs the tables exactly as they are.
-        let as_they_are = |version: &Version| Version {
-            id: version.id.clone(),
-            ..Version::new(
-                &version.service,
-                &version.name,
-                *kind,
-                actual,
-                version.needed_for.unwrap_or_default(),
-            )
-        };
-        let unknown: Vec<_> =
-            records.unreadable.iter().map(as_they_are).chain(self.predecessor(facts)).collect();
-        let others = records.versions.iter().chain(&unknown).filter(|version| {
-            version.id != self.version.id && (!self.ignores_versions || version.is_reader())
-        });
+
+        let assumed = self.assumed_versions(facts);
+        let mut running = Vec::new();
+        let mut readers = Vec::new();
+        for version in records.versions.iter().chain(&assumed) {
+            let is_ignored = self.ignores_versions && !version.is_reader();
+            if version.id == self.version.id || is_ignored {
+                continue;
+            }
+            if version.needed_for.is_some() {
+                running.push(version);
+            }
+            if self.keeps_names_for(records, version) {
+                readers.push(version);
+            }
+        }
+
+        let last_seen = self.previous(records);
+        let last_recorded = self.other_versions_of_service(records).last();
         let own = records.version(&self.version.id).unwrap_or(&self.version);
+        let has_started = self.has_started(records);
+        let restarted = if self.role == Role::Recorded && has_started { Some(own) } else { None };
+
         let mut bridge = bridge::bridge(&Situation {
             facts,
             role: self.role,
             prunes: self.drops_tables(),
-            restarted: (self.role == Role::Recorded && self.has_started(records)).then_some(own),
+            restarted,
             finishes_renames: self.finishes_renames,
-            running: others.clone().filter(|version| version.needed_for.is_some()).collect(),
-            readers: others.filter(|version| self.may_return(records, version)).collect(),
-            previous: self
-                .previous(records)
-                .into_iter()
-                .chain(self.relatives(records).last())
-                .collect(),
+            running,
+            readers,
+            previous: last_seen.into_iter().chain(last_recorded).collect(),
             successors: wanted.iter().map(|table| self.successor(records, table)).collect(),
-            has_ancestor: self.relatives(records).any(|version| own.follows(version)),
+            has_ancestor: self
+                .other_versions_of_service(records)
+                .any(|version| own.follows(version)),
             has_steps: self.steps.iter().any(|step| !records.steps.contains_key(step)),
             obstacles: &self.learned.obstacles,
             late: &self.learned.late,
@@ -88,42 +97,67 @@ impl Release {
             is_external: &|table| self.is_external(table),
         });
         self.leave_external(facts, &mut bridge);
+
         // A version that has started before must be able to restart. So a refused change that it
         // doesn't need is left to an operator, and doesn't fail the startup.
-        let has_started = self.has_started(records);
-        for change in
-            bridge.differences.iter_mut().filter(|change| has_started && !change.is_needed)
-        {
-            if let Verdict::Refused(refusal) = &change.verdict {
-                change.verdict = Verdict::Left(refusal.to_string());
+        if has_started {
+            for difference in &mut bridge.differences {
+                if !difference.is_needed
+                    && let Verdict::Refused(refusal) = &difference.verdict
+                {
+                    difference.verdict = Verdict::Left(refusal.to_string());
+                }
             }
         }
-        let numbers =
-            records.transitions.iter().map(|transition| transition.number).max().unwrap_or(0) + 1..;
-        for (task, number) in
-            bridge.tasks.iter_mut().filter(|task| task.transition.number == 0).zip(numbers)
-        {
-            task.transition.number = number;
-        }
+
+        number_new_transitions(records, &mut bridge);
         bridge
+    }
+
+    /// Returns placeholders for the versions whose record is missing, or was written by a newer
+    /// doudou. Each is assumed to need the tables exactly as they are.
+    fn assumed_versions(&self, facts: &Facts) -> Vec<Version> {
+        let mut assumed = Vec::new();
+        for unreadable in &facts.records.unreadable {
+            let Version { id, service, name, needed_for, .. } = unreadable;
+            let window = needed_for.unwrap_or_default();
+            let mut version = Version::new(service, name, facts.kind, &facts.actual, window);
+            version.id.clone_from(id);
+            assumed.push(version);
+        }
+        if let Some(predecessor) = self.predecessor(facts) {
+            assumed.push(predecessor);
+        }
+        assumed
     }
 
     /// Whether the tables and columns that `version` uses must keep their names. That is so if it
     /// is running, is an external reader, or is the most recently seen version of another service.
-    fn may_return(&self, records: &Records, version: &Version) -> bool {
-        let mut family = records.versions.iter().filter(|other| {
-            other.service == version.service && other.has_started && !other.is_reader()
-        });
-        let is_idle = matches!(self.role, Role::Command | Role::Recorded)
-            && version.service != self.version.service
+    fn keeps_names_for(&self, records: &Records, version: &Version) -> bool {
+        if version.needed_for.is_some() || version.is_reader() {
+            return true;
+        }
+
+        // Another service may be merely stopped, and start again with the version that it ran last.
+        let respects_other_services = matches!(self.role, Role::Command | Role::Recorded);
+        let is_other_service = version.service != self.version.service
             && version.has_started
-            && !version.is_development()
-            && !family.any(|other| other.absent_for < version.absent_for);
-        version.needed_for.is_some() || version.is_reader() || is_idle
+            && !version.is_development();
+        let is_replaced = records.versions.iter().any(|other| {
+            other.service == version.service
+                && other.has_started
+                && !other.is_reader()
+                && other.absent_for < version.absent_for
+        });
+        respects_other_services && is_other_service && !is_replaced
     }
 
     /// Returns the other versions of this service that have started, in the order of their records.
-    fn relatives<'a>(&self, records: &'a Records) -> impl Iterator<Item = &'a Version> {
+    /// Only a service that records its version has any.
+    fn other_versions_of_service<'a>(
+        &self,
+        records: &'a Records,
+    ) -> impl Iterator<Item = &'a Version> {
         records.versions.iter().filter(|version| {
             let is_related =
                 version.service == self.version.service && version.id != self.version.id;
@@ -133,23 +167,29 @@ impl Release {
 
     /// Returns the most recently seen version of this service, other than this version.
     pub(crate) fn previous<'a>(&self, records: &'a Records) -> Option<&'a Version> {
-        self.relatives(records).min_by_key(|version| version.absent_for)
+        self.other_versions_of_service(records).min_by_key(|version| version.absent_for)
     }
 
     /// Returns a placeholder version for an earlier program that didn't record itself. It uses the
     /// existing tables that no recorded version declares, or all of them if the records can't be
     /// written.
     pub(crate) fn predecessor(&self, facts: &Facts) -> Option<Version> {
-        let is_unrecorded = |table: &&Table| {
-            let mut programs = facts.records.versions.iter().filter(|version| !version.is_reader());
-            self.recording == Recording::Denied
-                || self.role == Role::Recorded
-                    && programs.all(|version| version.table(table).is_none())
+        let is_declared = |table: &Table| {
+            let versions = &facts.records.versions;
+            versions.iter().any(|version| !version.is_reader() && version.table(table).is_some())
         };
-        let tables: Vec<_> = facts.actual.iter().filter(is_unrecorded).cloned().collect();
-        (!tables.is_empty()).then(|| {
-            Version::new(&self.version.service, UNRECORDED, facts.kind, &tables, self.window())
-        })
+        let tables: Vec<Table> = if self.recording == Recording::Denied {
+            facts.actual.clone()
+        } else if self.role == Role::Recorded {
+            facts.actual.iter().filter(|table| !is_declared(table)).cloned().collect()
+        } else {
+            Vec::new()
+        };
+
+        if tables.is_empty() {
+            return None;
+        }
+        Some(Version::new(&self.version.service, UNRECORDED, facts.kind, &tables, self.window()))
     }
 
     /// Returns the newest recorded version that is later than this one, if it declares `table`
@@ -159,20 +199,43 @@ impl Release {
             return None;
         }
         let own = records.version(&self.version.id).unwrap_or(&self.version);
-        // On a first startup, ignore later versions that never finished starting: this sync holds
-        // the lock, so their startups must have failed.
         let is_restart = self.has_started(records);
-        let is_related = |version: &&Version| match &*version.service {
-            "" => version.table(table).is_some(),
-            service => service == own.service && (version.has_started || is_restart),
-        };
-        let is_later = |version: &&Version| {
-            version.follows(own) && !version.is_development() && !version.is_reader()
-        };
-        let later = records.versions.iter().filter(is_related).filter(is_later);
-        let latest = later
-            .reduce(|latest, version| if version.follows(latest) { version } else { latest })?;
-        let form = |version: &Version| version.table(table).map(TableUse::form);
-        (form(latest) != form(&self.version)).then_some(latest)
+
+        let mut newest: Option<&'a Version> = None;
+        for version in &records.versions {
+            let is_related = if version.service.is_empty() {
+                // A run of the command names no service, so it counts for the tables that it
+                // declared.
+                version.table(table).is_some()
+            } else {
+                // On a first startup, ignore later versions that never finished starting: this sync
+                // holds the lock, so their startups must have failed.
+                version.service == own.service && (version.has_started || is_restart)
+            };
+            let is_later =
+                version.follows(own) && !version.is_development() && !version.is_reader();
+            if is_related && is_later && newest.is_none_or(|newest| version.follows(newest)) {
+                newest = Some(version);
+            }
+        }
+        let newest = newest?;
+
+        let declaration = |version: &Version| version.table(table).map(TableUse::form);
+        if declaration(newest) == declaration(&self.version) {
+            return None;
+        }
+        Some(newest)
+    }
+}
+
+/// Gives each newly planned transition, whose number is still 0, one above all recorded numbers.
+fn number_new_transitions(records: &Records, bridge: &mut Bridge) {
+    let recorded = records.transitions.iter().map(|transition| transition.number);
+    let mut highest = recorded.max().unwrap_or(0);
+    for task in &mut bridge.tasks {
+        if task.transition.number == 0 {
+            highest += 1;
+            task.transition.number = highest;
+        }
     }
 }

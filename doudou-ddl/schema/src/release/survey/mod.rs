@@ -91,11 +91,14 @@ impl Survey {
         let Facts { kind, wanted, .. } = &self.facts;
         let own = &wanted[position];
         let actual = self.facts.table_of(own)?;
+
         let is_ready = |field: &Column| {
-            let column = actual.column(&field.name).filter(|_| {
-                actual.name == own.name && field.fill.is_none() && field.renamed_from.is_none()
-            });
-            column.is_some_and(|column| kind.capacity(own, column) == kind.capacity(own, field))
+            let is_renamed = actual.name != own.name || field.renamed_from.is_some();
+            if is_renamed || field.fill.is_some() {
+                return false;
+            }
+            let Some(column) = actual.column(&field.name) else { return false };
+            kind.capacity(own, column) == kind.capacity(own, field)
         };
         Some(own.columns.iter().map(is_ready).collect())
     }
@@ -106,21 +109,31 @@ impl Survey {
         self.facts.records.steps.contains_key(step)
     }
 
-    /// Describes the service that has finished a step, unless that is `service` or is forgotten.
+    /// Describes the service that has finished a step. Returns `None` if the step is unfinished, if
+    /// that service may be `service` itself, or if none of its versions is recorded any more.
     #[must_use]
     pub fn other_runner(&self, step: &str, service: &str) -> Option<String> {
         let Records { steps, versions, .. } = &self.facts.records;
         let runner = steps.get(step)?;
+
+        // Earlier versions of doudou didn't record which service ran a step.
         if runner.is_empty() {
             // A service that starts here for the first time can't have run it.
-            let mut programs = self.versions().filter(|version| version.name != UNRECORDED);
-            let is_new = programs.all(|version| version.service != service);
-            let has_others = versions.iter().any(|version| version.service != service);
-            return (is_new && has_others).then(|| "another service".to_owned());
+            let has_started_before = self
+                .versions()
+                .any(|version| version.name != UNRECORDED && version.service == service);
+            let has_other_services = versions.iter().any(|version| version.service != service);
+            if has_started_before || !has_other_services {
+                return None;
+            }
+            return Some("another service".to_owned());
         }
-        let is_other =
-            runner != service && versions.iter().any(|version| version.service == *runner);
-        is_other.then(|| format!("the service `{runner}`"))
+
+        let is_still_recorded = versions.iter().any(|version| version.service == *runner);
+        if runner == service || !is_still_recorded {
+            return None;
+        }
+        Some(format!("the service `{runner}`"))
     }
 
     /// Returns the time until the first postponed change may become possible, if any has a
@@ -141,17 +154,23 @@ impl Survey {
     pub fn foreign_defaults(&self, position: usize) -> Vec<usize> {
         let own = &self.facts.wanted[position];
         let name = own.full_name().to_string();
-        let is_shared =
-            self.has_records() && self.differences().iter().any(|change| change.table == name);
-        let Some(actual) = self.facts.table_of(own).filter(|_| is_shared) else {
+
+        // A default can be another version's only if there are records, and the table still differs
+        // from its struct.
+        let has_differences = self.differences().iter().any(|change| change.table == name);
+        if !self.has_records() || !has_differences {
             return Vec::new();
-        };
-        let differs = |at: &usize| {
-            let field = &own.columns[*at];
-            actual
-                .column(&field.name)
-                .is_some_and(|column| Aspect::Default.of(column) != Aspect::Default.of(field))
-        };
-        (0..own.columns.len()).filter(differs).collect()
+        }
+        let Some(actual) = self.facts.table_of(own) else { return Vec::new() };
+
+        let mut indexes = Vec::new();
+        for (index, field) in own.columns.iter().enumerate() {
+            if let Some(column) = actual.column(&field.name)
+                && Aspect::Default.of(column) != Aspect::Default.of(field)
+            {
+                indexes.push(index);
+            }
+        }
+        indexes
     }
 }

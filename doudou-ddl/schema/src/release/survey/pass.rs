@@ -30,7 +30,7 @@ impl Pass {
         self.findings.iter().filter(|finding| finding.is_refusal())
     }
 
-    /// Returns the other findings.
+    /// Returns the findings that don't stop the sync: its warnings and notes.
     pub fn remarks(&self) -> impl Iterator<Item = &Finding> {
         self.findings.iter().filter(|finding| !finding.is_refusal())
     }
@@ -56,10 +56,21 @@ impl Pass {
     /// Whether the pass, or the work on triggers and views that follows it, drops or renames anything.
     #[must_use]
     pub fn drops_or_renames(&self) -> bool {
-        let only_adds = |task: &Task| {
-            use Action::{Fill, Forget, RepairFill, RepairTwins};
-            matches!(task.action, Fill(_) | RepairFill { .. } | RepairTwins { .. } | Forget)
+        let is_part_of_drop_or_rename = |task: &Task| match task.action {
+            Action::Fill(_)
+            | Action::RepairFill { .. }
+            | Action::RepairTwins { .. }
+            | Action::Forget => false,
+            Action::Copy
+            | Action::Prove(_)
+            | Action::Alias
+            | Action::ReplaceAlias
+            | Action::DropAlias
+            | Action::Abandon
+            | Action::Close
+            | Action::Detach => true,
         };
-        self.plan.drops_or_renames() || !self.survey.bridge.tasks.iter().all(only_adds)
+        self.plan.drops_or_renames()
+            || self.survey.bridge.tasks.iter().any(is_part_of_drop_or_rename)
     }
 }

@@ -8,7 +8,7 @@ use super::replicas::Throttle;
 use super::status::{PROGRESS_INTERVAL, status};
 use crate::Connection;
 use crate::declared::{Column, Table};
-use crate::dialect::Dialect;
+use crate::dialect::{Dialect, Rows};
 use crate::plan::{Error, Progress};
 
 /// The maximum number of rows that a backfill updates in one transaction.
@@ -25,28 +25,32 @@ pub(crate) struct Backfill {
 impl Backfill {
     /// Returns the `SET` clause. It assigns each `on_update` column to itself where necessary, so
     /// that the backfill doesn't change those timestamps.
-    fn set(&self, dialect: &dyn Dialect, table: &Table) -> String {
+    fn set_clause(&self, dialect: &dyn Dialect, table: &Table) -> String {
         let mut set =
             format!("{} = {}", dialect.identifier(&self.column), dialect.in_update(&self.value));
-        let touched =
-            table.columns.iter().filter(|column| column.is_touched() && column.name != self.column);
-        for column in touched.filter(|_| dialect.touches_rows()) {
-            set += &format!(", {0} = {0}", dialect.identifier(&column.name));
+        if dialect.touches_rows() {
+            for column in &table.columns {
+                if column.is_touched() && column.name != self.column {
+                    set += &format!(", {0} = {0}", dialect.identifier(&column.name));
+                }
+            }
         }
         set
     }
 
     /// Returns a single `UPDATE` that is equivalent to all batches together, for display.
     pub(crate) fn statement(&self, dialect: &dyn Dialect, table: &Table) -> String {
-        let batches =
-            table.primary_key.iter().map(|_| format!("/* in batches of {MAX_BATCH_ROWS} rows */ "));
-        format!(
-            "{}UPDATE {} SET {} WHERE {}",
-            batches.collect::<String>(),
+        let update = format!(
+            "UPDATE {} SET {} WHERE {}",
             dialect.table(&table.full_name()),
-            self.set(dialect, table),
+            self.set_clause(dialect, table),
             dialect.in_update(&self.condition)
-        )
+        );
+        if table.primary_key.is_some() {
+            format!("/* in batches of {MAX_BATCH_ROWS} rows */ {update}")
+        } else {
+            update
+        }
     }
 
     /// Runs the backfill, and returns `false` if it was interrupted. If it is run again, the rows
@@ -59,77 +63,119 @@ impl Backfill {
         progress: &mut dyn Progress,
     ) -> Result<bool, Error> {
         let dialect = connection.dialect();
-        let condition = connection.with_clock(format!("({})", dialect.in_update(&self.condition)));
         let doing = format!("filling `{}`.`{}`", table.full_name(), self.column);
-        let set = connection.with_clock(self.set(dialect, table));
-        let key: Vec<&Column> = table.key_columns().filter_map(|name| table.column(name)).collect();
-        let estimate = dialect.estimate(&table.full_name());
-        let table = dialect.table(&table.full_name());
+        let quoted_table = dialect.table(&table.full_name());
+        let condition = connection.with_clock(format!("({})", dialect.in_update(&self.condition)));
+        let set = connection.with_clock(self.set_clause(dialect, table));
         let settings = connection.like_writers() + dialect.mark_backfill();
-        if key.is_empty() {
-            let update = settings + &dialect.batch(&table, &set, "1 = 1", &condition, true);
-            return connection.query(&doing, &update).await.map(|_| true);
-        }
-        let names: Vec<_> = key.iter().map(|column| dialect.identifier(&column.name)).collect();
-        let literals: Vec<_> = key.iter().map(|column| dialect.literal(column)).collect();
-        let order = names.join(", ");
-        let literals = literals.join(", ");
 
-        let mut after = "1 = 1".to_owned();
-        let mut size = MAX_BATCH_ROWS;
-        let mut done = 0;
-        let mut reported = Instant::now();
-        let begun = reported;
-        let mut total = None;
+        // A batch is a range of the primary key, so a table without one is updated at once.
+        let Some(key) = PrimaryKey::of(dialect, table) else {
+            let update = settings + &dialect.batch(&quoted_table, &set, "1 = 1", &condition, true);
+            connection.query(&doing, &update).await?;
+            return Ok(true);
+        };
+
+        // The SQL condition for the rows after the last finished batch.
+        let mut remaining = "1 = 1".to_owned();
+        let mut batch_rows = MAX_BATCH_ROWS;
+        let mut done_rows = 0;
+        let mut estimated_rows = None;
+        let started_at = Instant::now();
+        let mut reported_at = started_at;
         let mut throttle = Throttle::new(replicas);
+
         while !progress.interrupted() {
             throttle.wait(connection, &doing, progress).await?;
-            let last = format!(
-                "SELECT {order} FROM {table} WHERE {after} ORDER BY {order} LIMIT 1 OFFSET {}",
-                size - 1
-            );
-            let last = connection
-                .query(&doing, &format!("SELECT {literals} FROM ({last}) AS doudou_last"))
-                .await?;
-            let last: Option<Vec<String>> = last
-                .into_iter()
-                .next()
-                .map(|row| row.into_iter().map(Option::unwrap_or_default).collect());
-            let range = match &last {
-                Some(last) => format!("{after} AND {}", dialect.bound(&names, last, false)),
-                None => after.clone(),
+
+            // Find the key at which this batch ends. There is none if fewer rows remain, and the
+            // batch then takes them all.
+            let query = key.select_nth(&quoted_table, &remaining, batch_rows);
+            let last_key = first_row(connection.query(&doing, &query).await?);
+            let range = match &last_key {
+                Some(last_key) => {
+                    let up_to_last_key = dialect.bound(&key.columns, last_key, false);
+                    format!("{remaining} AND {up_to_last_key}")
+                }
+                None => remaining.clone(),
             };
-            let batch =
-                settings.clone() + &dialect.batch(&table, &set, &range, &condition, size == 1);
-            let start = Instant::now();
-            if size == 1 {
+
+            // A batch of several rows gives up rather than risk a deadlock. A single row may wait
+            // for its lock.
+            let is_single_row = batch_rows == 1;
+            let batch = settings.clone()
+                + &dialect.batch(&quoted_table, &set, &range, &condition, is_single_row);
+            let batch_started_at = Instant::now();
+            if is_single_row {
                 connection.query(&doing, &batch).await?;
             } else if connection.attempt(&doing, &batch).await?.is_none() {
                 // Another transaction has locked a row of this batch, so retry with half as many
                 // rows.
-                size /= 2;
+                batch_rows /= 2;
                 continue;
             }
-            let Some(last) = last else { return Ok(true) };
-            after = dialect.bound(&names, &last, true);
-            done += size;
-            size = MAX_BATCH_ROWS.min(size * 2);
-            if reported.elapsed() >= PROGRESS_INTERVAL {
-                if total.is_none() {
-                    total = connection.count(&estimate).await?;
+
+            let Some(last_key) = last_key else { return Ok(true) };
+            remaining = dialect.bound(&key.columns, &last_key, true);
+            done_rows += batch_rows;
+            batch_rows = MAX_BATCH_ROWS.min(batch_rows * 2);
+
+            if reported_at.elapsed() >= PROGRESS_INTERVAL {
+                if estimated_rows.is_none() {
+                    let estimate = dialect.estimate(&table.full_name());
+                    estimated_rows = connection.count(&estimate).await?;
                 }
-                progress.noted(&format!(
-                    "{doing}: {}",
-                    status(done, total.unwrap_or(0), begun.elapsed())
-                ));
-                reported = Instant::now();
+                let text = status(done_rows, estimated_rows.unwrap_or(0), started_at.elapsed());
+                progress.noted(&format!("{doing}: {text}"));
+                reported_at = Instant::now();
             }
+
             if dialect.has_one_writer() {
                 // This database has a single write lock, for which other writers poll. Sleep for as
                 // long as the batch took, so that they can get it.
-                tokio::time::sleep(start.elapsed()).await;
+                tokio::time::sleep(batch_started_at.elapsed()).await;
             }
         }
         Ok(false)
     }
+}
+
+/// The SQL for a table's primary key, in whose order a backfill updates the rows.
+struct PrimaryKey {
+    /// The quoted names of the columns.
+    columns: Vec<String>,
+    /// For each column, an expression that returns its value as an SQL literal.
+    literals: Vec<String>,
+}
+
+impl PrimaryKey {
+    /// Returns `None` if the table has no primary key.
+    fn of(dialect: &dyn Dialect, table: &Table) -> Option<Self> {
+        let key: Vec<&Column> = table.key_columns().filter_map(|name| table.column(name)).collect();
+        if key.is_empty() {
+            return None;
+        }
+        Some(Self {
+            columns: key.iter().map(|column| dialect.identifier(&column.name)).collect(),
+            literals: key.iter().map(|column| dialect.literal(column)).collect(),
+        })
+    }
+
+    /// Returns a query for the key, as literals, of the row at `position` among those that match
+    /// `condition`. Positions count from 1.
+    fn select_nth(&self, quoted_table: &str, condition: &str, position: u64) -> String {
+        let columns = self.columns.join(", ");
+        let literals = self.literals.join(", ");
+        let offset = position - 1;
+        let row = format!(
+            "SELECT {columns} FROM {quoted_table} WHERE {condition} ORDER BY {columns} LIMIT 1 OFFSET {offset}"
+        );
+        format!("SELECT {literals} FROM ({row}) AS doudou_last")
+    }
+}
+
+/// Returns the values of the first row, with an empty text for `NULL`.
+fn first_row(rows: Rows) -> Option<Vec<String>> {
+    let row = rows.into_iter().next()?;
+    Some(row.into_iter().map(Option::unwrap_or_default).collect())
 }

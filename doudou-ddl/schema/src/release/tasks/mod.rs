@@ -21,6 +21,7 @@ use crate::release::model::transition::{Action, Task};
 use crate::release::records::store;
 
 impl Task {
+    /// Returns an error with `message` about the task's table.
     pub(crate) fn conflict(&self, message: String) -> Error {
         Error::Conflicts(vec![Conflict { table: self.table.to_string(), message }])
     }
@@ -33,18 +34,21 @@ impl Task {
         survey: &Survey,
     ) -> Result<(), Error> {
         let Some(planned) = survey.bridge.table(&self.table) else { return Ok(()) };
-        let Some(actual) = survey.facts.table_of(planned) else {
-            return Ok(());
-        };
+        let Some(actual) = survey.facts.table_of(planned) else { return Ok(()) };
         let name = actual.full_name();
         self.check_rights(connection, &name).await?;
-        let target = &self.transition.target;
+
         match &self.action {
-            Action::Alias
-                if !survey.facts.records.has_transition(&self.transition)
-                    && connection.exists(&self.qualify(target)).await? =>
-            {
-                Err(self.conflict(format!("it can't be renamed to `{target}`, which exists")))
+            Action::Alias => {
+                // If the rename is recorded already, an object with the new name is its own view.
+                let is_new = !survey.facts.records.has_transition(&self.transition);
+                let target = &self.transition.target;
+                if is_new && connection.exists(&self.qualify(target)).await? {
+                    return Err(
+                        self.conflict(format!("it can't be renamed to `{target}`, which exists"))
+                    );
+                }
+                Ok(())
             }
             Action::Fill(filling) => {
                 let dialect = connection.dialect();
@@ -52,6 +56,8 @@ impl Task {
                     Rehearsal { task: self, survey, dialect, actual, planned }.operations(filling);
                 for trial in trials {
                     let reads_rows = matches!(trial, Operation::ExpectNone { .. });
+                    // A trial only reads, so it has no replicas to wait for and no progress to
+                    // report.
                     self.perform(connection, actual, trial, &Replicas::default(), &mut ()).await?;
                     if reads_rows {
                         self.check_warnings(connection).await?;
@@ -60,7 +66,8 @@ impl Task {
                 Ok(())
             }
             Action::Close => {
-                check_drop(connection, actual, self.transition.twin().unwrap_or_default()).await
+                let old_column = self.transition.twin().unwrap_or_default();
+                check_drop(connection, actual, old_column).await
             }
             _ => Ok(()),
         }
@@ -71,8 +78,14 @@ impl Task {
     async fn check_warnings(&self, connection: &mut Connection) -> Result<(), Error> {
         let Some(query) = connection.dialect().warnings() else { return Ok(()) };
         for row in connection.query("reading the warnings", query).await? {
-            if let [Some("Warning"), Some("1292" | "1366" | "1411"), Some(text)] =
-                [0, 1, 2].map(|at| row[at].as_deref())
+            let level = row[0].as_deref();
+            let code = row[1].as_deref();
+            let text = row[2].as_deref();
+            // These codes mean a truncated value, or an incorrect one for a column or a function.
+            let is_invalid_value = matches!(code, Some("1292" | "1366" | "1411"));
+            if level == Some("Warning")
+                && is_invalid_value
+                && let Some(text) = text
             {
                 // Cut the message at the colon, because the rest quotes data from a row.
                 let cause = text.split(':').next().unwrap_or_default();
@@ -85,14 +98,33 @@ impl Task {
         Ok(())
     }
 
+    /// Fails if the account lacks a privilege that the task needs on `table`.
     async fn check_rights(
         &self,
         connection: &mut Connection,
         table: &TableName,
     ) -> Result<(), Error> {
+        let dialect = connection.dialect();
+        let doing = format!("checking the rights for {}", self.describe().unwrap_or_default());
+        for right in self.required_rights() {
+            let Some(probe) = dialect.right_probe(*right, table) else { continue };
+            match connection.query(&doing, &probe.sql).await {
+                // A probe changes nothing, and is expected to fail with one of its own codes. Any
+                // other error means that the privilege is missing.
+                Err(Error::Server { code: Some(code), .. }) if probe.codes.contains(&code) => {}
+                Err(error) => return Err(error),
+                Ok(_) => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the privileges that the task needs beyond those for changing columns.
+    fn required_rights(&self) -> &'static [Right] {
         use Right::{CreateTrigger, CreateView, ReplaceTrigger};
-        let rights: &[Right] = match &self.action {
+        match &self.action {
             Action::Alias => &[CreateView],
+            // After the backfill, the trigger is replaced by one that has the `down` expressions.
             Action::Fill(filling) if !filling.down.is_empty() => &[CreateTrigger, ReplaceTrigger],
             Action::Copy | Action::Fill(_) if self.transition.has_trigger => &[CreateTrigger],
             Action::RepairTwins { health, .. } | Action::RepairFill { health, .. } => {
@@ -102,17 +134,7 @@ impl Task {
                 }
             }
             _ => &[],
-        };
-        let dialect = connection.dialect();
-        let doing = format!("checking the rights for {}", self.describe().unwrap_or_default());
-        for right in rights {
-            let Some(probe) = dialect.right_probe(*right, table) else { continue };
-            match connection.query(&doing, &probe.sql).await {
-                Err(Error::Server { code: Some(code), .. }) if probe.codes.contains(&code) => {}
-                result => _ = result?,
-            }
         }
-        Ok(())
     }
 
     /// Runs the task, and adds each statement that it starts to `started`. `table` is the table's
@@ -128,22 +150,25 @@ impl Task {
         let dialect = connection.dialect();
         let mut result = Ok(true);
         for operation in self.operations(dialect, table) {
-            started.extend(operation.statement(dialect, table));
+            if let Some(statement) = operation.statement(dialect, table) {
+                started.push(statement);
+            }
             result = self.perform(connection, table, operation, replicas, progress).await;
             if !matches!(result, Ok(true)) {
                 break;
             }
         }
+
         if result.is_err() && matches!(self.action, Action::Copy | Action::Fill(_)) {
             // Remove the trigger after a failed backfill, because the same error could make other
             // versions' writes fail in it.
-            let _ = connection
-                .query("removing a trigger", &dialect.remove(&self.transition.name(), &self.table))
-                .await;
+            let removal = dialect.remove(&self.transition.name(), &self.table);
+            let _ = connection.query("removing a trigger", &removal).await;
         }
         result
     }
 
+    /// Runs one operation of this task. Returns `false` if it is a backfill that was interrupted.
     async fn perform(
         &self,
         connection: &mut Connection,
@@ -152,32 +177,36 @@ impl Task {
         replicas: &Replicas,
         progress: &mut dyn Progress,
     ) -> Result<bool, Error> {
-        let subject = format!("`{}`.`{}`", self.table, self.transition.target);
+        let target = format!("`{}`.`{}`", self.table, self.transition.target);
         if let Operation::ReplaceTrigger(_) = operation {
             connection.admit_table_lock("replacing a trigger")?;
         }
+
         match operation {
             Operation::Run(sql) | Operation::ReplaceTrigger(sql) => {
                 let sql = connection.with_clock(sql);
-                connection
-                    .query(&format!("changing the trigger or view for {subject}"), &sql)
-                    .await?;
+                let doing = format!("changing the trigger or view for {target}");
+                connection.query(&doing, &sql).await?;
             }
             Operation::Update(backfill) => {
                 return backfill.run(connection, table, replicas, progress).await;
             }
             Operation::ExpectNone { query, problem } => {
                 let query = connection.with_clock(query);
-                let doing = if self.transition.twin().is_some() {
-                    "comparing"
+                let is_rename = self.transition.twin().is_some();
+                let doing = if is_rename {
+                    format!("comparing {target}")
                 } else {
-                    "trying the `fill` of"
+                    format!("trying the `fill` of {target}")
                 };
-                if !connection.query(&format!("{doing} {subject}"), &query).await?.is_empty() {
+                let rows = connection.query(&doing, &query).await?;
+                if !rows.is_empty() {
                     return Err(self.conflict(problem));
                 }
             }
-            Operation::Try { query, doing } => _ = connection.query(&doing, &query).await?,
+            Operation::Try { query, doing } => {
+                connection.query(&doing, &query).await?;
+            }
             Operation::Store(transition) => {
                 store::update_transition(connection, &transition).await?;
             }
@@ -190,28 +219,28 @@ impl Task {
 /// Fails if the old column of a rename can't be dropped. This is checked before the trigger is
 /// removed, because the column would otherwise stay behind with outdated values.
 async fn check_drop(connection: &mut Connection, actual: &Table, old: &str) -> Result<(), Error> {
+    // Plan the drop alone, without running it.
     let mut table = actual.clone();
     remove_column(&mut table, old);
     let options = Options { ignore_order: true, keep_undeclared: true, ..Options::default() };
     let plan = connection.plan(&[table], &options).await?;
-    let refusals: Vec<_> = plan
-        .changes_by_table()
-        .filter(|(_, change)| {
-            change.is_refused(&[])
-                && (change.allow.is_none() || change.object() != Object::Column(old))
-        })
-        .collect();
-    match refusals.first() {
-        None => Ok(()),
-        Some(&(table, change)) if change.allow.is_some() => {
-            let message = format!(
-                "`{old}` is used by the {}; move that to the new name, or drop it",
-                change.object()
-            );
-            Err(Error::Conflicts(vec![Conflict { table: table.to_owned(), message }]))
-        }
-        Some(_) => Err(Error::Refused(refused(&plan, &[Allow::Drop]))),
+
+    // The drop of the old column itself only lacks a permission, which a finished rename gets.
+    let first_refused = plan.changes_by_table().find(|(_, change)| {
+        let is_intended = change.allow.is_some() && change.object() == Object::Column(old);
+        change.is_refused(&[]) && !is_intended
+    });
+    let Some((table_name, change)) = first_refused else { return Ok(()) };
+    if change.allow.is_none() {
+        return Err(Error::Refused(refused(&plan, &[Allow::Drop])));
     }
+
+    // A permission would let this change pass, but its object would be lost with the column.
+    let message = format!(
+        "`{old}` is used by the {}; move that to the new name, or drop it",
+        change.object()
+    );
+    Err(Error::Conflicts(vec![Conflict { table: table_name.to_owned(), message }]))
 }
 
 /// Counts the rows in which a column differs from the result of its formula.

@@ -7,23 +7,28 @@ use crate::dialect::trigger::{Filling, Formula, Source, Trigger, any};
 use crate::dialect::{Dialect, Health};
 use crate::release::model::transition::{Action, Stage, Task, Transition};
 
+/// An SQL condition that every row meets.
+const ALL_ROWS: &str = "1 = 1";
+
+/// An SQL condition that no row meets. A trial with it only shows whether the server accepts the
+/// expression.
+const NO_ROWS: &str = "1 = 0";
+
 /// One step of a task. A task's last operation always updates or deletes the record of its transition.
 pub(crate) enum Operation {
+    /// Runs SQL that creates, changes or removes a trigger or a view, or that ends a backfill.
     Run(String),
     /// Replaces a trigger that is in use, which must keep all writers out meanwhile.
     ReplaceTrigger(String),
+    /// Updates the existing rows in batches.
     Update(Backfill),
     /// Runs `query`, and fails with the message `problem` if it returns a row.
-    ExpectNone {
-        query: String,
-        problem: String,
-    },
+    ExpectNone { query: String, problem: String },
     /// Runs `query` only to see whether it fails. `doing` describes the work in the error message.
-    Try {
-        query: String,
-        doing: String,
-    },
+    Try { query: String, doing: String },
+    /// Updates the record of the transition.
     Store(Transition),
+    /// Deletes the record of the transition.
     Forget,
 }
 
@@ -51,49 +56,41 @@ impl Task {
     /// run.
     pub(crate) fn operations(&self, dialect: &dyn Dialect, table: &Table) -> Vec<Operation> {
         use Operation::{Forget, Run};
-        let writer = Writer { task: self, dialect, table };
+        let builder = OperationBuilder { task: self, dialect, table };
+        // A table's rename has a view with the new name. When the table takes that name, some
+        // databases leave the view under a spare one.
         let view = self.qualify(&self.transition.target);
         let spare = self.qualify(&self.transition.name());
         let drop_view = |view| Run(format!("DROP VIEW IF EXISTS {}", dialect.table(view)));
+
         match &self.action {
-            Action::Copy => writer.copy(),
-            Action::Prove(filling) => writer
-                .expect_way_back(filling)
-                .into_iter()
-                .chain([writer.stage(Stage::Open)])
-                .collect(),
-            Action::Fill(filling) => writer.fill(&filling.strict(dialect)),
+            Action::Copy => builder.copy(),
+            Action::Prove(filling) => builder.prove(filling),
+            Action::Fill(filling) => builder.fill(&filling.strict(dialect)),
             Action::RepairTwins { health, is_required } => {
-                writer.repair_twins(*health, *is_required)
+                builder.repair_twins(*health, *is_required)
             }
             Action::RepairFill { health, filling } => {
-                writer.repair_fill(*health, &filling.strict(dialect))
+                builder.repair_fill(*health, &filling.strict(dialect))
             }
             Action::Alias => {
-                vec![Run(dialect.alias(table, &view)), writer.stage(Stage::Open)]
+                vec![Run(dialect.alias(table, &view)), builder.store_stage(Stage::Open)]
             }
             Action::ReplaceAlias => vec![
                 Run(dialect.replace_alias(&self.table, &view, &spare)),
-                writer.stage(Stage::Closed),
+                builder.store_stage(Stage::Closed),
             ],
-            // Mark the transition as unfilled before its trigger is removed. If the version with the
-            // rename is deployed again, it must then repeat the backfill.
-            Action::Abandon => {
-                let proof = (self.transition.stage == Stage::Open
-                    && self.transition.twin().is_some())
-                .then(|| writer.expect_equal());
-                let steps =
-                    [writer.stage(Stage::Filling), writer.remove(), writer.stage(Stage::Abandoned)];
-                proof.into_iter().chain(steps).collect()
+            Action::Abandon => builder.abandon(),
+            Action::Close => {
+                vec![builder.expect_equal_twins(), builder.store_stage(Stage::Closing)]
             }
-            Action::Close => vec![writer.expect_equal(), writer.stage(Stage::Closing)],
-            Action::Detach => vec![writer.remove(), writer.stage(Stage::Closed)],
+            Action::Detach => vec![builder.remove_trigger(), builder.store_stage(Stage::Closed)],
             Action::Forget if self.transition.is_alias() => vec![drop_view(&spare), Forget],
             Action::DropAlias => vec![drop_view(&view), Forget],
             Action::Forget
                 if self.transition.has_trigger && self.transition.stage != Stage::Closed =>
             {
-                vec![writer.remove(), Forget]
+                vec![builder.remove_trigger(), Forget]
             }
             Action::Forget => vec![Forget],
         }
@@ -117,13 +114,16 @@ impl Task {
         formula: &Formula,
         condition: &str,
     ) -> Operation {
+        // The query has a row if a required column would get `NULL`. For an optional column it
+        // never has one, because no count is negative, but it still fails if the expression does.
         let nulls = format!("count(*) - count({})", formula.enclosed());
+        let operator = if formula.is_required { ">" } else { "<" };
         let query = format!(
-            "SELECT count(*) FROM {} AS {} WHERE {condition} HAVING {nulls} {} 0",
+            "SELECT count(*) FROM {} AS {} WHERE {condition} HAVING {nulls} {operator} 0",
             dialect.table(table),
-            dialect.identifier(&self.table.name),
-            if formula.is_required { ">" } else { "<" }
+            dialect.identifier(&self.table.name)
         );
+
         let attribute = self.attribute(formula);
         let problem = format!(
             "the `{attribute}` of `{}` is NULL for some rows; put it in `coalesce(…, …)`, or make the field an `Option`",
@@ -141,87 +141,151 @@ impl Task {
     /// those in which the column is `NULL`.
     pub(crate) fn unfilled(&self, dialect: &dyn Dialect) -> String {
         if self.transition.fills_new_column() {
-            "1 = 1".to_owned()
+            ALL_ROWS.to_owned()
         } else {
             format!("{} IS NULL", dialect.identifier(&self.transition.target))
         }
     }
 }
 
-struct Writer<'a> {
+/// Builds the operations of one task, in the SQL of one database.
+struct OperationBuilder<'a> {
     task: &'a Task,
     dialect: &'a dyn Dialect,
+    /// The table's definition when the operations run.
     table: &'a Table,
 }
 
-impl Writer<'_> {
+impl OperationBuilder<'_> {
+    /// Returns the operations that begin a column rename. The trigger is created before the values
+    /// are copied, so that no write during the copy is missed.
     fn copy(&self) -> Vec<Operation> {
-        let [_, old] = self.twins();
         let mut operations = vec![
-            self.stage(Stage::Filling),
-            self.create(Source::Twin(self.twin()), false),
-            update(&self.task.transition.target, &old, self.twins_differ()),
-            self.expect_equal(),
+            self.store_stage(Stage::Filling),
+            self.create_trigger(Source::Twin(self.old_name())),
+            update(self.new_name(), &self.quoted_old_name(), self.twins_differ()),
+            self.expect_equal_twins(),
         ];
-        operations.extend(self.after_fill());
-        operations.push(self.stage(Stage::Open));
+        if let Some(after_fill) = self.after_fill() {
+            operations.push(after_fill);
+        }
+        operations.push(self.store_stage(Stage::Open));
         operations
     }
 
+    /// Returns the operations that backfill a column from its `fill`, and create its trigger if
+    /// other versions need one.
     fn fill(&self, filling: &Filling) -> Vec<Operation> {
         let Self { task, dialect, .. } = *self;
-        let Transition { target, has_trigger, .. } = &task.transition;
-        let column = dialect.identifier(target);
+        let transition = &task.transition;
+
+        let column = dialect.identifier(&transition.target);
         let value = filling.value.enclosed();
         let mut condition = format!("{column} IS NULL");
-        if task.transition.fills_new_column() {
+        if transition.fills_new_column() {
             // No version has written to a new column yet, so it is safe to overwrite differing
             // values that an earlier backfill attempt has left.
             condition +=
                 &format!(" OR {}", dialect.disagrees(&column, &value, filling.value.is_text));
         }
-        // Add the `down` expressions to the trigger only after the backfill. Otherwise the
-        // backfill's updates would make the trigger overwrite the old columns.
-        let one_way = Filling { down: Vec::new(), siblings: Vec::new(), ..filling.clone() };
+
         let mut operations = self.trials(filling, &task.unfilled(dialect));
-        operations.extend(if *has_trigger {
-            [self.stage(Stage::Filling), self.create(Source::Fill(&one_way), false)]
+        if transition.has_trigger {
+            // Add the `down` expressions to the trigger only after the backfill. Otherwise the
+            // backfill's updates would make the trigger overwrite the old columns.
+            let one_way = Filling { down: Vec::new(), siblings: Vec::new(), ..filling.clone() };
+            operations.push(self.store_stage(Stage::Filling));
+            operations.push(self.create_trigger(Source::Fill(&one_way)));
         } else {
-            [self.remove(), self.stage(Stage::Filling)]
-        });
-        operations.push(update(target, &value, condition));
-        operations.extend(self.after_fill());
-        operations
-            .extend((!filling.down.is_empty()).then(|| self.create(Source::Fill(filling), true)));
-        operations.push(if *has_trigger { self.stage(Stage::Open) } else { Operation::Forget });
+            // An earlier attempt may have needed a trigger, and left it behind.
+            operations.push(self.remove_trigger());
+            operations.push(self.store_stage(Stage::Filling));
+        }
+
+        operations.push(update(&transition.target, &value, condition));
+        if let Some(after_fill) = self.after_fill() {
+            operations.push(after_fill);
+        }
+        if !filling.down.is_empty() {
+            operations.push(self.replace_trigger(Source::Fill(filling)));
+        }
+
+        // Without a trigger, nothing remains that needs a record.
+        if transition.has_trigger {
+            operations.push(self.store_stage(Stage::Open));
+        } else {
+            operations.push(Operation::Forget);
+        }
         operations
     }
 
+    /// Returns the operations that compare a backfilled column with the columns that it replaces,
+    /// before its trigger is removed.
+    fn prove(&self, filling: &Filling) -> Vec<Operation> {
+        let mut operations = Vec::new();
+        if let Some(check) = self.expect_fill_or_down(filling) {
+            operations.push(check);
+        }
+        operations.push(self.store_stage(Stage::Open));
+        operations
+    }
+
+    /// Returns the operations that give up a rename or a backfill after a rollback.
+    fn abandon(&self) -> Vec<Operation> {
+        let transition = &self.task.transition;
+        let mut operations = Vec::new();
+
+        // The new column is given up, so it must hold no write that the old one lacks.
+        if transition.stage == Stage::Open && transition.twin().is_some() {
+            operations.push(self.expect_equal_twins());
+        }
+
+        // Mark the transition as unfilled before its trigger is removed. If the version with the
+        // rename is deployed again, it must then repeat the backfill.
+        operations.push(self.store_stage(Stage::Filling));
+        operations.push(self.remove_trigger());
+        operations.push(self.store_stage(Stage::Abandoned));
+        operations
+    }
+
+    /// Returns the operations that recreate the trigger of a column rename. `is_required` means
+    /// that no version writes `NULL` to either column.
     fn repair_twins(&self, health: Health, is_required: bool) -> Vec<Operation> {
-        let [new, old] = self.twins();
         let mut catch_up = Vec::new();
         if is_required {
-            // No version writes `NULL` here. If one of the two columns is `NULL`, the trigger
-            // missed a write, and the other column has the right value.
-            catch_up.push(update(&self.task.transition.target, &old, format!("{new} IS NULL")));
-            catch_up.push(update(self.twin(), &new, format!("{old} IS NULL")));
+            // If one of the two columns is `NULL`, the trigger missed a write, and the other column
+            // has the right value.
+            let new = self.quoted_new_name();
+            let old = self.quoted_old_name();
+            catch_up.push(update(self.new_name(), &old, format!("{new} IS NULL")));
+            catch_up.push(update(self.old_name(), &new, format!("{old} IS NULL")));
         }
-        catch_up.push(self.expect_equal());
-        self.repair(health, Source::Twin(self.twin()), catch_up)
+        catch_up.push(self.expect_equal_twins());
+
+        self.repair(health, Source::Twin(self.old_name()), catch_up)
     }
 
+    /// Returns the operations that recreate the trigger of a backfill, because it is faulty or its
+    /// expression has changed.
     fn repair_fill(&self, health: Health, filling: &Filling) -> Vec<Operation> {
-        let Filling { value, down, .. } = filling;
-        let required = std::iter::once(value).chain(down).filter(|formula| formula.is_required);
-        let mut catch_up: Vec<_> = required
-            .map(|formula| {
+        // `NULL` in a required column, new or old, shows a write that the trigger missed.
+        let mut catch_up = Vec::new();
+        for formula in std::iter::once(&filling.value).chain(&filling.down) {
+            if formula.is_required {
                 let is_missing = format!("{} IS NULL", self.dialect.identifier(&formula.column));
-                update(&formula.column, &formula.enclosed(), is_missing)
-            })
-            .collect();
-        catch_up.extend(self.expect_way_back(filling));
-        let is_corrected = health == Health::Sound && !self.task.transition.is_suspect;
-        let mut operations = self.trials(filling, if is_corrected { "1 = 1" } else { "1 = 0" });
+                catch_up.push(update(&formula.column, &formula.enclosed(), is_missing));
+            }
+        }
+        if let Some(check) = self.expect_fill_or_down(filling) {
+            catch_up.push(check);
+        }
+
+        // A trigger without a fault is recreated only for a changed expression, which hasn't been
+        // tried on the rows yet.
+        let is_new_expression = health == Health::Sound && !self.task.transition.is_suspect;
+        let trial_rows = if is_new_expression { ALL_ROWS } else { NO_ROWS };
+
+        let mut operations = self.trials(filling, trial_rows);
         operations.extend(self.repair(health, Source::Fill(filling), catch_up));
         operations
     }
@@ -237,99 +301,140 @@ impl Writer<'_> {
         catch_up: Vec<Operation>,
     ) -> Vec<Operation> {
         let transition = &self.task.transition;
-        let is_suspect = transition.is_suspect || health == Health::Lost;
-        let mut operations: Vec<_> = is_suspect
-            .then(|| Operation::Store(Transition { is_suspect, ..transition.clone() }))
-            .into_iter()
-            .collect();
-        operations.push(self.create(source, health != Health::Lost));
-        operations.extend(catch_up.into_iter().filter(|_| is_suspect));
-        operations.push(self.stage(Stage::Open));
+        let is_lost = health == Health::Lost;
+        let is_suspect = transition.is_suspect || is_lost;
+
+        let mut operations = Vec::new();
+        if is_suspect {
+            operations.push(Operation::Store(Transition { is_suspect, ..transition.clone() }));
+        }
+        if is_lost {
+            operations.push(self.create_trigger(source));
+        } else {
+            operations.push(self.replace_trigger(source));
+        }
+        if is_suspect {
+            operations.extend(catch_up);
+        }
+        operations.push(self.store_stage(Stage::Open));
         operations
     }
 
+    /// Returns the queries that test the expressions of a backfill before a trigger uses them. The
+    /// `fill` is tried on the rows that match `condition`, and each `down` on no row.
     fn trials(&self, filling: &Filling, condition: &str) -> Vec<Operation> {
-        let trial = |formula, condition| {
-            self.task.trial(self.dialect, &self.task.table, formula, condition)
-        };
-        let down = filling.down.iter().map(|formula| trial(formula, "1 = 0"));
-        down.chain([trial(&filling.value, condition)]).collect()
+        let Self { task, dialect, .. } = *self;
+        let mut trials = Vec::new();
+        for down in &filling.down {
+            trials.push(task.trial(dialect, &task.table, down, NO_ROWS));
+        }
+        trials.push(task.trial(dialect, &task.table, &filling.value, condition));
+        trials
     }
 
     /// Returns a check that, in every row, either the new column equals its `fill` expression or
     /// the old columns equal their `down` expressions. Returns `None` if there is no `down`.
-    fn expect_way_back(&self, Filling { value, down, .. }: &Filling) -> Option<Operation> {
+    fn expect_fill_or_down(&self, Filling { value, down, .. }: &Filling) -> Option<Operation> {
+        let first_old_column = &down.first()?.column;
+        let new_disagrees = disagrees(self.dialect, self.table, value);
         let old_disagrees =
             any(down.iter().map(|formula| disagrees(self.dialect, self.table, formula)));
-        Some(self.expect_agreement(
-            &down.first()?.column,
-            &format!("{} AND {old_disagrees}", disagrees(self.dialect, self.table, value)),
-        ))
-    }
-
-    fn twins_differ(&self) -> String {
-        let [new, old] = self.twins();
-        self.dialect.disagrees(
-            &new,
-            &old,
-            self.table.column(&self.task.transition.target).is_some_and(Column::is_text),
+        Some(
+            self.expect_agreement(
+                first_old_column,
+                &format!("{new_disagrees} AND {old_disagrees}"),
+            ),
         )
     }
 
-    fn expect_equal(&self) -> Operation {
-        self.expect_agreement(self.twin(), &self.twins_differ())
+    /// Returns the SQL condition that the old and the new column of a rename differ.
+    fn twins_differ(&self) -> String {
+        let is_text = self.table.column(self.new_name()).is_some_and(Column::is_text);
+        self.dialect.disagrees(&self.quoted_new_name(), &self.quoted_old_name(), is_text)
     }
 
+    /// Returns a check that the old and the new column of a rename are equal in every row.
+    fn expect_equal_twins(&self) -> Operation {
+        self.expect_agreement(self.old_name(), &self.twins_differ())
+    }
+
+    /// Returns a check that no row meets the SQL condition `differ`. Its error says that the new
+    /// column and the column `old` disagree, and gives the query for those rows.
     fn expect_agreement(&self, old: &str, differ: &str) -> Operation {
         let rows = format!("FROM {} WHERE {differ}", self.dialect.table(&self.task.table));
         let problem = format!(
             "`{}` and `{old}` disagree in some rows, because some writes bypassed their trigger \
              or another trigger changes one of them; correct the wrong column in each row of \
              `SELECT * {}`, and run again",
-            self.task.transition.target,
+            self.new_name(),
             rows.replace('\n', " ")
         );
         Operation::ExpectNone { query: format!("SELECT 1 {rows} LIMIT 1"), problem }
     }
 
-    fn twin(&self) -> &str {
+    /// Returns the name of the column that the task renames to, or backfills.
+    fn new_name(&self) -> &str {
+        &self.task.transition.target
+    }
+
+    /// Returns the old name of the renamed column. It is empty if the task is no column rename.
+    fn old_name(&self) -> &str {
         self.task.transition.twin().unwrap_or_default()
     }
 
-    /// Returns the quoted new and old name of a renamed column.
-    fn twins(&self) -> [String; 2] {
-        [&self.task.transition.target, self.twin()].map(|name| self.dialect.identifier(name))
+    fn quoted_new_name(&self) -> String {
+        self.dialect.identifier(self.new_name())
     }
 
-    fn stage(&self, stage: Stage) -> Operation {
+    fn quoted_old_name(&self) -> String {
+        self.dialect.identifier(self.old_name())
+    }
+
+    /// Returns the operation that records the transition as being in `stage`, and no longer
+    /// suspect.
+    fn store_stage(&self, stage: Stage) -> Operation {
         Operation::Store(Transition { stage, is_suspect: false, ..self.task.transition.clone() })
     }
 
-    fn create(&self, source: Source<'_>, replaces: bool) -> Operation {
-        let Task { table, transition, .. } = self.task;
-        let key = self.table.key_columns().collect();
-        let operation = if replaces { Operation::ReplaceTrigger } else { Operation::Run };
-        operation(self.dialect.create(&Trigger {
-            name: transition.name(),
-            table,
-            key,
-            column: &transition.target,
-            source,
-            replaces,
-            precedes: self.task.precedes.as_deref(),
-        }))
+    fn create_trigger(&self, source: Source<'_>) -> Operation {
+        Operation::Run(self.dialect.create(&self.trigger(source)))
     }
 
-    fn remove(&self) -> Operation {
+    /// Returns the operation that replaces a trigger which is in use, so that no write passes
+    /// between the old and the new one.
+    fn replace_trigger(&self, source: Source<'_>) -> Operation {
+        let trigger = Trigger { replaces: true, ..self.trigger(source) };
+        Operation::ReplaceTrigger(self.dialect.create(&trigger))
+    }
+
+    /// Describes the task's trigger, which takes the values of its column from `source`.
+    fn trigger<'s>(&'s self, source: Source<'s>) -> Trigger<'s> {
+        let Task { table, transition, precedes, .. } = self.task;
+        Trigger {
+            name: transition.name(),
+            table,
+            key: self.table.key_columns().collect(),
+            column: &transition.target,
+            source,
+            replaces: false,
+            precedes: precedes.as_deref(),
+        }
+    }
+
+    /// Returns the operation that removes the task's trigger if it exists.
+    fn remove_trigger(&self) -> Operation {
         Operation::Run(self.dialect.remove(&self.task.transition.name(), &self.task.table))
     }
 
+    /// Returns the operation that gives a backfilled column its statistics and, in a rename, the
+    /// grants of the old column. Returns `None` if the database needs none.
     fn after_fill(&self) -> Option<Operation> {
         let Task { table, transition, .. } = self.task;
         self.dialect.after_fill(table, &transition.target, transition.twin()).map(Operation::Run)
     }
 }
 
+/// Returns the backfill that sets `column` to the SQL `value` in the rows that match `condition`.
 fn update(column: &str, value: &str, condition: String) -> Operation {
     Operation::Update(Backfill { column: column.to_owned(), value: value.to_owned(), condition })
 }
@@ -340,16 +445,14 @@ pub(crate) fn disagrees(dialect: &dyn Dialect, table: &Table, formula: &Formula)
     use Type::{BigDecimal, Decimal, Double, Float, Int};
     let column = dialect.identifier(&formula.column);
     let value = formula.enclosed();
-    match table.column(&formula.column).map(|column| &column.ty) {
-        Some(ty @ (Int { .. } | Float | Double | Decimal | BigDecimal)) => {
-            // The server rounds a result when it stores it in an integer column, so allow a
-            // difference of 0.5.
-            let differs = match ty {
-                Int { .. } => format!("{column} NOT BETWEEN {value} - 0.5 AND {value} + 0.5"),
-                _ => format!("{column} <> {value}"),
-            };
-            format!("coalesce({differs}, ({column} IS NULL) <> ({value} IS NULL))")
-        }
-        _ => dialect.disagrees(&column, &value, formula.is_text),
-    }
+
+    let differs = match table.column(&formula.column).map(|column| &column.ty) {
+        // The server rounds a result when it stores it in an integer column, so allow a
+        // difference of 0.5.
+        Some(Int { .. }) => format!("{column} NOT BETWEEN {value} - 0.5 AND {value} + 0.5"),
+        Some(Float | Double | Decimal | BigDecimal) => format!("{column} <> {value}"),
+        _ => return dialect.disagrees(&column, &value, formula.is_text),
+    };
+    // A comparison with `NULL` is `NULL`. The two then differ if only one of them is `NULL`.
+    format!("coalesce({differs}, ({column} IS NULL) <> ({value} IS NULL))")
 }

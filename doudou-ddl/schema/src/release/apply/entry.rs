@@ -21,38 +21,39 @@ impl Entry {
         statements: Vec<String>,
         progress: &mut dyn Progress,
     ) -> Self {
-        if !survey.facts.records.has_versions
-            || release.role == Role::Development
-            || statements.is_empty()
-        {
+        let keeps_history = survey.facts.records.has_versions && release.role != Role::Development;
+        if !keeps_history || statements.is_empty() {
             return Self(None);
         }
+
         let label = release.version.label();
         let program = if label.is_empty() { "Db::sync" } else { &label };
-        let id = history::add(connection, program, &statements.join(";\n"), "begun").await;
-        let warn = |error: &Error| {
-            progress.warned(&format!(
-                "cannot record this change in the migration history: {error}; let the account read, insert and update `{HISTORY}`"
-            ));
-        };
-        Self(id.inspect_err(warn).ok())
+        let added = history::add(connection, program, &statements.join(";\n"), "begun").await;
+        match added {
+            Ok(id) => Self(Some(id)),
+            Err(error) => {
+                progress.warned(&format!(
+                    "cannot record this change in the migration history: {error}; let the account read, insert and update `{HISTORY}`"
+                ));
+                Self(None)
+            }
+        }
     }
 
     /// Records the outcome: `Ok(true)` as done, `Ok(false)` as stopped, and `Err` as failed.
     pub async fn end(self, connection: &mut Connection, result: Result<bool, String>) {
-        let Some(id) = self.0 else { return };
-        let outcome = connection.dialect().string(&match result {
+        let Self(Some(id)) = self else { return };
+        let text = match result {
             Ok(true) => "done".to_owned(),
             Ok(false) => "stopped".to_owned(),
             Err(error) => format!("failed: {error}"),
-        });
+        };
+        let outcome = connection.dialect().string(&text);
+
         // Ignore a failure to write the outcome. If the connection is lost, the entry stays
         // `begun`, and the sync reports its own error.
-        let _ = store::write(
-            connection,
-            format!("UPDATE {HISTORY} SET outcome = {outcome} WHERE id = {id}"),
-        )
-        .await;
+        let update = format!("UPDATE {HISTORY} SET outcome = {outcome} WHERE id = {id}");
+        let _ = store::write(connection, update).await;
     }
 
     /// Like [`end`](Self::end), and keeps only the statements that were started. Removes the entry
@@ -63,37 +64,43 @@ impl Entry {
         started: &[String],
         result: Result<bool, String>,
     ) {
-        let Some(id) = self.0 else { return };
+        let Self(Some(id)) = self else { return };
         let statements = connection.dialect().string(&started.join(";\n"));
         let update = format!("UPDATE {HISTORY} SET statements = {statements} WHERE id = {id}");
         let _ = store::write(connection, update).await;
         self.end(connection, result).await;
+
         if started.is_empty() {
-            // An account without this right leaves the entry with its outcome.
-            let _ =
-                store::write(connection, format!("DELETE FROM {HISTORY} WHERE id = {id}")).await;
+            // If the account may not delete rows, the entry stays, with the outcome written above.
+            let delete = format!("DELETE FROM {HISTORY} WHERE id = {id}");
+            let _ = store::write(connection, delete).await;
         }
     }
 
-    /// Ends the entry of a plan. `show` returns the text for a statement's SQL.
+    /// Ends the entry of a plan, with the statements that have run or failed. `history_text`
+    /// returns the text to store for a statement's SQL.
     pub(crate) async fn end_plan(
         self,
         connection: &mut Connection,
         report: &Result<Report, Error>,
-        show: impl Fn(&String) -> String,
+        history_text: impl Fn(&String) -> String,
     ) {
-        let started = report.iter().flat_map(|Report { done, failed, .. }| {
-            done.iter()
-                .map(|done| &done.statement)
-                .chain(failed.iter().map(|failed| &failed.statement))
-        });
-        let started: Vec<_> = started.map(|statement| show(&statement.sql)).collect();
+        let mut started = Vec::new();
+        if let Ok(report) = report {
+            for done in &report.done {
+                started.push(history_text(&done.statement.sql));
+            }
+            if let Some(failed) = &report.failed {
+                started.push(history_text(&failed.statement.sql));
+            }
+        }
+
         let result = match report {
             Ok(Report { done, failed: Some(failed), .. }) => {
                 Err(format!("statement {}: {}", done.len() + 1, failed.message))
             }
             Ok(report) => Ok(!report.interrupted),
-            // The text of an error may quote data from the rows.
+            // The error's own text isn't stored, because it may quote data from the rows.
             Err(_) => Err("no statement has run".to_owned()),
         };
         self.end_with(connection, &started, result).await;

@@ -29,6 +29,7 @@ use crate::release::facts::Facts;
 use crate::release::model::transition::Action;
 use crate::release::records::protection;
 use crate::release::records::store;
+use crate::release::tasks::replicas;
 use crate::release::{Finding, Learned, Mode, Pass, Recording, Release, Role, checks};
 
 /// The limit on passes in one sync. It is more than any sync needs: renaming a table and a column,
@@ -75,24 +76,34 @@ impl MigrationLock {
         self.guard.is_some()
     }
 
-    fn is_wanted(&self) -> bool {
+    /// Whether this sync uses the lock, but doesn't hold it so far.
+    fn is_yet_to_take(&self) -> bool {
         !self.is_taken() && self.locking != Locking::Never
     }
 
+    /// Acquires the lock, unless it is held already or this sync uses none.
+    ///
+    /// With [`Locking::Patient`], it logs who holds the lock while it waits, and continues without
+    /// the lock if the server can't provide one.
     async fn take(
         &mut self,
         connection: &mut Connection,
         progress: &mut dyn Progress,
     ) -> Result<(), Error> {
-        while self.is_wanted() {
-            let wait =
-                if let Locking::Within(wait) = self.locking { wait } else { LOCK_LOG_INTERVAL };
-            match (connection.lock(wait).await, self.locking) {
-                (Err(Error::LockUnavailable(_)), Locking::Patient) => break,
-                (Err(Error::Locked { holder, .. }), Locking::Patient) => {
+        let is_patient = self.locking == Locking::Patient;
+        let timeout = match self.locking {
+            Locking::Within(timeout) => timeout,
+            Locking::Patient | Locking::Never => LOCK_LOG_INTERVAL,
+        };
+
+        while self.is_yet_to_take() {
+            match connection.lock(timeout).await {
+                Ok(guard) => self.guard = Some(Mutex::new(guard)),
+                Err(Error::LockUnavailable(_)) if is_patient => break,
+                Err(Error::Locked { holder, .. }) if is_patient => {
                     progress.noted(&format!("waiting for {holder}, which is changing the tables"));
                 }
-                (guard, _) => self.guard = Some(Mutex::new(guard?)),
+                Err(error) => return Err(error),
             }
         }
         Ok(())
@@ -117,23 +128,27 @@ impl Release {
         if !self.is_recorded() {
             return Ok(());
         }
+
         // A version that doesn't count as running yet needs the lock. Otherwise another sync could
         // drop a column after this one has compared the tables, but before it has recorded its
         // version.
         let records = store::read(connection).await?;
-        if !records.version(&self.version.id).is_some_and(|own| self.is_protected(own)) {
+        let counts_as_running =
+            records.version(&self.version.id).is_some_and(|own| self.is_protected(own));
+        if !counts_as_running {
             // A running version with the same structs protects all that this one uses.
-            let has_twin = records
+            let is_protected_by_other = records
                 .versions
                 .iter()
                 .any(|other| self.is_protected(other) && other.has_structs_of(&self.version));
-            if !has_twin {
+            if !is_protected_by_other {
                 migration_lock.take(connection, progress).await?;
-            } else if migration_lock.is_wanted() {
+            } else if migration_lock.is_yet_to_take() {
                 migration_lock.guard =
                     connection.lock(OPTIONAL_LOCK_TIMEOUT).await.ok().map(Mutex::new);
             }
         }
+
         if let Err(error) = store::prepare(connection, true).await {
             progress.warned(&format!(
                 "this version is not recorded, so it changes nothing that an older one may need, and \
@@ -178,16 +193,19 @@ impl Release {
         progress: &mut dyn Progress,
     ) -> Result<Pass, Error> {
         let has_steps = self.steps.iter().any(|step| !pass.survey.has_finished(step));
-        let has_work = has_steps || self.mode == Mode::Apply && !pass.is_empty();
-        if has_work {
-            connection.require_own_session().await?;
-        }
-        // If there are no records and the work is a single plan, applying that plan takes the lock
-        // on its own connection. Taking it here would need a second connection.
-        let is_single = !pass.survey.has_records() && pass.survey.has_only_statements();
-        if !has_work || is_single || !migration_lock.is_wanted() {
+        let has_changes = self.mode == Mode::Apply && !pass.is_empty();
+        if !has_steps && !has_changes {
             return Ok(pass);
         }
+        connection.require_own_session().await?;
+
+        // If there are no records and the work is a single plan, applying that plan takes the lock
+        // on its own connection. Taking it here would need a second connection.
+        let is_single_plan = !pass.survey.has_records() && pass.survey.has_only_statements();
+        if is_single_plan || !migration_lock.is_yet_to_take() {
+            return Ok(pass);
+        }
+
         migration_lock.take(connection, progress).await?;
         self.plan(connection, allow).await
     }
@@ -213,43 +231,55 @@ impl Release {
             self.record(connection, &pass.survey).await?;
             return Ok((report, pass));
         }
+
         // Ignore from now on the tables that the reviewed plan keeps, so that no later pass drops
         // them.
-        let kept = pass.plan.kept.iter().filter(|_| self.options.prune);
-        self.options.ignored_tables.extend(kept.map(|kept| kept.table.clone()));
+        if self.options.prune {
+            for kept in &pass.plan.kept {
+                self.options.ignored_tables.push(kept.table.clone());
+            }
+        }
+
+        // A protected database may be changed only by a saved plan.
         if self.saved.is_none() && !pass.is_empty() && protection::is_on(connection).await? {
             return Err(Error::Unsupported(protection::refusal(&[], &self.options.prefix)));
         }
-        // The caller has shown those of the first pass.
-        let mut shown: BTreeSet<_> = pass.remarks().map(Finding::to_string).collect();
+
+        // The caller has already shown the remarks of the first pass.
+        let mut shown_remarks: BTreeSet<_> = pass.remarks().map(Finding::to_string).collect();
+
         for number in 0..MAX_PASSES {
+            let is_first_pass = number == 0;
+
+            // Review the pass before it changes anything.
             pass = self.without_blocking(connection, pass, &apply.allow).await?;
             if pass.is_refused() {
                 return Ok((report, pass));
             }
             self.keep_to_saved(&pass)?;
-            for finding in pass.remarks().filter(|finding| shown.insert(finding.to_string())) {
-                finding.report(progress);
-            }
-            let mut actions = pass.survey.bridge.tasks.iter().map(|task| &task.action);
-            if actions.any(|action| matches!(action, Action::Copy | Action::Fill(_))) {
-                crate::release::tasks::replicas::check(&self.replicas).await?;
+            report_new_remarks(&pass, &mut shown_remarks, progress);
+            if has_backfill(&pass) {
+                replicas::check(&self.replicas).await?;
             }
             for task in &pass.survey.bridge.tasks {
                 task.check(connection, &pass.survey).await?;
             }
-            let mut undo = Vec::new();
-            if number == 0 {
+
+            // Record the version only if the policy accepts its first plan.
+            let mut restore_versions = Vec::new();
+            if is_first_pass {
                 let allowed = ApplyOptions { allow: pass.allow.clone(), ..apply.clone() };
                 admit(&pass.plan, &self.options, &allowed)?;
-                undo = self.undo_of_record(connection, &pass.survey).await?;
+                restore_versions = self.undo_of_record(connection, &pass.survey).await?;
                 self.record(connection, &pass.survey).await?;
             }
-            if !migration_lock.is_wanted() {
+            if !migration_lock.is_yet_to_take() {
                 move_transitions(connection, &pass.survey.facts).await?;
             }
+
+            // An empty pass ends the sync.
             if pass.is_empty() {
-                if number == 0 {
+                if is_first_pass {
                     self.provide_tenants_after_steps(connection, &pass.survey, progress).await?;
                 }
                 self.settle(connection, &pass.survey).await?;
@@ -257,26 +287,35 @@ impl Release {
             }
 
             store_transitions(connection, &pass).await?;
-            let part =
+            let result =
                 self.run_statements(connection, migration_lock, &pass, apply, progress).await;
-            // The connection plans again, and may still refuse.
-            if !matches!(part, Ok(_) | Err(Error::Server { .. } | Error::Connect { .. })) {
-                take_back(connection, migration_lock, &pass, undo).await?;
+            // The connection plans again before it runs anything, and may still refuse. A refused
+            // sync must leave no records behind.
+            let is_refused =
+                !matches!(result, Ok(_) | Err(Error::Server { .. } | Error::Connect { .. }));
+            if is_refused {
+                undo_records(connection, migration_lock, &pass, restore_versions).await?;
             }
-            let part = part?;
-            report = Report { done: [report.done, part.done].concat(), ..part };
+            let pass_report = result?;
+            report = Report { done: [report.done, pass_report.done].concat(), ..pass_report };
             self.learned.has_changed = true;
-            if report.failed.is_none() && !report.interrupted {
-                self.provide_tenants_after_steps(connection, &pass.survey, progress).await?;
-                report.interrupted = !self.run_tasks(connection, &pass, progress).await?;
-                if !pass.survey.has_only_statements() {
-                    self.provide_tenants_after_steps(connection, &pass.survey, progress).await?;
-                }
-            }
             if report.failed.is_some() || report.interrupted {
                 return Ok((report, pass));
             }
 
+            // Both the statements and the backfills may give existing rows their tenant ids.
+            self.provide_tenants_after_steps(connection, &pass.survey, progress).await?;
+            let has_finished = self.run_tasks(connection, &pass, progress).await?;
+            if !pass.survey.has_only_statements() {
+                self.provide_tenants_after_steps(connection, &pass.survey, progress).await?;
+            }
+            if !has_finished {
+                report.interrupted = true;
+                return Ok((report, pass));
+            }
+
+            // If this pass had no tasks and left nothing to a later one, its statements were the
+            // last. Unless a new survey finds tasks, the next pass is then empty without planning.
             if pass.survey.has_only_statements() && self.learned.late.is_empty() {
                 pass = Pass::new(self.survey(connection).await?, &pass.allow);
                 if pass.survey.has_only_statements() {
@@ -286,6 +325,7 @@ impl Release {
             }
             pass = self.plan(connection, &apply.allow).await?;
         }
+
         Err(Error::Unsupported(
             "the tables still differ after all changes; another program may be changing them"
                 .into(),
@@ -309,16 +349,17 @@ impl Release {
                 "{what}, which has more than {rows} rows, and blocks its writers; run `doudou ddl sync` \
                  at a quiet time, raise DB_BLOCKING_ROWS, or use a new column with a `fill` and a `down`"
             );
-            let known = self.learned.obstacles.len();
-            let statements =
-                pass.plan.statements.iter().filter(|statement| statement.table == table);
-            let changes = statements.flat_map(|statement| &statement.changes);
-            for change in
-                changes.filter(|change| !matches!(change.object(), Object::Rows | Object::Table))
-            {
-                self.learn(&pass.survey, &table, change, message.clone());
+
+            // Ask the next plan to leave out the changes of this table's columns and rules. If none
+            // of them may be left out, that plan would be the same.
+            let obstacles_before = self.learned.obstacles.len();
+            for (changed_table, change) in pass.plan.changes_by_table() {
+                let is_whole_table = matches!(change.object(), Object::Rows | Object::Table);
+                if changed_table == table && !is_whole_table {
+                    self.postpone_if_possible(&pass.survey, &table, change, message.clone());
+                }
             }
-            if self.learned.obstacles.len() == known {
+            if self.learned.obstacles.len() == obstacles_before {
                 return Err(Error::Conflicts(vec![Conflict { table, message }]));
             }
             pass = self.plan(connection, allow).await?;
@@ -326,6 +367,8 @@ impl Release {
         Ok(pass)
     }
 
+    /// Runs the statements of a pass, and writes them to the migration history. `given` has the
+    /// caller's options.
     async fn run_statements(
         &self,
         connection: &mut Connection,
@@ -337,45 +380,80 @@ impl Release {
         if pass.plan.is_empty() {
             return Ok(Report::default());
         }
-        let mut apply = ApplyOptions { allow: pass.allow.clone(), ..given.clone() };
-        // The connection plans again, and knows no single permissions. `confirmed` excludes other drops.
-        let is_named = |change: &Change| change.is_permitted && change.allow == Some(Allow::Drop);
-        if pass.plan.changes().any(is_named) && !apply.allow.contains(&Allow::Drop) {
-            apply.allow.push(Allow::Drop);
-        }
-        if self.learned.has_changed || apply.allow != given.allow && given.confirmed.is_none() {
-            apply.confirmed = (!apply.allow.is_empty()).then(|| pass.plan.render());
-        }
-        let tables = &pass.survey.bridge.tables;
+
+        let apply = self.apply_options(pass, given);
         let mut options = self.options(&pass.survey.bridge, &pass.survey.facts);
-        let sql = pass.plan.statements.iter().map(|statement| statement.sql.clone());
-        options.reviewed_sql = self.saved.as_ref().map(|_| sql.collect());
+        // The connection plans again. With a saved plan, it may run only the statements of this
+        // pass.
+        options.reviewed_sql = if self.saved.is_some() {
+            Some(pass.plan.statements.iter().map(|statement| statement.sql.clone()).collect())
+        } else {
+            None
+        };
+
         let mut wrapped = BTreeSet::new();
-        for statement @ Statement { table, sql, estimate, .. } in &pass.plan.statements {
-            let cost = connection.cost(statement);
-            let is_large =
-                estimate.zip(self.blocking_rows).is_some_and(|(size, most)| size.rows > most);
-            if is_large
-                && cost.is_some_and(|cost| cost.work == Work::Rewrite && !cost.blocks_writes())
-            {
+        for statement in &pass.plan.statements {
+            let Some(cost) = connection.cost(statement) else { continue };
+            let is_online_rebuild = cost.work == Work::Rewrite && !cost.blocks_writes();
+            if is_online_rebuild && self.exceeds_blocking_rows(statement) {
+                let table = &statement.table;
                 progress.warned(&format!("`{table}` has more than DB_BLOCKING_ROWS rows and is rebuilt; writes continue, \
                      but replicas fall behind; `doudou ddl sync --alter-wrapper` avoids that"));
             }
-            wrapped.extend(cost.filter(|cost| cost.is_wrapped).map(|_| sql));
+            if cost.is_wrapped {
+                wrapped.insert(&statement.sql);
+            }
         }
-        let show = |sql: &String| {
+
+        let history_text = |sql: &String| {
             if wrapped.contains(sql) {
                 format!("/* through --alter-wrapper */ {sql}")
             } else {
                 sql.clone()
             }
         };
-        let statements = pass.plan.statements.iter().map(|one| show(&one.sql)).collect();
+        let statements =
+            pass.plan.statements.iter().map(|statement| history_text(&statement.sql)).collect();
         let entry = Entry::begin(self, &pass.survey, connection, statements, progress).await;
-        let lock = if migration_lock.is_wanted() { AdvisoryLock::Take } else { AdvisoryLock::Skip };
+
+        let tables = &pass.survey.bridge.tables;
+        let lock =
+            if migration_lock.is_yet_to_take() { AdvisoryLock::Take } else { AdvisoryLock::Skip };
         let report = connection.apply_with(lock, tables, &options, &apply, progress).await;
-        entry.end_plan(connection, &report, show).await;
+
+        entry.end_plan(connection, &report, history_text).await;
         report.inspect(|report| progress.applied(report))
+    }
+
+    /// Returns the caller's options `given`, with the permissions and the confirmed plan for
+    /// `pass`.
+    fn apply_options(&self, pass: &Pass, given: &ApplyOptions) -> ApplyOptions {
+        let mut apply = ApplyOptions { allow: pass.allow.clone(), ..given.clone() };
+
+        // The connection plans again, and knows no permissions for single objects. So all drops are
+        // allowed, and `confirmed` excludes those that this pass doesn't have.
+        let is_permitted_drop =
+            |change: &Change| change.is_permitted && change.allow == Some(Allow::Drop);
+        if pass.plan.changes().any(is_permitted_drop) && !apply.allow.contains(&Allow::Drop) {
+            apply.allow.push(Allow::Drop);
+        }
+
+        // A plan that the caller has confirmed is that of the first pass, so it can't limit later
+        // ones.
+        let is_later_pass = self.learned.has_changed;
+        let has_unconfirmed_permissions = apply.allow != given.allow && given.confirmed.is_none();
+        if is_later_pass || has_unconfirmed_permissions {
+            apply.confirmed = if apply.allow.is_empty() { None } else { Some(pass.plan.render()) };
+        }
+        apply
+    }
+
+    /// Whether the server estimates that a statement's table has more than `blocking_rows` rows.
+    fn exceeds_blocking_rows(&self, statement: &Statement) -> bool {
+        match (statement.estimate, self.blocking_rows) {
+            (Some(estimate), Some(limit)) => estimate.rows > limit,
+            _ => false,
+        }
     }
 
     /// Runs the pass's work on triggers, views and backfills. Returns `false` if it was
@@ -388,9 +466,9 @@ impl Release {
     ) -> Result<bool, Error> {
         let tasks = pass.survey.bridge.due_tasks();
         // A write during one backfill may outdate an earlier one too, so they are confirmed
-        // together, before their table is renamed.
+        // together, before their table is renamed. Only such a rename begins a new group.
         for group in tasks.chunk_by(|_, (next, _)| !matches!(next.action, Action::ReplaceAlias)) {
-            let mut finished = 0;
+            let mut finished_count = 0;
             let mut result = Ok(true);
             for (task, table) in group {
                 if let Some(text) = task.describe() {
@@ -399,32 +477,57 @@ impl Release {
                 let statements = task.statements(connection.dialect(), table);
                 let entry =
                     Entry::begin(self, &pass.survey, connection, statements, progress).await;
+
                 let mut started = Vec::new();
                 result = task.run(connection, table, &self.replicas, progress, &mut started).await;
+
                 let outcome = result.as_ref().copied().map_err(Error::to_string);
                 entry.end_with(connection, &started, outcome).await;
                 if !matches!(result, Ok(true)) {
                     break;
                 }
-                finished += 1;
+                finished_count += 1;
             }
-            for (task, table) in &group[..finished] {
+
+            // Confirm the finished backfills even if a later task has failed or was interrupted.
+            for (task, table) in &group[..finished_count] {
                 let confirmed =
                     Box::pin(self.confirm_backfill(connection, task, table, &pass.allow, progress))
                         .await;
-                if let (Ok(true), Action::Fill(_)) = (&confirmed, &task.action) {
-                    self.learned
-                        .filled
-                        .insert((task.table.name.clone(), task.transition.target.clone()));
+                if matches!(confirmed, Ok(true)) && matches!(task.action, Action::Fill(_)) {
+                    let column = (task.table.name.clone(), task.transition.target.clone());
+                    self.learned.filled.insert(column);
                 }
-                result = result.and_then(|is_complete| Ok(confirmed? && is_complete));
+                // The earliest error is the one to report.
+                result = match (result, confirmed) {
+                    (Ok(is_finished), Ok(is_confirmed)) => Ok(is_finished && is_confirmed),
+                    (Err(error), _) | (Ok(_), Err(error)) => Err(error),
+                };
             }
-            if !result? {
+
+            let is_complete = result?;
+            if !is_complete {
                 return Ok(false);
             }
         }
         Ok(true)
     }
+}
+
+/// Reports the remarks of a pass whose text isn't in `shown` yet, and adds their texts to it.
+fn report_new_remarks(pass: &Pass, shown: &mut BTreeSet<String>, progress: &mut dyn Progress) {
+    for remark in pass.remarks() {
+        let is_new = shown.insert(remark.to_string());
+        if is_new {
+            remark.report(progress);
+        }
+    }
+}
+
+/// Whether a task of the pass backfills a column, from a `fill` or from the old column of a rename.
+fn has_backfill(pass: &Pass) -> bool {
+    let tasks = &pass.survey.bridge.tasks;
+    tasks.iter().any(|task| matches!(task.action, Action::Copy | Action::Fill(_)))
 }
 
 /// Records the transitions (triggers, views and backfills) that a pass begins, before its statements run.
@@ -441,23 +544,29 @@ async fn store_transitions(connection: &mut Connection, pass: &Pass) -> Result<(
     Ok(())
 }
 
-/// Removes the records of a pass none of whose statements has run. `undo` restores the versions.
-async fn take_back(
+/// Removes the records of a pass none of whose statements has run. `restore_versions` is the SQL
+/// that gives the version records their earlier state.
+async fn undo_records(
     connection: &mut Connection,
     migration_lock: &MigrationLock,
     Pass { survey, .. }: &Pass,
-    undo: Vec<String>,
+    restore_versions: Vec<String>,
 ) -> Result<(), Error> {
     for task in &survey.bridge.tasks {
         if !survey.facts.records.has_transition(&task.transition) {
             store::remove_transition(connection, &task.transition).await?;
         }
     }
-    for sql in undo {
+
+    for sql in restore_versions {
         store::write(connection, sql).await?;
     }
-    let has_created = !survey.facts.records.has_steps_table && !survey.bridge.tasks.is_empty();
-    if has_created && !migration_lock.is_wanted() {
+
+    // `store_transitions` has created the table of steps if that was missing. It may be dropped
+    // only while no other sync can run.
+    let has_created_table =
+        !survey.facts.records.has_steps_table && !survey.bridge.tasks.is_empty();
+    if has_created_table && !migration_lock.is_yet_to_take() {
         // An account that may not drop the table must still learn why its sync was refused.
         let _ = store::drop_unused(connection).await;
     }
@@ -467,13 +576,10 @@ async fn take_back(
 /// Updates the transition records of renamed tables to the new table names, because later versions'
 /// structs may no longer mention the old names.
 async fn move_transitions(connection: &mut Connection, facts: &Facts) -> Result<(), Error> {
-    for transition in facts
-        .records
-        .transitions
-        .iter()
-        .filter(|transition| facts.moved.contains(&transition.number))
-    {
-        store::update_transition(connection, transition).await?;
+    for transition in &facts.records.transitions {
+        if facts.moved.contains(&transition.number) {
+            store::update_transition(connection, transition).await?;
+        }
     }
     Ok(())
 }

@@ -17,39 +17,68 @@ use crate::release::model::transition::{Action, Purpose, Stage, Transition};
 use crate::release::model::version::Version;
 use crate::storage::Storage as _;
 
+/// Whether the trigger of a finished backfill is still needed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum TriggerFate {
+    Stays,
+    Ends,
+}
+
 impl<'a> TableDiff<'a> {
     /// Returns the running versions that may write a row without a value for the column.
     pub(super) fn without_value(&self, own: &Column) -> Vec<&'a Version> {
-        self.users(&own.name, |used| used.is_none_or(|used| used.is_nullable && !own.nullable))
+        self.users(&own.name, |used| match used {
+            // `NULL` counts as a value if this version can read it.
+            Some(used) => used.is_nullable && !own.nullable,
+            None => true,
+        })
     }
 
     /// Plans the backfill of a column, which stays nullable and without a default meanwhile.
     pub(super) fn fill(&mut self, own: &'a Column) {
-        let writers = self.without_value(own);
         let (transition, filling) = self.filling(own);
-        let verdict = self
+        let refusal = self
             .missing_down(&filling)
             .or_else(|| self.clearing_key(own))
             .or_else(|| self.fill_problem(own, &transition, &filling));
-        let failures = [
-            self.may_fail(&filling.value).then_some("write a row for which it is NULL or an error"),
-            filling.is_cleared.then_some("delete a row that it refers to"),
-        ];
-        let failures = failures.into_iter().flatten().collect::<Vec<_>>().join(", and to ");
-        let caution =
-            sentence(&writers, &format!("fails to {failures}")).filter(|_| !failures.is_empty());
-        let caution = caution
-            .into_iter()
-            .chain(self.outdating(own, &filling))
-            .reduce(|first, second| format!("{first}; {second}"));
-        self.need(format!("fill `{}`", own.name), verdict.unwrap_or(Verdict::Now))
-            .costs(cost::UPDATES)
-            .caution = caution;
+
+        let mut cautions = Vec::new();
+        if let Some(caution) = self.failing_writes_caution(own, &filling) {
+            cautions.push(caution);
+        }
+        if let Some(caution) = self.outdated_value_caution(own, &filling) {
+            cautions.push(caution);
+        }
+
+        let difference = self.need(format!("fill `{}`", own.name), refusal.unwrap_or(Verdict::Now));
+        difference.costs(cost::UPDATES);
+        if !cautions.is_empty() {
+            difference.caution = Some(cautions.join("; "));
+        }
+
+        // An optional column without a trigger is finished when its rows are filled.
         if !own.nullable || transition.has_trigger {
-            self.note_fill_end(own, self.fill_hold(own, &transition));
+            let hold = self.fill_hold(own, &transition);
+            self.note_fill_end(own, hold);
         }
         self.plan(transition, Action::Fill(filling));
         self.unfilled.push(&own.name);
+    }
+
+    /// Returns a warning if the backfill's trigger can make the writes of a running version fail.
+    fn failing_writes_caution(&self, own: &Column, filling: &Filling) -> Option<String> {
+        let mut failures = Vec::new();
+        if self.may_fail(&filling.value) {
+            failures.push("write a row for which it is NULL or an error");
+        }
+        if filling.is_cleared {
+            failures.push("delete a row that it refers to");
+        }
+        if failures.is_empty() {
+            return None;
+        }
+
+        sentence(&self.without_value(own), &format!("fails to {}", failures.join(", and to ")))
     }
 
     /// Returns a warning if a running version that lacks the field can update an input of its `fill`
@@ -57,21 +86,32 @@ impl<'a> TableDiff<'a> {
     ///
     /// The trigger must not compute the value again then: it can't tell which version has written
     /// the row, and the `fill` may be only the first value of an independent column.
-    fn outdating(&self, own: &Column, filling: &Filling) -> Option<String> {
+    fn outdated_value_caution(&self, own: &Column, filling: &Filling) -> Option<String> {
+        if own.is_tenant {
+            return None;
+        }
+
         let mut inputs = Vec::new();
-        let mut writers = Vec::new();
-        for field in self.own.columns.iter().filter(|_| !own.is_tenant) {
+        let mut writers: Vec<&Version> = Vec::new();
+        for field in &self.own.columns {
             let names = || [&field.name].into_iter().chain(&field.renamed_from);
+            let is_input = names().any(|name| filling.value.inputs.contains(name));
+            // Updates aren't expected to change a row's tenant or its primary key.
             let is_fixed = field.is_tenant || self.own.key_columns().any(|key| key == field.name);
-            if is_fixed || !names().any(|name| filling.value.inputs.contains(name)) {
+            if !is_input || is_fixed {
                 continue;
             }
+
             let unaware = self.having(|used| {
                 used.column(&own.name).is_none() && names().any(|name| used.column(name).is_some())
             });
-            inputs.extend(unaware.first().map(|_| &*field.name));
-            writers.extend(unaware);
+            if !unaware.is_empty() {
+                inputs.push(field.name.as_str());
+                writers.extend(unaware);
+            }
         }
+
+        // A version that updates several inputs is named only once.
         writers.sort_by_key(|version| (version.position, version.id.clone()));
         writers.dedup_by(|one, other| one.id == other.id);
         let risk = format!(
@@ -89,102 +129,119 @@ impl<'a> TableDiff<'a> {
         else {
             return false;
         };
+        let lacks_values = transition.stage <= Stage::Filling;
+
         // Detect a backfill that was meant to make an existing column required, but whose startup
         // was interrupted. An older version must not resume it. Nor may a version in which the
         // field is optional, because that would overwrite its `None` values.
-        let is_tightening = transition.stage <= Stage::Filling && !transition.fills_new_column();
+        let is_tightening = lacks_values && !transition.fills_new_column();
         if is_tightening && self.is_superseded {
             return false;
         }
-        // The struct that has this field continues its backfill.
+        let would_overwrite_none = is_tightening && own.nullable;
+
+        // A kept column has no field in this struct. The struct that has one continues its
+        // backfill.
         if self.situation.kept.contains(&(self.own.name.clone(), own.name.clone())) {
             return true;
         }
-        if transition.stage <= Stage::Filling
-            && own.fill.is_some()
-            && !(is_tightening && own.nullable)
-        {
+        if lacks_values && own.fill.is_some() && !would_overwrite_none {
             self.fill(own);
             return true;
         }
-        let hold = self.fill_hold(own, transition).filter(|_| transition.stage == Stage::Open);
-        if hold.is_some()
-            && let Some(problem) = self.hiding_default(own, &transition.down)
-        {
-            let verdict = Verdict::refused(format!("{problem}; finish the earlier change first"));
-            self.need(format!("make `{}` optional", own.name), verdict);
-        }
-        let first = self.applied().find_map(|(_, used)| used.column(&own.name));
-        if hold.is_some()
-            && !own.nullable
-            && transition.fills_new_column()
-            && first.is_some_and(|used| used.is_nullable)
-        {
-            let advice = "its trigger accepts NULL; finish the earlier change first";
-            self.note(format!("require `{}`", own.name), Verdict::refused(advice));
-        }
-        let is_renewed = (hold.is_some() || !transition.down.is_empty())
-            && self.renew_fill(own, transition, hold.is_some());
-        if hold.is_none() && !is_renewed {
-            if !transition.down.is_empty() && transition.stage == Stage::Open && own.fill.is_some()
-            {
-                self.plan(transition.clone(), Action::Prove(self.filling(own).1));
+
+        // No rows are to be filled. What remains is to keep the trigger, or to remove it.
+        let hold =
+            if transition.stage == Stage::Open { self.fill_hold(own, transition) } else { None };
+        if hold.is_some() {
+            self.refuse_changes_under_trigger(own, transition);
+            self.renew_fill(own, transition, TriggerFate::Stays);
+        } else {
+            // Old columns are compared with the new one before they go, so a faulty trigger that
+            // keeps them up to date is repaired first.
+            let is_renewed =
+                !transition.down.is_empty() && self.renew_fill(own, transition, TriggerFate::Ends);
+            if !is_renewed {
+                self.end_fill(own, transition);
             }
-            if transition.stage <= Stage::Filling && transition.fills_new_column() {
-                let caution = "the rows that it hasn't reached keep NULL; to finish it, give the \
-                               field its `fill` again";
-                self.note(format!("give up the backfill of `{}`", own.name), Verdict::Now)
-                    .caution = Some(caution.to_owned());
-            }
-            self.plan(transition.clone(), Action::Forget);
         }
         self.note_fill_end(own, hold);
         true
     }
 
+    /// Refuses the changes of a field's nullability that can't be made while the trigger of its
+    /// backfill must stay.
+    fn refuse_changes_under_trigger(&mut self, own: &Column, transition: &Transition) {
+        if let Some(problem) = self.hiding_default(own, &transition.down) {
+            let verdict = Verdict::refused(format!("{problem}; finish the earlier change first"));
+            self.need(format!("make `{}` optional", own.name), verdict);
+        }
+
+        let first_declaration = self.applied().find_map(|(_, used)| used.column(&own.name));
+        let was_added_as_optional =
+            transition.fills_new_column() && first_declaration.is_some_and(|used| used.is_nullable);
+        if was_added_as_optional && !own.nullable {
+            let advice = "its trigger accepts NULL; finish the earlier change first";
+            self.note(format!("require `{}`", own.name), Verdict::refused(advice));
+        }
+    }
+
+    /// Plans the removal of a backfill's trigger and record. A backfill that hasn't reached all
+    /// rows is given up.
+    fn end_fill(&mut self, own: &'a Column, transition: &Transition) {
+        if !transition.down.is_empty() && transition.stage == Stage::Open && own.fill.is_some() {
+            let (_, filling) = self.filling(own);
+            self.plan(transition.clone(), Action::Prove(filling));
+        }
+
+        if transition.stage <= Stage::Filling && transition.fills_new_column() {
+            let caution = "the rows that it hasn't reached keep NULL; to finish it, give the \
+                           field its `fill` again";
+            let difference =
+                self.note(format!("give up the backfill of `{}`", own.name), Verdict::Now);
+            difference.caution = Some(caution.to_owned());
+        }
+
+        self.plan(transition.clone(), Action::Forget);
+    }
+
     /// Plans to recreate a backfill's trigger if it is missing or broken, or if its expression has
-    /// changed and the trigger is still needed (`stays`). Returns whether that was planned.
-    fn renew_fill(&mut self, own: &'a Column, stored: &Transition, stays: bool) -> bool {
+    /// changed and the trigger stays. Returns whether that was planned.
+    fn renew_fill(&mut self, own: &'a Column, stored: &Transition, fate: TriggerFate) -> bool {
         let fault = self.fault(stored);
         if own.fill.is_none() {
-            match fault {
-                // Only versions in which the column is required need this trigger. The field is
-                // optional here, so the repair is left to the version that has the `fill`.
-                Some(health) if own.nullable && !stored.fills_new_column() => {
-                    let advice = "start the version that has its `fill`".to_owned();
-                    self.note_fault(stored, health, Verdict::Left(advice)).is_needed =
-                        health == Health::Broken;
-                }
-                Some(health) => {
-                    let advice =
-                        "give the field its `fill` again, or first start the version that has it";
-                    self.note_fault(stored, health, Verdict::refused(advice));
-                }
-                None => {}
+            if let Some(health) = fault {
+                self.note_fault_without_fill(own, stored, health);
             }
             return false;
         }
-        let (transition, filling) = self.filling(own);
-        let problem = self.missing_down(&filling).filter(|_| !stored.down.is_empty());
-        let verdict = problem
-            .or_else(|| self.fill_problem(own, &transition, &filling).filter(|_| fault.is_none()))
-            .unwrap_or(Verdict::Now);
-        if let Some(health) = fault {
-            self.note_fault(stored, health, verdict);
-        } else if stays
-            && !matches!(stored.purpose, Purpose::Fill { hash, .. } if hash == self.fill_hash(own))
-        {
-            let caution = "rows that have a value keep it; correct them in a `once_per_batch` step";
-            self.note(format!("change the `fill` of `{}`", own.name), verdict).caution =
-                Some(caution.to_owned());
-        } else {
+
+        let has_same_expressions =
+            matches!(stored.purpose, Purpose::Fill { hash, .. } if hash == self.fill_hash(own));
+        if fault.is_none() && (fate == TriggerFate::Ends || has_same_expressions) {
             return false;
         }
+
+        let (planned, filling) = self.filling(own);
+        let mut refusal = if stored.down.is_empty() { None } else { self.missing_down(&filling) };
+        if refusal.is_none() && fault.is_none() {
+            refusal = self.fill_problem(own, &planned, &filling);
+        }
+        let verdict = refusal.unwrap_or(Verdict::Now);
+
+        if let Some(health) = fault {
+            self.note_fault(stored, health, verdict);
+        } else {
+            let caution = "rows that have a value keep it; correct them in a `once_per_batch` step";
+            let difference = self.note(format!("change the `fill` of `{}`", own.name), verdict);
+            difference.caution = Some(caution.to_owned());
+        }
+
         let transition = Transition {
             stage: Stage::Open,
             has_trigger: true,
             is_suspect: stored.is_suspect,
-            ..transition
+            ..planned
         };
         self.plan(
             transition,
@@ -193,16 +250,34 @@ impl<'a> TableDiff<'a> {
         true
     }
 
+    /// Reports a faulty trigger that this version can't recreate, because its field has no `fill`.
+    fn note_fault_without_fill(&mut self, own: &Column, stored: &Transition, health: Health) {
+        if own.nullable && !stored.fills_new_column() {
+            // Only versions in which the column is required need this trigger. The field is
+            // optional here, so the repair is left to the version that has the `fill`.
+            let advice = "start the version that has its `fill`".to_owned();
+            let difference = self.note_fault(stored, health, Verdict::Left(advice));
+            // A broken trigger makes this version's writes fail too.
+            difference.is_needed = health == Health::Broken;
+        } else {
+            let advice = "give the field its `fill` again, or first start the version that has it";
+            self.note_fault(stored, health, Verdict::refused(advice));
+        }
+    }
+
     /// Returns the reason why a backfill's trigger can't be removed yet, or `None` if it can.
     fn fill_hold(&self, own: &Column, transition: &Transition) -> Option<Verdict> {
-        let old_columns =
-            || transition.down.iter().find_map(|old| self.retirement_hold(old, &own.name));
         // The trigger is needed while a running version lacks the column, and also while one
         // version may write `NULL` that another can't read.
         let is_required = self.is_required_by_any(own);
         let writers =
             self.users(&own.name, |used| used.is_none_or(|used| used.is_nullable && is_required));
-        Verdict::waits(&writers).or_else(old_columns)
+        if let Some(waits) = Verdict::waits(&writers) {
+            return Some(waits);
+        }
+
+        // It is also needed while it must keep an old column up to date.
+        transition.down.iter().find_map(|old| self.retirement_hold(old, &own.name))
     }
 
     /// Adds the change that ends a backfill: the column becomes required or, if the field is
@@ -217,28 +292,41 @@ impl<'a> TableDiff<'a> {
         }
     }
 
-    /// Returns the `down` expressions for the columns that a field's `fill` reads.
+    /// Returns the `down` expressions for the columns that a field's `fill` reads, as pairs of the
+    /// old column's name and the SQL. Any field of the struct may declare them.
     fn downs(&self, own: &'a Column) -> impl Iterator<Item = &'a (String, String)> {
         let all = self.own.columns.iter().flat_map(|column| &column.down);
         all.filter(|(old, _)| own.fill.as_ref().is_some_and(|sql| mentions(sql, old)))
     }
 
+    /// Returns a hash of a field's `fill` and of its `down` expressions. It is stored with the
+    /// transition, so that a later version notices a changed expression.
     fn fill_hash(&self, own: &'a Column) -> u32 {
-        hash(own.fill.iter().chain(self.downs(own).map(|(_, sql)| sql)).map(String::as_str))
+        let downs = self.downs(own).map(|(_, sql)| sql);
+        hash(own.fill.iter().chain(downs).map(String::as_str))
     }
 
+    /// Prepares `sql`, a `fill` or a `down`, as the expression for `column`. `is_required` means
+    /// that some version can't read `NULL` in that column.
     fn formula(&self, column: &str, sql: &str, is_required: bool) -> Formula {
-        let added =
+        // The inputs are the existing and the new columns of this table that the SQL mentions. A
+        // subquery may mention columns of other tables, which don't count.
+        let new_fields =
             self.own.columns.iter().filter(|field| self.actual.column(&field.name).is_none());
-        let names = self.actual.columns.iter().chain(added).map(|column| &column.name);
+        let names = self.actual.columns.iter().chain(new_fields).map(|column| &column.name);
         let own_part = without_other_tables(sql, [&self.own.name, &self.actual.name]);
         let inputs = names.filter(|name| mentions(&own_part, name)).cloned().collect();
+
+        // The old column of a `down` has no field.
         let target = self.own.column(column).or(self.actual.column(column));
-        let sql =
-            target.map_or(sql.to_owned(), |target| self.kind().stored(sql, &self.capacity(target)));
+        let stored_form = match target {
+            Some(target) => self.kind().stored(sql, &self.capacity(target)),
+            None => sql.to_owned(),
+        };
+
         Formula {
             column: column.to_owned(),
-            sql,
+            sql: stored_form,
             inputs,
             is_required,
             is_text: target.is_some_and(Column::is_text),
@@ -248,86 +336,96 @@ impl<'a> TableDiff<'a> {
     /// Builds the transition record and the trigger's expressions for a field's `fill`.
     fn filling(&self, own: &'a Column) -> (Transition, Filling) {
         let stored = self.transition(&own.name);
-        let is_new =
-            stored.map_or(self.actual.column(&own.name).is_none(), Transition::fills_new_column);
-        let value = self.formula(
-            &own.name,
-            own.fill.as_deref().unwrap_or_default(),
-            self.is_required_by_any(own),
-        );
-        let removed: Vec<_> = value
-            .inputs
-            .iter()
-            .filter(|input| is_new && !self.is_declared(input))
-            .cloned()
-            .collect();
-        let down: Vec<_> = removed
-            .iter()
-            .filter_map(|old| {
-                let (_, sql) = self.downs(own).find(|(column, _)| column == old)?;
-                let is_kept = !self.readers(old).is_empty()
-                    || stored.is_some_and(|transition| transition.down.contains(old));
-                is_kept.then(|| self.formula(old, sql, !self.is_optional_for_all(old)))
-            })
-            .collect();
-        let fields = value
-            .inputs
-            .iter()
-            .filter(|input| **input != own.name)
-            .filter_map(|input| self.own.column(input));
-        let awaited = fields.clone().filter(|field| !field.nullable && field.fill.is_some());
-        let awaited = awaited.map(|field| field.name.clone()).collect();
-        let twins: Vec<_> = fields
-            .filter_map(|field| Some([field.name.clone(), self.twin_of(field)?.to_owned()]))
-            .collect();
-
-        let siblings: Vec<_> = self
-            .own
-            .columns
-            .iter()
-            .filter_map(|field| {
-                let sql = field.fill.as_ref().filter(|sql| {
-                    field.name != own.name && down.iter().any(|old| mentions(sql, &old.column))
-                })?;
-                Some(self.formula(&field.name, sql, !field.nullable))
-            })
-            .collect();
-
-        let mut inputs = value.inputs.clone();
-        inputs.extend(
-            siblings
-                .iter()
-                .flat_map(|sibling| sibling.inputs.iter().chain([&sibling.column]))
-                .cloned(),
-        );
-        inputs.extend(
-            twins
-                .iter()
-                .map(|[_, old]| old)
-                .chain(down.iter().flat_map(|old| &old.inputs))
-                .cloned(),
-        );
-        let transition = Transition {
-            number: stored.map_or(0, |transition| transition.number),
-            has_trigger: !self.without_value(own).is_empty() || !down.is_empty(),
-            down: down.iter().map(|old| old.column.clone()).collect(),
-            ..Transition::new(
-                &self.table,
-                &own.name,
-                Purpose::Fill { inputs, is_new, hash: self.fill_hash(own) },
-            )
+        // Once the backfill has begun, the column exists, and only the record shows that it is new.
+        let is_new = match stored {
+            Some(stored) => stored.fills_new_column(),
+            None => self.actual.column(&own.name).is_none(),
         };
+        let sql = own.fill.as_deref().unwrap_or_default();
+        let value = self.formula(&own.name, sql, self.is_required_by_any(own));
+
+        // A new column replaces those of its inputs that the struct no longer has.
+        let removed: Vec<String> = if is_new {
+            value.inputs.iter().filter(|input| !self.is_declared(input)).cloned().collect()
+        } else {
+            Vec::new()
+        };
+        let down = self.down_formulas(own, &removed);
+        let siblings = self.sibling_formulas(own, &down);
+
+        // Other triggers may write the inputs that are fields: those of a backfill or of a rename.
+        let mut awaited = Vec::new();
+        let mut twins = Vec::new();
+        for input in &value.inputs {
+            if *input == own.name {
+                continue;
+            }
+            let Some(field) = self.own.column(input) else { continue };
+            if !field.nullable && field.fill.is_some() {
+                awaited.push(field.name.clone());
+            }
+            if let Some(old) = self.twin_of(field) {
+                twins.push([field.name.clone(), old.to_owned()]);
+            }
+        }
+
         let is_cleared = value.is_required
             && self.kind().triggers_recognise_cascades()
-            && [self.actual, self.own].iter().any(|table| is_cleared(table, &own.name));
-        (transition, Filling { value, removed, awaited, twins, down, siblings, is_cleared })
+            && (is_cleared(self.actual, &own.name) || is_cleared(self.own, &own.name));
+        let filling = Filling { value, removed, awaited, twins, down, siblings, is_cleared };
+
+        let purpose =
+            Purpose::Fill { inputs: trigger_inputs(&filling), is_new, hash: self.fill_hash(own) };
+        let transition = Transition {
+            number: stored.map_or(0, |transition| transition.number),
+            has_trigger: !self.without_value(own).is_empty() || !filling.down.is_empty(),
+            down: filling.down.iter().map(|old| old.column.clone()).collect(),
+            ..Transition::new(&self.table, &own.name, purpose)
+        };
+        (transition, filling)
     }
 
+    /// Returns the `down` formulas of the `removed` columns that a field's trigger must keep up to
+    /// date: those that a reader uses, and those that the recorded trigger writes already.
+    fn down_formulas(&self, own: &'a Column, removed: &[String]) -> Vec<Formula> {
+        let stored = self.transition(&own.name);
+        let mut formulas = Vec::new();
+        for old in removed {
+            let Some((_, sql)) = self.downs(own).find(|(column, _)| column == old) else {
+                continue;
+            };
+            let is_used = !self.readers(old).is_empty();
+            let is_written = stored.is_some_and(|transition| transition.down.contains(old));
+            if is_used || is_written {
+                let is_required = !self.is_optional_for_all(old);
+                formulas.push(self.formula(old, sql, is_required));
+            }
+        }
+        formulas
+    }
+
+    /// Returns the `fill` formulas of the other fields that replace one of the old columns in
+    /// `down`, as when a column is split in two.
+    fn sibling_formulas(&self, own: &Column, down: &[Formula]) -> Vec<Formula> {
+        let mut formulas = Vec::new();
+        for field in &self.own.columns {
+            let Some(sql) = &field.fill else { continue };
+            if field.name != own.name && down.iter().any(|old| mentions(sql, &old.column)) {
+                let is_required = !field.nullable;
+                formulas.push(self.formula(&field.name, sql, is_required));
+            }
+        }
+        formulas
+    }
+
+    /// Whether this version or a running one can't read `NULL` in the column of a field.
     fn is_required_by_any(&self, own: &Column) -> bool {
         !own.nullable
             || !self.users(&own.name, |used| used.is_some_and(|used| !used.is_nullable)).is_empty()
     }
 
+    /// Whether an existing column is nullable, and all running versions that use it can read
+    /// `NULL`.
     fn is_optional_for_all(&self, column: &str) -> bool {
         self.actual.column(column).is_some_and(|column| column.nullable)
             && self.users(column, |used| used.is_some_and(|used| !used.is_nullable)).is_empty()
@@ -335,19 +433,40 @@ impl<'a> TableDiff<'a> {
 
     /// Refuses a backfill that replaces a column which another version still uses, unless a
     /// suitable `down` expression keeps that old column up to date.
-    fn missing_down(&self, Filling { removed, down, .. }: &Filling) -> Option<Verdict> {
-        removed.iter().find_map(|old| {
-            let advice = match down.iter().find(|formula| formula.column == *old) {
-                None => format!("compute it with `#[dd(down({old} = \"…\"))]`, or keep that field and write both"),
-                Some(formula) => {
-                    let replaces = |field: &Column| field.fill.as_ref().is_some_and(|sql| mentions(sql, old));
-                    let other = formula.inputs.iter().find(|input| *input != old && !self.own.column(input).is_some_and(replaces))?;
-                    format!("its `down` reads `{other}`, whose changes it wouldn't follow; keep that field and write both")
+    fn missing_down(&self, filling: &Filling) -> Option<Verdict> {
+        for old in &filling.removed {
+            let users = self.users_and_external_readers(old);
+            if users.is_empty() {
+                continue;
+            }
+
+            let advice = match filling.down.iter().find(|formula| formula.column == *old) {
+                Some(down) => {
+                    let Some(other) = self.unfollowed_input(down) else { continue };
+                    format!(
+                        "its `down` reads `{other}`, whose changes it wouldn't follow; keep that field and write both"
+                    )
                 }
+                None => format!(
+                    "compute it with `#[dd(down({old} = \"…\"))]`, or keep that field and write both"
+                ),
             };
-            let predicate = format!("uses `{old}`, which this version must keep up to date; {advice}");
-            Some(Verdict::unless_used(&self.users_and_external_readers(old), &predicate)).filter(|verdict| *verdict != Verdict::Now)
-        })
+            let predicate =
+                format!("uses `{old}`, which this version must keep up to date; {advice}");
+            return Some(Verdict::unless_used(&users, &predicate));
+        }
+        None
+    }
+
+    /// Returns an input of a `down` whose changes wouldn't reach the old column. Only the fields
+    /// whose `fill` reads the old column have a trigger that computes it again.
+    fn unfollowed_input<'f>(&self, down: &'f Formula) -> Option<&'f String> {
+        let old = &down.column;
+        let replaces_old =
+            |field: &Column| field.fill.as_ref().is_some_and(|sql| mentions(sql, old));
+        down.inputs
+            .iter()
+            .find(|input| *input != old && !self.own.column(input).is_some_and(replaces_old))
     }
 
     /// Refuses to make a column required while a foreign key's `SET NULL` action can clear it.
@@ -358,19 +477,29 @@ impl<'a> TableDiff<'a> {
     /// There is one exception. If the struct itself keeps `SET NULL`, the action is meant to fail,
     /// and on some databases the trigger can make it fail.
     fn clearing_key(&self, own: &Column) -> Option<Verdict> {
-        let mut names = self.names(own.renamed_from.as_ref().unwrap_or(&own.name));
-        let fails_it = self.kind().triggers_recognise_cascades()
-            && is_cleared(self.own, &own.name)
-            && names.iter().all(|name| *name == own.name || self.actual.column(name).is_none());
-        names.push(own.name.clone());
-        let is_unsafe = names.iter().any(|name| is_cleared(self.actual, name)) && !fails_it;
         let writers = self.without_value(own);
-        let predicate = &format!(
+        if own.nullable || writers.is_empty() {
+            return None;
+        }
+
+        // During a rename, the foreign key may be on the column with the other name.
+        let names = self.names(own.renamed_from.as_ref().unwrap_or(&own.name));
+        let can_be_cleared = is_cleared(self.actual, &own.name)
+            || names.iter().any(|name| is_cleared(self.actual, name));
+        let has_other_name =
+            names.iter().any(|name| *name != own.name && self.actual.column(name).is_some());
+        let trigger_fails_action = self.kind().triggers_recognise_cascades()
+            && is_cleared(self.own, &own.name)
+            && !has_other_name;
+        if !can_be_cleared || trigger_fails_action {
+            return None;
+        }
+
+        let predicate = format!(
             "accepts the NULL that its foreign key sets; keep the field an `Option` until \
              `{Program} sync` has removed the `set null`"
         );
-        (is_unsafe && !own.nullable && !writers.is_empty())
-            .then(|| Verdict::unless_used(&writers, predicate))
+        Some(Verdict::unless_used(&writers, &predicate))
     }
 
     /// Refuses a backfill whose trigger would store wrong values for the running versions that need
@@ -381,38 +510,70 @@ impl<'a> TableDiff<'a> {
         transition: &Transition,
         filling: &Filling,
     ) -> Option<Verdict> {
-        let kind = self.kind();
-        let inputs = &filling.value.inputs;
-        let mut columns =
-            inputs.iter().filter_map(|input| self.actual.column(input).or(self.own.column(input)));
-        let rival = self.unmanaged_objects().iter().find(|object| {
-            object.tie == Tie::Later && inputs.iter().any(|input| object.uses(input))
-                || object.tie == Tie::Unordered && object.uses(&own.name)
-                || transition.down.iter().any(|old| object.competes_for(old))
-        });
-        let problem = if let Some(input) = columns.find(|input| !kind.shows_to_triggers(input)) {
-            format!("a trigger can't read `{}`, which the database computes", input.name)
-        } else if !own.has_plain_default() {
-            "the column's default is an expression".to_owned()
-        } else if let Some(input) =
-            filling.removed.iter().find(|column| self.changes_unseen(self.actual, column))
-        {
-            format!("a foreign key action changes `{input}` without firing a trigger")
-        } else if let Some(problem) = self.down_problem(own, filling) {
-            problem
-        } else if let Some(rival) = rival {
-            format!("{} uses the same columns as the backfill's trigger", rival.title)
-        } else {
-            self.echoing_trigger()?
-        };
+        let problem = self.fill_trigger_problem(own, transition, filling)?;
+
+        // If all running versions write the new column, the trigger serves the readers of an old
+        // one.
         let mut versions = self.without_value(own);
-        if let ([], [old, ..]) = (&versions[..], &transition.down[..]) {
+        if versions.is_empty()
+            && let Some(old) = transition.down.first()
+        {
             versions = self.readers(old);
         }
+
         let predicate = format!(
             "writes rows without it, and {problem}; release the field as an `Option` without a `fill` first"
         );
         Some(Verdict::unless_used(&versions, &predicate))
+    }
+
+    /// Returns the reason why a backfill's trigger would store wrong values, or `None` if it works.
+    fn fill_trigger_problem(
+        &self,
+        own: &Column,
+        transition: &Transition,
+        filling: &Filling,
+    ) -> Option<String> {
+        let inputs = &filling.value.inputs;
+        for input in inputs {
+            if let Some(column) = self.actual.column(input).or(self.own.column(input))
+                && !self.kind().shows_to_triggers(column)
+            {
+                return Some(format!(
+                    "a trigger can't read `{}`, which the database computes",
+                    column.name
+                ));
+            }
+        }
+
+        if !own.has_plain_default() {
+            return Some("the column's default is an expression".to_owned());
+        }
+        for input in &filling.removed {
+            if self.changes_unseen(self.actual, input) {
+                return Some(format!(
+                    "a foreign key action changes `{input}` without firing a trigger"
+                ));
+            }
+        }
+        if let Some(problem) = self.down_problem(own, filling) {
+            return Some(problem);
+        }
+
+        for object in self.unmanaged_objects() {
+            let may_change_input_later =
+                object.tie == Tie::Later && inputs.iter().any(|input| object.uses(input));
+            let may_miss_value = object.tie == Tie::Unordered && object.uses(&own.name);
+            let competes_for_old_column =
+                transition.down.iter().any(|old| object.competes_for(old));
+            if may_change_input_later || may_miss_value || competes_for_old_column {
+                return Some(format!(
+                    "{} uses the same columns as the backfill's trigger",
+                    object.title
+                ));
+            }
+        }
+        self.echoing_trigger()
     }
 
     /// Returns the reason why the trigger for a `fill` with `down` couldn't tell whether a
@@ -423,31 +584,34 @@ impl<'a> TableDiff<'a> {
         Filling { removed, down, siblings, .. }: &Filling,
     ) -> Option<String> {
         for Formula { column: old, .. } in down {
-            let is_other = |transition: &&Transition| {
-                transition.writes(old)
-                    || transition.twin() == Some(old)
-                    || transition.down.contains(old)
-                        && self.own.column(&transition.target).is_none()
-            };
-            if self.transitions.iter().any(is_other) {
+            let has_earlier_change = self.transitions.iter().any(|transition| {
+                // A `down` for a field of this struct belongs to the present change.
+                let is_other_down =
+                    transition.down.contains(old) && self.own.column(&transition.target).is_none();
+                transition.writes(old) || transition.twin() == Some(old.as_str()) || is_other_down
+            });
+            if has_earlier_change {
                 return Some(format!("an earlier change of `{old}` must be finished first"));
             }
             if let Some(problem) = self.hiding_default(own, std::slice::from_ref(old)) {
                 return Some(problem);
             }
         }
-        let is_unlike = |sibling: &&Formula| {
-            sibling.inputs.iter().filter(|input| !self.is_declared(input)).ne(removed)
-                || !self
-                    .having(|used| {
-                        used.column(&sibling.column).is_some() && used.column(&own.name).is_none()
-                    })
-                    .is_empty()
-        };
-        let other = &siblings.iter().find(is_unlike)?.column;
-        Some(format!(
-            "`{other}` replaces some of the same columns, but not all in the same release"
-        ))
+
+        // The fields of a split must replace the same old columns, and be added together.
+        for sibling in siblings {
+            let other = &sibling.column;
+            let replaced = sibling.inputs.iter().filter(|input| !self.is_declared(input));
+            let replaces_same_columns = replaced.eq(removed);
+            let with_only_sibling = self
+                .having(|used| used.column(other).is_some() && used.column(&own.name).is_none());
+            if !replaces_same_columns || !with_only_sibling.is_empty() {
+                return Some(format!(
+                    "`{other}` replaces some of the same columns, but not all in the same release"
+                ));
+            }
+        }
+        None
     }
 
     /// Returns a problem description if the field is optional and a column that it replaces has a
@@ -456,8 +620,11 @@ impl<'a> TableDiff<'a> {
     /// The trigger then can't tell an inserted `None` from an old version's insert that uses the
     /// default.
     fn hiding_default(&self, own: &Column, replaced: &[String]) -> Option<String> {
+        if !own.nullable {
+            return None;
+        }
         let has_default = |old: &&String| self.actual.column(old).is_some_and(Column::has_default);
-        let old = replaced.iter().find(has_default).filter(|_| own.nullable)?;
+        let old = replaced.iter().find(has_default)?;
         Some(format!("`{old}` has a default, so a trigger can't tell which one an insert set"))
     }
 
@@ -465,51 +632,87 @@ impl<'a> TableDiff<'a> {
     /// required column.
     fn may_fail(&self, formula: &Formula) -> bool {
         let Formula { sql, inputs, is_required, .. } = formula;
-        let is_optional = |input: &String| {
-            self.own
-                .column(input)
-                .or(self.actual.column(input))
-                .is_some_and(|column| column.nullable)
-        };
-        let is_partial = ["nullif", "case", "select"].iter().any(|word| mentions(sql, word))
+        let has_cast = mentions(sql, "cast") || has_operator(sql, "::");
+        if has_cast {
+            return true;
+        }
+        if !*is_required || begins_with_call(sql, "coalesce") {
+            return false;
+        }
+
+        // These can give `NULL` even if all inputs have values.
+        let may_give_null = ["nullif", "case", "select"].iter().any(|word| mentions(sql, word))
             || has_operator(sql, "->");
-        mentions(sql, "cast")
-            || has_operator(sql, "::")
-            || *is_required
-                && !begins_with_call(sql, "coalesce")
-                && (is_partial || inputs.iter().any(is_optional))
+        let has_optional_input = inputs.iter().any(|input| {
+            let column = self.own.column(input).or(self.actual.column(input));
+            column.is_some_and(|column| column.nullable)
+        });
+        may_give_null || has_optional_input
     }
 
     /// Refuses a field whose column is out of date, because a later version has moved its values to
     /// another column and stopped writing it.
     pub(super) fn refuse_replaced(&mut self, own: &Column) {
+        if self.situation.role == Role::Development {
+            return;
+        }
         let name = &own.name;
-        let heir = self.applied().find_map(|(version, used)| {
-            let (heir, _) = used.fills.iter().find(|(_, sql)| mentions(sql, name))?;
-            let mut later = self
-                .applied()
-                .filter(|(other, _)| other.id == version.id || other.follows(version));
-            let is_left = later.all(|(_, used)| used.column(name).is_none());
-            let is_apart = self.actual.column(heir).is_some()
+        let Some(heir) = self.detached_heir(name) else { return };
+
+        let advice = format!(
+            "its values have moved to `{heir}`, and nothing has written it since; run a version that \
+             has `{heir}`, or add a field with another name and a `fill`"
+        );
+        self.need(format!("use the column `{name}`"), Verdict::refused(advice));
+    }
+
+    /// Returns the column that a recorded version has filled from the column `old`, if this struct
+    /// lacks it, and neither a version nor a trigger has kept `old` up to date since.
+    fn detached_heir(&self, old: &str) -> Option<&'a str> {
+        for (version, used) in self.applied() {
+            let Some((heir, _)) = used.fills.iter().find(|(_, sql)| mentions(sql, old)) else {
+                continue;
+            };
+
+            let is_still_written = self.applied().any(|(other, other_use)| {
+                let is_same_or_later = other.id == version.id || other.follows(version);
+                is_same_or_later && other_use.column(old).is_some()
+            });
+            let is_detached = self.actual.column(heir).is_some()
                 && !self.is_declared(heir)
                 && self.transition(heir).is_none();
-            (is_left && is_apart).then_some(heir)
-        });
-        if let Some(heir) = heir.filter(|_| self.situation.role != Role::Development) {
-            let advice = format!(
-                "its values have moved to `{heir}`, and nothing has written it since; run a version that \
-                 has `{heir}`, or add a field with another name and a `fill`"
-            );
-            self.need(format!("use the column `{name}`"), Verdict::refused(advice));
+            if !is_still_written && is_detached {
+                return Some(heir.as_str());
+            }
         }
+        None
     }
+}
+
+/// Returns all columns that the trigger of a backfill uses, and that therefore can't be dropped
+/// while it exists. A name may be listed more than once.
+fn trigger_inputs(filling: &Filling) -> Vec<String> {
+    let mut inputs = filling.value.inputs.clone();
+    for sibling in &filling.siblings {
+        inputs.extend_from_slice(&sibling.inputs);
+        inputs.push(sibling.column.clone());
+    }
+    for [_, old_name] in &filling.twins {
+        inputs.push(old_name.clone());
+    }
+    for down in &filling.down {
+        inputs.extend_from_slice(&down.inputs);
+    }
+    inputs
 }
 
 /// Whether a foreign key of the table sets the column to `NULL`.
 fn is_cleared(table: &Table, column: &String) -> bool {
-    let clears = Some(declared::Action::SetNull);
+    let set_null = Some(declared::Action::SetNull);
     table.foreign_keys.iter().filter(|key| key.columns.contains(column)).any(|key| {
-        let deletion_sets = key.on_delete_sets.is_empty() || key.on_delete_sets.contains(column);
-        key.on_update == clears || key.on_delete == clears && deletion_sets
+        // `on_delete` sets all columns of the key, unless it lists some.
+        let deletion_sets_it = key.on_delete_sets.is_empty() || key.on_delete_sets.contains(column);
+        let is_cleared_on_delete = key.on_delete == set_null && deletion_sets_it;
+        key.on_update == set_null || is_cleared_on_delete
     })
 }

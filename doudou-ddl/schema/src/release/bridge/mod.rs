@@ -129,16 +129,35 @@ impl Situation<'_> {
     /// Returns a warning if a new foreign key can make running versions fail when they delete a row
     /// of the referenced table.
     fn parent_caution(&self, key: &ForeignKey) -> Option<String> {
+        // An action such as `CASCADE` changes the referencing rows, and lets the deletion succeed.
+        if effect(key.on_delete).is_some() {
+            return None;
+        }
+
         let parent = self.facts.wanted.iter().find(|table| table.full_name() == key.parent)?;
         let mut users = self.running.clone();
-        users.retain(|version| effect(key.on_delete).is_none() && version.table(parent).is_some());
+        users.retain(|version| version.table(parent).is_some());
         sentence(&users, &format!("fails to delete a row of `{}` that it refers to", key.parent))
     }
 }
 
-/// The reasons why changes were refused in earlier plans of this sync, by table and column. An
-/// entry without a column is for the table's indexes and constraints.
-pub(crate) type Obstacles = BTreeMap<(String, Option<String>), String>;
+/// The reasons why changes were refused in earlier plans of this sync.
+pub(crate) type Obstacles = BTreeMap<ObstacleKey, String>;
+
+/// The part of a table whose change was refused. The names are in lower case, because a plan may
+/// spell them so.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ObstacleKey {
+    table: String,
+    /// `None` stands for the table's indexes and constraints.
+    column: Option<String>,
+}
+
+impl ObstacleKey {
+    pub(crate) fn new(table: &str, column: Option<&str>) -> Self {
+        Self { table: table.to_lowercase(), column: column.map(str::to_lowercase) }
+    }
+}
 
 /// The result of [`bridge`].
 #[derive(Debug, Default)]
@@ -164,12 +183,15 @@ pub(crate) struct Bridge {
     pub(crate) replaced_keys: Vec<ReplacedKey>,
     /// The tables without a struct that a later pass of this sync drops.
     pub(crate) late_drops: BTreeSet<String>,
+    /// The keys and columns that a new foreign key can't refer to yet.
     pub(crate) unready: Vec<Unready>,
     /// The existing tables, or columns of them, that this sync drops in any pass.
     pub(crate) drops: Vec<(TableName, Option<String>)>,
 }
 
 impl Bridge {
+    /// Adds the result for one table. `replaced_keys` and `late_drops` aren't copied, because they
+    /// are decided for all tables together.
     fn append(&mut self, mut part: Self) {
         self.tables.append(&mut part.tables);
         self.differences.append(&mut part.differences);
@@ -182,6 +204,7 @@ impl Bridge {
         self.keeps_tables |= part.keeps_tables;
     }
 
+    /// Returns the definition that the table with this name gets in this pass.
     pub(crate) fn table(&self, name: &TableName) -> Option<&Table> {
         self.tables.iter().find(|table| table.full_name() == *name)
     }
@@ -189,14 +212,16 @@ impl Bridge {
     /// Returns the tasks to run in this pass, each with its table. The list ends after the first
     /// task that renames a table, because later tasks still refer to the old name.
     pub(crate) fn due_tasks(&self) -> Vec<(&Task, &Table)> {
-        let mut parts =
-            self.tasks.split_inclusive(|task| matches!(task.action, Action::ReplaceAlias));
-        parts
-            .next()
-            .unwrap_or_default()
-            .iter()
-            .filter_map(|task| Some((task, self.table(&task.table)?)))
-            .collect()
+        let mut due = Vec::new();
+        for task in &self.tasks {
+            if let Some(table) = self.table(&task.table) {
+                due.push((task, table));
+            }
+            if matches!(task.action, Action::ReplaceAlias) {
+                break;
+            }
+        }
+        due
     }
 
     /// Adds a change to `differences`, marked as one that this version can work without. Returns

@@ -1,6 +1,6 @@
 //! The state and the helper methods for comparing one struct with its existing table.
 
-use super::{Bridge, Role, Situation};
+use super::{Bridge, ObstacleKey, Role, Situation};
 use crate::Kind;
 use crate::capacity::Capacity;
 use crate::declared::{Column, Table};
@@ -33,6 +33,7 @@ pub(super) struct TableDiff<'a> {
 }
 
 impl<'a> TableDiff<'a> {
+    /// Begins the comparison. The planned table is the struct, still without any column.
     pub(super) fn new(situation: &'a Situation<'a>, own: &'a Table, actual: &'a Table) -> Self {
         let users =
             situation.running.iter().filter_map(|version| Some((*version, version.table(own)?)));
@@ -77,8 +78,10 @@ impl<'a> TableDiff<'a> {
 
     /// Returns the running versions and the external readers that use `column`.
     pub(super) fn users_and_external_readers(&self, column: &str) -> Vec<&'a Version> {
-        let outsiders = self.readers(column).into_iter().filter(|version| version.is_reader());
-        self.users(column, |used| used.is_some()).into_iter().chain(outsiders).collect()
+        let users = self.users(column, |used| used.is_some());
+        let external_readers =
+            self.readers(column).into_iter().filter(|version| version.is_reader());
+        users.into_iter().chain(external_readers).collect()
     }
 
     /// Returns all recorded versions that have used the table, running or not, each with its
@@ -123,28 +126,32 @@ impl<'a> TableDiff<'a> {
 
     /// Returns the name of a column or, during an unfinished rename, both its old and its new name.
     pub(super) fn names(&self, column: &str) -> Vec<String> {
-        let mut twins = self
-            .transitions
-            .iter()
-            .filter_map(|transition| Some([transition.twin()?, &*transition.target]));
-        let names = twins.find(|names| names.contains(&column)).map_or(vec![column], Vec::from);
-        names.into_iter().map(str::to_owned).collect()
+        for transition in &self.transitions {
+            let Some(old) = transition.twin() else { continue };
+            let new = transition.target.as_str();
+            if old == column || new == column {
+                return vec![old.to_owned(), new.to_owned()];
+            }
+        }
+        vec![column.to_owned()]
     }
 
     /// Returns `column`, followed by the columns that replace it in other versions and that this
     /// struct lacks. A trigger copies values between them in both directions.
     pub(super) fn with_heirs(&self, column: &str) -> Vec<String> {
-        let is_source = |transition: &&&Transition| {
-            (Stage::Filling..Stage::Closed).contains(&transition.stage)
-                && !self.is_declared(&transition.target)
-                && (transition.twin() == Some(column)
-                    || transition.down.iter().any(|old| old == column))
-        };
-        let heirs =
-            self.transitions.iter().filter(is_source).map(|transition| transition.target.clone());
-        [column.to_owned()].into_iter().chain(heirs).collect()
+        let mut names = vec![column.to_owned()];
+        for transition in &self.transitions {
+            let is_active = !matches!(transition.stage, Stage::Abandoned | Stage::Closed);
+            let replaces_column = transition.twin() == Some(column)
+                || transition.down.iter().any(|old| old == column);
+            if is_active && replaces_column && !self.is_declared(&transition.target) {
+                names.push(transition.target.clone());
+            }
+        }
+        names
     }
 
+    /// Returns the values that a column or field of this table can hold.
     pub(super) fn capacity(&self, column: &Column) -> Capacity {
         self.kind().capacity(self.own, column)
     }
@@ -154,22 +161,30 @@ impl<'a> TableDiff<'a> {
     /// Without a column, it answers for the table's constraints. The reasons are the versions in
     /// `needing`, unfinished migration steps, and a refusal earlier in this sync.
     pub(super) fn delay(&self, needing: &[&Version], column: Option<&str>) -> Option<Verdict> {
-        let Situation { has_steps, obstacles, .. } = self.situation;
-        let key = (self.table.name.to_lowercase(), column.map(str::to_lowercase));
-        (Verdict::waits(needing))
-            .or_else(|| has_steps.then_some(Verdict::Next))
-            .or_else(|| obstacles.get(&key).cloned().map(Verdict::Left))
+        if let Some(waits) = Verdict::waits(needing) {
+            return Some(waits);
+        }
+        if self.situation.has_steps {
+            return Some(Verdict::Next);
+        }
+        let reason = self.situation.obstacles.get(&ObstacleKey::new(&self.table.name, column))?;
+        Some(Verdict::Left(reason.clone()))
     }
 
     /// Like [`delay`](Self::delay), for a change that might undo a newer version's migration. A
     /// service that doesn't record its version never makes such a change.
     pub(super) fn delay_undoing(&self, needing: &[&Version], column: &str) -> Option<Verdict> {
-        self.delay(needing, Some(column)).or_else(|| {
+        if let Some(verdict) = self.delay(needing, Some(column)) {
+            return Some(verdict);
+        }
+        if self.situation.role == Role::Unrecorded {
             let reason = "a newer version may need the current definition";
-            (self.situation.role == Role::Unrecorded).then(|| Verdict::Left(reason.to_owned()))
-        })
+            return Some(Verdict::Left(reason.to_owned()));
+        }
+        None
     }
 
+    /// Adds a change to the differences, marked as one that this version can work without.
     pub(super) fn note(&mut self, change: String, verdict: Verdict) -> &mut Difference {
         self.bridge.note(self.own, change, verdict)
     }
@@ -190,21 +205,18 @@ impl<'a> TableDiff<'a> {
         difference
     }
 
+    /// Adds a task, which carries out `action` on a transition after the pass's statements.
     pub(super) fn plan(&mut self, transition: Transition, action: Action) {
-        let has_trigger = |other: &&&Transition| {
-            other.has_trigger
-                && other.stage == Stage::Open
-                && self.fault(other) != Some(Health::Lost)
+        let precedes = self.dependent_trigger(&transition);
+        let reads_unnamed = match &action {
+            Action::Fill(filling) => {
+                let table_names = [&*self.own.name, &*self.actual.name];
+                Reads::new(&filling.value.sql, table_names, &self.situation.facts.code)
+                    .has_unnamed()
+            }
+            _ => false,
         };
-        let mut later = self.transitions.iter().filter(|other| {
-            transition.stage == Stage::Open
-                && other.number > transition.number
-                && other.reads(&transition.target)
-        });
-        let precedes = later.find(has_trigger).map(|other| other.name());
-        let owner = [&*self.own.name, &self.actual.name];
-        let reads_unnamed = matches!(&action, Action::Fill(filling)
-            if Reads::new(&filling.value.sql, owner, &self.situation.facts.code).has_unnamed());
+
         self.bridge.tasks.push(Task {
             table: self.table.full_name(),
             transition,
@@ -212,6 +224,24 @@ impl<'a> TableDiff<'a> {
             precedes,
             reads_unnamed,
         });
+    }
+
+    /// Returns the name of an existing trigger of a later transition that reads the column of the
+    /// open `transition`. If the trigger of `transition` is recreated, it must still fire first.
+    fn dependent_trigger(&self, transition: &Transition) -> Option<String> {
+        if transition.stage != Stage::Open {
+            return None;
+        }
+        for later in &self.transitions {
+            let depends_on_it = later.number > transition.number && later.reads(&transition.target);
+            let trigger_exists = later.has_trigger
+                && later.stage == Stage::Open
+                && self.fault(later) != Some(Health::Lost);
+            if depends_on_it && trigger_exists {
+                return Some(later.name());
+            }
+        }
+        None
     }
 }
 

@@ -18,9 +18,9 @@ use crate::Program;
 use crate::declared::names::same_name;
 use crate::fills::{Fill, fills};
 use crate::plan::{
-    Allow, AtStake, Cause, Change, Edit, Error, Object, Options, Risk, Sign, Statement,
+    Allow, AtStake, Cause, Change, Edit, Error, Object, Options, Plan, Risk, Sign, Statement,
 };
-use crate::release::bridge::{Bridge, Late};
+use crate::release::bridge::{Bridge, Late, ObstacleKey};
 use crate::release::checks::{self, Phase};
 use crate::release::facts::Facts;
 use crate::release::model::difference::Verdict;
@@ -30,18 +30,22 @@ use crate::release::survey::TableStatements;
 use crate::release::{Mode, Pass, Release, Role, Survey};
 
 impl Release {
+    /// Returns the options with which the database's planner migrates to the tables of `bridge`.
     pub(crate) fn options(&self, bridge: &Bridge, facts: &Facts) -> Options {
         let mut options = self.options.clone();
         options.keep_undeclared |= bridge.keeps_undeclared;
         options.replaced_keys.clone_from(&bridge.replaced_keys);
+
         // Ignore the order of columns once versions are recorded. Services add columns at the end,
         // and reordering them would rebuild a table that is in use.
         options.ignore_order |= facts.records.has_versions;
-        let updates = bridge
+
+        let backfills = bridge
             .tasks
             .iter()
             .filter(|task| matches!(task.action, Action::Fill(_) | Action::Copy));
-        options.updated_tables = updates.map(|task| task.table.name.clone()).collect();
+        options.updated_tables = backfills.map(|task| task.table.name.clone()).collect();
+
         if bridge.keeps_tables {
             options.prune = false;
             options.dropped_tables.clear();
@@ -63,42 +67,58 @@ impl Release {
         allow: &[Allow],
     ) -> Result<Pass, Error> {
         self.learned.late = Late::default();
+        // Each round may find changes to leave out. The plan is final once a round finds no new
+        // one.
         loop {
             let mut pass = Pass::new(self.survey(connection).await?, allow);
             checks::run(Phase::Survey, self, connection, &mut pass, &[]).await?;
             if pass.is_refused() || self.mode == Mode::Off {
                 return Ok(pass);
             }
+
             let Survey { bridge, facts, .. } = &pass.survey;
             pass.plan = connection.plan(&bridge.tables, &self.options(bridge, facts)).await?;
-            if self.learn_order(&pass) {
+            // A change that destroys what a `fill` has yet to read must wait for a later pass.
+            let has_new_late_changes = self.learn_order(&pass);
+            if has_new_late_changes {
                 continue;
             }
-            // Don't report a table as having no struct if it has one, and was only left out of the
-            // plan because a later version defines it.
-            let planned: BTreeSet<_> = bridge.tables.iter().map(|table| &table.name).collect();
-            let declared: BTreeSet<_> = self.tables.iter().map(|table| &table.name).collect();
-            pass.plan
-                .kept
-                .retain(|kept| planned.contains(&kept.table) || !declared.contains(&kept.table));
-            pass.plan.kept.retain(|kept| !bridge.late_drops.contains(&kept.table));
+
+            self.correct_kept_tables(&mut pass);
             let changed_tables = Box::pin(self.review_drops(connection, &mut pass)).await?;
-            // A service tests with its compiled field types whether they can read a zero value.
+            // Only the command must guess here. A service tests with its compiled field types
+            // whether they can read a zero value.
             if self.role == Role::Command {
                 refuse_zeros(connection, &mut pass, &self.options).await?;
             }
             Box::pin(self.refuse_breakage(connection, &mut pass, &changed_tables)).await?;
-            let known = self.learned.obstacles.len();
+
+            let obstacles_before = self.learned.obstacles.len();
             for (table, change) in pass.plan.changes_by_table() {
                 if change.is_refused(allow) {
-                    self.learn(&pass.survey, table, change, obstacle(change));
+                    self.postpone_if_possible(&pass.survey, table, change, refusal_reason(change));
                 }
             }
-            if self.learned.obstacles.len() == known {
+            if self.learned.obstacles.len() == obstacles_before {
                 checks::run(Phase::Plan, self, connection, &mut pass, &changed_tables).await?;
                 return Ok(pass);
             }
         }
+    }
+
+    /// Removes from the plan's `kept` list the tables that the planner reports only because this
+    /// pass leaves them out.
+    fn correct_kept_tables(&self, pass: &mut Pass) {
+        let bridge = &pass.survey.bridge;
+        let planned: BTreeSet<_> = bridge.tables.iter().map(|table| &table.name).collect();
+        let declared: BTreeSet<_> = self.tables.iter().map(|table| &table.name).collect();
+        pass.plan.kept.retain(|kept| {
+            // Don't report a table as having no struct if it has one, and was only left out of the
+            // plan because a later version defines it.
+            let is_left_out = declared.contains(&kept.table) && !planned.contains(&kept.table);
+            let is_dropped_later = bridge.late_drops.contains(&kept.table);
+            !is_left_out && !is_dropped_later
+        });
     }
 
     /// Decides which drops need a permission, and which have one. Returns the plan's existing tables.
@@ -113,23 +133,38 @@ impl Release {
         Ok(changed_tables)
     }
 
-    /// Permits the drops that were named, and those of the old columns of finished renames.
+    /// Permits the drops in `allowed_drops`, and those of the old columns of finished renames.
     fn permit_drops(&self, Pass { plan, survey, .. }: &mut Pass) {
         for Statement { table, changes, .. } in &mut plan.statements {
-            for change in changes.iter_mut().filter(|change| change.allow == Some(Allow::Drop)) {
-                let is_stale = matches!((change.object(), &change.edit), (Object::Column(name), Edit::Drop(_))
-                    if survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase())));
-                change.is_permitted = is_stale || self.allows_drop(table, change);
+            for change in changes {
+                if change.allow != Some(Allow::Drop) {
+                    continue;
+                }
+                let is_old_column = match (change.object(), &change.edit) {
+                    (Object::Column(name), Edit::Drop(_)) => {
+                        survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase()))
+                    }
+                    _ => false,
+                };
+                change.is_permitted = is_old_column || self.allows_drop(table, change);
             }
         }
     }
 
+    /// Whether `allowed_drops` names the object that a change of `table` drops.
     pub(crate) fn allows_drop(&self, table: &str, change: &Change) -> bool {
-        let [short, full] = change.paths(table);
-        self.names_drop(&full)
-            || self.names_drop(&short) && !(change.has_namesake && self.has_edition)
+        let [path_without_kind, path_with_kind] = change.paths(table);
+        if self.names_drop(&path_with_kind) {
+            return true;
+        }
+
+        // If an index has the name of a column, then with the edition `book.isbn` means only the
+        // column. The index must be named as `book.index:isbn`.
+        let needs_kind = change.has_namesake && self.has_edition;
+        !needs_kind && self.names_drop(&path_without_kind)
     }
 
+    /// Whether `allowed_drops` has `path`, with or without the table prefix.
     pub(crate) fn names_drop(&self, path: &str) -> bool {
         self.allowed_drops.iter().any(|given| self.is_path(given, path))
     }
@@ -137,49 +172,77 @@ impl Release {
     /// Returns the names in [`Self::allowed_drops`] that concern nothing in this pass or after it.
     #[must_use]
     pub fn idle_drops(&self, pass: &Pass, later: &[(String, Change)]) -> Vec<&str> {
-        // Such a pass may have no plan.
+        // A pass with refusals may have no plan, so all names would seem to be unused.
         if pass.has_refusals() {
             return Vec::new();
         }
-        let later = later.iter().map(|(table, change)| (&**table, change));
-        let changes = pass.plan.changes_by_table().chain(later);
-        let paths: Vec<_> = changes.flat_map(|(table, change)| change.paths(table)).collect();
-        let waiting = pass
-            .survey
-            .differences()
-            .iter()
-            .filter(|difference| difference.verdict != Verdict::Now);
-        let is_idle = |given: &&str| {
-            let tables = [*given, given.rsplit_once('.').map_or(given, |(table, _)| table)];
-            !paths.iter().any(|path| self.is_path(given, path))
-                && !waiting.clone().any(|difference| {
-                    tables.iter().any(|name| self.is_path(name, &difference.table))
-                })
-        };
-        self.allowed_drops.iter().map(String::as_str).filter(is_idle).collect()
+
+        let mut changed_paths: Vec<String> = Vec::new();
+        for (table, change) in pass.plan.changes_by_table() {
+            changed_paths.extend(change.paths(table));
+        }
+        for (table, change) in later {
+            changed_paths.extend(change.paths(table));
+        }
+
+        let mut idle = Vec::new();
+        for given in &self.allowed_drops {
+            let is_changed = changed_paths.iter().any(|path| self.is_path(given, path));
+            if !is_changed && !self.concerns_waiting_table(&pass.survey, given) {
+                idle.push(given.as_str());
+            }
+        }
+        idle
+    }
+
+    /// Whether a user's name for a drop is that of a table with a change that this pass doesn't
+    /// make, or of a part of such a table.
+    fn concerns_waiting_table(&self, survey: &Survey, given: &str) -> bool {
+        // `a.b` may be the part `b` of the table `a`, or the table `b` in the namespace `a`.
+        let before_last_dot = given.rsplit_once('.').map_or(given, |(table, _)| table);
+        survey.differences().iter().any(|difference| {
+            let is_named = self.is_path(given, &difference.table)
+                || self.is_path(before_last_dot, &difference.table);
+            is_named && difference.verdict != Verdict::Now
+        })
     }
 
     /// Whether a user's name for a table or for a part of it, with or without the prefix, is `path`.
     pub(crate) fn is_path(&self, given: &str, path: &str) -> bool {
+        if given == path {
+            return true;
+        }
         let prefix = &self.options.prefix;
-        given == path || !given.starts_with(prefix) && path.strip_prefix(prefix) == Some(given)
+        !given.starts_with(prefix) && path.strip_prefix(prefix) == Some(given)
     }
 
     /// Remembers why a change was refused, so that the next plan leaves it out. Does nothing if the
     /// sync may not continue without the change.
-    pub(crate) fn learn(&mut self, survey: &Survey, table: &str, change: &Change, reason: String) {
+    pub(crate) fn postpone_if_possible(
+        &mut self,
+        survey: &Survey,
+        table: &str,
+        change: &Change,
+        reason: String,
+    ) {
         let column = match change.object() {
-            Object::Column(name) => Some(name.to_lowercase()),
+            Object::Column(name) => Some(name),
             _ => None,
         };
-        let is_early =
+
+        let is_early_constraint =
             column.is_none() && survey.bridge.early_constraints.contains(&table.to_lowercase());
-        let can_wait = match self.role {
-            Role::Command => self.learned.has_changed,
-            _ => column.is_some() || survey.has_started || self.inherits_constraints(survey, table),
+        let can_wait = if self.role == Role::Command {
+            // A refusal in the command's first pass stops it before it has changed anything.
+            self.learned.has_changed
+        } else {
+            // A service may go without a constraint only if it, or its previous version, has
+            // already run without it.
+            column.is_some() || survey.has_started || self.inherits_constraints(survey, table)
         };
-        if is_early || can_wait {
-            self.learned.obstacles.entry((table.to_lowercase(), column)).or_insert(reason);
+
+        if is_early_constraint || can_wait {
+            self.learned.obstacles.entry(ObstacleKey::new(table, column)).or_insert(reason);
         }
     }
 
@@ -189,10 +252,11 @@ impl Release {
         let Some(own) = self.tables.iter().find(|own| same_name(&own.name, table)) else {
             return false;
         };
-        let used = self.previous(&survey.facts.records).and_then(|previous| previous.table(own));
-        used.is_some_and(|used| {
-            Rule::all(own).all(|rule| !rule.restricts() || used.rules.contains(&rule.text()))
-        })
+        let Some(previous) = self.previous(&survey.facts.records) else { return false };
+        let Some(used) = previous.table(own) else { return false };
+
+        let mut constraints = Rule::all(own).filter(|rule| rule.restricts());
+        constraints.all(|rule| used.rules.contains(&rule.text()))
     }
 }
 
@@ -207,6 +271,8 @@ async fn refuse_zeros(
         if fill.is_readable(connection.kind(), &options.reads_zero) {
             continue;
         }
+
+        // The plan hasn't run yet, so a renamed table may still have its former name.
         let mut name = table.full_name();
         if let Some(former) = &table.renamed_from
             && !connection.exists(&name).await?
@@ -215,12 +281,11 @@ async fn refuse_zeros(
         }
         let query = format!("SELECT count(*) FROM {}", connection.dialect().table(&name));
         let rows = connection.count(&query).await?;
-        let statements = pass.plan.statements.iter_mut();
-        let own = statements.filter(|statement| same_name(&statement.table, &table.name));
-        let added = own.flat_map(|statement| &mut statement.changes).find(|change| {
-            change.sign() == Sign::Add && change.object() == Object::Column(&column.name)
-        });
-        if let Some(change) = added.filter(|change| rows != Some(0) && change.at_stake.is_none()) {
+
+        let Some(change) = column_addition(&mut pass.plan, &table.name, &column.name) else {
+            continue;
+        };
+        if rows != Some(0) && change.at_stake.is_none() {
             change.risk = Risk::MayFail;
             change.at_stake = Some(AtStake { rows, ..AtStake::new(query, Cause::NoValue) });
         }
@@ -228,11 +293,17 @@ async fn refuse_zeros(
     Ok(())
 }
 
+/// Returns the change with which a plan adds `column` to `table`.
+fn column_addition<'a>(plan: &'a mut Plan, table: &str, column: &str) -> Option<&'a mut Change> {
+    let statements =
+        plan.statements.iter_mut().filter(|statement| same_name(&statement.table, table));
+    let mut changes = statements.flat_map(|statement| &mut statement.changes);
+    changes.find(|change| change.sign() == Sign::Add && change.object() == Object::Column(column))
+}
+
 /// Returns a message that says why a planned change was refused, and how an operator can resolve
 /// it.
-fn obstacle(change: &Change) -> String {
-    let rows =
-        change.at_stake.as_ref().and_then(|stake| Some(format!(" ({stake}: {})", stake.rows?)));
+fn refusal_reason(change: &Change) -> String {
     let advice = match change.allow {
         Some(Allow::Drop) => format!("needs `{Program} sync --allow-drop`"),
         Some(Allow::DataLoss) => {
@@ -242,5 +313,11 @@ fn obstacle(change: &Change) -> String {
         }
         None => change.advice().to_owned(),
     };
-    format!("{advice}{}", rows.unwrap_or_default())
+
+    if let Some(stake) = &change.at_stake
+        && let Some(rows) = stake.rows
+    {
+        return format!("{advice} ({stake}: {rows})");
+    }
+    advice
 }

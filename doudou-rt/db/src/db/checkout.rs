@@ -10,6 +10,14 @@ use crate::error::{Error, Result};
 /// The connection of a transaction or of `Db::connection`. It is `None` once the transaction ends.
 pub(super) type Slot = Arc<Mutex<Option<Checkout>>>;
 
+/// The fixed connection of a handle.
+#[derive(Clone)]
+pub(super) struct Pinned {
+    pub(super) slot: Slot,
+    /// The transaction depth of the handle. It is 0 outside a transaction.
+    pub(super) depth: usize,
+}
+
 pub(super) enum Checkout {
     Pooled(Connection),
     /// Borrowed from an enclosing transaction, whose other users wait meanwhile.

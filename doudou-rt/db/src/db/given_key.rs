@@ -18,7 +18,7 @@ use crate::sql::{InsertMode, Statement};
 use crate::table::{PRIMARY, Shape};
 use crate::value::{Bound, Fetched};
 
-/// The effect of a table's triggers on a key.
+/// The effect of a table's triggers on a key. A later variant overrides an earlier one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Triggers {
     /// There are none, or the account can't see them.
@@ -27,22 +27,36 @@ enum Triggers {
     SetKey,
 }
 
-/// The triggers of each table, by the address of its shape and by their event.
+/// One kind of write on one table.
+#[derive(PartialEq, Eq, Hash)]
+struct TableEvent {
+    shape_address: usize,
+    event: Event,
+}
+
+impl TableEvent {
+    fn new(shape: &Shape, event: Event) -> Self {
+        Self { shape_address: std::ptr::from_ref(shape).addr(), event }
+    }
+}
+
+/// A pool's knowledge about the triggers of each table.
 #[derive(Default)]
-pub(super) struct KeyTriggers(Mutex<HashMap<(usize, Event), Triggers>>);
+pub(super) struct KeyTriggers(Mutex<HashMap<TableEvent, Triggers>>);
 
 impl KeyTriggers {
-    fn known(&self) -> MutexGuard<'_, HashMap<(usize, Event), Triggers>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<TableEvent, Triggers>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn get(&self, shape: &Shape, event: Event) -> Option<Triggers> {
-        self.known().get(&(std::ptr::from_ref(shape).addr(), event)).copied()
+        self.lock().get(&TableEvent::new(shape, event)).copied()
     }
 
+    /// Records the effect of a table's triggers, unless a later variant of it is known already.
     fn learn(&self, shape: &Shape, event: Event, triggers: Triggers) {
-        let mut all = self.known();
-        let known = all.entry((std::ptr::from_ref(shape).addr(), event)).or_insert(triggers);
+        let mut all = self.lock();
+        let known = all.entry(TableEvent::new(shape, event)).or_insert(triggers);
         *known = triggers.max(*known);
     }
 }
@@ -54,21 +68,27 @@ impl Session<'_> {
         if let Some(known) = self.shared.key_triggers.get(shape, event) {
             return known;
         }
+
         let table = &self.builder.full_name(shape);
-        let columns = &columns.iter().map(|at| &*shape.columns()[*at].name).collect::<Vec<_>>();
+        let names: Vec<_> = columns.iter().map(|at| &*shape.columns()[*at].name).collect();
+        let assignments = StoredCode::Assignments { table, columns: &names, event };
         let pool = &self.shared.pool;
-        let is_inside = self.checkout.connection().is_ok_and(|connection| connection.depth > 0);
-        let rows = match pool.source.search(StoredCode::Assignments { table, columns, event }) {
+        let in_transaction =
+            self.checkout.connection().is_ok_and(|connection| connection.depth > 0);
+        let found = match pool.source.search(assignments) {
             None => None,
             // A read of the catalogue would take the snapshot of the transaction.
-            Some(search) if is_inside => Box::pin(pool.search_aside(search)).await,
+            Some(search) if in_transaction => Box::pin(pool.search_aside(search)).await,
             Some((text, arguments)) => {
                 let query = Script::new(text, arguments, true);
                 let run = async { self.checkout.connection()?.run_script(query).await };
-                Box::pin(run).await.ok().map(|found| found.rows)
+                Box::pin(run).await.ok().map(|outcome| outcome.rows)
             }
         };
-        let triggers = match rows.and_then(|rows| rows.first::<i64>().ok()?) {
+
+        // Each trigger has a row: 1 if it may set one of the columns, or else 0. The ones come first.
+        let first_flag = found.and_then(|rows| rows.first::<i64>().ok().flatten());
+        let triggers = match first_flag {
             None => Triggers::Unseen,
             Some(0) => Triggers::KeepKey,
             Some(_) => Triggers::SetKey,
@@ -77,7 +97,8 @@ impl Session<'_> {
         triggers
     }
 
-    /// Passes on a read-back. A lost row is the sign of a trigger that the catalogue hasn't shown.
+    /// Returns the result of a read-back unchanged. If it is the error of [`Self::lost_row`], this
+    /// records that the table has a trigger that sets the key, which the catalogue hasn't shown.
     pub(super) fn note_loss(
         &self,
         found: Result<Fetched>,
@@ -90,8 +111,9 @@ impl Session<'_> {
         found
     }
 
-    /// Whether a row exists. A plain read would take the snapshot of the caller's transaction.
+    /// Whether a row exists.
     async fn has_row(&mut self, rows: Rows) -> Result<bool> {
+        // Without a lock, the read would take the snapshot of the caller's transaction.
         let select = Select { for_share: self.depth > 0, ..Select::new(rows) };
         Ok(!self.select(&select).await?.is_empty())
     }
@@ -103,28 +125,35 @@ impl Session<'_> {
         Ok(triggers == Triggers::SetKey && self.has_row(others).await?)
     }
 
-    /// Inserts a row, and reads it back as `by_key`, which compares these `columns`.
+    /// Inserts a row, and reads it back as `by_key`, which compares these `columns`. Fails if a
+    /// trigger has given the row another key. For `may_need_undo`, see [`Self::begin_write`].
     pub(super) async fn insert_under_key(
         &mut self,
         row: Changes,
-        (by_key, columns): (Rows, &[usize]),
+        by_key: Rows,
+        columns: &[usize],
         mode: InsertMode,
         may_need_undo: bool,
     ) -> Result<Fetched> {
         let shape = by_key.shape;
         let rows = [row];
+        // The builder moves the values out of its rows, and they are compared and written again below.
         let statement = self.builder.insert(shape, &mut rows.clone(), mode)?;
         let triggers = self.triggers(shape, columns, Event::Insert).await;
         if triggers == Triggers::SetKey {
-            return Box::pin(self.insert_warily(statement, &rows, by_key, may_need_undo)).await;
+            return Box::pin(self.insert_with_key_trigger(statement, &rows, by_key, may_need_undo))
+                .await;
         }
+
         self.begin_write(shape, RowSource::Read, may_need_undo).await?;
         self.write(statement, false, &rows, None).await?;
-        let found = self.read_written(by_key).await;
-        let found = self.note_loss(found, shape, Event::Insert)?;
+        let read_back = self.read_written(by_key).await;
+        let found = self.note_loss(read_back, shape, Event::Insert)?;
         if triggers == Triggers::KeepKey || has_values(shape, &found, &rows[0]) {
             return Ok(found);
         }
+
+        // An unseen trigger may have changed the key, and the row with other values is an older one.
         let is_primary = columns == shape.key();
         if Box::pin(self.takes_another_key(shape, rows, is_primary)).await? {
             let lost = self.lost_row(shape);
@@ -135,7 +164,11 @@ impl Session<'_> {
         Ok(found)
     }
 
-    /// Repeats an insert, and undoes that. If its row has got the given key, that is a duplicate now.
+    /// Whether a trigger stores a row under another key than the given one. `is_primary` says that
+    /// this is the primary key.
+    ///
+    /// It repeats the insert that has just run, and undoes the repeat. If the rows get the given key,
+    /// the second one is a duplicate.
     async fn takes_another_key(
         &mut self,
         shape: &'static Shape,
@@ -144,32 +177,42 @@ impl Session<'_> {
     ) -> Result<bool> {
         let statement = self.builder.insert(shape, &mut rows, InsertMode::default())?;
         let depth = self.checkout.connection()?.depth;
-        let repeat = async {
+
+        // The outer result is that of the transaction, and the inner one that of the insert.
+        let insert_and_undo = async {
             self.checkout.connection()?.begin(None).await?;
-            let repeated = self.run(statement, false).await;
-            match (self.checkout.connection()?.recover(depth).await, repeated) {
+            let inserted = self.run(statement, false).await;
+            match (self.checkout.connection()?.recover(depth).await, inserted) {
                 // Such as a deadlock, which has ended the transaction.
                 (Err(_), Err(cause)) => Err(cause),
-                (undone, repeated) => undone.map(|()| repeated),
+                (undone, inserted) => undone.map(|()| inserted),
             }
         };
-        match repeat.await {
-            Ok(Ok(_)) => Ok(true),
-            // The server checks the primary key first.
-            Ok(Err(Error::Duplicate(index))) => {
+        let repeated = match insert_and_undo.await {
+            Ok(repeated) => repeated,
+            // Outside a transaction, the first insert has committed.
+            Err(error) if depth == 0 => return Err(error.after_write()),
+            Err(error) => return Err(error),
+        };
+
+        match repeated {
+            Ok(_) => Ok(true),
+            // The server checks the primary key first. So if it reports another index of this table,
+            // the primary key was no duplicate.
+            Err(Error::Duplicate(index)) => {
                 Ok(is_primary && index.table == shape.name() && index.name != PRIMARY)
             }
             // A trigger refuses the second row, which says nothing about the key.
-            Ok(Err(_)) => Ok(false),
-            Err(error) if depth == 0 => Err(error.after_write()),
-            Err(error) => Err(error),
+            Err(_) => Ok(false),
         }
     }
 
-    /// Inserts a row whose key a trigger may change, after it has looked for an older row with that
-    /// key. In a transaction, that would lock a gap, so there only a row that lacks one of the written
-    /// values is in doubt.
-    async fn insert_warily(
+    /// Inserts a row whose key a trigger may change, and reads it back as `by_key`. Fails rather
+    /// than return an older row with that key.
+    ///
+    /// Outside a transaction, it first looks for such a row. Inside one, that would lock a gap, so it
+    /// looks only if the row that it reads back lacks one of the written values.
+    async fn insert_with_key_trigger(
         &mut self,
         statement: Statement,
         rows: &[Changes; 1],
@@ -177,21 +220,26 @@ impl Session<'_> {
         may_need_undo: bool,
     ) -> Result<Fetched> {
         let shape = by_key.shape;
-        let is_inside = self.checkout.connection()?.depth > 0;
-        let was_taken = !is_inside && self.has_row(by_key.clone()).await?;
-        let may_doubt = is_inside || was_taken;
-        self.begin_write(shape, RowSource::Read, may_need_undo || may_doubt).await?;
+        let in_transaction = self.checkout.connection()?.depth > 0;
+        let had_older_row = !in_transaction && self.has_row(by_key.clone()).await?;
+
+        let may_roll_back = may_need_undo || in_transaction || had_older_row;
+        self.begin_write(shape, RowSource::Read, may_roll_back).await?;
         self.write(statement.clone(), false, rows, None).await?;
         let found = self.read_written(by_key.clone()).await?;
-        if !was_taken && (!is_inside || has_values(shape, &found, &rows[0])) {
+        let may_be_older =
+            if in_transaction { !has_values(shape, &found, &rows[0]) } else { had_older_row };
+        if !may_be_older {
             return Ok(found);
         }
+
         // Only an older row outlasts the rollback.
         self.checkout.connection()?.roll_back(self.depth).await?;
         self.begin().await?;
         if self.has_row(by_key.clone()).await? {
             return Err(self.lost_row(shape));
         }
+
         self.write(statement, false, rows, None).await?;
         self.read_written(by_key).await
     }
@@ -200,20 +248,28 @@ impl Session<'_> {
 /// Whether a stored row has the given values, apart from what column types and triggers commonly
 /// change: the spelling of a text, a document or a time, and a placeholder such as `NULL` or 0.
 fn has_values(shape: &Shape, found: &Fetched, row: &Changes) -> bool {
-    let letters = |text: &str| {
-        text.to_lowercase().replace(|character: char| !character.is_alphanumeric(), "")
-    };
-    row.0.iter().all(|(at, change)| {
-        let Change::To(given) = change else { return true };
-        let stored = || found.rebind(0, *at, shape.field(*at));
-        match given {
-            Bound::Text(text) if !text.is_empty() && shape.columns()[*at].is_text() => {
-                matches!(stored(), Ok(Bound::Text(stored)) if letters(&stored) == letters(text))
-            }
-            Bound::Integer(_) | Bound::Bytes(_) | Bound::Uuid(_) if *given != Bound::Integer(0) => {
-                stored().is_ok_and(|stored| stored == *given)
-            }
-            _ => true,
-        }
+    row.0.iter().all(|(at, change)| match change {
+        Change::To(given) => has_value(shape, found, *at, given),
+        _ => true,
     })
+}
+
+/// Applies [`has_values`] to the column at a position. A value that isn't compared counts as equal.
+fn has_value(shape: &Shape, found: &Fetched, at: usize, given: &Bound) -> bool {
+    let read_stored = || found.rebind(0, at, shape.field(at));
+    match given {
+        Bound::Text(text) if !text.is_empty() && shape.columns()[at].is_text() => {
+            let Ok(Bound::Text(stored)) = read_stored() else { return false };
+            letters_and_digits(&stored) == letters_and_digits(text)
+        }
+        Bound::Integer(_) | Bound::Bytes(_) | Bound::Uuid(_) if *given != Bound::Integer(0) => {
+            read_stored().is_ok_and(|stored| stored == *given)
+        }
+        _ => true,
+    }
+}
+
+/// Returns only the letters and digits of a text, in lower case.
+fn letters_and_digits(text: &str) -> String {
+    text.to_lowercase().replace(|character: char| !character.is_alphanumeric(), "")
 }

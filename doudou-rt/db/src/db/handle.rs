@@ -13,7 +13,7 @@ use doudou_context::overload::Ticket;
 use doudou_context::recording;
 
 use super::accounts::Accounts;
-use super::checkout::{Checkout, Slot};
+use super::checkout::{Checkout, Pinned, Slot};
 use super::given_key::KeyTriggers;
 use super::operation::Operation;
 use super::session::Session;
@@ -30,9 +30,12 @@ use crate::error::{Error, Result};
 use crate::metrics::METRICS;
 use crate::options::Options;
 use crate::sql::{TenantTables, View};
+use crate::table::Shape;
 
 /// The time after which a readiness check no longer waits for a connection of a full pool.
-const CHECK_WAIT: Duration = Duration::from_millis(250);
+const CHECK_POOL_TIMEOUT: Duration = Duration::from_millis(250);
+/// The time after which a readiness check passes without an answer, if the pool is busy and works.
+const CHECK_ANSWER_TIMEOUT: Duration = CHECK_POOL_TIMEOUT.saturating_mul(2);
 
 tokio::task_local! {
     /// Identities of the handles on which the running transactions were begun. Using one inside the
@@ -52,22 +55,27 @@ tokio::task_local! {
 #[doc(alias("ORM", "CRUD", "connection pool", "DAO", "repository"))]
 pub struct Db<S: Tenancy = NoTenant>(pub(super) S::Inner);
 
+/// The content of a [`Db`].
 #[derive(Clone)]
 #[allow(missing_debug_implementations, reason = "programs only see it inside a `Db`")]
 pub struct Handle {
-    /// The fixed connection, if any, and the transaction depth of this handle.
-    pub(super) pinned: Option<(Slot, usize)>,
+    /// `None` if each operation takes a connection from the pool.
+    pub(super) pinned: Option<Pinned>,
     pub(super) shared: Arc<Shared>,
+    /// The tenant and the settings with which the statements of this handle run.
     pub(super) view: Option<Arc<View>>,
 }
 
+/// The state that all handles of one pool share.
 pub(super) struct Shared {
     pub(super) pool: Arc<Pool>,
     /// Empty without `DB_REPLICAS`.
     #[cfg(any(feature = "mysql", feature = "postgres"))]
     pub(super) replicas: OnceLock<Replicas>,
     pub(super) options: Options,
+    /// See [`Db::without_returning`].
     pub(super) uses_returning: bool,
+    /// See [`Db::assume_edition`].
     pub(super) assumes_edition: AtomicBool,
     #[cfg(any(feature = "mysql", feature = "pipeline"))]
     pub(super) lanes: Lanes,
@@ -86,6 +94,7 @@ pub(super) struct Shared {
     pub(super) job_state: OnceLock<Arc<dyn Any + Send + Sync>>,
 }
 
+/// One run of a readiness check.
 type Check = Pin<Box<dyn Future<Output = Result<()>> + Send>>;
 
 impl Db {
@@ -118,10 +127,13 @@ impl Db {
         if let Some(origin) = &options.origin {
             doudou_text::log!(INFO, "the database is {}, from {origin}", options.target);
         }
-        if let Some(declaration) = options.target.declaration().filter(|_| options.checks_zone()) {
+        if let Some(declaration) = options.target.declaration()
+            && options.checks_zone()
+        {
             let zone = declaration.describe(&options.target.zone().unwrap_or(Zone::UTC));
             doudou_text::log!(INFO, "the time zone is {zone}");
         }
+
         let pool = backend::open(&options).await?;
         crate::options::settings::publish(&options);
         let db = Self::new(pool, options);
@@ -132,6 +144,7 @@ impl Db {
         Ok(db)
     }
 
+    /// Creates the first handle of a pool, and registers the pool for the metrics and the status page.
     pub(super) fn new(pool: Arc<Pool>, options: Options) -> Self {
         METRICS.watch(Arc::downgrade(&pool));
         let shared = Shared {
@@ -152,13 +165,14 @@ impl Db {
             cleanup: OnceLock::new(),
             job_state: OnceLock::new(),
         };
+
         let shared = Arc::new(shared);
         super::probe::register(&shared);
         Self(Handle { pinned: None, shared, view: None })
     }
 
     /// Returns this handle on another connection, or on the pool.
-    pub(super) fn pinned_to(&self, pinned: Option<(Slot, usize)>) -> Self {
+    pub(super) fn pinned_to(&self, pinned: Option<Pinned>) -> Self {
         Self(Handle { pinned, shared: Arc::clone(&self.0.shared), view: self.0.view.clone() })
     }
 
@@ -168,6 +182,7 @@ impl Db {
     pub fn without_returning(mut self) -> Self {
         self.0.shared = match Arc::try_unwrap(self.0.shared) {
             Ok(mut shared) => {
+                // This changes only a server that has the clause for inserts, but not for updates.
                 shared.uses_returning = shared.pool.source.builder().can.update_returns;
                 Arc::new(shared)
             }
@@ -228,6 +243,7 @@ impl Db {
             let pool = Arc::clone(&self.0.shared.pool);
             let wait = self.0.shared.options.wait;
             Arc::clone(&pool).warm().await;
+
             let mut check = Box::pin(async move {
                 match self.check().await {
                     // A new connection may reach the new primary.
@@ -235,7 +251,8 @@ impl Db {
                     result => result,
                 }
             });
-            match tokio::time::timeout(CHECK_WAIT * 2, &mut check).await {
+
+            match tokio::time::timeout(CHECK_ANSWER_TIMEOUT, &mut check).await {
                 Ok(result) => result,
                 // The server or its pooler has no free session.
                 Err(_) if pool.is_working() => {
@@ -247,20 +264,24 @@ impl Db {
         })
     }
 
+    /// Checks the database once, on a connection of the pool. If the pool stays full, it uses the
+    /// spare connection instead.
     pub(super) async fn check(&self) -> Result<()> {
         let pool = &self.0.shared.pool;
-        let aside = async {
-            tokio::time::sleep(CHECK_WAIT).await;
+        // Unless this has a result, the wait for a connection of the pool continues.
+        let check_on_spare = async {
+            tokio::time::sleep(CHECK_POOL_TIMEOUT).await;
             if !pool.is_full() {
                 return Ok(None);
             }
             // A task of its own finishes the login, also if a connection becomes free meanwhile.
             tokio::spawn(Arc::clone(pool).check_aside()).await
         };
+
         let session = tokio::select! {
             biased;
             session = self.session(Operation::Unnamed) => session,
-            Ok(Some(result)) = aside => return result,
+            Ok(Some(result)) = check_on_spare => return result,
         };
         session?.checkout.connection()?.check().await
     }
@@ -275,11 +296,12 @@ impl Db {
         self.0.shared.pool.close().await;
     }
 
+    /// Identifies the handle and its clones in [`OUTSIDE`], by the address of its connection or pool.
     pub(super) fn identity(&self) -> usize {
-        self.0
-            .pinned
-            .as_ref()
-            .map_or(Arc::as_ptr(&self.0.shared).addr(), |(slot, _)| Arc::as_ptr(slot).addr())
+        match &self.0.pinned {
+            Some(pinned) => Arc::as_ptr(&pinned.slot).addr(),
+            None => Arc::as_ptr(&self.0.shared).addr(),
+        }
     }
 
     /// Returns whether a transaction that was begun on this handle encloses the caller.
@@ -303,14 +325,18 @@ impl Db {
         self.reserve(operation, false)
     }
 
-    /// Reserves the connection, and for `writes` on the pool the turn among its writers.
+    /// Reserves the handle's fixed connection, or else one of the pool.
+    ///
+    /// If `writes` is set and the database has one write lock, a connection of the pool comes with
+    /// the turn among the writers.
     pub(super) async fn reserve(&self, operation: Operation, writes: bool) -> Result<Session<'_>> {
         if self.is_outside() {
             return Err(Error::Outside);
         }
+
         let Shared { pool, options, .. } = &*self.0.shared;
         let pinned = self.0.pinned.clone().or_else(|| self.joined()?.0.pinned);
-        let (checkout, depth) = if let Some((slot, depth)) = pinned {
+        let (checkout, depth) = if let Some(Pinned { slot, depth }) = pinned {
             let guard = tokio::time::timeout(options.wait, slot.lock_owned()).await;
             let mut checkout = Checkout::Nested(guard.map_err(|_| Error::PoolTimeout)?);
             // A nested transaction that was dropped has left its savepoint open.
@@ -323,6 +349,7 @@ impl Db {
             record_wait(start, connection.is_ok());
             (Checkout::Pooled(connection?), 0)
         };
+
         let mut session = self.0.shared.session(checkout, operation, depth).await?;
         session.assume(self.0.view.as_ref());
         #[cfg(any(feature = "mysql", feature = "postgres"))]
@@ -340,17 +367,26 @@ impl<S: Tenancy> Db<S> {
         if db.0.pinned.is_some() {
             return Ok(self.clone());
         }
+
         let session = db.session(Operation::Unnamed).await?;
         Ticket::update(Ticket::pin_connection);
         let pinned = match db.joined() {
             Some(transaction) => transaction.0.pinned,
-            None => Some((Slot::new(Some(session.checkout).into()), 0)),
+            None => Some(Pinned { slot: Slot::new(Some(session.checkout).into()), depth: 0 }),
         };
         Ok(S::typed(db.pinned_to(pinned)))
     }
 }
 
 impl Shared {
+    /// Whether the stricter rules of the edition apply to a table.
+    #[inline]
+    pub(super) fn has_edition(&self, shape: &Shape) -> bool {
+        shape.domain.has_edition() || self.assumes_edition.load(Ordering::Relaxed)
+    }
+
+    /// Starts an operation on a reserved connection, whose transaction has this `depth`. It first
+    /// brings the builder of statements up to date, if that is due.
     pub(super) async fn session(
         &self,
         mut checkout: Checkout,
@@ -378,6 +414,7 @@ pub(super) fn record_wait(start: Instant, is_ok: bool) {
     record_wait_until(start, Instant::now(), is_ok);
 }
 
+/// Records a wait for a connection. `is_ok` says that the caller got one.
 pub(super) fn record_wait_until(start: Instant, end: Instant, is_ok: bool) {
     let waited = end.saturating_duration_since(start);
     METRICS.waits.observe(waited.as_secs_f64());

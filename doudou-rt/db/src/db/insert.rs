@@ -3,6 +3,7 @@
 //! A column has one default, and two versions of a service may need two. So an insert writes the
 //! default of its own version wherever the table lacks it.
 
+use std::borrow::Cow;
 use std::mem::discriminant;
 
 use doudou_model::declared::IndexKind;
@@ -27,6 +28,8 @@ const MAX_ROWS: usize = 1000;
 const MAX_BYTES: usize = 32 << 20;
 /// Each formula has its own text, and may repeat its arguments.
 const MAX_FORMULAS: usize = 200;
+/// The estimated size of a value in a statement, in bytes, apart from its text or binary data.
+const BYTES_PER_VALUE: usize = 48;
 /// The largest `insert_many` that shares a transaction with other writes.
 const MAX_SHARED_ROWS: usize = 100;
 
@@ -37,44 +40,63 @@ pub(super) fn omit_computed(row: &mut Changes, columns: &[Column]) {
     if !is_whole && !row.0.iter().any(|(at, _)| columns[*at].is_auto) {
         return;
     }
-    row.0.retain(|(at, change)| match &columns[*at] {
-        column if column.is_auto => !matches!(change, Change::To(Bound::Integer(0) | Bound::Null)),
-        column => !(column.is_generated && is_whole),
+
+    row.0.retain(|(at, change)| {
+        let column = &columns[*at];
+        let is_left_to_database = if column.is_auto {
+            matches!(change, Change::To(Bound::Integer(0) | Bound::Null))
+        } else {
+            column.is_generated && is_whole
+        };
+        !is_left_to_database
     });
 }
 
 /// Sets the columns of a new row whose defaults the database may lack, or would get wrong.
 pub(super) fn add_lost_defaults(row: &mut Changes, shape: &Shape, columns: &[Column]) {
+    // The database's own default would be the time of another zone.
     for (at, column) in columns.iter().enumerate() {
         if matches!(column.default, Some(Initial::Now)) && row.get(at).is_none() {
             row.set(at, Change::Now);
         }
     }
+
     for &at in shape.lost_defaults() {
-        if row.get(at).is_some() {
-            continue;
+        if row.get(at).is_none()
+            && let Some(default) = declared_default(shape, at, &columns[at])
+        {
+            row.set(at, default);
         }
-        let declared = &shape.columns()[at];
-        let literal = match &columns[at].default {
-            Some(Initial::Literal(text)) => Some(text.clone()),
-            _ => declared.literal_default(),
-        };
-        let change = match literal {
-            Some(text) if columns[at].ty == Type::Bool => {
-                Change::To(Bound::Integer((text != "0").into()))
-            }
-            Some(text) => Change::To(Bound::Text(text)),
-            None if let Some((_, live)) =
-                shape.live_values().find(|live_value| live_value.0 == at) =>
-            {
-                Change::To(live)
-            }
-            None if declared.defaults_to_now() => Change::Now,
-            None if declared.nullable && !declared.has_default() => Change::To(Bound::Null),
-            None => continue,
-        };
-        row.set(at, change);
     }
+}
+
+/// Returns the default that this version of the service declares for the column at a position.
+/// It is `None` if the column has no default, or one that only the database can compute.
+fn declared_default(shape: &Shape, at: usize, column: &Column) -> Option<Change> {
+    let declared = &shape.columns()[at];
+    let literal = match &column.default {
+        Some(Initial::Literal(text)) => Some(text.clone()),
+        _ => declared.literal_default(),
+    };
+    if let Some(text) = literal {
+        let value = match column.ty {
+            Type::Bool => Bound::Integer((text != "0").into()),
+            _ => Bound::Text(text),
+        };
+        return Some(Change::To(value));
+    }
+
+    // A `#[dd(deleted)]` column gets the value that marks a row as not deleted.
+    if let Some((_, live)) = shape.live_values().find(|(position, _)| *position == at) {
+        return Some(Change::To(live));
+    }
+    if declared.defaults_to_now() {
+        return Some(Change::Now);
+    }
+    if declared.nullable && !declared.has_default() {
+        return Some(Change::To(Bound::Null));
+    }
+    None
 }
 
 impl<S: Tenancy> Db<S> {
@@ -154,6 +176,7 @@ impl Db {
                     session.builder.give_tenant(shape, row)?;
                     add_lost_defaults(row, shape, &layout.columns);
                 }
+
                 let batches = batches(&mut rows, &session.builder.can);
                 let inserted = session.insert_batches(shape, batches, None).await;
                 session.end(inserted).await
@@ -165,48 +188,121 @@ impl Db {
 
 /// Splits rows into the statements of `insert_many`.
 pub(super) fn batches<'r>(rows: &'r mut [Changes], can: &Capabilities) -> Vec<&'r mut [Changes]> {
-    let max_bytes = MAX_BYTES.min(can.max_bytes / 2);
-    let kind = |(column, change): &(usize, Change)| (*column, discriminant(change));
-    let of_value = |value: &Bound| match value {
-        Bound::Text(text) | Bound::Decimal(text) => 48 + text.len(),
-        Bound::Bytes(bytes) => 48 + bytes.len(),
-        _ => 48,
-    };
-    let size = |(_, change): &(usize, Change)| match change {
-        Change::To(value) => of_value(value),
-        Change::Computed(formula) => {
-            max_bytes / MAX_FORMULAS + formula.values().into_iter().map(of_value).sum::<usize>()
-        }
-        _ => 48,
-    };
     let mut batches = Vec::new();
     let mut rest = rows;
-    while let Some(first) = rest.first() {
-        let mut bytes = 0;
-        let most = can.max_arguments.checked_div(first.0.len()).unwrap_or(1).min(MAX_ROWS);
-        let fitting = rest.iter().take(most).take_while(|row| {
-            let is_alike = row.0.iter().zip(&first.0).all(|(own, first)| {
-                bytes += size(own);
-                kind(own) == kind(first)
-            });
-            is_alike && row.0.len() == first.0.len() && bytes <= max_bytes
-        });
-        let count = fitting.count().max(1);
-        let (batch, later) = rest.split_at_mut(count);
+    while !rest.is_empty() {
+        let length = first_batch_length(rest, can);
+        let (batch, later) = rest.split_at_mut(length);
         batches.push(batch);
         rest = later;
     }
     batches
 }
 
+/// Returns the number of leading rows that fit in one statement. `rows` must not be empty.
+///
+/// The result is at least 1, even if the first row alone exceeds a limit.
+fn first_batch_length(rows: &[Changes], can: &Capabilities) -> usize {
+    let first = &rows[0];
+    let max_bytes = MAX_BYTES.min(can.max_bytes / 2);
+    // The statement for a row that sets no column has no list of values to add more rows to.
+    let max_rows = can.max_arguments.checked_div(first.0.len()).unwrap_or(1).min(MAX_ROWS);
+
+    let mut length: usize = 0;
+    let mut bytes = 0;
+    for row in rows.iter().take(max_rows) {
+        if !can_share_statement(first, row) {
+            break;
+        }
+        for (_, change) in &row.0 {
+            bytes += change_size(change, max_bytes);
+        }
+        if bytes > max_bytes {
+            break;
+        }
+        length += 1;
+    }
+    length.max(1)
+}
+
+/// Whether two rows set the same columns, each with the same kind of [`Change`].
+fn can_share_statement(first: &Changes, second: &Changes) -> bool {
+    let kind = |(column, change): &(usize, Change)| (*column, discriminant(change));
+    first.0.iter().map(kind).eq(second.0.iter().map(kind))
+}
+
+/// Estimates the bytes that a change takes in a statement of at most `max_bytes`.
+fn change_size(change: &Change, max_bytes: usize) -> usize {
+    match change {
+        Change::To(value) => value_size(value),
+        Change::Computed(formula) => {
+            // With this share of the limit, a statement has at most `MAX_FORMULAS` of them.
+            let share = max_bytes / MAX_FORMULAS;
+            share + formula.values().into_iter().map(value_size).sum::<usize>()
+        }
+        _ => BYTES_PER_VALUE,
+    }
+}
+
+/// Estimates the bytes that a value takes in a statement.
+fn value_size(value: &Bound) -> usize {
+    match value {
+        Bound::Text(text) | Bound::Decimal(text) => BYTES_PER_VALUE + text.len(),
+        Bound::Bytes(bytes) => BYTES_PER_VALUE + bytes.len(),
+        _ => BYTES_PER_VALUE,
+    }
+}
+
 /// Returns the columns of a unique index whose values identify a new row.
 fn unique_columns(shape: &Shape, row: &Changes) -> Option<Vec<usize>> {
+    // A unique index admits several rows with `NULL`.
     let is_given = |at: &usize| row.value(*at).is_some_and(|value| *value != Bound::Null);
-    shape.indexes().find_map(|index| {
-        let given = index.columns().filter_map(|name| shape.position(name)).filter(is_given);
-        let given: Vec<_> = given.collect();
-        let is_unique = index.kind == IndexKind::Unique && index.condition.is_none();
-        (is_unique && given.len() == index.parts.len()).then_some(given)
+
+    for index in shape.indexes() {
+        if index.kind != IndexKind::Unique || index.condition.is_some() {
+            continue;
+        }
+        let positions = index.columns().filter_map(|name| shape.position(name));
+        let given: Vec<_> = positions.filter(is_given).collect();
+        if given.len() == index.parts.len() {
+            return Some(given);
+        }
+    }
+    None
+}
+
+/// The key by which a new row is found, unless the insert returns the row.
+struct NewKey {
+    /// The columns of the primary key, or of a unique index.
+    columns: Cow<'static, [usize]>,
+    /// The value that the insert sets in each of them, if it does.
+    given: Vec<Option<Bound>>,
+}
+
+impl NewKey {
+    fn has_auto_column(&self, layout: &Layout) -> bool {
+        self.columns.iter().any(|at| layout.columns[*at].is_auto)
+    }
+
+    /// Returns the condition that finds the row. `reported_id` is the id that the server has
+    /// reported for the insert. It is used only for an `auto` column.
+    fn rows(&self, shape: &'static Shape, layout: &Layout, reported_id: u64) -> Rows {
+        let values = self.columns.iter().zip(&self.given).map(|(at, given)| match given {
+            Some(value) if !layout.columns[*at].is_auto => value.clone(),
+            _ => Bound::Integer(generated_id(given.as_ref(), reported_id)),
+        });
+        Rows::by(shape, &self.columns, values.collect()).with_deleted()
+    }
+}
+
+/// Whether the database computes a value of a new row that calls for a transaction around the
+/// insert; see `may_need_undo` of [`Session::begin_write`].
+fn has_uncertain_value(row: &Changes, layout: &Layout, source: RowSource) -> bool {
+    layout.columns.iter().enumerate().any(|(at, column)| match row.get(at) {
+        // Another session could change the result of a formula before it is read back.
+        Some(change) => source == RowSource::Read && change.reads_row(),
+        // The field may be unable to read the default or the generated value.
+        None => column.may_compute_unreadable() || layout.forms[at].is_foreign && !column.is_auto,
     })
 }
 
@@ -220,7 +316,10 @@ pub(super) fn generated_id(given: Option<&Bound>, reported: u64) -> i128 {
 }
 
 impl Session<'_> {
-    /// Returns the number of inserted rows. For `lock`, see [`InsertMode::lock`].
+    /// Inserts each of the [`batches`] with one statement, and returns the number of inserted rows.
+    /// It may leave a transaction for [`Self::end`].
+    ///
+    /// For `lock`, see [`InsertMode::lock`].
     pub(super) async fn insert_batches(
         &mut self,
         shape: &'static Shape,
@@ -228,17 +327,20 @@ impl Session<'_> {
         lock: Option<Index>,
     ) -> Result<u64> {
         let layout = self.builder.layout(shape);
+        // If this `auto` column generates an id that its field cannot read, the insert is undone.
         let narrow_id = layout.columns.iter().position(Column::outgrows_field);
         if batches.len() > 1 || narrow_id.is_some() {
             self.begin().await?;
         }
+
         let mut inserted = 0;
         for batch in batches {
             self.check_defaults(shape, &layout.columns, &batch[0])?;
-            let statement =
-                self.builder.insert(shape, batch, InsertMode { lock, ..InsertMode::default() })?;
+            let mode = InsertMode { lock, ..InsertMode::default() };
+            let statement = self.builder.insert(shape, batch, mode)?;
             inserted += self.write(statement, false, batch, None).await?.affected;
         }
+
         if let Some(column) = narrow_id {
             let largest = Projection::Terms(vec![Term { column, function: Some(Function::Max) }]);
             let rows = Rows::new(shape, Node::Absent).with_deleted();
@@ -280,18 +382,49 @@ impl Session<'_> {
         self.check_defaults(shape, columns, row)
     }
 
-    /// Returns the values that a new row sets in some columns, as these store them.
+    /// Returns the values that a new row sets in some columns, as these store them. A value that is
+    /// left to the database is `None`.
     pub(super) fn given_values(
         &self,
         shape: &'static Shape,
         columns: &[usize],
         row: &Changes,
     ) -> Vec<Option<Bound>> {
-        columns.iter().map(|at| Some(self.builder.stored(shape, *at, row.value(*at)?))).collect()
+        let given = |&at: &usize| row.value(at).map(|value| self.builder.stored(shape, at, value));
+        columns.iter().map(given).collect()
     }
 
+    /// Returns whether an insert returns its row itself, or a second statement reads it.
     pub(super) fn insert_source(&self) -> RowSource {
         RowSource::new(self.builder.can.insert_returns && self.shared.uses_returning)
+    }
+
+    /// Chooses the key of a new row: the primary key, or a unique index if the row must be read back
+    /// and a part of its primary key is unknown. Fails if no index can identify the row then.
+    fn new_key(
+        &self,
+        shape: &'static Shape,
+        layout: &Layout,
+        row: &Changes,
+        source: RowSource,
+    ) -> Result<NewKey> {
+        // The server reports the value of an `auto` column.
+        let is_known = |at: &usize| row.value(*at).is_some() || layout.columns[*at].is_auto;
+        let knows_primary_key = || !shape.key().is_empty() && shape.key().iter().all(is_known);
+
+        let columns = if source == RowSource::Returning || knows_primary_key() {
+            Cow::Borrowed(shape.key())
+        } else if let Some(unique) = unique_columns(shape, row) {
+            Cow::Owned(unique)
+        } else {
+            return Err(Error::Unsupported(format!(
+                "{} cannot return a row of `{}` without its key; set it or use `insert_many`",
+                self.builder.can.name,
+                shape.name()
+            )));
+        };
+        let given = self.given_values(shape, &columns, row);
+        Ok(NewKey { columns, given })
     }
 
     /// Inserts a row and returns it. It may leave a transaction for [`Self::end`].
@@ -304,54 +437,36 @@ impl Session<'_> {
         lock: Option<Index>,
     ) -> Result<Fetched> {
         let layout = self.builder.layout(shape);
-        let Layout { columns, forms, .. } = &*layout;
-        self.complete(shape, columns, &mut row)?;
+        self.complete(shape, &layout.columns, &mut row)?;
+
         let source = self.insert_source();
         let returning = source == RowSource::Returning;
-        let is_known = |at: &usize| row.value(*at).is_some() || columns[*at].is_auto;
-        let lacks_key = !returning && (shape.key().is_empty() || !shape.key().iter().all(is_known));
-        let unique = if lacks_key { unique_columns(shape, &row) } else { None };
-        if lacks_key && unique.is_none() {
-            return Err(Error::Unsupported(format!(
-                "{} cannot return a row of `{}` without its key; set it or use `insert_many`",
-                self.builder.can.name,
-                shape.name()
-            )));
-        }
-        let key_columns = unique.as_deref().unwrap_or(shape.key());
-        let key = self.given_values(shape, key_columns, &row);
-        let by_key = |id: u64| {
-            let values = key_columns.iter().zip(&key).map(|(at, given)| match given {
-                Some(value) if !columns[*at].is_auto => value.clone(),
-                _ => Bound::Integer(generated_id(given.as_ref(), id)),
-            });
-            Rows::by(shape, key_columns, values.collect()).with_deleted()
-        };
-        let is_unsure = |at: usize| match row.get(at) {
-            Some(change) => !returning && change.reads_row(),
-            None => {
-                columns[at].may_compute_unreadable() || forms[at].is_foreign && !columns[at].is_auto
-            }
-        };
-        let is_account = self.shared.accounts.has(shape);
-        let may_need_undo = is_account || (0..columns.len()).any(is_unsure);
         let mode = InsertMode { returning, only_key: false, lock };
-        let mut result = if returning || key_columns.iter().any(|at| columns[*at].is_auto) {
+        let key = self.new_key(shape, &layout, &row, source)?;
+        let is_account = self.shared.accounts.has(shape);
+        let may_need_undo = is_account || has_uncertain_value(&row, &layout, source);
+
+        let mut result = if returning || key.has_auto_column(&layout) {
             let mut rows = [row];
             let statement = self.builder.insert(shape, &mut rows, mode)?;
             self.begin_write(shape, source, may_need_undo).await?;
             match (self.write(statement, returning, &rows, None).await, source) {
                 (Err(error), _) => Err(error),
-                (Ok(done), RowSource::Read) => self.read_written(by_key(done.id)).await,
+                (Ok(done), RowSource::Read) => {
+                    self.read_written(key.rows(shape, &layout, done.id)).await
+                }
+                // A trigger has skipped the row, or stored it in another table.
                 (Ok(done), RowSource::Returning) if done.rows.is_empty() => {
-                    Box::pin(self.diverted_row(shape, key.clone())).await
+                    Box::pin(self.diverted_row(shape, key.given)).await
                 }
                 (Ok(done), RowSource::Returning) => Ok(done.rows),
             }
         } else {
-            Box::pin(self.insert_under_key(row, (by_key(0), key_columns), mode, may_need_undo))
-                .await
+            // The server reports no part of this key, so the row is read back by the given values.
+            let by_key = key.rows(shape, &layout, 0);
+            Box::pin(self.insert_under_key(row, by_key, &key.columns, mode, may_need_undo)).await
         };
+
         if is_account && let Ok(found) = &result {
             result = Box::pin(self.end_inherited_logins(shape, found)).await.and(result);
         }

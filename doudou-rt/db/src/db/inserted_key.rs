@@ -12,7 +12,7 @@ use crate::error::{BoxError, Error, Result};
 use crate::query::IntoInsert;
 use crate::sql::InsertMode;
 use crate::sql::tree::Changes;
-use crate::table::{Column, Keyed};
+use crate::table::{Column, Keyed, Shape};
 use crate::value::{Cell, Content, Fetched, Read, ResultRows};
 
 impl<S: Tenancy> Db<S> {
@@ -46,6 +46,7 @@ impl<S: Tenancy> Db<S> {
 }
 
 impl Db {
+    /// Runs [`Self::insert_returning_key`] without its types. The key is the one row of the result.
     async fn insert_key(&self, row_type: RowType, row: Changes) -> Result<Fetched> {
         self.write(Operation::InsertReturningKey, Access::Shared, move |session| {
             Box::pin(async move {
@@ -58,42 +59,59 @@ impl Db {
 }
 
 impl Session<'_> {
-    /// Returns the columns of the new row's key. It may leave a transaction for [`Self::end`].
+    /// Inserts a row, and returns the columns of its key as one result row. It may leave a
+    /// transaction for [`Self::end`].
     async fn insert_key(&mut self, row_type: RowType, mut row: Changes) -> Result<Fetched> {
         let shape = row_type.shape;
         let layout = self.builder.layout(shape);
         let returning = self.insert_source() == RowSource::Returning;
-        let within = |found| Fetched(Box::new(Key::Within(found, shape.key())));
+
+        // Without `RETURNING`, the server reports only the value of an `auto` column.
         let is_reported = returning || matches!(*shape.key(), [at] if layout.columns[at].is_auto);
-        if !is_reported
+        // A full insert also undoes an id that is too large for its field, and deletes the logins
+        // that a new account would inherit.
+        let needs_full_insert = !is_reported
             || layout.columns.iter().any(Column::outgrows_field)
-            || self.shared.accounts.has(shape)
-        {
+            || self.shared.accounts.has(shape);
+        if needs_full_insert {
             let found = Box::pin(self.insert(shape, row, None)).await?;
-            return self.decode(row_type, &found).and(Ok(within(found)));
+            self.decode(row_type, &found)?;
+            return Ok(Key::within(found, shape));
         }
+
         self.complete(shape, &layout.columns, &mut row)?;
-        let key = self.given_values(shape, shape.key(), &row);
+        let given_key = self.given_values(shape, shape.key(), &row);
         let mut rows = [row];
         let mode = InsertMode { returning, only_key: true, lock: None };
         let statement = self.builder.insert(shape, &mut rows, mode)?;
         let done = self.write(statement, returning, &rows, None).await?;
+
         if !returning {
-            Ok(Fetched(Box::new(Key::Id(generated_id(key[0].as_ref(), done.id)))))
-        } else if done.rows.is_empty() {
-            Box::pin(self.diverted_row(shape, key)).await.map(within)
-        } else {
-            Ok(done.rows)
+            let id = generated_id(given_key[0].as_ref(), done.id);
+            return Ok(Fetched(Box::new(Key::Id(id))));
         }
+        if done.rows.is_empty() {
+            // A trigger has skipped the row, or stored it in another table.
+            let found = Box::pin(self.diverted_row(shape, given_key)).await?;
+            return Ok(Key::within(found, shape));
+        }
+        Ok(done.rows)
     }
 }
 
-/// A primary key as one result row.
+/// A primary key as one result row, so that it is decoded like the result of `RETURNING`.
 enum Key {
     /// The value of an `auto` column.
     Id(i128),
     /// A whole row, with the positions of the key's columns.
-    Within(Fetched, &'static [usize]),
+    Within { whole_row: Fetched, positions: &'static [usize] },
+}
+
+impl Key {
+    /// Returns a result that shows only the primary key of a whole row.
+    fn within(whole_row: Fetched, shape: &'static Shape) -> Fetched {
+        Fetched(Box::new(Self::Within { whole_row, positions: shape.key() }))
+    }
 }
 
 impl ResultRows for Key {
@@ -102,15 +120,18 @@ impl ResultRows for Key {
     }
 
     fn cell(&self, row: usize, column: usize) -> Result<Cell<'_>, BoxError> {
-        match *self {
-            Self::Id(id @ ..0) => Ok(Cell::new(Content::Signed(id.try_into()?))),
-            Self::Id(id) => Ok(Cell::new(Content::Unsigned(id.try_into()?))),
-            Self::Within(ref found, columns) => found.0.cell(row, columns[column]),
+        match self {
+            Self::Id(id) if *id < 0 => Ok(Cell::new(Content::Signed((*id).try_into()?))),
+            Self::Id(id) => Ok(Cell::new(Content::Unsigned((*id).try_into()?))),
+            Self::Within { whole_row, positions } => whole_row.0.cell(row, positions[column]),
         }
     }
 
     fn is_null(&self, row: usize, column: usize) -> bool {
-        matches!(self, Self::Within(found, columns) if found.0.is_null(row, columns[column]))
+        match self {
+            Self::Id(_) => false,
+            Self::Within { whole_row, positions } => whole_row.0.is_null(row, positions[column]),
+        }
     }
 
     fn names(&self, _: usize) -> Vec<String> {

@@ -1,7 +1,5 @@
 //! Operations that read rows.
 
-use std::sync::atomic::Ordering;
-
 use super::handle::Db;
 use super::operation::Operation;
 use super::session::Session;
@@ -18,12 +16,14 @@ use crate::sql::{Builder, Statement};
 use crate::table::{Keyed, Table as _};
 use crate::value::{Bound, Fetched};
 
+/// A function that builds a query. It gets the builder of the database that will run the query.
 pub(super) type Build<'a> = &'a (dyn Fn(&Builder) -> Result<Statement> + Sync);
 
 /// A query that can run on any connection.
 #[derive(Clone, Copy)]
 pub(super) enum Reading<'a> {
     Typed(Build<'a>),
+    /// Raw SQL, and its arguments.
     Raw(&'a str, &'a [Bound]),
 }
 
@@ -36,8 +36,21 @@ impl Reading<'_> {
     }
 }
 
+/// Limits a query to its first row. A limit of 0 stays.
 fn first_only(select: Select) -> Select {
     Select { limit: Some(select.limit.unwrap_or(1).min(1)), ..select }
+}
+
+/// Whether nothing decides the first row of a query: all its filters are optional and `None`, and
+/// the caller hasn't sorted it.
+fn has_arbitrary_first_row(select: &Select) -> bool {
+    let is_sorted = select.sorts.iter().any(|sort| !sort.breaks_ties);
+    if !select.rows.is_omitted() || is_sorted {
+        return false;
+    }
+    // A query that selects only aggregates has no other row.
+    let has_only_aggregates = select.groups().is_some_and(|groups| groups.is_empty());
+    !has_only_aggregates
 }
 
 impl<S: Tenancy> Db<S> {
@@ -55,6 +68,7 @@ impl<S: Tenancy> Db<S> {
             let shape = T::shape();
             let select = Select::new(Rows::by(shape, shape.key(), T::bind_key(key)));
             let rows = db.select(Operation::Get, &select).await?;
+            // The shards of several tenants can each have a row with this key.
             if rows.len() > 1 && db.spans_shards(shape) {
                 return Err(ambiguous(shape));
             }
@@ -75,17 +89,19 @@ impl<S: Tenancy> Db<S> {
     /// ```
     pub fn find<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<Option<Q::Row>>> {
         let db = admit!(self, Q::Table);
-        async move { db.select(Operation::Find, &db.prepare_one("find", query)?).await?.first() }
+        async move {
+            let select = db.prepare_one("find", query)?;
+            db.select(Operation::Find, &select).await?.first()
+        }
     }
 
     /// Returns the first row of a query, or [`Error::NotFound`].
     pub fn one<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<Q::Row>> {
         let db = admit!(self, Q::Table);
         async move {
-            db.select(Operation::Find, &db.prepare_one("one", query)?)
-                .await?
-                .first()?
-                .ok_or(Error::NotFound { table: Q::Table::shape().name() })
+            let select = db.prepare_one("one", query)?;
+            let rows = db.select(Operation::Find, &select).await?;
+            rows.first()?.ok_or(Error::NotFound { table: Q::Table::shape().name() })
         }
     }
 
@@ -128,21 +144,23 @@ impl<S: Tenancy> Db<S> {
     /// Returns whether a query has any row.
     pub fn exists<Q: IntoQuery>(&self, query: Q) -> impl Future<Output = Result<bool>> {
         let db = admit!(self, Q::Table);
-        async move { Ok(db.count_rows(Operation::Exists, &first_only(db.prepare(query))).await? > 0) }
+        async move {
+            let select = first_only(db.prepare(query));
+            Ok(db.count_rows(Operation::Exists, &select).await? > 0)
+        }
     }
 }
 
 impl Db {
     /// Prepares the read of one row. With the edition, it fails if nothing decides which row.
+    /// `method` names the caller in that message.
     fn prepare_one(&self, method: &str, query: impl IntoQuery) -> Result<Select> {
         let select = self.prepare(query);
-        let is_sorted = select.sorts.iter().any(|sort| !sort.breaks_ties);
-        if select.rows.is_omitted() && !is_sorted && select.groups().is_none_or(|by| !by.is_empty())
-        {
+        if has_arbitrary_first_row(&select) {
             let shape = select.rows.shape;
             let problem =
                 format!("every optional filter of `{method}` on `{}` is `None`", shape.name());
-            if shape.domain.has_edition() || self.0.shared.assumes_edition.load(Ordering::Relaxed) {
+            if self.0.shared.has_edition(shape) {
                 return Err(Error::Invalid {
                     message: format!("{problem}; at least one needs a value"),
                 });
@@ -155,12 +173,15 @@ impl Db {
         Ok(first_only(select))
     }
 
+    /// Converts a query to its untyped form, and warns of a missing index or a lock without effect.
     pub(super) fn prepare(&self, query: impl IntoQuery) -> Select {
         let select = query.into_query().finish();
         warn_if_unindexed(&self.0.shared.options, &select.rows);
+
         let is_in_transaction = || {
-            self.0.pinned.as_ref().is_some_and(|(_, depth)| *depth > 0) || self.joined().is_some()
+            self.0.pinned.as_ref().is_some_and(|pinned| pinned.depth > 0) || self.joined().is_some()
         };
+        // On the outer handle of a transaction, the query fails with `Error::Outside` instead.
         if select.for_update && !is_in_transaction() && !self.is_outside() {
             warn_once(format!(
                 "`for_update` on `{}` holds no lock outside a transaction; run the query and its \
@@ -176,7 +197,8 @@ impl Db {
     }
 
     pub(super) async fn count_rows(&self, operation: Operation, select: &Select) -> Result<u64> {
-        Ok(self.read(operation, &|builder| builder.count(select)).await?.first()?.unwrap_or(0))
+        let found = self.read(operation, &|builder| builder.count(select)).await?;
+        Ok(found.first()?.unwrap_or(0))
     }
 
     /// Runs a query whose cost is unknown.
@@ -198,17 +220,19 @@ impl Db {
     ) -> Result<Fetched> {
         #[cfg(any(feature = "mysql", feature = "postgres"))]
         if let Some(route) = self.replica_route() {
-            return Ok(Box::pin(self.read_anywhere(route, operation, Reading::Typed(build)))
-                .await?
-                .rows);
+            let reading = Reading::Typed(build);
+            return Ok(Box::pin(self.read_anywhere(route, operation, reading)).await?.rows);
         }
+
         #[cfg(any(feature = "mysql", feature = "pipeline"))]
         if let Some(waiting) = self.join_lane(select, build)? {
             return Box::pin(self.read_in_lane(operation, Reading::Typed(build), waiting)).await;
         }
+
         let mut session = self.session(operation).await?;
         let query = build(&session.builder)?;
         if session.depth > 0 {
+            // The query may lock rows until the end of the transaction.
             session.checkout.connection()?.physical()?.note_query(&query);
         }
         Ok(session.run(query, true).await?.rows)

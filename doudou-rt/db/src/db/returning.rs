@@ -59,7 +59,7 @@ impl<S: Tenancy> Db<S> {
 }
 
 impl Db {
-    /// Updates rows, or deletes them if `changes` is `None`.
+    /// Updates rows, or deletes them if `changes` is `None`, in a transaction. Returns those rows.
     async fn change_returning(
         &self,
         operation: Operation,
@@ -69,15 +69,19 @@ impl Db {
     ) -> Result<Vec<AnyRow>> {
         warn_if_unindexed(&self.0.shared.options, &rows);
         warn_if_widened(operation, &rows);
+
         if let Some(changes) = &changes {
             if changes.0.is_empty() {
-                return row_type.read_all(&self.select(operation, &Select::new(rows)).await?);
+                // There is nothing to write, so the rows are only read.
+                let found = self.select(operation, &Select::new(rows)).await?;
+                return row_type.read_all(&found);
             }
             if rows.shape.key().iter().any(|column| changes.get(*column).is_some()) {
                 let message = "`update_returning` cannot set the primary key; use `update_where`";
                 return Err(Error::Unsupported(message.into()));
             }
         }
+
         self.write(operation, Access::Shared, move |session| {
             Box::pin(async move {
                 // A row that cannot be read undoes the write.
@@ -91,30 +95,37 @@ impl Db {
 }
 
 impl Session<'_> {
+    /// Runs the statements of [`Db::change_returning`], in its transaction.
     async fn change_returning(
         &mut self,
         row_type: RowType,
         rows: Rows,
         changes: Option<&Changes>,
     ) -> Result<Vec<AnyRow>> {
+        // For an update, `Session::update` ends the logins of the accounts that it deletes.
         if changes.is_none()
             && let Some(accounts) = self.shared.accounts.affected(&rows, None)
         {
             Box::pin(self.end_logins(accounts)).await?;
         }
+
         if !self.builder.can.update_returns {
             return self.change_by_key(row_type, rows, changes).await;
         }
+
         let done = match changes {
             Some(changes) => self.update(&rows, changes, true).await?,
             None => {
-                self.write(self.builder.delete_returning(&rows)?, true, &[], Some(&rows)).await?
+                let statement = self.builder.delete_returning(&rows)?;
+                self.write(statement, true, &[], Some(&rows)).await?
             }
         };
         row_type.read_all(&done.rows)
     }
 
-    /// Locks the rows and changes exactly those. The condition could match others a moment later.
+    /// Like [`Self::change_returning`], on a database whose updates lack `RETURNING`.
+    ///
+    /// It locks the rows and changes exactly those. The condition could match others a moment later.
     async fn change_by_key(
         &mut self,
         row_type: RowType,
@@ -122,18 +133,22 @@ impl Session<'_> {
         changes: Option<&Changes>,
     ) -> Result<Vec<AnyRow>> {
         let shape = rows.shape;
-        let old = row_type.read_all(&self.select(&Select::new(rows).locked()).await?)?;
-        let keys: Vec<_> = old.iter().flat_map(|row| row_type.key_of(row)).collect();
-        let mut new = Vec::new();
-        for keys in keys.chunks(MAX_KEYS * shape.key().len()) {
-            let batch = Rows::among(shape, shape.key(), keys).with_deleted();
+        let old_rows = row_type.read_all(&self.select(&Select::new(rows).locked()).await?)?;
+        // One key follows the other, each with a value for each of its columns.
+        let keys: Vec<_> = old_rows.iter().flat_map(|row| row_type.key_of(row)).collect();
+
+        let mut updated_rows = Vec::new();
+        for batch_keys in keys.chunks(MAX_KEYS * shape.key().len()) {
+            let batch = Rows::among(shape, shape.key(), batch_keys).with_deleted();
             if let Some(changes) = changes {
                 self.update(&batch, changes, false).await?;
-                new.extend(row_type.read_all(&self.read_back(batch).await?)?);
+                let found = self.read_back(batch).await?;
+                updated_rows.extend(row_type.read_all(&found)?);
             } else {
-                self.write(self.builder.delete(&batch)?, false, &[], Some(&batch)).await?;
+                let statement = self.builder.delete(&batch)?;
+                self.write(statement, false, &[], Some(&batch)).await?;
             }
         }
-        Ok(if changes.is_some() { new } else { old })
+        Ok(if changes.is_some() { updated_rows } else { old_rows })
     }
 }

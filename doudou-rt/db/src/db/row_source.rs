@@ -1,7 +1,5 @@
 //! Decides whether a write returns its row or reads it back, and whether it needs a transaction.
 
-use std::sync::atomic::Ordering;
-
 use super::operation::Operation;
 use super::session::Session;
 use crate::error::{Error, Result};
@@ -27,90 +25,100 @@ impl RowSource {
 impl Session<'_> {
     /// Begins the transaction of a write, if it needs one. `may_need_undo` says that its row may be
     /// unreadable, or is worthless after another session's change.
-    ///
-    /// Without the edition, no other session may come between a write and its read.
     pub(super) async fn begin_write(
         &mut self,
         shape: &Shape,
         source: RowSource,
         may_need_undo: bool,
     ) -> Result<()> {
-        let has_edition =
-            shape.domain.has_edition() || self.shared.assumes_edition.load(Ordering::Relaxed);
-        let is_single = matches!(
+        if may_need_undo || source == RowSource::Read && self.reads_back_in_transaction(shape) {
+            self.begin().await?;
+        }
+        Ok(())
+    }
+
+    /// Whether a write and the read of its row must share a transaction.
+    fn reads_back_in_transaction(&self, shape: &Shape) -> bool {
+        let is_single_write = matches!(
             self.operation,
             Operation::Insert
                 | Operation::InsertOrIgnore
                 | Operation::InsertReturningKey
                 | Operation::Patch
         );
-        let reads_in_transaction = || {
-            !(has_edition && is_single)
-                || self.depth == 0 && self.shared.append_only.contains(shape)
-        };
-        if may_need_undo || source == RowSource::Read && reads_in_transaction() {
-            self.begin().await?;
+        // Another session may come between a write and its read only for these operations, and only
+        // with the edition.
+        if !is_single_write || !self.shared.has_edition(shape) {
+            return true;
         }
-        Ok(())
+        // The read of such a table needs a transaction anyway; see `read_from_primary`.
+        self.depth == 0 && self.shared.append_only.contains(shape)
     }
 
-    /// Reads the row that was just written.
+    /// Reads the row that was just written. If the read fails and the write stays, the error says so.
     pub(super) async fn read_written(&mut self, rows: Rows) -> Result<Fetched> {
         use Error::{Aborted, Connection, Deadlock, Timeout};
         let shape = rows.shape;
-        let found = self.read_from_primary(Select::new(rows)).await;
+        let result = self.read_from_primary(Select::new(rows)).await;
+        // The read has reset this, but `decode` must know that the write came before it.
         self.has_written = true;
-        if found.as_ref().is_ok_and(Fetched::is_empty) {
-            return Err(self.lost_row(shape));
+
+        match result {
+            Ok(found) if found.is_empty() => Err(self.lost_row(shape)),
+            Ok(found) => Ok(found),
+            Err(error) => {
+                // These end the caller's transaction, and so undo the write.
+                let is_undone =
+                    self.depth > 0 && matches!(error, Aborted | Connection(_) | Deadlock | Timeout);
+                if is_undone || self.can_undo() { Err(error) } else { Err(error.after_write()) }
+            }
         }
-        found.map_err(|error| match error {
-            // These end the caller's transaction, and so undo the write.
-            Aborted | Connection(_) | Deadlock | Timeout if self.depth > 0 => error,
-            _ if self.can_undo() => error,
-            _ => error.after_write(),
-        })
     }
 
     /// Runs a query so that no proxy sends it to a replica: with `FOR UPDATE`, or in a transaction if
     /// the account lacks the privilege for that. Proxies don't all recognize a shared lock.
     async fn read_from_primary(&mut self, select: Select) -> Result<Fetched> {
         let shape = select.rows.shape;
-        let select = self.latest(select);
-        let depth = self.checkout.connection()?.depth;
+        let locking = self.latest(select);
+        let connection_depth = self.checkout.connection()?.depth;
         if !self.shared.append_only.contains(shape) {
-            match self.select(&select).await {
+            match self.select(&locking).await {
                 Err(error) if self.builder.is_denial(&error) => {
-                    self.checkout.connection()?.recover(depth).await?;
+                    self.checkout.connection()?.recover(connection_depth).await?;
                 }
-                found => return found,
+                result => return result,
             }
         }
+
         // Without a lock, the read would take the snapshot of the caller's transaction.
-        let select = Select { for_share: self.depth > 0, ..Select::new(select.rows) };
-        let found = if depth > 0 {
-            self.select(&select).await?
+        let fallback = Select { for_share: self.depth > 0, ..Select::new(locking.rows) };
+        let found = if connection_depth > 0 {
+            self.select(&fallback).await?
         } else {
             self.begin().await?;
-            let found = self.select(&select).await;
-            Box::pin(self.end(found)).await?
+            let result = self.select(&fallback).await;
+            Box::pin(self.end(result)).await?
         };
+
+        // Later writes of this table skip the attempt with `FOR UPDATE`.
         self.shared.append_only.insert(shape);
         Ok(found)
     }
 
-    /// Returns the error for a written row that doesn't have the expected key.
+    /// Returns the error for a written row that doesn't have the expected key. Its variant tells
+    /// whether the write is undone.
     pub(super) fn lost_row(&mut self, shape: &Shape) -> Error {
         let table = shape.name();
-        let cure = "write it with `insert_many` or `update_where`, or use an `auto` key";
+        let advice = "write it with `insert_many` or `update_where`, or use an `auto` key";
         if self.can_undo() {
             return Error::Unsupported(format!(
                 "a trigger of `{table}` has changed the row's key, so the row cannot be returned, \
-                 and nothing was written; {cure}"
+                 and nothing was written; {advice}"
             ));
         }
         Error::Unreturned(format!(
             "the row of `{table}` was written, but cannot be returned: another session has deleted \
-             it, or a trigger has changed its key; in that case, {cure}"
+             it, or a trigger has changed its key; in that case, {advice}"
         ))
     }
 }

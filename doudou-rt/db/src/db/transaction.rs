@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use doudou_context::boxed;
 
-use super::checkout::Slot;
+use super::checkout::{Pinned, Slot};
 use super::handle::{Db, OUTSIDE};
 use super::operation::Operation;
 use super::tenancy::Tenancy;
@@ -204,7 +204,8 @@ impl<S: Tenancy> Db<S> {
     {
         let db = S::plain(self);
         let open = db.open(settings).await?;
-        let inner = S::typed(db.pinned_to(Some((Arc::clone(&open.slot), open.depth + 1))));
+        let pinned = Pinned { slot: Arc::clone(&open.slot), depth: open.depth + 1 };
+        let inner = S::typed(db.pinned_to(Some(pinned)));
         let mut outside = OUTSIDE.try_with(Vec::clone).unwrap_or_default();
         outside.extend([db.identity(), Arc::as_ptr(&db.0.shared).addr()]);
         let result = OUTSIDE.scope(outside, body(inner)).await;

@@ -20,6 +20,8 @@ use crate::sql::{Effect, Statement};
 impl Db {
     /// Queues a query for batching, if the pool is busy and the query only reads. Returns `None` if
     /// the caller must run the query itself.
+    ///
+    /// `select` costs as much as the query of `build`. It is `None` if that cost is unknown.
     pub(super) fn join_lane(
         &self,
         select: Option<&Select>,
@@ -27,19 +29,26 @@ impl Db {
     ) -> Result<Option<Waiting>> {
         let shared = &*self.0.shared;
         let Some((batching, flow)) = self.batching() else { return Ok(None) };
-        let tenant = |select: &Select| self.tenant_id().and(select.rows.shape.tenant());
+
+        // A handle for one tenant compares this column too, which may complete the key of an index.
+        let tenant_column = |select: &Select| self.tenant_id().and(select.rows.shape.tenant());
         let mut builder = shared.pool.source.builder();
-        let mut key = None;
-        let fits = if batching.merges {
-            key = select.and_then(|select| select.unique_key(tenant(select), &builder));
-            key.is_some()
+        let key = if batching.merges {
+            let Some(select) = select else { return Ok(None) };
+            let Some(key) = select.unique_key(tenant_column(select), &builder) else {
+                return Ok(None);
+            };
+            key
         } else {
-            shared.options.share_reads
-                || select.is_some_and(|select| select.is_bounded(tenant(select)))
+            let is_bounded = |select: &Select| select.is_bounded(tenant_column(select));
+            let may_join = shared.options.share_reads || select.is_some_and(is_bounded);
+            if !may_join {
+                return Ok(None);
+            }
+            // Only a merged batch needs a key.
+            Vec::new()
         };
-        if !fits {
-            return Ok(None);
-        }
+
         builder.assume(self.0.view.as_ref(), &shared.tenant_tables);
         let Statement { text, values, shape, effect, .. } = build(&builder)?;
         builder.can.check_size(text.as_str(), &values)?;
@@ -48,14 +57,18 @@ impl Db {
         if effect != Effect::None || builder.has_raw_query.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        let statement =
-            BatchedRead { text, values, shape: Some(shape), key: key.unwrap_or_default() };
+
+        let statement = BatchedRead { text, values, shape: Some(shape), key };
         Ok(self.enter_lane(statement, builder, batching, flow))
     }
 
     /// Like [`Self::join_lane`], for [`Db::query_by_id`]. A pipeline takes no raw SQL.
     pub(super) fn join_lane_by_id(&self, sql: &str, id: &str) -> Option<Waiting> {
-        let (batching, flow) = self.batching().filter(|(batching, _)| batching.merges)?;
+        let (batching, flow) = self.batching()?;
+        if !batching.merges {
+            return None;
+        }
+
         let text = AssertSqlSafe(Arc::<str>::from(sql)).into_sql_str();
         let statement = BatchedRead { text, values: vec![id.into()], shape: None, key: vec!["id"] };
         self.enter_lane(statement, self.0.shared.pool.source.builder(), batching, flow)
@@ -64,12 +77,18 @@ impl Db {
     /// Returns the limits of a batch and the caller's flow, if the caller's reads may join one now.
     fn batching(&self) -> Option<(Batching, Flow)> {
         let shared = &*self.0.shared;
-        let batching = shared.pool.source.batching().filter(|_| shared.options.batch_reads)?;
+        let batching = shared.pool.source.batching()?;
+        if !shared.options.batch_reads {
+            return None;
+        }
+
+        // With credit, batching continues although it has freed a connection.
         let is_busy = shared.lanes.has_credit() || shared.pool.is_exhausted();
         let has_settings = self.0.view.as_ref().is_some_and(|view| !view.settings.is_empty());
         if !is_busy || has_settings || Pool::serves_background() || !self.is_open_pool() {
             return None;
         }
+
         let flow = Flow::current(self.tenant_id());
         // The pool's queue keeps a request that may write from overtaking an abandoned one.
         let includes_writers = shared.options.share_reads && !batching.merges;

@@ -24,13 +24,13 @@ use crate::options::Isolation;
 use crate::sql::{Effect, Statement};
 
 /// The time for which a caller whose statement took too long waits until it has been stopped.
-const STOP_WAIT: Duration = Duration::from_millis(500);
+const STOP_TIMEOUT: Duration = Duration::from_millis(500);
 /// The time for which the reply to a write is awaited after its limit, while it is cancelled.
-const CANCEL_WAIT: Duration = Duration::from_secs(5);
+const CANCELLED_REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Connection {
-    /// `None` after a statement took too long, and while a [`Running`] one has them.
-    held: Option<(Box<dyn PhysicalConnection>, Place)>,
+    /// `None` after a statement took too long, and while a [`Running`] one has the connection.
+    held: Option<Held>,
     /// Whether the session may have state that its user can no longer undo after a timeout.
     has_state: bool,
     /// Transaction depth: 0 outside a transaction, 1 inside, and one more for each savepoint.
@@ -50,6 +50,12 @@ pub(crate) struct Connection {
     follow_ups: Vec<FollowUp>,
 }
 
+/// A physical connection, and its place in the pool.
+struct Held {
+    physical: Box<dyn PhysicalConnection>,
+    place: Place,
+}
+
 /// Statements that must not be a part of the transaction which they follow.
 pub(crate) type FollowUp = Box<dyn for<'a> FnOnce(&'a mut Connection) -> BoxFuture<'a, ()> + Send>;
 
@@ -64,10 +70,22 @@ enum State {
     },
 }
 
-/// Leaves a statement to a task if its future is dropped.
-struct Watched<T: Send + 'static>(Option<Running<T>>);
+/// The kind of work on a connection. It decides how a timeout or a lost connection is handled.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum WorkKind {
+    /// A statement that may change rows.
+    Write,
+    /// `COMMIT` or `ROLLBACK`, which is never cancelled. A cancelled commit could succeed without
+    /// its synchronous standby.
+    EndOfTransaction,
+    /// Anything else, such as a query or a savepoint.
+    Other,
+}
 
-impl<T: Send + 'static> Drop for Watched<T> {
+/// Leaves a statement to a task if its future is dropped.
+struct RecoverOnDrop<T: Send + 'static>(Option<Running<T>>);
+
+impl<T: Send + 'static> Drop for RecoverOnDrop<T> {
     #[inline]
     fn drop(&mut self) {
         if let Some(running) = self.0.take()
@@ -79,11 +97,16 @@ impl<T: Send + 'static> Drop for Watched<T> {
 }
 
 /// Ends a statement that has exceeded its limit, and returns its error.
-async fn time_out<T: Send + 'static>(running: Running<T>, commits: bool) -> Error {
-    let (sender, is_undone) = oneshot::channel();
+///
+/// `autocommits` says that it is a write outside a transaction. Its error is [`Error::Unconfirmed`]
+/// unless it is known to have no effect.
+async fn time_out<T: Send + 'static>(running: Running<T>, autocommits: bool) -> Error {
+    let (sender, receiver) = oneshot::channel();
     let stopping = tokio::spawn(boxed(running.recover(Some(sender))));
-    let is_undone = !commits || matches!(timeout(CANCEL_WAIT, is_undone).await, Ok(Ok(true)));
-    let _ = timeout(STOP_WAIT, stopping).await;
+
+    let is_undone =
+        !autocommits || matches!(timeout(CANCELLED_REPLY_TIMEOUT, receiver).await, Ok(Ok(true)));
+    let _ = timeout(STOP_TIMEOUT, stopping).await;
     if is_undone { Error::Timeout } else { Error::Unconfirmed }
 }
 
@@ -93,10 +116,11 @@ async fn cancel<T>(mut write: Attempt<'_, T>, canceller: &dyn Cancel, pool: &Poo
     let answer = async {
         tokio::select! {
             answer = &mut write => Some(answer),
+            // The cancellation has failed. After a confirmed one, the wait for the answer continues.
             None | Some(false) = pool.cancel(canceller) => None,
         }
     };
-    match timeout(CANCEL_WAIT, answer).await {
+    match timeout(CANCELLED_REPLY_TIMEOUT, answer).await {
         Ok(Some(Err(failure))) if failure.damage != Damage::Connection => Error::Timeout,
         _ => Error::Unconfirmed,
     }
@@ -111,7 +135,7 @@ fn unconfirmed(cause: &str) -> Error {
 impl Connection {
     pub(super) fn new(physical: Box<dyn PhysicalConnection>, place: Place) -> Self {
         Self {
-            held: Some((physical, place)),
+            held: Some(Held { physical, place }),
             has_state: false,
             depth: 0,
             state: State::Ready,
@@ -124,29 +148,40 @@ impl Connection {
         }
     }
 
+    /// Returns the physical connection, or [`Error::Aborted`] if it can't take a statement now.
     pub(crate) fn physical(&mut self) -> Result<&mut dyn PhysicalConnection> {
         let held = self.held.as_mut().filter(|_| self.state == State::Ready);
-        Ok(&mut *held.ok_or(Error::Aborted)?.0)
+        Ok(&mut *held.ok_or(Error::Aborted)?.physical)
     }
 
     pub(crate) fn is_deadlocked(&self) -> bool {
         self.state == State::Failed { deadlock: true }
     }
 
-    /// Runs work within the time limit. `writes` is set for a statement that may change rows.
+    /// Whether work is a write outside a transaction, which commits by itself.
+    #[inline]
+    fn autocommits(&self, kind: WorkKind) -> bool {
+        kind == WorkKind::Write && self.depth == 0
+    }
+
+    /// Runs work within the time limit. After a timeout, it stops the work and gives up the physical
+    /// connection.
     async fn attempt<T>(
         &mut self,
-        writes: bool,
+        kind: WorkKind,
         work: impl FnOnce(&mut dyn PhysicalConnection) -> Attempt<'_, T>,
     ) -> Result<T> {
+        let autocommits = self.autocommits(kind);
         let held = self.held.as_mut().filter(|_| self.state == State::Ready);
-        let (physical, place) = held.ok_or(Error::Aborted)?;
+        let Held { physical, place } = held.ok_or(Error::Aborted)?;
+        // The state stays so if this future is dropped.
         self.state = State::Unknown;
-        let result = match place.pool.timeout {
+
+        // The outer error is that of a timeout, and the inner one that of the work.
+        let in_time = match place.pool.timeout {
             None => Ok(harmless(work(&mut **physical)).await),
             Some(limit) => {
-                let commits = writes && self.depth == 0;
-                let canceller = commits.then(|| physical.canceller()).flatten();
+                let canceller = if autocommits { physical.canceller() } else { None };
                 let mut running = work(&mut **physical);
                 let ended = timeout(limit, harmless(&mut running)).await;
                 match (ended, canceller) {
@@ -156,89 +191,108 @@ impl Connection {
                     }
                     (Err(_), None) => {
                         drop(running);
-                        let is_open = commits && physical.may_commit();
-                        Err(if is_open { Error::Unconfirmed } else { Error::Timeout })
+                        let may_commit = autocommits && physical.may_commit();
+                        Err(if may_commit { Error::Unconfirmed } else { Error::Timeout })
                     }
                 }
             }
         };
-        let result = match result {
-            Ok(result) => result,
-            // Even after an answer, the cancellation could still hit the next statement.
-            Err(late) => {
-                if let Some(stopping) = self.give_up() {
-                    let _ = timeout(STOP_WAIT, stopping).await;
-                }
-                return Err(late);
-            }
+
+        let error = match in_time {
+            Ok(result) => return self.conclude(kind, result),
+            Err(error) => error,
         };
-        self.conclude(writes, result)
+        // Even after an answer, the cancellation could still hit the next statement.
+        if let Some(stopping) = self.give_up() {
+            let _ = timeout(STOP_TIMEOUT, stopping).await;
+        }
+        Err(error)
     }
 
     /// Whether a statement that is given up should end in order, so that its connection is kept. A
     /// write outside a transaction must rather be stopped at once, and a file needs no login.
-    fn keeps(&self, is_query: bool) -> bool {
+    ///
+    /// If so, the statement runs with [`Self::attempt_keeping`], and else with [`Self::attempt`].
+    fn should_keep(&self, is_query: bool) -> bool {
         (is_query || self.depth > 0)
             && !self.has_state
-            && self.held.as_ref().is_some_and(|held| held.1.pool.is_remote)
+            && self.held.as_ref().is_some_and(|held| held.place.pool.is_remote)
     }
 
-    /// Like [`Self::attempt`], but keeps the connection after a timeout or a drop.
+    /// Like [`Self::attempt`], but after a timeout or a drop, a task ends the work in order and
+    /// returns the physical connection to the pool.
     async fn attempt_keeping<T: Send + 'static>(
         &mut self,
-        writes: bool,
-        may_cancel: bool,
+        kind: WorkKind,
         work: impl FnOnce(&mut dyn PhysicalConnection) -> Attempt<'_, T> + Send + 'static,
     ) -> Result<T> {
         let held = self.held.take_if(|_| self.state == State::Ready).ok_or(Error::Aborted)?;
         self.state = State::Unknown;
-        let limit = held.1.pool.timeout;
-        let mut watched = Watched(None);
-        let work = harmless(&mut watched.0.insert(Running::new(held, may_cancel, work)).work);
+        let limit = held.place.pool.timeout;
+        let may_cancel = kind != WorkKind::EndOfTransaction;
+
+        // The guard owns the statement while it is awaited.
+        let mut guard = RecoverOnDrop(None);
+        let guarded = guard.0.insert(Running::new(held.physical, held.place, may_cancel, work));
+        let answer = harmless(&mut guarded.work);
         let ended = match limit {
-            None => Ok(work.await),
-            Some(limit) => timeout(limit, work).await,
+            None => Ok(answer.await),
+            Some(limit) => timeout(limit, answer).await,
         };
-        let running = watched.0.take().ok_or(Error::Aborted)?;
+        let running = guard.0.take().ok_or(Error::Aborted)?;
+
         let Ok((physical, result)) = ended else {
-            return Err(Box::pin(time_out(running, writes && self.depth == 0)).await);
+            let autocommits = self.autocommits(kind);
+            return Err(Box::pin(time_out(running, autocommits)).await);
         };
-        self.held = Some((physical, running.place));
-        self.conclude(writes, result.ok_or(Error::Aborted)?)
+        self.held = Some(Held { physical, place: running.place });
+        self.conclude(kind, result.ok_or(Error::Aborted)?)
     }
 
-    /// Notes the state in which a statement has left the connection.
+    /// Notes the state in which a statement has left the connection, and returns its result. A write
+    /// that may have committed before its connection was lost is [`Error::Unconfirmed`].
     #[inline]
-    fn conclude<T>(&mut self, writes: bool, result: Result<T, Failure>) -> Result<T> {
-        self.state = match result.as_ref().map_err(|failure| (failure.damage, &failure.error)) {
-            Err((Damage::Connection, _)) => State::Unknown,
-            Err((Damage::Transaction, error)) if self.depth > 0 => {
+    fn conclude<T>(&mut self, kind: WorkKind, result: Result<T, Failure>) -> Result<T> {
+        let Failure { error, damage } = match result {
+            Ok(value) => {
+                self.state = State::Ready;
+                return Ok(value);
+            }
+            Err(failure) => failure,
+        };
+
+        self.state = match damage {
+            Damage::Connection => State::Unknown,
+            Damage::Transaction if self.depth > 0 => {
                 State::Failed { deadlock: matches!(error, Error::Deadlock) }
             }
-            _ => State::Ready,
+            Damage::Transaction | Damage::Statement => State::Ready,
         };
-        let may_commit = |(physical, _): &(Box<dyn PhysicalConnection>, Place)| {
-            writes && self.depth == 0 && physical.may_commit()
-        };
-        result.map_err(|failure| match failure.error {
+
+        let may_commit = |held: &Held| self.autocommits(kind) && held.physical.may_commit();
+        match error {
             Error::Connection(cause) if self.held.as_ref().is_some_and(may_commit) => {
-                unconfirmed(&cause)
+                Err(unconfirmed(&cause))
             }
-            error => error,
-        })
+            error => Err(error),
+        }
     }
 
     /// Runs a statement, and returns its rows if `fetch` is set.
     pub(crate) async fn run(&mut self, statement: Statement, fetch: bool) -> Result<Outcome> {
+        // Load shedding drops a request only before its first side effect.
         if statement.effect != Effect::None {
             Ticket::update(Ticket::add_effect);
         }
+
         let writes = statement.effect == Effect::Lasting;
-        let result = if self.keeps(!writes) {
-            self.attempt_keeping(writes, true, move |physical| physical.run(statement, fetch)).await
+        let kind = if writes { WorkKind::Write } else { WorkKind::Other };
+        let result = if self.should_keep(!writes) {
+            self.attempt_keeping(kind, move |physical| physical.run(statement, fetch)).await
         } else {
-            self.attempt(writes, |physical| physical.run(statement, fetch)).await
+            self.attempt(kind, |physical| physical.run(statement, fetch)).await
         };
+
         if writes {
             self.note_write();
         }
@@ -258,7 +312,7 @@ impl Connection {
     /// See [`PhysicalConnection::position`].
     #[cfg(any(feature = "mysql", feature = "postgres"))]
     pub(super) async fn position(&mut self) -> Result<super::replicas::Position> {
-        self.attempt_keeping(false, true, |physical| physical.position()).await
+        self.attempt_keeping(WorkKind::Other, |physical| physical.position()).await
     }
 
     /// See [`PhysicalConnection::run_together`].
@@ -267,28 +321,34 @@ impl Connection {
         &mut self,
         reads: Vec<super::BatchedRead>,
     ) -> Result<Vec<Option<crate::value::Fetched>>> {
-        self.attempt_keeping(false, true, |physical| physical.run_together(reads)).await
+        self.attempt_keeping(WorkKind::Other, |physical| physical.run_together(reads)).await
     }
 
+    /// Runs raw SQL. Its text decides whether it counts as a write, and as leaving session state.
     pub(crate) async fn run_script(&mut self, script: Script) -> Result<Outcome> {
         let syntax = self.physical()?.syntax();
         let Hints { is_query, is_pure, commits, has_state } = Hints::of(&script.text, syntax);
         let writes = !self.is_read_only && !self.physical()?.only_reads(&script.text, is_query);
         let needs_bookmark =
             self.tracks_writes && !(is_pure || is_query && calls_nothing(&script.text, syntax));
+
         self.has_state |= has_state;
         if !is_pure {
             Ticket::update(Ticket::add_effect);
         }
-        // The server may have a limit of its own.
+
+        // Such a script may have committed a part of its work before a timeout. That also holds if
+        // the server has a limit of its own, and reports the timeout itself.
         let commits_early = self.depth == 0 && writes && commits;
         // Behind a pooler, the rest of a query whose function writes would send its commit.
         let may_drain = is_query && (!writes || self.physical()?.keeps_session());
-        let result = if self.keeps(may_drain) {
-            self.attempt_keeping(writes, true, |physical| physical.run_script(script)).await
+        let kind = if writes { WorkKind::Write } else { WorkKind::Other };
+        let result = if self.should_keep(may_drain) {
+            self.attempt_keeping(kind, |physical| physical.run_script(script)).await
         } else {
-            self.attempt(writes, |physical| physical.run_script(script)).await
+            self.attempt(kind, |physical| physical.run_script(script)).await
         };
+
         if needs_bookmark {
             self.note_write();
         }
@@ -300,18 +360,19 @@ impl Connection {
         }
     }
 
+    /// See [`PhysicalConnection::check`].
     pub(crate) async fn check(&mut self) -> Result<()> {
-        if self.keeps(true) {
-            self.attempt_keeping(false, true, |physical| physical.check()).await
+        if self.should_keep(true) {
+            self.attempt_keeping(WorkKind::Other, |physical| physical.check()).await
         } else {
-            self.attempt(false, |physical| physical.check()).await
+            self.attempt(WorkKind::Other, |physical| physical.check()).await
         }
     }
 
     /// Brings the builder of statements up to date.
     pub(crate) async fn refresh(&mut self) -> Result<()> {
         if self.physical()?.is_outdated() {
-            self.attempt(false, |physical| physical.refresh()).await
+            self.attempt(WorkKind::Other, |physical| physical.refresh()).await
         } else {
             Ok(())
         }
@@ -322,7 +383,8 @@ impl Connection {
         self.control(Step::WriteLatest(is_on), self.depth).await
     }
 
-    /// Runs a step. On success, the transaction depth is `depth`.
+    /// Runs a step. On success, the transaction depth is `depth`. A commit then also runs the work
+    /// that was waiting for it, and any other end of the transaction drops that.
     async fn control(&mut self, step: Step, depth: usize) -> Result<()> {
         let span = match step {
             Step::Begin(_) => recording::begin(Kind::Transaction, "BEGIN"),
@@ -330,21 +392,27 @@ impl Connection {
             Step::Rollback => recording::begin(Kind::Transaction, "ROLLBACK"),
             _ => None,
         };
-        let result = if let Some(physical) =
-            self.physical().ok().filter(|physical| physical.defers(step))
-        {
-            let result = physical.control(step).await;
-            self.conclude(false, result)
-        } else if self.keeps(true) {
-            // A cancelled commit could succeed without its synchronous standby.
-            let may_cancel = !matches!(step, Step::Commit | Step::Rollback);
-            self.attempt_keeping(false, may_cancel, move |physical| physical.control(step)).await
-        } else {
-            self.attempt(false, |physical| physical.control(step)).await
+
+        let kind = match step {
+            Step::Commit | Step::Rollback => WorkKind::EndOfTransaction,
+            _ => WorkKind::Other,
         };
+        let deferring = self.physical().ok().filter(|physical| physical.defers(step));
+        let result = if let Some(physical) = deferring {
+            // The step ends without any I/O, so it needs no time limit.
+            let result = physical.control(step).await;
+            self.conclude(kind, result)
+        } else if self.should_keep(true) {
+            self.attempt_keeping(kind, move |physical| physical.control(step)).await
+        } else {
+            self.attempt(kind, |physical| physical.control(step)).await
+        };
+
+        // The end of a transaction renews the bookmark of its writes; see `note_write`.
         if depth == 0 && std::mem::take(&mut self.has_tracked_write) {
             Current::note_write();
         }
+        // A commit without an answer may have taken effect.
         result.map_err(|error| match error {
             Error::Timeout if step == Step::Commit => Error::Unconfirmed,
             Error::Connection(cause) if step == Step::Commit => unconfirmed(&cause),
@@ -354,13 +422,20 @@ impl Connection {
             span.end(recording::Outcome::Done);
         }
         self.depth = depth;
-        if depth == 0 {
-            self.after_commit.drain(..).filter(|_| step == Step::Commit).for_each(|call| call());
-            for work in
-                std::mem::take(&mut self.follow_ups).into_iter().filter(|_| step == Step::Commit)
-            {
+
+        if depth > 0 {
+            return Ok(());
+        }
+        if step == Step::Commit {
+            for call in self.after_commit.drain(..) {
+                call();
+            }
+            for work in std::mem::take(&mut self.follow_ups) {
                 work(self).await;
             }
+        } else {
+            self.after_commit.clear();
+            self.follow_ups.clear();
         }
         Ok(())
     }
@@ -391,10 +466,13 @@ impl Connection {
                     .into(),
             ));
         }
+
+        // By this savepoint, `take_back` notices if the other code has ended the transaction.
         if self.depth > 0 {
             self.begin(None).await?;
         }
-        self.attempt(false, |physical| physical.lend()).await?;
+        self.attempt(WorkKind::Other, |physical| physical.lend()).await?;
+
         Ticket::update(Ticket::add_effect);
         Ticket::update(Ticket::pin_connection);
         self.is_lent = true;
@@ -405,31 +483,43 @@ impl Connection {
     /// Returns to `depth` after other code has had the connection, and keeps its work.
     async fn take_back(&mut self, depth: usize) -> Result<()> {
         if depth == 0 {
-            // This may fail because no transaction is open.
-            return self.control(Step::Rollback, 0).await.or_else(|_| self.physical().map(drop));
+            // This ends a transaction that the other code has left open. It may fail because there is
+            // none, so its error matters only if the connection is unusable afterwards.
+            if self.control(Step::Rollback, 0).await.is_err() {
+                self.physical()?;
+            }
+            return Ok(());
         }
+
         // The savepoint is gone if the transaction has ended.
         self.control(Step::Release(depth), depth).await.map_err(|_| Error::Aborted)
     }
 
     /// Commits the transaction or savepoint that was begun at `depth`.
     pub(crate) async fn commit(&mut self, depth: usize) -> Result<()> {
+        // A nested transaction that was dropped has left its savepoint open.
         self.roll_back(depth + 1).await?;
-        self.control(if depth == 0 { Step::Commit } else { Step::Release(depth) }, depth).await
+        let step = if depth == 0 { Step::Commit } else { Step::Release(depth) };
+        self.control(step, depth).await
     }
 
     /// Rolls back everything that is deeper than `depth`.
     pub(crate) async fn roll_back(&mut self, depth: usize) -> Result<()> {
-        if std::mem::take(&mut self.is_lent) && self.depth <= depth + 1 {
+        // The work of other code is kept, unless more than the savepoint of `lend` is rolled back.
+        let was_lent = std::mem::take(&mut self.is_lent);
+        if was_lent && self.depth <= depth + 1 {
             return Box::pin(self.take_back(depth)).await;
         }
         if self.depth <= depth {
             return Ok(());
         }
+
+        // A failed transaction accepts only a full rollback.
         if depth == 0 && matches!(self.state, State::Failed { .. }) {
             self.state = State::Ready;
         }
-        self.control(if depth == 0 { Step::Rollback } else { Step::RollbackTo(depth) }, depth).await
+        let step = if depth == 0 { Step::Rollback } else { Step::RollbackTo(depth) };
+        self.control(step, depth).await
     }
 
     /// Rolls back a savepoint after an unknown error. That fails if the error has ended the transaction.
@@ -441,17 +531,21 @@ impl Connection {
     }
 
     /// Returns the connection to the pool. If the database still has work or a transaction of it,
-    /// a task ends these first and keeps the place in the pool until then.
+    /// a task ends these first and keeps the place in the pool until then. That task is returned.
     fn give_up(&mut self) -> Option<tokio::task::JoinHandle<()>> {
-        let ((physical, place), runtime) = self.held.take().zip(Handle::try_current().ok())?;
+        let held = self.held.take()?;
+        let runtime = Handle::try_current().ok()?;
+        let Held { physical, place } = held;
+
         if self.state == State::Ready && self.depth == 0 && !self.is_lent {
             place.release(physical, runtime);
             return None;
         }
-        Some(match self.state {
+        let task = match self.state {
             State::Unknown => runtime.spawn(boxed(running::stop(physical, place))),
             _ => runtime.spawn(boxed(running::roll_back(physical, place))),
-        })
+        };
+        Some(task)
     }
 }
 

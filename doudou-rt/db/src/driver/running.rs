@@ -43,7 +43,8 @@ pub(super) struct Running<T> {
 
 impl<T: Send + 'static> Running<T> {
     pub(super) fn new(
-        (mut physical, place): (Box<dyn PhysicalConnection>, Place),
+        mut physical: Box<dyn PhysicalConnection>,
+        place: Place,
         may_cancel: bool,
         work: impl FnOnce(&mut dyn PhysicalConnection) -> Attempt<'_, T> + Send + 'static,
     ) -> Self {

@@ -100,6 +100,6 @@ impl Session<'_> {
             &mut [row],
             InsertMode { returning: true, ..InsertMode::default() },
         );
-        builder.merge([find.ok()?, update.ok()?, insert.ok()?])
+        builder.merge(find.ok()?, update.ok()?, insert.ok()?)
     }
 }

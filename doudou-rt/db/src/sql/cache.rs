@@ -1,4 +1,7 @@
 //! Reuses the text of statements that differ only in their values.
+//!
+//! An [`Outline`] yields a statement's cache key and its arguments without writing any SQL. It must
+//! collect the arguments in the order of their placeholders, which debug builds check.
 
 use std::collections::BTreeMap;
 use std::sync::PoisonError;
@@ -18,6 +21,7 @@ use crate::value::Bound;
 
 /// A full cache is emptied, since requests can choose filters and sort orders without limit.
 const MAX_BYTES: usize = 2 << 20;
+/// A statement isn't cached if its condition makes the key longer than this.
 const MAX_KEY_LENGTH: usize = 256;
 /// Each length of a list has its own text, so longer lists would displace all other statements.
 const MAX_LIST_LENGTH: usize = 256;
@@ -26,11 +30,13 @@ const MAX_LIST_LENGTH: usize = 256;
 #[derive(Default)]
 pub(super) struct Texts {
     texts: BTreeMap<Vec<usize>, SqlStr>,
+    /// The size of the texts and their keys.
     bytes: usize,
 }
 
 impl Builder {
-    /// Returns the result of `build`, without calling it if the text is known.
+    /// Returns the result of `build`, without calling it if the text is known. A statement without
+    /// an outline is built each time.
     pub(super) fn cached(
         &self,
         outline: Option<Outline>,
@@ -45,6 +51,7 @@ impl Builder {
         Ok(Statement::new(shape, text, values))
     }
 
+    /// Returns the text with this key. If it is unknown, it is built and stored.
     pub(super) fn cached_text(
         &self,
         key: Vec<usize>,
@@ -55,6 +62,7 @@ impl Builder {
         {
             return Ok(text.clone());
         }
+
         let text = build()?;
         let mut cache = self.texts.write().unwrap_or_else(PoisonError::into_inner);
         if cache.bytes > MAX_BYTES {
@@ -66,6 +74,7 @@ impl Builder {
     }
 }
 
+/// The kind of a statement, as a tag in a key.
 #[derive(Clone, Copy)]
 enum Kind {
     Select,
@@ -77,66 +86,118 @@ enum Kind {
     Delete,
 }
 
+/// The variant of a [`Fold`], as a tag in a key.
+enum FoldTag {
+    Parent,
+    Count,
+    Key,
+}
+
+/// The variant of a [`Projection`], as a tag in a key.
+enum ProjectionTag {
+    Row,
+    Terms,
+    Joined,
+}
+
+/// The variant of a [`Node`], as a tag in a key.
+enum NodeTag {
+    True,
+    Compare,
+    IsNull,
+    List,
+    In,
+    Has,
+    Not,
+    False,
+}
+
+/// Whether a query also selects the number of its rows on all pages.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Total {
+    Omitted,
+    Selected,
+}
+
 /// A statement, split into its structure and its arguments.
 ///
-/// Only statements that compare columns with valid values have one.
+/// Only statements that compare columns with valid values have one. For any other, the methods
+/// return `None`. Building the statement then reports an invalid value.
 pub(super) struct Outline {
     shape: &'static Shape,
     /// Everything that decides the text. Lists start with their length, and nodes with a tag.
     key: Vec<usize>,
+    /// The arguments, in the order of their placeholders.
     values: Vec<Value>,
 }
 
 impl Outline {
     fn new(shape: &'static Shape, kind: Kind) -> Self {
         let mut key = Vec::with_capacity(48);
-        key.extend([std::ptr::from_ref(shape).addr(), kind as usize]);
+        key.extend([table_id(shape), kind as usize]);
         Self { shape, key, values: Vec::with_capacity(8) }
     }
 
-    pub(super) fn select(builder: &Builder, select: &Select, with_total: bool) -> Option<Self> {
+    /// Outlines a query.
+    pub(super) fn select(builder: &Builder, select: &Select) -> Option<Self> {
         let mut outline = Self::new(select.rows.shape, Kind::Select);
-        outline.query(&builder.scope(select.rows.shape, None), select, with_total)?;
+        outline.add_query(&builder.scope(select.rows.shape, None), select, Total::Omitted)?;
         Some(outline)
     }
 
+    /// Outlines a query that also selects the number of its rows on all pages.
+    pub(super) fn page(builder: &Builder, select: &Select) -> Option<Self> {
+        let mut outline = Self::new(select.rows.shape, Kind::Select);
+        outline.add_query(&builder.scope(select.rows.shape, None), select, Total::Selected)?;
+        Some(outline)
+    }
+
+    /// Outlines the count of a query's rows.
     pub(super) fn count(builder: &Builder, select: &Select) -> Option<Self> {
         let mut outline = Self::new(select.rows.shape, Kind::Count);
-        outline.query(&builder.scope(select.rows.shape, None), select, false)?;
+        outline.add_query(&builder.scope(select.rows.shape, None), select, Total::Omitted)?;
         Some(outline)
     }
 
+    /// Outlines a union of queries on one table. The whole has the limit and offset of the first.
     pub(super) fn union(builder: &Builder, parts: &[Select]) -> Option<Self> {
         let first = parts.first()?;
         let mut outline = Self::new(first.rows.shape, Kind::Union);
         let scope = builder.scope(first.rows.shape, None);
-        parts.iter().try_for_each(|part| outline.query(&scope, part, false))?;
-        outline.window(&scope, first)?;
+        for part in parts {
+            outline.add_query(&scope, part, Total::Omitted)?;
+        }
+        outline.add_window(&scope, first)?;
         Some(outline)
     }
 
+    /// Outlines a query that also reads the values of some relations, the `folds`.
     pub(super) fn folded(builder: &Builder, select: &Select, folds: &[Fold]) -> Option<Self> {
         let mut outline = Self::new(select.rows.shape, Kind::Folded);
         outline.key.push(folds.len());
         for fold in folds {
             match fold {
                 Fold::Parent { relation, columns, with_deleted } => {
-                    outline.key.extend([0, usize::from(*with_deleted), columns.len()]);
+                    let tag = FoldTag::Parent as usize;
+                    outline.key.extend([tag, usize::from(*with_deleted), columns.len()]);
                     outline.key.extend(columns);
-                    outline.relation(*relation);
+                    outline.add_relation(*relation);
                 }
-                Fold::Key(column) => outline.key.extend([2, *column]),
                 Fold::Count(relation, rows) => {
-                    outline.key.push(1);
-                    outline.relation(*relation);
-                    outline.rows(&builder.scope(rows.shape, None), rows)?;
+                    outline.key.push(FoldTag::Count as usize);
+                    outline.add_relation(*relation);
+                    outline.add_rows(&builder.scope(rows.shape, None), rows)?;
                 }
+                Fold::Key(column) => outline.key.extend([FoldTag::Key as usize, *column]),
             }
         }
-        outline.query(&builder.scope(select.rows.shape, None), select, false)?;
+
+        outline.add_query(&builder.scope(select.rows.shape, None), select, Total::Omitted)?;
         Some(outline)
     }
 
+    /// Returns only the key of an insert of `count` rows, whose caller collects the arguments.
+    ///
     /// `row` has an argument or the database's clock for each column.
     pub(super) fn insert_key(
         shape: &'static Shape,
@@ -145,48 +206,58 @@ impl Outline {
         mode: InsertMode,
     ) -> Vec<usize> {
         let mut outline = Self::new(shape, Kind::Insert);
-        let flags = [mode.returning, mode.only_key, mode.lock.is_some()];
-        outline.key.extend([count].into_iter().chain(flags.map(usize::from)));
-        outline.columns(row);
+        outline.key.push(count);
+        outline.key.extend([mode.returning, mode.only_key, mode.lock.is_some()].map(usize::from));
+        outline.add_assigned_columns(row);
         outline.key
     }
 
-    /// `values` has an argument or the database's clock for each column.
+    /// Outlines an update. `assignments` has an argument or the database's clock for each column.
     pub(super) fn update(
         scope: &Scope<'_>,
         rows: &Rows,
-        values: &[(usize, Expr)],
+        assignments: &[(usize, Expr)],
         returning: bool,
     ) -> Option<Self> {
         let mut outline = Self::new(rows.shape, Kind::Update);
         outline.key.push(returning.into());
-        outline.columns(values);
-        for (_, value) in values {
-            if let Expr::Value(value) = value {
-                outline.values.push(value.clone());
+        outline.add_assigned_columns(assignments);
+        for (_, value) in assignments {
+            if let Expr::Value(argument) = value {
+                outline.values.push(argument.clone());
             }
         }
-        outline.rows(scope, rows).map(|()| outline)
+
+        outline.add_rows(scope, rows)?;
+        Some(outline)
     }
 
+    /// Outlines a delete.
     pub(super) fn delete(scope: &Scope<'_>, rows: &Rows) -> Option<Self> {
         let mut outline = Self::new(rows.shape, Kind::Delete);
-        outline.rows(scope, rows).map(|()| outline)
+        outline.add_rows(scope, rows)?;
+        Some(outline)
     }
 
-    fn columns(&mut self, values: &[(usize, Expr)]) {
-        self.key.push(values.len());
-        let is_argument = |value| usize::from(matches!(value, &Expr::Value(_)));
-        self.key.extend(values.iter().map(|(column, value)| column << 1 | is_argument(value)));
+    /// Adds the columns that a write sets, each with a bit for whether it gets an argument. Otherwise
+    /// it gets the database's clock.
+    fn add_assigned_columns(&mut self, assignments: &[(usize, Expr)]) {
+        self.key.push(assignments.len());
+        self.key.extend(assignments.iter().map(|(column, value)| {
+            let is_argument = matches!(value, Expr::Value(_));
+            column << 1 | usize::from(is_argument)
+        }));
     }
 
-    fn query(&mut self, scope: &Scope<'_>, select: &Select, with_total: bool) -> Option<()> {
+    /// Adds all clauses of a query.
+    fn add_query(&mut self, scope: &Scope<'_>, select: &Select, total: Total) -> Option<()> {
+        // All fields are named, so that a new one can't be missing from the key.
         let Select {
             rows,
             projection,
             formulas,
             owners,
-            having: None,
+            having,
             sorts,
             limit,
             offset,
@@ -194,57 +265,66 @@ impl Outline {
             skips_locked,
             keeps_keys,
             for_share,
-        } = select
-        else {
+        } = select;
+        if having.is_some() || !formulas.is_empty() {
             return None;
-        };
-        formulas.is_empty().then_some(())?;
-        let flags = [
-            with_total,
+        }
+
+        self.key.push(pack_bits([
+            total == Total::Selected,
             limit.is_some(),
             *offset > 0,
             *for_update,
             *skips_locked,
             *keeps_keys,
             *for_share,
-        ];
-        let flags = flags.into_iter().fold(0, |bits, flag| bits << 1 | usize::from(flag));
-        self.key.extend([flags, sorts.len()]);
+        ]));
+
+        self.key.push(sorts.len());
         for sort in sorts {
-            sort.path.is_empty().then_some(())?;
-            self.column(scope, sort.term, true)?;
-            self.key.push(usize::from(sort.descending) << 1 | usize::from(sort.has_null_first()));
+            let is_in_other_table = !sort.path.is_empty();
+            if is_in_other_table {
+                return None;
+            }
+            self.add_ordered_column(scope, sort.term)?;
+            self.key.push(pack_bits([sort.descending, sort.has_null_first()]));
         }
-        self.projection(scope.builder, projection)?;
+
+        self.add_projection(scope.builder, projection)?;
         match owners {
-            Some(owners) => self.owned_rows(scope, rows, owners)?,
+            Some(owners) => self.add_owned_rows(scope, rows, owners)?,
             None => {
+                // This stands for the length of the path from the owners, which is otherwise positive.
                 self.key.push(0);
-                self.rows(scope, rows)?;
+                self.add_rows(scope, rows)?;
             }
         }
-        if with_total {
+
+        // The subquery for the total repeats the query without its limit, and so its arguments.
+        if total == Total::Selected {
             self.values.extend_from_within(..);
         }
-        self.window(scope, select)
+        self.add_window(scope, select)
     }
 
-    fn projection(&mut self, builder: &Builder, projection: &Projection) -> Option<()> {
+    /// Adds the columns that a query returns, and the joins that they need.
+    fn add_projection(&mut self, builder: &Builder, projection: &Projection) -> Option<()> {
         match projection {
-            Projection::Row => self.key.push(0),
+            Projection::Row => self.key.push(ProjectionTag::Row as usize),
             Projection::Terms(terms) => {
-                self.key.extend([1, terms.len()]);
-                for Term { column, function } in terms {
-                    self.key
-                        .extend([*column, function.map_or(0, |function| function as usize + 1)]);
+                self.key.extend([ProjectionTag::Terms as usize, terms.len()]);
+                for term in terms {
+                    // 0 stands for a column without a function.
+                    let function = term.function.map_or(0, |function| function as usize + 1);
+                    self.key.extend([term.column, function]);
                 }
             }
             Projection::Joined(joins) => {
-                self.key.extend([2, joins.len()]);
+                self.key.extend([ProjectionTag::Joined as usize, joins.len()]);
                 for join in joins {
                     self.key.extend([join.continues, join.outer].map(usize::from));
-                    self.relation(join.relation);
-                    self.tenant(builder, join.relation.target)?;
+                    self.add_relation(join.relation);
+                    self.add_tenant_of(builder, join.relation.target)?;
                 }
             }
             Projection::Numbered(_) | Projection::Extended => return None,
@@ -252,55 +332,74 @@ impl Outline {
         Some(())
     }
 
-    /// The address of the columns identifies the foreign key and the direction.
-    fn relation(&mut self, relation: Relation) {
-        self.key
-            .extend([relation.columns.as_ptr().addr(), std::ptr::from_ref(relation.target).addr()]);
+    /// Adds a relation. The address of its columns identifies the foreign key and the direction.
+    fn add_relation(&mut self, relation: Relation) {
+        self.key.extend([relation.columns.as_ptr().addr(), table_id(relation.target)]);
     }
 
-    /// Follows [`Scope::restrict_to`]: a join with the keys comes before the filter, and a condition
-    /// with them after it.
-    fn owned_rows(&mut self, scope: &Scope<'_>, rows: &Rows, owners: &Owners) -> Option<()> {
-        let Owners { shape, path, keys, is_joined } = owners;
-        self.key.extend([path.len(), std::ptr::from_ref(*shape).addr(), usize::from(*is_joined)]);
-        path.iter().for_each(|relation| self.relation(*relation));
+    /// Adds the condition of a query for the related rows of some owners, with the owners' keys.
+    ///
+    /// The arguments follow [`Scope::restrict_to`]: a join with the keys comes before the filter,
+    /// and a condition with them after it.
+    fn add_owned_rows(&mut self, scope: &Scope<'_>, rows: &Rows, owners: &Owners) -> Option<()> {
+        let Owners { shape, ref path, ref keys, is_joined } = *owners;
+        self.key.extend([path.len(), table_id(shape), usize::from(is_joined)]);
+        for relation in path {
+            self.add_relation(*relation);
+        }
+
+        // Only a key of one column has an outline.
         let first = path[0];
+        let &[owner_column] = first.columns else { return None };
+        let &[target_column] = first.target_columns else { return None };
         let keys = keys.iter().map(Some);
-        let (&[column], &[target_column]) = (first.columns, first.target_columns) else {
-            return None;
-        };
-        if !is_joined && path.len() == 1 {
-            self.rows(scope, rows)?;
-            return self.list(scope, Term::column(target_column), keys);
+        let builder = scope.builder;
+        let has_join_table = path.len() > 1;
+
+        if is_joined {
+            // The keys are compared in the owners' table.
+            self.add_list(&builder.scope(shape, None), Term::column(owner_column), keys)?;
+            self.add_tenant_of(builder, shape)?;
+            if has_join_table {
+                self.add_tenant_of(builder, first.target)?;
+            }
+            self.add_rows(scope, rows)
+        } else if has_join_table {
+            // The keys are compared in the join table.
+            self.add_list(&builder.scope(first.target, None), Term::column(target_column), keys)?;
+            self.add_tenant_of(builder, first.target)?;
+            self.add_rows(scope, rows)
+        } else {
+            // The keys are compared in the query's own table, without a join.
+            self.add_rows(scope, rows)?;
+            self.add_list(scope, Term::column(target_column), keys)
         }
-        let (shape, column) =
-            if *is_joined { (*shape, column) } else { (first.target, target_column) };
-        self.list(&scope.builder.scope(shape, None), Term::column(column), keys)?;
-        self.tenant(scope.builder, shape)?;
-        if *is_joined && path.len() > 1 {
-            self.tenant(scope.builder, first.target)?;
-        }
-        self.rows(scope, rows)
     }
 
-    /// Adds the test for whether a column has one of the values. `None` is another operand.
-    fn list<'v>(
+    /// Adds the test for whether a column has one of the values. `None` among them stands for an
+    /// operand that isn't a value, which has no outline.
+    fn add_list<'v>(
         &mut self,
         scope: &Scope<'_>,
         term: Term,
-        mut values: impl ExactSizeIterator<Item = Option<&'v Bound>>,
+        values: impl ExactSizeIterator<Item = Option<&'v Bound>>,
     ) -> Option<()> {
+        // A column with a template can't be compared by `IN`.
         if values.len() > MAX_LIST_LENGTH || matches!(scope.equality(term), Equality::Template(_)) {
             return None;
         }
+
         self.key.push(values.len());
-        self.column(scope, term, false)?;
+        self.add_column(term)?;
         self.values.reserve(values.len());
-        values.try_for_each(|value| self.argument(scope, term, value?))
+        for value in values {
+            self.add_argument(scope, term, value?)?;
+        }
+        Some(())
     }
 
     /// Adds a value that is compared with a term, unless it needs more than a placeholder.
-    fn argument(&mut self, scope: &Scope<'_>, term: Term, value: &Bound) -> Option<()> {
+    fn add_argument(&mut self, scope: &Scope<'_>, term: Term, value: &Bound) -> Option<()> {
         match scope.argument(term, value.clone()) {
             Ok(Expr::Value(argument)) if *value != Bound::Null => self.values.push(argument),
             _ => return None,
@@ -308,50 +407,76 @@ impl Outline {
         Some(())
     }
 
-    fn window(&mut self, scope: &Scope<'_>, select: &Select) -> Option<()> {
-        let [mut limit, offset] = window(select);
-        if let Some(written) = limit.take_if(|_| !scope.dialect.capabilities().binds_limit) {
-            self.key.push(written.try_into().ok()?);
+    /// Adds the values of `LIMIT` and `OFFSET`. A limit that is written in the text goes in the key.
+    fn add_window(&mut self, scope: &Scope<'_>, select: &Select) -> Option<()> {
+        let [limit, offset] = window(select);
+        if let Some(limit) = limit {
+            if scope.dialect.capabilities().binds_limit {
+                self.values.push(Value::from(limit));
+            } else {
+                self.key.push(usize::try_from(limit).ok()?);
+            }
         }
-        self.values.extend([limit, offset].into_iter().flatten().map(Value::from));
+        if let Some(offset) = offset {
+            self.values.push(Value::from(offset));
+        }
         Some(())
     }
 
-    fn rows(&mut self, scope: &Scope<'_>, rows: &Rows) -> Option<()> {
+    /// Adds the whole filter of some rows: their condition, soft deletes and the tenant.
+    fn add_rows(&mut self, scope: &Scope<'_>, rows: &Rows) -> Option<()> {
         self.key.push(rows.with_deleted.into());
-        self.node(scope, &rows.node)?;
-        self.own_tenant(scope)
+        self.add_condition(scope, &rows.node)?;
+        self.add_tenant(scope)
     }
 
-    /// Adds the tenant's part of [`Scope::visible`].
-    fn tenant(&mut self, builder: &Builder, shape: &'static Shape) -> Option<()> {
+    /// Like [`Self::add_tenant`], for a joined table. It creates a scope only if that has tenants.
+    fn add_tenant_of(&mut self, builder: &Builder, shape: &'static Shape) -> Option<()> {
         if shape.tenant().is_none() {
             return Some(());
         }
-        self.own_tenant(&builder.scope(shape, None))
+        self.add_tenant(&builder.scope(shape, None))
     }
 
-    fn own_tenant(&mut self, scope: &Scope<'_>) -> Option<()> {
+    /// Adds the tenant's part of [`Scope::visible`].
+    fn add_tenant(&mut self, scope: &Scope<'_>) -> Option<()> {
         if scope.shape.tenant().is_none() {
             return Some(());
         }
+
+        // A handle for all tenants has no such condition.
         let tenant = scope.builder.tenant(scope.shape).ok()?;
         self.key.push(tenant.is_some().into());
         let Some((column, id)) = tenant else { return Some(()) };
+
         let term = Term::column(column);
-        matches!(scope.equality(term), Equality::Operator).then_some(())?;
-        self.argument(scope, term, id)
+        match scope.equality(term) {
+            Equality::Operator => self.add_argument(scope, term, id),
+            _ => None,
+        }
     }
 
-    fn column(&mut self, scope: &Scope<'_>, term: Term, is_ordered: bool) -> Option<()> {
+    /// Adds a column that is tested. A function of a column has no outline.
+    fn add_column(&mut self, term: Term) -> Option<()> {
+        if term.function.is_some() {
+            return None;
+        }
         self.key.push(term.column);
-        let column = &scope.layout.columns[term.column];
-        // An enum's order needs more arguments, and JSON has none.
-        let is_special = is_ordered && (column.members().is_some() || column.is_json());
-        (term.function.is_none() && !is_special).then_some(())
+        Some(())
     }
 
-    fn operator(&mut self, operator: BinOper) -> Option<()> {
+    /// Like [`Self::add_column`], for a column that is sorted or compared with `<` or `>`.
+    fn add_ordered_column(&mut self, scope: &Scope<'_>, term: Term) -> Option<()> {
+        let column = &scope.layout.columns[term.column];
+        // An enum's order needs more arguments, and JSON has no order.
+        if column.members().is_some() || column.is_json() {
+            return None;
+        }
+        self.add_column(term)
+    }
+
+    /// Adds `AND`, `OR` or the operator of a comparison.
+    fn add_operator(&mut self, operator: BinOper) -> Option<()> {
         self.key.push(match operator {
             BinOper::And => 0,
             BinOper::Or => 1,
@@ -366,51 +491,86 @@ impl Outline {
         Some(())
     }
 
-    fn node(&mut self, scope: &Scope<'_>, node: &Node) -> Option<()> {
+    /// Adds the comparison of a column with a value.
+    fn add_comparison(
+        &mut self,
+        scope: &Scope<'_>,
+        term: Term,
+        operator: BinOper,
+        value: &Bound,
+    ) -> Option<()> {
+        self.add_operator(operator)?;
+        let is_equality = matches!(operator, BinOper::Equal | BinOper::NotEqual);
+        if is_equality {
+            self.add_column(term)?;
+        } else {
+            self.add_ordered_column(scope, term)?;
+        }
+
+        match (scope.equality(term), value) {
+            // A flag is compared with 0, so its value decides the text and is no argument.
+            (Equality::Flag, Bound::Integer(flag)) if is_equality => {
+                self.key.push(usize::from(*flag != 0));
+                Some(())
+            }
+            (Equality::Operator, _) => self.add_argument(scope, term, value),
+            _ => None,
+        }
+    }
+
+    /// Adds a condition with all its parts.
+    fn add_condition(&mut self, scope: &Scope<'_>, node: &Node) -> Option<()> {
         match node {
-            Node::Absent | Node::Constant(true) => self.key.push(0),
+            Node::Absent | Node::Constant(true) => self.key.push(NodeTag::True as usize),
+            Node::Constant(false) => self.key.push(NodeTag::False as usize),
             Node::Compare(term, operator, Right::Value(value)) => {
-                self.key.push(1);
-                self.operator(*operator)?;
-                let is_ordered = !matches!(operator, BinOper::Equal | BinOper::NotEqual);
-                self.column(scope, *term, is_ordered)?;
-                match (scope.equality(*term), value) {
-                    (Equality::Flag, Bound::Integer(flag)) if !is_ordered => {
-                        self.key.push(usize::from(*flag != 0));
-                    }
-                    (Equality::Operator, _) => self.argument(scope, *term, value)?,
-                    _ => return None,
-                }
+                self.key.push(NodeTag::Compare as usize);
+                self.add_comparison(scope, *term, *operator, value)?;
             }
             Node::IsNull(term, is_null) => {
-                self.key.extend([2, usize::from(*is_null)]);
-                self.column(scope, *term, false)?;
+                self.key.extend([NodeTag::IsNull as usize, usize::from(*is_null)]);
+                self.add_column(*term)?;
             }
-            Node::List(operator, nodes) => {
-                self.key.extend([3, nodes.len()]);
-                self.operator(*operator)?;
-                nodes.iter().try_for_each(|node| self.node(scope, node))?;
+            Node::List(operator, parts) => {
+                self.key.extend([NodeTag::List as usize, parts.len()]);
+                self.add_operator(*operator)?;
+                for part in parts {
+                    self.add_condition(scope, part)?;
+                }
             }
-            Node::In(term, values) => {
-                self.key.push(4);
-                let values = values.iter().map(|right| match right {
+            Node::In(term, operands) => {
+                self.key.push(NodeTag::In as usize);
+                let values = operands.iter().map(|operand| match operand {
                     Right::Value(value) => Some(value),
                     _ => None,
                 });
-                self.list(scope, *term, values)?;
+                self.add_list(scope, *term, values)?;
             }
             Node::Has(relation, rows) => {
-                self.key.extend([5, std::ptr::from_ref(rows.shape).addr()]);
-                self.relation(*relation);
-                self.rows(&scope.builder.scope(rows.shape, None), rows)?;
+                self.key.extend([NodeTag::Has as usize, table_id(rows.shape)]);
+                self.add_relation(*relation);
+                self.add_rows(&scope.builder.scope(rows.shape, None), rows)?;
             }
-            Node::Not(node) => {
-                self.key.push(6);
-                self.node(scope, node)?;
+            Node::Not(negated) => {
+                self.key.push(NodeTag::Not as usize);
+                self.add_condition(scope, negated)?;
             }
-            Node::Constant(false) => self.key.push(7),
             _ => return None,
         }
-        (self.key.len() <= MAX_KEY_LENGTH).then_some(())
+
+        if self.key.len() > MAX_KEY_LENGTH {
+            return None;
+        }
+        Some(())
     }
+}
+
+/// Identifies a table in a key, by the address of its shape.
+fn table_id(shape: &'static Shape) -> usize {
+    std::ptr::from_ref(shape).addr()
+}
+
+/// Packs flags into one number of a key, with a bit for each.
+fn pack_bits<const N: usize>(flags: [bool; N]) -> usize {
+    flags.into_iter().fold(0, |bits, flag| bits << 1 | usize::from(flag))
 }

@@ -30,7 +30,7 @@ pub(super) enum Content {
 
 impl Builder {
     pub(crate) fn select(&self, select: &Select) -> Result<Statement> {
-        self.cached(Outline::select(self, select, false), || {
+        self.cached(Outline::select(self, select), || {
             Ok(self.windowed(self.writer(), select, self.source(select, Content::Results)?))
         })
         .map(|statement| reading(statement, select))
@@ -47,7 +47,7 @@ impl Builder {
 
     /// Selects a page, with the total of all pages as the last column of each row.
     pub(crate) fn page(&self, select: &Select) -> Result<Statement> {
-        self.cached(Outline::select(self, select, true), || {
+        self.cached(Outline::page(self, select), || {
             let query = self.source(select, Content::Results)?.expr(self.total(select)?).take();
             Ok(self.windowed(self.writer(), select, query))
         })

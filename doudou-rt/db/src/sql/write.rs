@@ -9,6 +9,7 @@ use sqlx::SqlSafeStr as _;
 use super::builder::{Builder, Effect, Statement};
 use super::cache::Outline;
 use super::scope::Scope;
+use super::shortcut::Shortcut;
 use super::tree::{Change, Changes, Rows};
 use crate::error::{Error, Index, Result};
 use crate::table::{Shape, Type};
@@ -32,6 +33,15 @@ pub(crate) struct InsertMode {
     pub(crate) lock: Option<Index>,
 }
 
+/// The way in which the values of one column of an insert become arguments.
+struct InsertedColumn<'a> {
+    /// Whether the values stay in their rows. Otherwise they are moved out, which saves a copy.
+    keeps_values: bool,
+    shortcut: Shortcut,
+    /// A placeholder, or the current time.
+    template: &'a Expr,
+}
+
 impl Builder {
     /// Inserts rows that all set the same columns in the same way. `rows` must not be empty.
     ///
@@ -45,6 +55,7 @@ impl Builder {
         self.keep_ids(shape, &rows[0])?;
         let scope = self.scope(shape, None);
         let name = |column: usize| shape.columns()[column].name.as_str();
+
         // The text is built from placeholders, so it needs none of the values.
         let mut template = Vec::with_capacity(rows[0].0.len());
         for &(column, ref change) in &rows[0].0 {
@@ -56,43 +67,55 @@ impl Builder {
             };
             template.push((column, value));
         }
-        let references = || shape.table().foreign_keys.iter().flat_map(|key| &key.columns);
-        let is_reference =
-            |(at, _): &(usize, _)| references().any(|column| shape.position(column) == Some(*at));
-        let imported = self.imported_id(shape, rows);
-        let is_kept = |assignment: &(usize, _)| {
-            scope.layout.columns[assignment.0].is_auto
-                || is_reference(assignment)
-                || imported == Some(assignment.0)
-        };
-        let columns: Vec<_> = template
-            .iter()
-            .map(|assignment| {
-                (is_kept(assignment), scope.layout.shortcuts[assignment.0], &assignment.1)
-            })
-            .collect();
-        let mut values = Vec::with_capacity(template.len() * rows.len());
-        for row in rows.iter_mut() {
-            for ((column, change), (is_kept, shortcut, expr)) in row.0.iter_mut().zip(&columns) {
-                match (change, expr) {
-                    (Change::To(value), _) if *is_kept => {
-                        values.push(scope.store(*column, value.clone())?);
-                    }
-                    (Change::To(value), _) => match shortcut.take(value) {
-                        Some(plain) => values.push(plain),
-                        None => values.push(scope.store(*column, replace(value, Bound::Null))?),
-                    },
-                    (_, Expr::Value(now)) => values.push(now.clone()),
-                    _ => {}
-                }
-            }
-        }
+        let values = self.take_arguments(&scope, &template, rows)?;
+
         let key = Outline::insert_key(shape, &template, rows.len(), mode);
         let text = self.cached_text(key, || {
             let row: Vec<_> = template.iter().map(|(_, value)| value.clone()).collect();
             Ok(self.write_insert(&scope, &rows[0], vec![row; rows.len()], mode)?.text)
         })?;
         Ok(Statement { conflict: mode.lock, ..Statement::new(shape, text, values) })
+    }
+
+    /// Returns the arguments of [`Self::insert`], row after row. `template` has the position of each
+    /// column that the rows set, with a placeholder or the current time.
+    fn take_arguments(
+        &self,
+        scope: &Scope<'_>,
+        template: &[(usize, Expr)],
+        rows: &mut [Changes],
+    ) -> Result<Vec<Value>> {
+        let imported_id = self.imported_id(scope.shape, rows);
+        let mut columns = Vec::with_capacity(template.len());
+        for &(at, ref expr) in template {
+            // The caller needs these to reserve explicit ids, and to name a violated foreign key.
+            let keeps_values = scope.layout.columns[at].is_auto
+                || is_in_foreign_key(scope.shape, at)
+                || imported_id == Some(at);
+            let shortcut = scope.layout.shortcuts[at];
+            columns.push(InsertedColumn { keeps_values, shortcut, template: expr });
+        }
+
+        let mut arguments = Vec::with_capacity(template.len() * rows.len());
+        for row in rows {
+            for ((at, change), column) in row.0.iter_mut().zip(&columns) {
+                let Change::To(value) = change else {
+                    // The current time is an argument if it comes from the clock of this process.
+                    if let Expr::Value(now) = column.template {
+                        arguments.push(now.clone());
+                    }
+                    continue;
+                };
+                if column.keeps_values {
+                    arguments.push(scope.store(*at, value.clone())?);
+                } else if let Some(plain) = column.shortcut.take(value) {
+                    arguments.push(plain);
+                } else {
+                    arguments.push(scope.store(*at, replace(value, Bound::Null))?);
+                }
+            }
+        }
+        Ok(arguments)
     }
 
     /// Inserts rows with formulas, whose texts may differ from row to row.
@@ -102,18 +125,23 @@ impl Builder {
         rows: &[Changes],
         mode: InsertMode,
     ) -> Result<Statement> {
-        let value = |(column, change): &(usize, Change)| {
-            let reads_row = match change {
-                Change::Computed(formula) => !scope.inputs(formula, false).is_empty(),
-                other => other.reads_row(),
-            };
-            if reads_row {
-                return Err(no_old_row(&scope.layout.columns[*column].name));
+        let mut written_rows = Vec::with_capacity(rows.len());
+        for row in rows {
+            let mut values = Vec::with_capacity(row.0.len());
+            for (column, change) in &row.0 {
+                // A formula without columns as inputs needs no old row.
+                let reads_row = match change {
+                    Change::Computed(formula) => !scope.inputs(formula, false).is_empty(),
+                    other => other.reads_row(),
+                };
+                if reads_row {
+                    return Err(no_old_row(&scope.layout.columns[*column].name));
+                }
+                values.push(scope.change(*column, change.clone())?);
             }
-            scope.change(*column, change.clone())
-        };
-        let values = rows.iter().map(|row| row.0.iter().map(value).collect());
-        self.write_insert(scope, &rows[0], values.collect::<Result<_>>()?, mode)
+            written_rows.push(values);
+        }
+        self.write_insert(scope, &rows[0], written_rows, mode)
     }
 
     /// Writes an insert of the columns that `first` sets.
@@ -127,7 +155,9 @@ impl Builder {
         let shape = scope.shape;
         let names: Vec<_> =
             first.0.iter().map(|(at, _)| shape.columns()[*at].name.as_str()).collect();
+
         let writer = if names.is_empty() {
+            // The row gets all defaults, for which the databases differ in syntax.
             let TableName { namespace, name } = self.full_name(shape);
             let parts = namespace.iter().chain([&name]).map(|part| self.dialect.quote(part));
             let table = parts.collect::<Vec<_>>().join(".");
@@ -143,6 +173,7 @@ impl Builder {
             }
             self.writer().query(&QueryStatement::Insert(query))
         };
+
         let writer = match mode {
             InsertMode { returning: false, .. } => writer,
             InsertMode { only_key: true, .. } => writer.returning(&scope.layout.of_key()),
@@ -152,6 +183,7 @@ impl Builder {
     }
 
     /// Inserts a row, or reports the one that it conflicts with; see `Dialect::report_conflict`.
+    /// Returns `None` if the database can't report that, or the row is invalid.
     pub(crate) fn conflict(
         &self,
         shape: &'static Shape,
@@ -159,24 +191,32 @@ impl Builder {
         index: &declared::Index,
     ) -> Option<Statement> {
         let layout = self.layout(shape);
-        let id = match *shape.key() {
+        let integer_key = match *shape.key() {
             [at] if matches!(layout.columns[at].ty, Type::Integer { .. }) => {
                 Some(&*layout.columns[at].name)
             }
             _ => None,
         };
-        let clause = self.dialect.report_conflict(shape.table(), index, id)?;
+        let clause = self.dialect.report_conflict(shape.table(), index, integer_key)?;
+
         let insert = self.insert(shape, &mut [row], InsertMode::default()).ok()?;
-        let writer = self.writer().text(insert.text.as_str()).text(&clause);
-        let writer = if self.can.update_returns { writer.returning(&layout) } else { writer };
+        let mut writer = self.writer().text(insert.text.as_str()).text(&clause);
+        if self.can.update_returns {
+            writer = writer.returning(&layout);
+        }
         Some(Statement { values: insert.values, ..writer.finish(shape) })
     }
 
-    /// See `Dialect::merge`.
-    pub(crate) fn merge(&self, parts: [Statement; 3]) -> Option<Statement> {
-        let text = self.dialect.merge(parts.each_ref())?;
-        let merged = self.writer().text(&text).finish(parts[0].shape);
-        let values = parts.into_iter().flat_map(|part| part.values).collect();
+    /// Joins the three statements of an upsert into one, if the database can; see `Dialect::merge`.
+    pub(crate) fn merge(
+        &self,
+        find: Statement,
+        update: Statement,
+        insert: Statement,
+    ) -> Option<Statement> {
+        let text = self.dialect.merge([&find, &update, &insert])?;
+        let merged = self.writer().text(&text).finish(find.shape);
+        let values = [find, update, insert].into_iter().flat_map(|part| part.values).collect();
         Some(Statement { values, is_tentative: true, ..merged })
     }
 
@@ -200,65 +240,78 @@ impl Builder {
         self.keep_tenant(rows.shape, changes)?;
         self.keep_ids(rows.shape, changes)?;
         // A shard's column can't be set to an argument, even if that is its present value.
-        let fixed = self.shard_column(rows.shape).filter(|_| !self.spans_shards(rows.shape));
+        let shard_column = self.shard_column(rows.shape).filter(|_| !self.spans_shards(rows.shape));
         let scope = self.scope(rows.shape, None).written();
-        let mut values = Vec::with_capacity(changes.0.len());
+
+        // The changes are ordered by position, so one pass adds the `on_update` columns among them.
+        let mut assignments = Vec::with_capacity(changes.0.len());
         let mut given = changes.0.iter().peekable();
         let mut keeps_times = false;
         for (at, column) in scope.layout.columns.iter().enumerate() {
-            if let Some((_, change)) = given.next_if(|change| change.0 == at) {
-                let value = if fixed == Some(at) {
+            if let Some((_, change)) = given.next_if(|(position, _)| *position == at) {
+                let value = if shard_column == Some(at) {
                     scope.column(at)
                 } else {
                     scope.change(at, change.clone())?
                 };
-                values.push((at, value));
+                assignments.push((at, value));
             } else if column.is_touched {
                 keeps_times = KEEPS_TIMES.try_get().is_ok();
-                match (keeps_times, self.can.touches_rows) {
-                    (false, true) if !self.can.has_wrong_clock => {}
-                    (false, _) => values.push((at, scope.change(at, Change::Now)?)),
-                    (true, true) => values.push((at, Expr::col(column.name.clone()))),
-                    (true, false) => {}
+                if keeps_times {
+                    // Assigning the column to itself keeps the database from setting it.
+                    if self.can.touches_rows {
+                        assignments.push((at, Expr::col(column.name.clone())));
+                    }
+                } else if !self.can.touches_rows || self.can.has_wrong_clock {
+                    assignments.push((at, scope.change(at, Change::Now)?));
                 }
             }
         }
+
         let reads_row = changes.0.iter().any(|(_, change)| change.reads_row());
         if reads_row {
-            read_before_writing(&scope, &mut values, changes)?;
+            order_reads_first(&scope, &mut assignments, changes)?;
         }
-        let outline = Outline::update(&scope, rows, &values, returning)
-            .filter(|_| !reads_row && !keeps_times);
+
+        // An outline describes only assignments of an argument or of the database's clock.
+        let is_cacheable = !reads_row && !keeps_times;
+        let outline =
+            Outline::update(&scope, rows, &assignments, returning).filter(|_| is_cacheable);
         self.cached(outline, || {
             let mut query = Query::update();
             query.table(self.table_ref(rows.shape)).and_where_option(scope.filter(rows)?);
-            for (at, value) in &values {
+            for (at, value) in &assignments {
                 query.value(rows.shape.columns()[*at].name.as_str(), value.clone());
             }
-            let writer = self.writer().query(&QueryStatement::Update(query));
-            Ok(if returning { writer.returning(&scope.layout) } else { writer }.finish(rows.shape))
+
+            let mut writer = self.writer().query(&QueryStatement::Update(query));
+            if returning {
+                writer = writer.returning(&scope.layout);
+            }
+            Ok(writer.finish(rows.shape))
         })
     }
 
     /// Returns the statements that must run before `rows` are written, so that the ids which they
-    /// set are not generated later.
+    /// set are not generated later. The rows all set the same columns.
     pub(crate) fn skip_ids(&self, shape: &'static Shape, rows: &[Changes]) -> Vec<Statement> {
         let layout = self.layout(shape);
-        let skip = |(at, _): &(usize, Change)| {
-            let column = Some(&layout.columns[*at])
-                .filter(|column| column.is_auto && !column.is_assigned)?;
-            let ids = rows.iter().filter_map(|row| match row.value(*at)? {
-                Bound::Integer(id) => i64::try_from(*id).ok(),
-                _ => None,
-            });
-            let (text, values) =
-                self.dialect.skip_ids(&self.full_name(shape), &column.name, ids.max()?)?;
-            Some(Statement {
-                effect: Effect::Passing,
-                ..Statement::new(shape, text.into_sql_str(), values)
-            })
-        };
-        rows.first().into_iter().flat_map(|row| &row.0).filter_map(skip).collect()
+        let Some(first) = rows.first() else { return Vec::new() };
+
+        let mut statements = Vec::new();
+        for (at, _) in &first.0 {
+            let column = &layout.columns[*at];
+            if column.is_auto
+                && !column.is_assigned
+                && let Some(id) = largest_id(rows, *at)
+                && let Some((text, values)) =
+                    self.dialect.skip_ids(&self.full_name(shape), &column.name, id)
+            {
+                let statement = Statement::new(shape, text.into_sql_str(), values);
+                statements.push(Statement { effect: Effect::Passing, ..statement });
+            }
+        }
+        statements
     }
 
     /// Deletes rows, and returns them.
@@ -268,6 +321,7 @@ impl Builder {
         Ok(Statement { values: delete.values, ..writer.finish(rows.shape) })
     }
 
+    /// Removes rows. A soft delete is an [`update`](Self::update) instead.
     pub(crate) fn delete(&self, rows: &Rows) -> Result<Statement> {
         let scope = self.scope(rows.shape, None).written();
         self.cached(Outline::delete(&scope, rows), || {
@@ -278,19 +332,36 @@ impl Builder {
     }
 }
 
+/// Whether the column at a position is a part of one of its table's foreign keys.
+fn is_in_foreign_key(shape: &Shape, at: usize) -> bool {
+    let mut names = shape.table().foreign_keys.iter().flat_map(|key| &key.columns);
+    names.any(|name| shape.position(name) == Some(at))
+}
+
+/// Returns the largest integer that rows set in the column at a position, among those that fit `i64`.
+fn largest_id(rows: &[Changes], at: usize) -> Option<i64> {
+    let ids = rows.iter().filter_map(|row| match row.value(at)? {
+        Bound::Integer(id) => i64::try_from(*id).ok(),
+        _ => None,
+    });
+    ids.max()
+}
+
+/// Returns the error for an insert whose value for a column would be computed from an existing row.
 fn no_old_row(column: &str) -> Error {
     Error::Unsupported(format!(
         "a new row has no `{column}` to increase or decrease, and no value to copy; use `set`"
     ))
 }
 
-/// Puts each assignment before that of the column which it copies. Some servers assign from left to
-/// right, and would copy the new value.
-fn read_before_writing(
+/// Puts each assignment before those of the columns that it reads. Some servers assign from left to
+/// right, and would read the new value. Fails if columns read each other in a cycle.
+fn order_reads_first(
     scope: &Scope<'_>,
-    values: &mut [(usize, Expr)],
+    assignments: &mut [(usize, Expr)],
     changes: &Changes,
 ) -> Result<()> {
+    // Each pair is an assigned column, and a column that its new value reads.
     let mut reads = Vec::new();
     for (reader, change) in &changes.0 {
         let columns = match change {
@@ -300,20 +371,24 @@ fn read_before_writing(
         };
         reads.extend(columns.into_iter().map(|column| (*reader, column)));
     }
-    let copies =
+    let reads_other =
         |reader: usize, column: usize| reader != column && reads.contains(&(reader, column));
-    for done in 0..values.len() {
-        let rest = &mut values[done..];
-        let is_unread =
-            |assignment: &(usize, Expr)| !rest.iter().any(|other| copies(other.0, assignment.0));
-        let next = rest.iter().position(is_unread).ok_or_else(|| {
-            Error::Unsupported(
+
+    // The next assignment is always the first of those whose column no remaining one reads.
+    for placed in 0..assignments.len() {
+        let remaining = &mut assignments[placed..];
+        let is_unread = |(column, _): &(usize, Expr)| {
+            !remaining.iter().any(|(reader, _)| reads_other(*reader, *column))
+        };
+        let Some(next) = remaining.iter().position(is_unread) else {
+            return Err(Error::Unsupported(
                 "columns cannot be set from each other in one update; read the row `for_update` \
                  and `set` them"
                     .into(),
-            )
-        })?;
-        rest[..=next].rotate_right(1);
+            ));
+        };
+        // This moves it to the front, and keeps the order of the others.
+        remaining[..=next].rotate_right(1);
     }
     Ok(())
 }

@@ -5,8 +5,11 @@ use std::ops::Range;
 use super::landmarks::Role;
 use super::names::{Column, MAX_DEPTH, Names, Operand};
 
-pub(super) enum Test {
-    /// Without parts, it stands for any condition that isn't understood.
+const NO_TOKENS: Range<usize> = 0..0;
+
+/// A condition, as far as it is understood. All positions count tokens.
+pub(super) enum Predicate {
+    /// All parts hold. Without parts, it stands for any condition that isn't understood.
     All(Vec<Self>),
     /// The alternatives, each with its tokens.
     Any(Vec<(Self, Range<usize>)>),
@@ -17,141 +20,230 @@ pub(super) enum Test {
     Missing(usize),
 }
 
+impl Predicate {
+    /// A condition that isn't understood, and so proves nothing.
+    const UNKNOWN: Self = Self::All(Vec::new());
+}
+
 /// A clause such as `WHERE` or `ON`.
 pub(super) struct Clause {
-    pub(super) test: Test,
+    pub(super) predicate: Predicate,
+    /// Its keyword and its condition. It is empty for `USING`.
     pub(super) tokens: Range<usize>,
+    /// The tokens of the innermost query around it.
     pub(super) query: Range<usize>,
-    /// The tokens of those sources of the query whose rows must pass the test.
+    /// The tokens of those sources of the query whose rows must pass the predicate.
     pub(super) filtered: Range<usize>,
 }
 
+/// The end of a clause, and the sources that it applies to.
+struct Extent {
+    /// The position after its last token.
+    end: usize,
+    /// See [`Clause::filtered`].
+    filtered: Range<usize>,
+}
+
 impl Names<'_> {
+    /// Returns the clauses with a condition, of the statement and all its subqueries.
     pub(super) fn clauses(&self) -> Vec<Clause> {
         let marks = self.marks;
-        let starts = (0..marks.0.len()).filter(|at| {
-            marks.is_keyword(*at, "WHERE HAVING ON USING") || marks.is(*at, "MATCHED")
-        });
-        starts
-            .filter(|at| !marks.follows(*at, "( DISTINCT"))
-            .filter_map(|at| self.clause(at))
-            .collect()
+        let mut clauses = Vec::new();
+        for at in 0..marks.0.len() {
+            let is_keyword =
+                marks.is_keyword(at, "WHERE HAVING ON USING") || marks.is(at, "MATCHED");
+            // `FILTER (WHERE …)` and `DISTINCT ON` limit no table.
+            if is_keyword
+                && !marks.follows(at, "( DISTINCT")
+                && let Some(clause) = self.clause(at)
+            {
+                clauses.push(clause);
+            }
+        }
+        clauses
     }
 
+    /// Reads the clause whose keyword is at `at`. Returns `None` if no condition follows it.
     fn clause(&self, at: usize) -> Option<Clause> {
-        let marks = self.marks;
         let query = self.query(at);
-        let merged =
-            self.sources.iter().find(|source| source.role == Role::Merged && source.query == query);
-        let (end, filtered) = if marks.is(at, "WHERE HAVING") {
-            let end = marks.find(at, |at| marks.is(at, "DO") && marks.is(at + 1, "UPDATE NOTHING"));
-            (end, if marks.is(at, "WHERE") { query.clone() } else { 0..0 })
-        } else if marks.is(at, "MATCHED") {
-            (marks.outermost(at..merged?.query.end).find(|at| marks.is(*at, "THEN"))?, 0..0)
-        } else if let Some(target) = merged
-            && let Some([_, end]) = marks.merge_condition(target.first).filter(|on| on[0] == at)
-        {
-            (end, target.first..target.first + 1)
-        } else if marks.is_end(at) {
-            return None;
-        } else {
-            let end = marks.find(at, |at| marks.ends_join(at));
-            let is_unclear = marks.is(at, "ON") && self.has_unclear_tenant(at..end, &query);
-            (end, if is_unclear { 0..0 } else { marks.filtered_by(at, query.start) })
-        };
-        if marks.is(at, "USING") {
-            return Some(Clause { test: self.using(at, &query)?, tokens: 0..0, query, filtered });
+        let Extent { end, filtered } = self.extent(at, &query)?;
+
+        if self.marks.is(at, "USING") {
+            let predicate = self.using(at, &query)?;
+            return Some(Clause { predicate, tokens: NO_TOKENS, query, filtered });
         }
-        Some(Clause { test: self.test(at + 1..end, 0), tokens: at..end, query, filtered })
+        let predicate = self.predicate(at + 1..end, 0);
+        Some(Clause { predicate, tokens: at..end, query, filtered })
+    }
+
+    /// Returns the extent of the clause whose keyword is at `at`, or `None` if it is no such clause.
+    fn extent(&self, at: usize, query: &Range<usize>) -> Option<Extent> {
+        let marks = self.marks;
+        if marks.is(at, "WHERE HAVING") {
+            // In `ON CONFLICT (…) WHERE … DO UPDATE`, the action ends the condition.
+            let is_action = |at: usize| marks.is(at, "DO") && marks.is(at + 1, "UPDATE NOTHING");
+            // `HAVING` filters the groups, and not the rows that go into them.
+            let filtered = if marks.is(at, "WHERE") { query.clone() } else { NO_TOKENS };
+            return Some(Extent { end: marks.find(at, is_action), filtered });
+        }
+
+        let merge_target = self
+            .sources
+            .iter()
+            .find(|source| source.role == Role::Merged && source.query == *query);
+        if marks.is(at, "MATCHED") {
+            // `WHEN MATCHED AND … THEN` only chooses one of the actions of a `MERGE`.
+            let mut rest = marks.outermost(at..merge_target?.query.end);
+            let end = rest.find(|at| marks.is(*at, "THEN"))?;
+            return Some(Extent { end, filtered: NO_TOKENS });
+        }
+        if let Some(target) = merge_target
+            && let Some([on, end]) = marks.merge_condition(target.first)
+            && on == at
+        {
+            // The `ON` of a `MERGE` filters only its target.
+            return Some(Extent { end, filtered: target.first..target.first + 1 });
+        }
+
+        // `ON CONFLICT` and `ON DUPLICATE KEY` belong to no join.
+        if marks.is_end(at) {
+            return None;
+        }
+        let end = marks.find(at, |at| marks.ends_join(at));
+        let is_unclear = marks.is(at, "ON") && self.has_unclear_tenant(at..end, query);
+        let filtered = if is_unclear { NO_TOKENS } else { marks.filtered_by(at, query.start) };
+        Some(Extent { end, filtered })
     }
 
     /// Whether an `ON` has an unqualified tenant column of a table that may be outside its join, as
     /// `a` is in `a JOIN b JOIN c ON …` and `a, b JOIN c ON …`. The name may then mean another column.
     fn has_unclear_tenant(&self, on: Range<usize>, query: &Range<usize>) -> bool {
-        let marks = self.marks;
-        let enclosing = (query.start..on.start)
-            .rev()
-            .find_map(|at| marks.inside(at).filter(|inside| inside.contains(&on.start)));
-        let start = enclosing.map_or(query.start, |inside| inside.start);
-        let mut open = Vec::new();
-        for at in marks.outermost(start..on.start) {
-            if marks.is(at, ",") || marks.is_keyword(at, "JOIN STRAIGHT_JOIN") {
-                open.push(at);
-            } else if marks.is_keyword(at, "ON USING") {
-                open.pop();
-            }
-        }
-        // The last one is the join of this condition.
-        open.pop();
-        let outside = query.start..open.pop().unwrap_or(start);
-        on.filter(|at| !marks.follows(*at, ".")).filter_map(|at| self.column(at)).any(|column| {
+        let outside = query.start..self.start_of_join(on.start, query.start);
+        let unqualified = on.filter(|at| !self.marks.follows(*at, "."));
+        unqualified.filter_map(|at| self.column(at)).any(|column| {
             self.is_tenant(&column) && outside.contains(&self.sources[column.source].first)
         })
     }
 
-    fn using(&self, at: usize, query: &Range<usize>) -> Option<Test> {
-        let mut tests = Vec::new();
-        for name in self.marks.inside(at + 1)?.filter_map(|at| self.marks.0[at].name()) {
-            let mut sides = self.sources.iter().enumerate().rev().filter(|(_, source)| {
+    /// Returns the position from which the tables are certain to belong to the join whose `ON` is at
+    /// `on`.
+    fn start_of_join(&self, on: usize, query_start: usize) -> usize {
+        let marks = self.marks;
+        // A join in parentheses has no tables outside them.
+        let enclosing = (query_start..on)
+            .rev()
+            .find_map(|at| marks.inside(at).filter(|inside| inside.contains(&on)));
+        let start = enclosing.map_or(query_start, |inside| inside.start);
+
+        // The commas, and the joins that have had no condition yet.
+        let mut unmatched = Vec::new();
+        for at in marks.outermost(start..on) {
+            if marks.is(at, ",") || marks.is_keyword(at, "JOIN STRAIGHT_JOIN") {
+                unmatched.push(at);
+            } else if marks.is_keyword(at, "ON USING") {
+                unmatched.pop();
+            }
+        }
+        // The last one is the join of this condition.
+        unmatched.pop();
+        unmatched.pop().unwrap_or(start)
+    }
+
+    /// Reads the `USING (…)` at `at` as equalities. Each name is a column of the last two sources
+    /// before it that may have one. Returns `None` if there is no such list, or no two sources.
+    fn using(&self, at: usize, query: &Range<usize>) -> Option<Predicate> {
+        let list = self.marks.inside(at + 1)?;
+        let mut equalities = Vec::new();
+        for name in list.filter_map(|at| self.marks.0[at].name()) {
+            // Only the columns of a table with tenants are known.
+            let mut candidates = self.sources.iter().enumerate().rev().filter(|(_, source)| {
                 source.query == *query
                     && source.first < at
                     && source.shape.is_none_or(|shape| shape.position(&name).is_some())
             });
-            let mut side = || {
-                Some([Operand::Column(Column { source: sides.next()?.0, name: name.clone() }, at)])
-            };
-            let [right, left] = [side()?, side()?];
-            tests.extend(equal(&left, true, &right).chain(equal(&right, true, &left)));
+            let (right_source, _) = candidates.next()?;
+            let (left_source, _) = candidates.next()?;
+
+            let column_of = |source| Operand::Column(Column { source, name: name.clone() }, at);
+            let left = [column_of(left_source)];
+            let right = [column_of(right_source)];
+            let is_bare = true;
+            add_equalities(&mut equalities, &left, is_bare, &right);
+            add_equalities(&mut equalities, &right, is_bare, &left);
         }
-        Some(Test::All(tests))
+        Some(Predicate::All(equalities))
     }
 
-    fn test(&self, range: Range<usize>, depth: usize) -> Test {
+    /// Reads the condition in a range of tokens. `depth` counts the enclosing calls of this function.
+    fn predicate(&self, range: Range<usize>, depth: usize) -> Predicate {
         let marks = self.marks;
         if depth > MAX_DEPTH || marks.is(range.start, "SELECT WITH") {
-            return Test::All(Vec::new());
+            return Predicate::UNKNOWN;
         }
-        let parts = marks.split(range.clone(), if self.is_lax { "OR XOR |" } else { "OR" });
-        if parts.len() > 1 {
-            return Test::Any(
-                parts.into_iter().map(|part| (self.test(part.clone(), depth + 1), part)).collect(),
-            );
+
+        // `OR` binds less tightly than `AND`, so it splits the condition first.
+        let alternatives = marks.split(range.clone(), if self.is_lax { "OR XOR |" } else { "OR" });
+        if alternatives.len() > 1 {
+            let read = |tokens: Range<usize>| (self.predicate(tokens.clone(), depth + 1), tokens);
+            return Predicate::Any(alternatives.into_iter().map(read).collect());
         }
+
         let parts = marks.split(range, if self.is_lax { "AND &" } else { "AND" });
-        let [range] = &parts[..] else {
-            return Test::All(parts.into_iter().map(|part| self.test(part, depth + 1)).collect());
+        let [only] = &parts[..] else {
+            let read = |tokens: Range<usize>| self.predicate(tokens, depth + 1);
+            return Predicate::All(parts.into_iter().map(read).collect());
         };
-        match marks.inside(range.start).filter(|inside| inside.end + 1 == range.end) {
-            Some(inside) => self.test(inside, depth + 1),
-            None => self.comparison(range.clone()).unwrap_or(Test::All(Vec::new())),
+
+        match self.parenthesized(only) {
+            Some(inside) => self.predicate(inside, depth + 1),
+            None => self.comparison(only.clone()).unwrap_or(Predicate::UNKNOWN),
         }
     }
 
-    fn comparison(&self, range: Range<usize>) -> Option<Test> {
+    /// Returns the tokens within one pair of parentheses, if that encloses the whole range.
+    fn parenthesized(&self, range: &Range<usize>) -> Option<Range<usize>> {
+        self.marks.inside(range.start).filter(|inside| inside.end + 1 == range.end)
+    }
+
+    /// Reads a test for equality, such as `a = b`, `(a, b) IN (…)` or `a IS NULL`. Returns `None` for
+    /// a condition without such an operator, and for a test for `NULL` that proves nothing.
+    fn comparison(&self, range: Range<usize>) -> Option<Predicate> {
         let marks = self.marks;
         let operator = marks.outermost(range.clone()).find(|at| marks.is(*at, "= == <=> IN IS"))?;
-        let is_long = marks.is(operator + 1, "NOT") && marks.is(operator + 2, "DISTINCT");
+        // `IS NOT DISTINCT FROM` has four tokens.
+        let is_not_distinct = marks.is(operator + 1, "NOT") && marks.is(operator + 2, "DISTINCT");
+        let operator_end = operator + if is_not_distinct { 4 } else { 1 };
         let left = range.start..operator;
-        let right = operator + if is_long { 4 } else { 1 }..range.end;
+        let right = operator_end..range.end;
+        // Whether a side is only a name, with or without qualifiers.
         let is_bare = |side: &Range<usize>| marks.end_of_name(side.start) + 1 == side.end;
+
         if right.len() == 1 && marks.is(right.start, "NULL") && is_bare(&left) {
-            let Column { source, name } = self.column(operator - 1)?;
-            let shape = self.sources[source].shape?;
-            return (!shape.columns()[shape.position(&name)?].nullable)
-                .then_some(Test::Missing(source));
+            return self.missing_source(operator - 1);
         }
+
         // SQLite can lose a comparison of rows after a right join, so that one proves nothing.
-        let holds =
-            !marks.is(left.start, "(") || !marks.0.iter().any(|token| token.is("RIGHT FULL"));
-        let mut tests = Vec::new();
-        for (left, values) in self.pairs(left, &right) {
-            let columns = self.operands(left.clone(), None);
-            tests.extend(equal(&columns, holds && is_bare(&left), &values));
+        let may_be_lost =
+            marks.is(left.start, "(") && marks.0.iter().any(|token| token.is("RIGHT FULL"));
+        let mut equalities = Vec::new();
+        for (part, values) in self.pairs(left, &right) {
+            let columns = self.operands(part.clone(), None);
+            add_equalities(&mut equalities, &columns, !may_be_lost && is_bare(&part), &values);
+            // The reverse holds only for a single value: each one of a list is just an alternative.
             if values.len() == 1 {
-                tests.extend(equal(&values, is_bare(&right), &columns));
+                add_equalities(&mut equalities, &values, is_bare(&right), &columns);
             }
         }
-        Some(Test::All(tests))
+        Some(Predicate::All(equalities))
+    }
+
+    /// Reads `column IS NULL`, where the name ends at `at`. If the column isn't nullable, that holds
+    /// only where an outer join has found no row.
+    fn missing_source(&self, at: usize) -> Option<Predicate> {
+        let Column { source, name } = self.column(at)?;
+        let shape = self.sources[source].shape?;
+        let column = &shape.columns()[shape.position(&name)?];
+        if column.nullable { None } else { Some(Predicate::Missing(source)) }
     }
 
     /// Pairs an expression, or each part of a row, with its operands in `right`.
@@ -161,19 +253,26 @@ impl Names<'_> {
         right: &Range<usize>,
     ) -> Vec<(Range<usize>, Vec<Operand>)> {
         let marks = self.marks;
-        let row = marks
-            .inside(left.start)
-            .filter(|row| row.end + 1 == left.end && !marks.is(row.start, "SELECT WITH"));
+        // The commas of a subquery don't separate the parts of a row.
+        let row = self.parenthesized(&left).filter(|row| !marks.is(row.start, "SELECT WITH"));
         let parts = marks.split(row.unwrap_or(left), ",");
         let is_row = parts.len() > 1;
-        let parts = parts.into_iter().enumerate();
-        parts.map(|(at, part)| (part, self.operands(right.clone(), is_row.then_some(at)))).collect()
+
+        let mut pairs = Vec::with_capacity(parts.len());
+        for (index, part) in parts.into_iter().enumerate() {
+            let position_in_row = if is_row { Some(index) } else { None };
+            pairs.push((part, self.operands(right.clone(), position_in_row)));
+        }
+        pairs
     }
 }
 
-fn equal(side: &[Operand], is_bare: bool, other: &[Operand]) -> impl Iterator<Item = Test> {
-    side.iter().filter_map(move |operand| {
-        let Operand::Column(column, at) = operand.clone() else { return None };
-        Some(Test::Equal { column, at, is_bare, operands: other.to_vec() })
-    })
+/// Adds a [`Predicate::Equal`] for each column in `side`: it equals one of the operands in `other`.
+fn add_equalities(found: &mut Vec<Predicate>, side: &[Operand], is_bare: bool, other: &[Operand]) {
+    for operand in side {
+        if let Operand::Column(column, at) = operand {
+            let operands = other.to_vec();
+            found.push(Predicate::Equal { column: column.clone(), at: *at, is_bare, operands });
+        }
+    }
 }

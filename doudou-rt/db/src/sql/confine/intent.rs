@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use super::conditions::{Clause, Test};
+use super::conditions::{Clause, Predicate};
 use super::landmarks::Role;
 use super::names::{Column, Names, Operand, RESPELLING};
 use crate::sql::tokens::Kind;
@@ -101,31 +101,37 @@ impl<'a> Intent<'a> {
         }
         for clause in &self.clauses {
             if clause.query == source.query && clause.filtered.contains(&source.first) {
-                least = least.min(self.of_test(&clause.test, column, reached));
+                least = least.min(self.of_predicate(&clause.predicate, column, reached));
             }
         }
         reached.columns.insert(column.clone(), least);
         least
     }
 
-    fn of_test(&self, test: &Test, wanted: &Column, reached: &mut Reached) -> Tenants {
-        let found = match test {
-            Test::All(parts) => parts.iter().map(|part| self.of_test(part, wanted, reached)).min(),
-            Test::Any(parts) => {
-                let present = parts.iter().filter(
-                    |(part, _)| !matches!(part, Test::Missing(source) if *source == wanted.source),
-                );
+    fn of_predicate(
+        &self,
+        predicate: &Predicate,
+        wanted: &Column,
+        reached: &mut Reached,
+    ) -> Tenants {
+        let found = match predicate {
+            Predicate::All(parts) => {
+                parts.iter().map(|part| self.of_predicate(part, wanted, reached)).min()
+            }
+            Predicate::Any(parts) => {
+                let is_missing = |part: &Predicate| matches!(part, Predicate::Missing(source) if *source == wanted.source);
+                let present = parts.iter().filter(|(part, _)| !is_missing(part));
                 let all: Vec<_> =
-                    present.map(|(part, _)| self.of_test(part, wanted, reached)).collect();
+                    present.map(|(part, _)| self.of_predicate(part, wanted, reached)).collect();
                 let has_own = parts.iter().any(|(_, tokens)| {
                     tokens.clone().any(|at| self.names.marks.is_placeholder(at))
                 });
                 Some(union(&all, has_own).max(Tenants::Own))
             }
-            Test::Equal { column, is_bare: true, operands, .. } if column == wanted => {
+            Predicate::Equal { column, is_bare: true, operands, .. } if column == wanted => {
                 Some(self.of_operands(operands, reached))
             }
-            Test::Equal { column, is_bare: true, operands, .. }
+            Predicate::Equal { column, is_bare: true, operands, .. }
                 if !reached.ignores_keys
                     && column.source == wanted.source
                     && self.names.is_tenant(wanted) =>
@@ -222,15 +228,18 @@ impl<'a> Intent<'a> {
             })
     }
 
-    /// Returns the columns in a test that ask for no more than the handle's tenant, with their tokens.
-    fn agreeing(&self, test: &Test, query: &Range<usize>) -> Vec<(Column, usize)> {
+    /// Returns the columns in a predicate that ask for no more than the handle's tenant, with their
+    /// tokens.
+    fn agreeing(&self, predicate: &Predicate, query: &Range<usize>) -> Vec<(Column, usize)> {
         let marks = self.names.marks;
-        match test {
-            Test::All(parts) => parts.iter().flat_map(|part| self.agreeing(part, query)).collect(),
-            Test::Equal { column, at, operands, .. } if self.become_own(operands) => {
+        match predicate {
+            Predicate::All(parts) => {
+                parts.iter().flat_map(|part| self.agreeing(part, query)).collect()
+            }
+            Predicate::Equal { column, at, operands, .. } if self.become_own(operands) => {
                 vec![(column.clone(), *at)]
             }
-            Test::Any(parts) => {
+            Predicate::Any(parts) => {
                 let each: Vec<_> =
                     parts.iter().map(|(part, _)| self.agreeing(part, query)).collect();
                 // After a full join, either side may have the tenant.
@@ -263,7 +272,7 @@ impl<'a> Intent<'a> {
         let agreeing: Vec<_> = self
             .clauses
             .iter()
-            .flat_map(|clause| self.agreeing(&clause.test, &clause.query))
+            .flat_map(|clause| self.agreeing(&clause.predicate, &clause.query))
             .collect();
         let assignments = marks.assignments();
         let compares = |at: usize| {

@@ -19,20 +19,22 @@ use crate::sql::tree::{Change, Changes, Node, Rows, Select, Term};
 use crate::table::{Keyed, Live, Mark, Shape, Table};
 use crate::value::{Bound, Fetched};
 
-/// Returns the value of `doudou_logins.holder` for a row of accounts.
+/// A function that returns the *holder* of an account: the value of `doudou_logins.holder` in its
+/// sessions and API keys. It takes rows of accounts, and the index of one.
 type Holder = Arc<dyn Fn(&Fetched, usize) -> Option<String> + Send + Sync>;
 
 /// The maximum number of accounts in one statement.
 pub(super) const BATCH: usize = 256;
 
+/// Puts the namespace of a table, if it has one, before one of its names.
 fn qualified(shape: &Shape, name: &str) -> String {
-    shape
-        .table()
-        .namespace
-        .as_ref()
-        .map_or_else(|| name.to_owned(), |namespace| format!("{namespace}.{name}"))
+    match &shape.table().namespace {
+        Some(namespace) => format!("{namespace}.{name}"),
+        None => name.to_owned(),
+    }
 }
 
+/// One `Sessions`, with its table of accounts. A table can have several.
 struct Registration {
     shape: &'static Shape,
     /// The name of the `Sessions`.
@@ -40,80 +42,116 @@ struct Registration {
     holder: Holder,
 }
 
+impl Registration {
+    fn is_for(&self, shape: &Shape) -> bool {
+        std::ptr::eq(self.shape, shape)
+    }
+}
+
 /// The tables of accounts of a pool. A program without any takes no lock.
 #[derive(Default)]
 pub(super) struct Accounts(OnceLock<RwLock<Vec<Registration>>>);
 
 impl Accounts {
+    /// Calls `work` with all registrations. If there are none, it returns the default instead.
     fn read<T: Default>(&self, work: impl FnOnce(&[Registration]) -> T) -> T {
-        let all = self.0.get().map(|all| all.read().unwrap_or_else(PoisonError::into_inner));
-        all.map(|all| work(&all)).unwrap_or_default()
+        let Some(lock) = self.0.get() else { return T::default() };
+        let registrations = lock.read().unwrap_or_else(PoisonError::into_inner);
+        work(&registrations)
     }
 
     /// Returns the holders of some rows, one for each row and `Sessions`.
     pub(super) fn holders(&self, shape: &Shape, found: &Fetched) -> Vec<String> {
-        let is_own = |known: &&Registration| std::ptr::eq(known.shape, shape);
-        let holders: Vec<Holder> = self.read(|all| {
-            all.iter().filter(is_own).map(|registration| Arc::clone(&registration.holder)).collect()
+        let functions: Vec<Holder> = self.read(|all| {
+            let own = all.iter().filter(|registration| registration.is_for(shape));
+            own.map(|registration| Arc::clone(&registration.holder)).collect()
         });
-        let of_row = |row| holders.iter().filter_map(move |holder| holder(found, row));
-        (0..found.len()).flat_map(of_row).collect()
+
+        let mut holders = Vec::new();
+        for row in 0..found.len() {
+            holders.extend(functions.iter().filter_map(|holder_of| holder_of(found, row)));
+        }
+        holders
     }
 
-    /// Returns another table whose `Sessions` has the name of one of this table's.
+    /// Returns another table whose `Sessions` has the name of one of this table's. The accounts of
+    /// the two tables can then have the same holders.
     fn namesake(&self, shape: &Shape) -> Option<String> {
-        let name = |shape: &Shape| qualified(shape, shape.name());
         self.read(|all| {
-            let own = all.iter().filter(|known| std::ptr::eq(known.shape, shape));
-            let alike = own.flat_map(|own| all.iter().filter(|other| other.name == own.name));
-            alike.map(|other| name(other.shape)).find(|other| *other != name(shape))
+            for own in all.iter().filter(|registration| registration.is_for(shape)) {
+                for other in all.iter().filter(|other| other.name == own.name) {
+                    let other_table = qualified(other.shape, other.shape.name());
+                    if other_table != qualified(shape, shape.name()) {
+                        return Some(other_table);
+                    }
+                }
+            }
+            None
         })
     }
 
+    /// Whether a table holds accounts.
     pub(super) fn has(&self, shape: &Shape) -> bool {
-        self.read(|all| all.iter().any(|known| std::ptr::eq(known.shape, shape)))
+        self.read(|all| all.iter().any(|registration| registration.is_for(shape)))
     }
 
-    /// Returns the accounts among `rows` that a write deletes or restores. `None` as `changes`
-    /// removes the rows.
+    /// Returns the accounts among `rows` that a write deletes or restores, or `None` if there can be
+    /// none. `None` as `changes` stands for a write that removes the rows.
     pub(super) fn affected(&self, rows: &Rows, changes: Option<&Changes>) -> Option<Rows> {
         let shape = rows.shape;
-        self.has(shape).then_some(())?;
+        if !self.has(shape) {
+            return None;
+        }
         let Some(changes) = changes else { return Some(rows.clone()) };
+
+        // An update deletes or restores a row only by setting the column of soft deletes.
         let (column, live) = shape.live()?;
-        let restores = match changes.get(column)? {
-            Change::To(value) => shape.is_live(value),
-            Change::Now => false,
-            Change::From(term) => {
-                !shape.markers().any(|marker| marker.mark == Mark::Key(term.column))
-            }
-            _ => true,
-        };
-        if !restores {
+        if !may_restore(shape, changes.get(column)?) {
             return Some(rows.clone());
         }
+
+        // A write that sees only live rows restores none.
+        if !rows.with_deleted {
+            return None;
+        }
         // Raw SQL or an earlier version may have deleted the row, and left its keys.
-        let is_null = |is_null| Node::IsNull(Term::column(column), is_null);
-        let is_not = |number| {
-            let equal = Rows::by(shape, &[column], vec![shape.marker_number(column, number)]);
-            Node::Not(Box::new(equal.node))
-        };
-        let deleted = match live {
-            Live::Null => is_null(false),
-            Live::NullOrZero => is_not(0),
-            Live::Number(number) => is_not(number).combine(BinOper::Or, is_null(true)),
-        };
-        let deleted = Rows::new(shape, deleted);
-        rows.with_deleted.then(|| rows.clone().combine(BinOper::And, deleted))
+        let deleted = Rows::new(shape, is_deleted(shape, column, live));
+        Some(rows.clone().combine(BinOper::And, deleted))
     }
 
     /// Returns the account that an upsert may delete or restore.
     pub(super) fn upserted(&self, upsert: &Upsert) -> Option<Rows> {
-        self.has(upsert.shape).then_some(())?;
-        self.affected(
-            &upsert.among.having(&upsert.columns, upsert.values.clone()),
-            Some(&upsert.changes),
-        )
+        if !self.has(upsert.shape) {
+            return None;
+        }
+        let existing = upsert.among.having(&upsert.columns, upsert.values.clone());
+        self.affected(&existing, Some(&upsert.changes))
+    }
+}
+
+/// Whether a change of the column of soft deletes may restore a row. Otherwise it deletes the row.
+fn may_restore(shape: &Shape, change: &Change) -> bool {
+    match change {
+        Change::To(value) => shape.is_live(value),
+        Change::Now => false,
+        // Some tables mark a deleted row with a copy of its key.
+        Change::From(term) => !shape.markers().any(|marker| marker.mark == Mark::Key(term.column)),
+        _ => true,
+    }
+}
+
+/// Returns the condition that a row is soft-deleted: its `column` doesn't have the value `live`.
+fn is_deleted(shape: &'static Shape, column: usize, live: Live) -> Node {
+    let term = Term::column(column);
+    let differs_from = |number| {
+        let equal = Rows::by(shape, &[column], vec![shape.marker_number(column, number)]);
+        Node::Not(Box::new(equal.node))
+    };
+    match live {
+        Live::Null => Node::IsNull(term, false),
+        // A negated comparison doesn't match `NULL`. That is live here, but deleted below.
+        Live::NullOrZero => differs_from(0),
+        Live::Number(number) => differs_from(number).combine(BinOper::Or, Node::IsNull(term, true)),
     }
 }
 
@@ -128,13 +166,19 @@ impl Db {
     ) -> Option<String> {
         let shape = T::shape();
         let accounts = &self.0.shared.accounts;
-        let all = accounts.0.get_or_init(RwLock::default);
-        let mut all = all.write().unwrap_or_else(PoisonError::into_inner);
-        if !all.iter().any(|known| std::ptr::eq(known.shape, shape) && known.name == name) {
-            let holder: Holder = Arc::new(move |found, row| holder(&found.read(row, 0).ok()?));
-            all.push(Registration { shape, name: name.to_owned(), holder });
+
+        let lock = accounts.0.get_or_init(RwLock::default);
+        let mut registrations = lock.write().unwrap_or_else(PoisonError::into_inner);
+        if !registrations.iter().any(|known| known.is_for(shape) && known.name == name) {
+            let holder: Holder = Arc::new(move |found, row| {
+                let account: T = found.read(row, 0).ok()?;
+                holder(&account)
+            });
+            registrations.push(Registration { shape, name: name.to_owned(), holder });
         }
-        drop(all);
+        // `namesake` takes the same lock.
+        drop(registrations);
+
         accounts.namesake(shape)
     }
 
@@ -150,12 +194,10 @@ impl Db {
     /// Returns the names of the tables in the domain of `T`, and of all tables of accounts.
     #[doc(hidden)]
     pub fn known_tables<T: Table>(&self) -> Vec<String> {
-        let accounts = self
-            .0
-            .shared
-            .accounts
-            .read(|all| all.iter().map(|registration| registration.shape).collect::<Vec<_>>());
-        let shapes = T::shape().domain.0.iter().chain(&accounts);
+        let accounts = &self.0.shared.accounts;
+        let account_shapes: Vec<_> =
+            accounts.read(|all| all.iter().map(|registration| registration.shape).collect());
+        let shapes = T::shape().domain.0.iter().chain(&account_shapes);
         shapes.map(|shape| qualified(shape, shape.name())).collect()
     }
 
@@ -171,16 +213,18 @@ impl Db {
         let shape = T::shape();
         let keys: Vec<_> = keys.into_iter().flat_map(T::bind_key).collect();
         let select = Select::new(Rows::among(shape, shape.key(), &keys).with_deleted());
-        Ok(self.0.shared.accounts.holders(shape, &self.select(Operation::List, &select).await?))
+        let found = self.select(Operation::List, &select).await?;
+        Ok(self.0.shared.accounts.holders(shape, &found))
     }
 }
 
 impl Session<'_> {
-    /// Returns the statement `start FROM doudou_logins WHERE holder IN (…)`.
+    /// Returns the statement `start FROM doudou_logins WHERE holder IN (…)`. `holders` must not be
+    /// empty, and `fetch` says that the rows are needed.
     pub(super) fn of_holders(&self, start: &str, holders: &[String], fetch: bool) -> Script {
         let table = self.builder.own_table(LOGINS);
-        let marks = ", ?".repeat(holders.len() - 1);
-        let text = format!("{start} FROM {table} WHERE holder IN (?{marks})");
+        let more_marks = ", ?".repeat(holders.len() - 1);
+        let text = format!("{start} FROM {table} WHERE holder IN (?{more_marks})");
         Script::new(text, holders.iter().map(Bound::from).collect(), fetch)
     }
 
@@ -188,13 +232,15 @@ impl Session<'_> {
     pub(super) async fn end_logins(&mut self, accounts: Rows) -> Result<()> {
         let shape = accounts.shape;
         let found = self.select(&Select::new(accounts)).await?;
-        for some in self.shared.accounts.holders(shape, &found).chunks(BATCH) {
+        let holders = self.shared.accounts.holders(shape, &found);
+        for batch in holders.chunks(BATCH) {
             self.begin().await?;
-            self.delete_logins(shape, some).await?;
+            self.delete_logins(shape, batch).await?;
         }
         Ok(())
     }
 
+    /// Deletes the sessions and API keys of some holders, which are accounts in the table `shape`.
     async fn delete_logins(&mut self, shape: &Shape, holders: &[String]) -> Result<()> {
         let mut script = self.of_holders("DELETE", holders, false);
         self.spare_other_tenants(shape, &mut script);
@@ -219,9 +265,11 @@ impl Session<'_> {
         if may_be_foreign || shares_snapshot || holders.is_empty() {
             return Ok(());
         }
+
+        // With a savepoint, the insert can go on after a missing table or privilege.
         let depth = self.checkout.connection()?.depth;
         self.checkout.connection()?.begin(None).await?;
-        let end = async {
+        let delete = async {
             // A deletion locks a gap even if it finds nothing.
             let query = self.of_holders("SELECT DISTINCT holder", &holders, true);
             if self.checkout.connection()?.run_script(query).await?.rows.is_empty() {
@@ -229,7 +277,8 @@ impl Session<'_> {
             }
             self.delete_logins(shape, &holders).await
         };
-        match end.await {
+
+        match delete.await {
             Ok(()) => self.checkout.connection()?.commit(depth).await,
             Err(error @ (Error::Schema(_) | Error::Other(_))) => {
                 warn_once(format!("cannot keep logins in step with their accounts: {error}"));

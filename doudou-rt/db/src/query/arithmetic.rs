@@ -34,7 +34,7 @@ impl<T, V: Number> Amount<T, V> for V {
 
 impl<T: Table, V: Field, O: Origin> Expr<T, V, O> {
     fn to_formula(&self) -> Formula {
-        self.2.formula().cloned().unwrap_or_else(|| Formula::new::<V>(Source::Term(self.0)))
+        self.origin.formula().cloned().unwrap_or_else(|| Formula::new::<V>(Source::Term(self.term)))
     }
 
     /// Converts an integer to another type of number, for arithmetic with that.

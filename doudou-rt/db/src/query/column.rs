@@ -39,7 +39,7 @@ impl<T, V, R> Column<T, V, R> {
     }
 
     pub(crate) const fn position(self) -> usize {
-        self.0.0.column
+        self.0.term.column
     }
 
     const fn apply<W>(self, function: Function) -> Expr<T, W> {
@@ -143,7 +143,7 @@ impl<T, V: Field<Plain = bool>, R> Column<T, V, R> {
     /// Inverts the stored flag atomically. `NULL` stays `NULL`.
     pub fn toggle(self) -> Set<T> {
         let case = |old: bool| {
-            (Node::Compare(self.0.0, BinOper::Equal, Right::Value(old.into())), (!old).into())
+            (Node::Compare(self.0.term, BinOper::Equal, Right::Value(old.into())), (!old).into())
         };
         self.change(Some(Change::Cases(Cases(vec![case(false), case(true)]))))
     }
@@ -235,10 +235,10 @@ impl<T: Table, V, R: Table> Column<T, V, R> {
 
     pub(crate) fn relation(self) -> Relation {
         let target = R::shape();
-        let [columns, target_columns] = T::shape()
+        let reference = T::shape()
             .reference(self.position(), target)
             .expect("the generator sets `R` only for a declared foreign key");
-        Relation { columns, target, target_columns }
+        Relation { columns: &reference.columns, target, target_columns: &reference.target_columns }
     }
 }
 
@@ -251,7 +251,7 @@ impl<T, V, R> From<Column<T, V, R>> for Expr<T, V> {
 #[diagnostic::do_not_recommend]
 impl<T, V, W: Field<Plain = V>, R> Operand<T, V> for Column<T, W, R> {
     fn into_right(self) -> Right {
-        Right::Term(self.0.0)
+        Right::Term(self.0.term)
     }
 }
 

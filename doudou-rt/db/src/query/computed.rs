@@ -81,19 +81,19 @@ impl<T: Table, V: Field> Computed<T, V> {
     /// Its term is the first column after those of the table.
     pub(super) fn new(source: Source) -> Self {
         let term = Term::column(T::shape().columns().len());
-        Self(Expr(term, PhantomData, Formula::new::<V>(source)))
+        Self(Expr { term, marker: PhantomData, origin: Formula::new::<V>(source) })
     }
 
     fn apply<W>(&self, function: Function) -> ComputedAggregate<T, W> {
         ComputedAggregate(
-            (Term { function: Some(function), ..self.0.0 }, self.0.2.clone()),
+            (Term { function: Some(function), ..self.0.term }, self.0.origin.clone()),
             PhantomData,
         )
     }
 
     /// Sorts in ascending order, with `NULL` first.
     pub fn asc(&self) -> ComputedOrder<T> {
-        ComputedOrder(Order::new(self.0.0, false), self.0.2.clone())
+        ComputedOrder(Order::new(self.0.term, false), self.0.origin.clone())
     }
 
     /// Sorts in descending order, with `NULL` last.
@@ -137,7 +137,7 @@ impl<T: Table, V: Field<Plain: Number>> Computed<T, V> {
 #[diagnostic::do_not_recommend]
 impl<T, V, W: Field<Plain = V>> Operand<T, V> for Computed<T, W> {
     fn into_right(self) -> Right {
-        Right::Formula(self.0.2)
+        Right::Formula(self.0.origin)
     }
 }
 
@@ -170,13 +170,13 @@ pub trait RowValue<T, V> {
 
 impl<T, V, E: Into<Expr<T, V>>> RowValue<T, V> for E {
     fn into_source(self) -> Change {
-        Change::From(self.into().0)
+        Change::From(self.into().term)
     }
 }
 
 impl<T, V> RowValue<T, V> for Computed<T, V> {
     fn into_source(self) -> Change {
-        Change::Computed(self.0.2)
+        Change::Computed(self.0.origin)
     }
 }
 

@@ -31,19 +31,24 @@ use crate::value::{Bound, Document, Field, Value};
 /// let books = db.list(classics.and(PRICE.between(500, 1000))).await?;
 /// # Ok(()) }
 /// ```
-pub struct Expr<T, V, O = ()>(pub(super) Term, pub(super) Marker<(T, V)>, pub(super) O);
+pub struct Expr<T, V, O = ()> {
+    pub(super) term: Term,
+    pub(super) marker: Marker<(T, V)>,
+    /// See [`Origin`].
+    pub(super) origin: O,
+}
 
 impl<T, V, O: Copy> Copy for Expr<T, V, O> {}
 
 impl<T, V, O: Clone> Clone for Expr<T, V, O> {
     fn clone(&self) -> Self {
-        Self(self.0, PhantomData, self.2.clone())
+        Self { term: self.term, marker: PhantomData, origin: self.origin.clone() }
     }
 }
 
 impl<T, V, O: fmt::Debug> fmt::Debug for Expr<T, V, O> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Expr").field(&self.0).field(&self.2).finish()
+        f.debug_tuple("Expr").field(&self.term).field(&self.origin).finish()
     }
 }
 
@@ -65,43 +70,47 @@ impl Origin for Formula {
 }
 
 /// Defines each comparison method and its `…_some` variant, which takes an `Option`.
+///
+/// An entry reads `name, name_some(bound of the argument) => |term, argument| node`.
 macro_rules! conditions {
     ($($(#[$doc:meta])* $name:ident, $optional:ident($($bound:tt)*) => |$term:ident, $value:ident| $node:expr;)*) => {$(
         $(#[$doc])*
         pub fn $name(&self, $value: impl $($bound)*) -> Condition<T> {
-            let $term = self.0;
-            self.test($node)
+            let $term = self.term;
+            self.condition($node)
         }
 
         #[doc = concat!("Like [`", stringify!($name), "`](Self::", stringify!($name), "), but `None` omits the condition.")]
         pub fn $optional(&self, $value: impl Maybe<Item: $($bound)*>) -> Filter<T> {
-            $value.into_iter().next().map(|value| self.$name(value)).into()
+            let condition = $value.into_iter().next().map(|value| self.$name(value));
+            condition.into()
         }
     )*};
 }
 
 impl<T, V> Expr<T, V> {
     pub(super) const fn new(term: Term) -> Self {
-        Self(term, PhantomData, ())
+        Self { term, marker: PhantomData, origin: () }
     }
 
     /// Sorts in ascending order, with `NULL` first.
     pub const fn asc(&self) -> Order<T> {
-        Order::new(self.0, false)
+        Order::new(self.term, false)
     }
 
     /// Sorts in descending order, with `NULL` last.
     pub const fn desc(&self) -> Order<T> {
-        Order::new(self.0, true)
+        Order::new(self.term, true)
     }
 }
 
 impl<T: Table, V: Field, O: Origin> Expr<T, V, O> {
-    fn test(&self, node: Node) -> Condition<T> {
-        Filter::new(match self.2.formula() {
-            Some(formula) => Node::With(formula.clone(), Box::new(node)),
-            None => node,
-        })
+    /// Turns a node about this expression into a condition, which has its formula if there is one.
+    fn condition(&self, node: Node) -> Condition<T> {
+        match self.origin.formula() {
+            Some(formula) => Filter::new(Node::With(formula.clone(), Box::new(node))),
+            None => Filter::new(node),
+        }
     }
 
     conditions! {
@@ -139,7 +148,7 @@ impl<T: Table, V: Field, O: Origin> Expr<T, V, O> {
         &self,
         query: Query<S, W>,
     ) -> Condition<T> {
-        self.test(Node::InQuery(self.0, Box::new(query.finish())))
+        self.condition(Node::InQuery(self.term, Box::new(query.finish())))
     }
 
     /// Matches rows where this expression is between the two values, including both.
@@ -155,12 +164,12 @@ impl<T: Table, V: Field, O: Origin> Expr<T, V, O> {
 impl<T: Table, V: Value, O: Origin> Expr<T, Option<V>, O> {
     /// Matches rows where this expression is `NULL`.
     pub fn is_null(&self) -> Condition<T> {
-        self.test(Node::IsNull(self.0, true))
+        self.condition(Node::IsNull(self.term, true))
     }
 
     /// Matches rows where this expression is not `NULL`.
     pub fn is_not_null(&self) -> Condition<T> {
-        self.test(Node::IsNull(self.0, false))
+        self.condition(Node::IsNull(self.term, false))
     }
 
     /// Matches rows where this expression equals the value. `None` matches `NULL`.
@@ -202,19 +211,27 @@ impl<T: Table, V: Field<Plain = Vec<E>>, E: Field, O: Origin> Expr<T, V, O> {
         ///
         /// An element that is a JSON array or object is `Error::Unsupported`.
         includes, includes_some(Operand<T, E::Plain>)
-            => |term, value| includes::<T, E::Plain>(term, true, [value]);
+            => |term, value| includes::<T, E::Plain>(term, Needed::All, [value]);
         /// Matches lists that have each of the elements. Without elements, it matches every row.
         includes_all, includes_all_some(IntoIterator<Item: Operand<T, E::Plain>>)
-            => |term, values| includes::<T, E::Plain>(term, true, values);
+            => |term, values| includes::<T, E::Plain>(term, Needed::All, values);
         /// Matches lists that have at least one of the elements.
         includes_any, includes_any_some(IntoIterator<Item: Operand<T, E::Plain>>)
-            => |term, values| includes::<T, E::Plain>(term, false, values);
+            => |term, values| includes::<T, E::Plain>(term, Needed::Any, values);
     }
 }
 
+/// The values that a list must have, out of those that it is searched for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Needed {
+    All,
+    Any,
+}
+
+/// Returns the condition that the list in a column has all or any of the values.
 fn includes<T, E: Value>(
     term: Term,
-    needs_all: bool,
+    needed: Needed,
     values: impl IntoIterator<Item: Operand<T, E>>,
 ) -> Node {
     let element = |value| match Operand::into_right(value) {
@@ -222,7 +239,7 @@ fn includes<T, E: Value>(
         _ => Bound::invalid("a list can be searched only for values"),
     };
     let elements = values.into_iter().map(element).collect();
-    Node::Includes { column: term.column, needs_all, elements }
+    Node::Includes { column: term.column, needs_all: needed == Needed::All, elements }
 }
 
 impl<T: Table, V: Field<Plain: Document>, O: Origin> Expr<T, V, O> {
@@ -240,14 +257,16 @@ impl<T: Table, V: Field<Plain: Document>, O: Origin> Expr<T, V, O> {
         self.member(path, Some(Box::new(Bound::json(&value))))
     }
 
+    /// Matches documents that have a member at a path, with the JSON text `value` if there is one.
     fn member(&self, path: &[&str], value: Option<Box<Bound>>) -> Condition<T> {
-        self.test(Node::Member(self.0.column, path.iter().map(|&key| key.into()).collect(), value))
+        let keys = path.iter().map(|&key| key.to_owned()).collect();
+        self.condition(Node::Member(self.term.column, keys, value))
     }
 }
 
 #[diagnostic::do_not_recommend]
 impl<T, V, W: Field<Plain = V>> Operand<T, V> for Expr<T, W> {
     fn into_right(self) -> Right {
-        Right::Term(self.0)
+        Right::Term(self.term)
     }
 }

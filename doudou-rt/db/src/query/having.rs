@@ -33,7 +33,8 @@ macro_rules! comparisons {
         impl<T, V: Field> Aggregate<T, V> {$(
             #[doc = concat!("Matches groups where this aggregate ", $text, " the value.")]
             pub fn $name(self, value: impl Operand<T, V::Plain>) -> Having<T> {
-                Having(Node::Compare(self.0.0, BinOper::$operator, value.into_right()), PhantomData)
+                let test = Node::Compare(self.0.term, BinOper::$operator, value.into_right());
+                Having(test, PhantomData)
             }
         )*}
 

@@ -82,6 +82,7 @@ impl<T, R> Query<T, R> {
     /// Returns equal rows once. The query must [`select`](Self::select) columns, and can be sorted
     /// by those or by aggregates.
     pub fn distinct(mut self) -> Self {
+        // A query with a condition on its groups is grouped, even if that condition is empty.
         self.0.having.get_or_insert_with(|| Box::new(Node::Absent));
         self
     }
@@ -141,10 +142,13 @@ impl<T, R> Query<T, R> {
     /// # Errors
     /// As `Db::list`, if a value or the query is invalid.
     pub fn to_sql(&self, backend: Backend) -> Result<Sql> {
+        // The view of all tenants adds no condition for a tenant.
         let view = View { reach: Reach::All, ..View::default() };
         let mut builder = backend.builder()?;
         builder.assume(Some(&view.into()), &std::sync::Arc::default());
-        Ok(builder.select(&self.clone().finish())?.into_sql())
+
+        let select = self.clone().finish();
+        Ok(builder.select(&select)?.into_sql())
     }
 
     /// Changes the columns of the result.
@@ -230,10 +234,13 @@ impl<T, V, S, W: Field<Plain: Comparable<V>>> Operand<T, V> for Query<S, W> {
 
 /// The result of a subquery that a column of type `V` can be compared with: a `V`, or an average if
 /// `V` is a number.
+///
+/// The public [`Comparable`](super::Comparable), which `in_query` takes, is another trait.
 pub trait Comparable<V> {}
 
 impl<V> Comparable<V> for V {}
 
+/// Lets a column of each of these types be compared with an average, which is an `f64`.
 macro_rules! averages {
     ($($number:ty),*) => {$(impl Comparable<$number> for f64 {})*};
 }
@@ -245,6 +252,7 @@ averages!(i8, i16, i32, i64, u8, u16, u32, u64, f32, rust_decimal::Decimal);
 pub trait Selection<T> {
     /// The type of the result rows.
     type Row;
+    /// Appends the values to the result columns of a query.
     #[doc(hidden)]
     fn add_to(self, select: &mut Select);
 }
@@ -253,7 +261,7 @@ impl<T, V> Selection<T> for Expr<T, V> {
     type Row = V;
 
     fn add_to(self, select: &mut Select) {
-        select.show(self.0);
+        select.show(self.term);
     }
 }
 
@@ -277,8 +285,9 @@ impl<T, V> Selection<T> for Computed<T, V> {
     type Row = V;
 
     fn add_to(self, select: &mut Select) {
-        let term = select.adopt(self.0.0, self.0.2);
-        select.show(term);
+        let Expr { term, origin: formula, .. } = self.0;
+        let adopted = select.adopt(term, formula);
+        select.show(adopted);
     }
 }
 
@@ -286,11 +295,13 @@ impl<T, V> Selection<T> for ComputedAggregate<T, V> {
     type Row = V;
 
     fn add_to(self, select: &mut Select) {
-        let term = select.adopt(self.0.0, self.0.1);
-        select.show(term);
+        let (term, formula) = self.0;
+        let adopted = select.adopt(term, formula);
+        select.show(adopted);
     }
 }
 
+/// Implements [`Selection`] for a tuple of this many values, and for each shorter one.
 macro_rules! tuples {
     () => {};
     ($first:ident $($rest:ident)*) => {

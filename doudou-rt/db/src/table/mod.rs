@@ -46,6 +46,7 @@ pub trait Keyed: Table {
 /// All tables of a domain: the generated `TABLES`.
 #[derive(Debug, Clone, Copy)]
 pub struct Tables(
+    /// The tables, and then the views.
     pub(crate) &'static [&'static Shape],
     /// A bit for each [`Feature`] whose tables belong to them, and [`EDITION`].
     u8,
@@ -53,7 +54,13 @@ pub struct Tables(
     pub(crate) &'static [&'static str],
 );
 
+/// The flag of [`Tables`] for a package that has the edition.
 const EDITION: u8 = 1 << 7;
+
+/// Returns the flag of [`Tables`] for a feature.
+const fn feature_flag(feature: Feature) -> u8 {
+    1 << feature as u8
+}
 
 impl Tables {
     #[doc(hidden)]
@@ -65,48 +72,60 @@ impl Tables {
     #[doc(hidden)]
     #[must_use]
     pub const fn with_jobs(self) -> Self {
-        self.with(Feature::Jobs)
+        self.with_feature(Feature::Jobs)
     }
 
     /// Adds the tables of jobs and logins.
     #[doc(hidden)]
     #[must_use]
     pub const fn with_logins(self) -> Self {
-        self.with_jobs().with(Feature::Logins)
+        self.with_jobs().with_feature(Feature::Logins)
     }
 
     /// Adds the tables of jobs and topics.
     #[doc(hidden)]
     #[must_use]
     pub const fn with_topics(self) -> Self {
-        self.with_jobs().with(Feature::Topics)
+        self.with_jobs().with_feature(Feature::Topics)
     }
 
     /// Notes that the package of the tables has the edition.
     #[doc(hidden)]
     #[must_use]
     pub const fn with_edition(self) -> Self {
-        Self(self.0, self.1 | EDITION, self.2)
+        self.with_flag(EDITION)
     }
 
     /// Notes the `external-tables` of the package.
     #[doc(hidden)]
     #[must_use]
     pub const fn with_external(self, patterns: &'static [&'static str]) -> Self {
-        Self(self.0, self.1, patterns)
+        let Self(shapes, flags, _) = self;
+        Self(shapes, flags, patterns)
     }
 
     pub(crate) fn has_edition(self) -> bool {
-        self.1 & EDITION != 0
+        self.has_flag(EDITION)
     }
 
-    const fn with(self, feature: Feature) -> Self {
-        Self(self.0, self.1 | 1 << feature as u8, self.2)
+    const fn with_feature(self, feature: Feature) -> Self {
+        self.with_flag(feature_flag(feature))
     }
 
+    const fn with_flag(self, flag: u8) -> Self {
+        let Self(shapes, flags, external) = self;
+        Self(shapes, flags | flag, external)
+    }
+
+    fn has_flag(self, flag: u8) -> bool {
+        let Self(_, flags, _) = self;
+        flags & flag != 0
+    }
+
+    /// Returns the features of doudou whose own tables belong to the domain.
     pub(crate) fn features(self) -> impl Iterator<Item = Feature> {
         let all = [Feature::Jobs, Feature::Logins, Feature::Topics];
-        all.into_iter().filter(move |feature| self.1 & 1 << *feature as u8 != 0)
+        all.into_iter().filter(move |feature| self.has_flag(feature_flag(*feature)))
     }
 
     /// Returns the tables of a sync, and the views. The views are the last shapes.
@@ -128,20 +147,33 @@ pub struct Shape {
     pub(crate) local_time: Option<fn() -> chrono::NaiveDateTime>,
     pub(crate) domain: &'static Tables,
     fields: &'static [FieldType],
+    /// Computed on first use, because a shape is created in a constant.
     details: OnceLock<Details>,
 }
 
 /// The name by which the ORM knows every primary key.
 pub(crate) const PRIMARY: &str = "PRIMARY";
 
+/// The definition of a table, and the facts that follow from it.
 struct Details {
+    /// The definition without a prefix.
     table: declared::Table,
     takes_prefix: bool,
     key: Vec<usize>,
     tenant: Option<usize>,
+    /// See [`Shape::lost_defaults`]. The list is leaked, so that its readers need not keep the lock.
     lost_defaults: RwLock<&'static [usize]>,
-    /// For each foreign key, the positions of its columns here and in the parent.
-    references: Vec<OnceLock<[Vec<usize>; 2]>>,
+    /// One for each foreign key. It is filled by [`Shape::reference`], which knows the parent.
+    references: Vec<OnceLock<Reference>>,
+}
+
+/// The positions of a foreign key's columns.
+#[derive(Clone)]
+pub(crate) struct Reference {
+    /// The columns of the table that has the foreign key.
+    pub(crate) columns: Vec<usize>,
+    /// The columns of the parent that they refer to.
+    pub(crate) target_columns: Vec<usize>,
 }
 
 impl Shape {
@@ -175,33 +207,49 @@ impl Shape {
     }
 
     fn details(&self) -> &Details {
-        self.details.get_or_init(|| {
-            let mut table = (self.define)("");
-            table.primary_key.iter_mut().for_each(|key| PRIMARY.clone_into(&mut key.name));
-            let key = table.primary_key.iter().flat_map(Index::columns);
-            let key = key.filter_map(|name| position(&table, name)).collect();
-            let may_lose = |column: &declared::Column| {
-                column.has_default() && (column.fill.is_some() || column.renamed_from.is_some())
-            };
-            let is_lost = |&at: &usize| {
-                let column = &table.columns[at];
-                may_lose(column)
-                    || self
-                        .stated_markers
-                        .iter()
-                        .any(|marker| marker.column == at && marker.live.is_some())
-                    || self.deleted == Some(at) && !column.nullable && !column.has_default()
-            };
-            let lost_defaults: Vec<_> = (0..table.columns.len()).filter(is_lost).collect();
-            Details {
-                references: vec![OnceLock::new(); table.foreign_keys.len()],
-                tenant: table.columns.iter().position(|column| column.is_tenant),
-                takes_prefix: (self.define)("_").name != table.name,
-                table,
-                key,
-                lost_defaults: RwLock::new(lost_defaults.leak()),
-            }
-        })
+        self.details.get_or_init(|| self.compute_details())
+    }
+
+    /// Computes [`Self::details`]. It must call no method that needs them.
+    fn compute_details(&self) -> Details {
+        let mut table = (self.define)("");
+        if let Some(primary_key) = &mut table.primary_key {
+            PRIMARY.clone_into(&mut primary_key.name);
+        }
+
+        let key_names = table.primary_key.iter().flat_map(Index::columns);
+        let key = key_names.filter_map(|name| position(&table, name)).collect();
+        let lost_defaults: Vec<_> = (0..table.columns.len())
+            .filter(|&at| self.may_lose_default(at, &table.columns[at]))
+            .collect();
+        // The table takes a prefix if any prefix changes its name.
+        let takes_prefix = (self.define)("_").name != table.name;
+
+        Details {
+            references: vec![OnceLock::new(); table.foreign_keys.len()],
+            tenant: table.columns.iter().position(|column| column.is_tenant),
+            takes_prefix,
+            table,
+            key,
+            lost_defaults: RwLock::new(lost_defaults.leak()),
+        }
+    }
+
+    /// Whether the column at a position is among the [`lost_defaults`](Self::lost_defaults) from the
+    /// start, so that inserts must set it themselves.
+    fn may_lose_default(&self, at: usize, column: &declared::Column) -> bool {
+        // During a backfill or a rename, the database may lack the column's default.
+        let is_migrated = column.fill.is_some() || column.renamed_from.is_some();
+        if column.has_default() && is_migrated {
+            return true;
+        }
+
+        // A column of soft deletes must get the value that marks a new row as live.
+        let has_stated_live_value =
+            self.stated_markers.iter().any(|marker| marker.column == at && marker.live.is_some());
+        let is_flag_without_default =
+            self.deleted == Some(at) && !column.nullable && !column.has_default();
+        has_stated_live_value || is_flag_without_default
     }
 
     /// Returns the table's definition, without a prefix in its name.
@@ -213,6 +261,7 @@ impl Shape {
         &self.table().name
     }
 
+    /// Whether the prefix of table names applies to this table.
     pub(crate) fn takes_prefix(&self) -> bool {
         self.details().takes_prefix
     }
@@ -224,11 +273,14 @@ impl Shape {
     /// Pairs the columns that a database gives the table with their fields.
     pub(crate) fn typed(&self, definitions: Vec<Definition>) -> Vec<Column> {
         let indexed: Vec<&str> = self.indexes().flat_map(Index::columns).collect();
-        let all = self.columns().iter().zip(definitions).zip(self.fields);
-        all.map(|((column, own), field)| {
-            Column::new(column, own, *field, indexed.contains(&&*column.name))
-        })
-        .collect()
+
+        let mut columns = Vec::with_capacity(definitions.len());
+        for ((column, definition), field) in self.columns().iter().zip(definitions).zip(self.fields)
+        {
+            let is_indexed = indexed.contains(&column.name.as_str());
+            columns.push(Column::new(column, definition, *field, is_indexed));
+        }
+        columns
     }
 
     /// Returns the position of the `#[dd(tenant)]` column.
@@ -239,14 +291,13 @@ impl Shape {
 
     /// Whether a column is the first of an index, or follows only the tenant there.
     pub(crate) fn leads(&self, index: &Index, column: &str) -> bool {
-        let is_at = |at: usize, name: &str| {
-            index.parts.get(at).is_some_and(
-                |part| matches!(&part.key, declared::IndexKey::Column(own) if own == name),
-            )
+        let part_is = |at: usize, name: &str| match index.parts.get(at).map(|part| &part.key) {
+            Some(declared::IndexKey::Column(own)) => own == name,
+            _ => false,
         };
-        is_at(0, column)
-            || is_at(1, column)
-                && self.table().tenant().is_some_and(|tenant| is_at(0, &tenant.name))
+        let starts_with_tenant =
+            || self.table().tenant().is_some_and(|tenant| part_is(0, &tenant.name));
+        part_is(0, column) || part_is(1, column) && starts_with_tenant()
     }
 
     /// Returns the positions of the primary key's columns.
@@ -272,13 +323,12 @@ impl Shape {
     /// Returns the columns of an index under the names that they had before their renames.
     pub(crate) fn former_columns<'a>(&'a self, index: &'a Index) -> impl Iterator<Item = &'a str> {
         index.columns().map(|name| {
-            self.table()
-                .column(name)
-                .and_then(|column| column.renamed_from.as_deref())
-                .unwrap_or(name)
+            let column = self.table().column(name);
+            column.and_then(|column| column.renamed_from.as_deref()).unwrap_or(name)
         })
     }
 
+    /// Returns the position of the column with this name; see [`find_name`].
     pub(crate) fn position(&self, column: &str) -> Option<usize> {
         position(self.table(), column)
     }
@@ -288,8 +338,10 @@ impl Shape {
         self.table().keys()
     }
 
+    /// Returns the index with this name; see [`find_name`]. The primary key is named [`PRIMARY`].
     pub(crate) fn index(&self, name: &str) -> Option<&Index> {
-        self.indexes().nth(find(|| self.indexes().map(|index| &index.name), name)?)
+        let at = find_name(|| self.indexes().map(|index| &index.name), name)?;
+        self.indexes().nth(at)
     }
 
     pub(crate) fn field(&self, column: usize) -> &FieldType {
@@ -298,46 +350,57 @@ impl Shape {
 
     /// Returns the columns of the shortest foreign key to `parent` that has `column`, and the columns
     /// that it refers to.
-    pub(crate) fn reference(&self, column: usize, parent: &Self) -> Option<[&[usize]; 2]> {
+    pub(crate) fn reference(&self, column: usize, parent: &Self) -> Option<&Reference> {
         let has_column =
             |key: &ForeignKey| key.columns.iter().any(|name| self.position(name) == Some(column));
-        let keys = self.table().foreign_keys.iter().zip(&self.details().references);
-        let keys = keys.filter(|(key, _)| parent.is_parent_of(key) && has_column(key));
-        let (key, known) = keys.min_by_key(|(key, _)| key.columns.len())?;
-        let positions = |shape: &Self, names: &[String]| {
-            names.iter().filter_map(|name| shape.position(name)).collect()
-        };
-        let [own, theirs] = known
-            .get_or_init(|| [positions(self, &key.columns), positions(parent, &key.references)]);
-        Some([own, theirs])
+        let all_keys = self.table().foreign_keys.iter().zip(&self.details().references);
+        let candidates = all_keys.filter(|(key, _)| parent.is_parent_of(key) && has_column(key));
+        let (key, cached) = candidates.min_by_key(|(key, _)| key.columns.len())?;
+
+        Some(cached.get_or_init(|| Reference {
+            columns: self.positions(&key.columns),
+            target_columns: parent.positions(&key.references),
+        }))
+    }
+
+    fn positions(&self, columns: &[String]) -> Vec<usize> {
+        columns.iter().filter_map(|name| self.position(name)).collect()
     }
 
     /// Whether a foreign key, or one with more columns, ties this table's tenant to its parent's.
     pub(crate) fn stays_within_tenant(&self, key: &ForeignKey, parent: &Self) -> bool {
-        self.table().foreign_keys.iter().any(|other| {
-            let mut pairs = other.columns.iter().zip(&other.references);
+        let includes_key = |other: &ForeignKey| {
             other.parent == key.parent
                 && key.columns.iter().all(|name| other.columns.contains(name))
-                && pairs.any(|(own, theirs)| {
-                    self.position(own) == self.tenant()
-                        && parent.position(theirs) == parent.tenant()
-                })
-        })
+        };
+        let ties_tenants = |other: &ForeignKey| {
+            other.columns.iter().zip(&other.references).any(|(own, theirs)| {
+                self.position(own) == self.tenant() && parent.position(theirs) == parent.tenant()
+            })
+        };
+        self.table().foreign_keys.iter().any(|other| includes_key(other) && ties_tenants(other))
     }
 
+    /// Whether a foreign key refers to this table.
     pub(crate) fn is_parent_of(&self, key: &ForeignKey) -> bool {
         key.parent.name == self.name() && key.parent.namespace == self.table().namespace
     }
 }
 
-/// Prefers the exact spelling of a name, since some databases tell others apart.
-fn find<'a, I: Iterator<Item = &'a String>>(names: impl Fn() -> I, name: &str) -> Option<usize> {
+/// Returns the position of a name among `names`, ignoring case.
+///
+/// It prefers the exact spelling, since some databases tell names apart by their case.
+fn find_name<'a, I: Iterator<Item = &'a String>>(
+    names: impl Fn() -> I,
+    name: &str,
+) -> Option<usize> {
     let is_similar = |own: &String| own.to_lowercase() == name.to_lowercase();
     names().position(|own| own == name).or_else(|| names().position(is_similar))
 }
 
+/// Implements [`Shape::position`], also while the shape's details are being computed.
 fn position(table: &declared::Table, name: &str) -> Option<usize> {
-    find(|| table.columns.iter().map(|column| &column.name), name)
+    find_name(|| table.columns.iter().map(|column| &column.name), name)
 }
 
 impl fmt::Debug for Shape {

@@ -235,11 +235,15 @@ fn outside_references(
                 }
                 _ => child.stays_within_tenant(key, parent),
             };
-            let sides =
+            let reference =
                 key.columns.last().and_then(|name| child.reference(child.position(name)?, parent));
-            let Some([columns, target_columns]) = sides.filter(|_| !is_harmless) else { continue };
+            let Some(reference) = reference.filter(|_| !is_harmless) else { continue };
             let own = Rows::by(parent, parent.tenant().as_slice(), vec![id.clone()]).with_deleted();
-            let refers = own.related_through(Relation { columns, target: parent, target_columns });
+            let refers = own.related_through(Relation {
+                columns: &reference.columns,
+                target: parent,
+                target_columns: &reference.target_columns,
+            });
             let is_foreign = child.tenant().map_or(Node::Absent, |column| {
                 Node::Compare(Term::column(column), BinOper::NotEqual, Right::Value(id.clone()))
             });

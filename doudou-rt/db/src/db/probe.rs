@@ -10,7 +10,7 @@ use super::handle::{Db, Handle, Shared};
 use crate::error::Result;
 
 /// The time after which a probe gives up on the pool, and opens a connection of its own.
-const PATIENCE: Duration = Duration::from_millis(750);
+const POOL_CHECK_TIMEOUT: Duration = Duration::from_millis(750);
 
 /// The most databases that are watched. A program may have one per customer.
 const MAX_WATCHED: usize = 8;
@@ -48,7 +48,7 @@ impl Db {
     /// Fails within three seconds if the server doesn't answer, or no longer accepts writes.
     pub async fn probe(&self) -> Result<()> {
         let start = Instant::now();
-        match timeout(PATIENCE, self.check()).await {
+        match timeout(POOL_CHECK_TIMEOUT, self.check()).await {
             Ok(Ok(())) => Ok(()),
             _ => self.0.shared.pool.check_login(start).await,
         }

@@ -16,7 +16,7 @@ use crate::options::{Options, SyncMode, Target};
 use crate::table::Tables;
 
 /// The longest time for which dropping a test database blocks its thread.
-const BLOCK_LIMIT: Duration = Duration::from_secs(1);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Db {
     /// Returns an empty database with these tables, which is removed with the last handle. If
@@ -98,7 +98,7 @@ impl Drop for Scratch {
         // The server may wait for a task that this thread keeps from running: one that holds a
         // lock, or even one that is logging in to another database. So the runtime must go on. It
         // waits for its blocking tasks when it ends, after it has dropped all others.
-        if ended.recv_timeout(BLOCK_LIMIT) == Err(RecvTimeoutError::Timeout) {
+        if ended.recv_timeout(CLEANUP_TIMEOUT) == Err(RecvTimeoutError::Timeout) {
             self.runtime.spawn_blocking(move || drop(removal));
         }
     }

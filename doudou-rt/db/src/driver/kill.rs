@@ -14,9 +14,9 @@ use super::physical::{Cancel, PhysicalConnection};
 use super::remote::{Kill, Server, Sighting, Tenure};
 
 /// The pause that lets a short statement end by itself, and between two looks at a session.
-const STOP_PAUSE: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The time after which a server that does not answer is taken for lost.
-const STOP_LIMIT: Duration = Duration::from_secs(3);
+const KILL_TIMEOUT: Duration = Duration::from_secs(3);
 /// The most logins with which a session is sought and ended. They are up to a second apart.
 const ATTEMPTS: u32 = 20;
 
@@ -47,7 +47,7 @@ pub(crate) async fn stop<S: Server>(
     tenure: Tenure,
 ) -> Option<Box<dyn PhysicalConnection>> {
     let remote = server.remote();
-    let mut pause = STOP_PAUSE;
+    let mut pause = POLL_INTERVAL;
     for _ in 0..ATTEMPTS {
         let start = Instant::now();
         sleep(pause).await;
@@ -55,7 +55,7 @@ pub(crate) async fn stop<S: Server>(
         if lost_at.is_some_and(|lost_at| lost_at > start) {
             return None;
         }
-        match timeout(STOP_LIMIT, replace(&server, &session)).await.unwrap_or(Stop::Lost) {
+        match timeout(KILL_TIMEOUT, replace(&server, &session)).await.unwrap_or(Stop::Lost) {
             // After a restart or a failover, no login leads to the session's server.
             Stop::Elsewhere(physical) if !remote.has_retired(&tenure) => physical.close().await,
             Stop::Done(replacement) | Stop::Elsewhere(replacement) => return Some(replacement),
@@ -88,7 +88,7 @@ async fn replace<S: Server>(server: &Arc<S>, session: &S::Identity) -> Stop {
     };
     for _ in 0..20 {
         match S::kill(&mut physical, session, Kill::Session).await {
-            Ok(Sighting::Present) => sleep(STOP_PAUSE).await,
+            Ok(Sighting::Present) => sleep(POLL_INTERVAL).await,
             Ok(Sighting::Absent) => return Stop::Done(physical),
             Ok(Sighting::Elsewhere) => return Stop::Elsewhere(physical),
             Err(_) => return Stop::Lost,

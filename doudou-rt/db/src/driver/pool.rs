@@ -26,17 +26,17 @@ use crate::options::Options;
 use crate::value::Fetched;
 
 /// The interval at which connections are closed that have been idle for too long.
-const SWEEP: Duration = Duration::from_secs(30);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(30);
 /// The number of sweeps after which statements are prepared anew, in case their tables have changed.
 const STATEMENT_SWEEPS: u64 = 10;
 /// The time that opening a connection gets even if the limit for statements is shorter.
-const MIN_CONNECT: Duration = Duration::from_secs(2);
+const MIN_CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time after which a readiness check no longer waits for the first logins.
-pub(super) const SLOW_LOGIN: Duration = Duration::from_secs(1);
+pub(super) const SLOW_LOGIN_TIME: Duration = Duration::from_secs(1);
 /// The time for which a connection that has returned in good order shows that the database works.
-const SIGN_OF_LIFE: Duration = Duration::from_secs(10);
+const LIVENESS_WINDOW: Duration = Duration::from_secs(10);
 /// The time after which the reset of a server's session is given up, and its connection closed.
-const RESET_LIMIT: Duration = Duration::from_secs(10);
+const RESET_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most connections that are opened before they are needed.
 const MAX_WARM: u32 = 10;
 
@@ -107,7 +107,7 @@ impl Place {
 
     /// Releases a connection after undoing its session state. If that fails, it is dropped.
     fn reset(self, mut physical: Box<dyn PhysicalConnection>) -> BoxFuture<'static, ()> {
-        let limit = if self.pool.is_remote { RESET_LIMIT } else { Duration::MAX };
+        let limit = if self.pool.is_remote { RESET_TIMEOUT } else { Duration::MAX };
         Box::pin(async move {
             if matches!(timeout(limit, physical.reset()).await, Ok(Ok(()))) {
                 self.release(physical, Handle::current());
@@ -118,10 +118,10 @@ impl Place {
 
 async fn sweep_regularly(pool: Weak<Pool>) {
     for count in 1_u64.. {
-        tokio::time::sleep(SWEEP).await;
+        tokio::time::sleep(SWEEP_INTERVAL).await;
         let Some(pool) = pool.upgrade() else { return };
         pool.sweep();
-        pool.close_spare(SWEEP);
+        pool.close_spare(SWEEP_INTERVAL);
         if count.is_multiple_of(STATEMENT_SWEEPS) {
             pool.source.forget_statements();
         }
@@ -242,7 +242,7 @@ impl Pool {
     async fn open(&self, limit: Duration) -> Result<Box<dyn PhysicalConnection>> {
         if self.is_remote {
             let mut taking = std::pin::pin!(self.idle.take(limit));
-            if let Ok(taken) = timeout(SLOW_LOGIN / 4, &mut taking).await {
+            if let Ok(taken) = timeout(SLOW_LOGIN_TIME / 4, &mut taking).await {
                 return taken;
             }
             let _blame = self.permits.blame_logins(!self.is_alive());
@@ -255,7 +255,7 @@ impl Pool {
 
     fn login_limit(&self, start: Instant) -> Duration {
         let left = self.wait.saturating_sub(start.elapsed());
-        self.timeout.map_or(left, |timeout| left.min(timeout)).max(MIN_CONNECT)
+        self.timeout.map_or(left, |timeout| left.min(timeout)).max(MIN_CONNECT_TIMEOUT)
     }
 
     /// Takes the spare connection out of its slot, or opens it.
@@ -265,7 +265,7 @@ impl Pool {
         {
             return Some(physical);
         }
-        self.source.connect(MIN_CONNECT, &Notify::new()).await.ok()
+        self.source.connect(MIN_CONNECT_TIMEOUT, &Notify::new()).await.ok()
     }
 
     /// Cancels a statement. Returns whether the server has confirmed the request, if it was sent.
@@ -286,7 +286,7 @@ impl Pool {
         let mut slot = self.spare.lock().await;
         let mut physical = self.take_spare(&mut slot).await?;
         let query = physical.run_script(Script::new(text, arguments, true));
-        let found = timeout(MIN_CONNECT, query).await.ok()?.ok()?;
+        let found = timeout(MIN_CONNECT_TIMEOUT, query).await.ok()?.ok()?;
         *slot = (!self.is_closed()).then(|| Idle::new(physical, Handle::current()));
         Some(found.rows)
     }
@@ -300,7 +300,7 @@ impl Pool {
         self.start_sweeping(&Handle::current());
         let mut slot = self.spare.lock().await;
         let mut physical = self.take_spare(&mut slot).await?;
-        let result = timeout(MIN_CONNECT, physical.check()).await.ok()?;
+        let result = timeout(MIN_CONNECT_TIMEOUT, physical.check()).await.ok()?;
         *slot =
             (result.is_ok() && !self.is_closed()).then(|| Idle::new(physical, Handle::current()));
         Some(result.map_err(|failure| failure.error))
@@ -310,13 +310,13 @@ impl Pool {
     /// has returned in good order since `start`.
     pub(crate) async fn check_login(&self, start: Instant) -> Result<()> {
         let check = async {
-            let mut physical = self.source.connect(MIN_CONNECT, &Notify::new()).await?;
+            let mut physical = self.source.connect(MIN_CONNECT_TIMEOUT, &Notify::new()).await?;
             let result = physical.check().await.map_err(|failure| failure.error);
             tokio::spawn(physical.close());
             result
         };
         // The login's own limit ends first, because its error has the reason.
-        let result = timeout(MIN_CONNECT + SLOW_LOGIN / 4, check).await;
+        let result = timeout(MIN_CONNECT_TIMEOUT + SLOW_LOGIN_TIME / 4, check).await;
         match result.unwrap_or_else(|_| Err(Error::Connection("a test query got no answer".into())))
         {
             Err(Error::Connection(_))
@@ -358,7 +358,7 @@ impl Pool {
                 () = stalled.notified() => {}
                 _ = &mut login => continue,
             }
-            if start.elapsed() < SLOW_LOGIN {
+            if start.elapsed() < SLOW_LOGIN_TIME {
                 // The server may be full, and other processes need their first connection.
                 login.abort();
                 self.idle.close_idle().await;
@@ -380,7 +380,7 @@ impl Pool {
 
     fn is_alive(&self) -> bool {
         !self.source.is_down()
-            && self.idle.last_offer().is_some_and(|time| time.elapsed() < SIGN_OF_LIFE)
+            && self.idle.last_offer().is_some_and(|time| time.elapsed() < LIVENESS_WINDOW)
     }
 
     /// Whether all connections are in use.

@@ -11,22 +11,25 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
 use super::physical::{Batching, Failure, PhysicalConnection, Search, Source, StoredCode};
-use super::pool::SLOW_LOGIN;
+use super::pool::SLOW_LOGIN_TIME;
 use crate::error::{Error, Result};
 use crate::sql::Builder;
 use crate::sql::tokens::Token;
 use crate::value::Bound;
 
 /// A connection that was idle for this long is tested before use.
-const TEST_AFTER: Duration = Duration::from_millis(500);
+const PING_AFTER_IDLE: Duration = Duration::from_millis(500);
 /// The time that the server has to answer that test, or to accept a goodbye.
-const TEST_LIMIT: Duration = Duration::from_secs(1);
-const WARNING_PAUSE: Duration = Duration::from_secs(10);
-const MAX_IDLE: Duration = Duration::from_mins(10);
-const MAX_AGE: Duration = Duration::from_mins(30);
+const PING_TIMEOUT: Duration = Duration::from_secs(1);
+/// The shortest time between two warnings of a refused login.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
+/// A connection that was idle for this long isn't used again.
+const IDLE_TIMEOUT: Duration = Duration::from_mins(10);
+/// An idle connection of this age isn't used again.
+const MAX_LIFETIME: Duration = Duration::from_mins(30);
 /// The shortest time between two retirements, so that writes to a replica cannot empty the pool
 /// all the time.
-const RETIRE_PAUSE: Duration = Duration::from_secs(1);
+const MIN_RETIRE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A database server. It is a [`Source`] in an `Arc`.
 pub(crate) trait Server: Send + Sync + 'static {
@@ -174,7 +177,7 @@ impl Remote {
         self.is_down.store(refusal.is_some_and(|refusal| !refusal.is_full), Ordering::Relaxed);
         let mut last = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(Refusal { message, may_pass: true, .. }) = refusal
-            && last.is_none_or(|last| last.elapsed() >= WARNING_PAUSE)
+            && last.is_none_or(|last| last.elapsed() >= WARNING_INTERVAL)
         {
             *last = Some(Instant::now());
             let name = &self.name;
@@ -185,7 +188,7 @@ impl Remote {
     /// Keeps all open connections from being used again.
     pub(crate) fn retire(&self) {
         let mut last = self.retired_at.lock().unwrap_or_else(PoisonError::into_inner);
-        if last.is_none_or(|last| last.elapsed() >= RETIRE_PAUSE) {
+        if last.is_none_or(|last| last.elapsed() >= MIN_RETIRE_INTERVAL) {
             *last = Some(Instant::now());
             self.generation.fetch_add(1, Ordering::Relaxed);
         }
@@ -226,9 +229,9 @@ impl Remote {
     pub(crate) fn may_reuse(&self, tenure: &Tenure, idle: Duration) -> bool {
         !tenure.is_spoiled
             && !self.has_retired(tenure)
-            && idle < MAX_IDLE
+            && idle < IDLE_TIMEOUT
             // A connection that has just returned is asked again before its next use.
-            && (idle.is_zero() || tenure.opened.elapsed() < MAX_AGE)
+            && (idle.is_zero() || tenure.opened.elapsed() < MAX_LIFETIME)
     }
 
     /// Implements [`PhysicalConnection::test`].
@@ -237,11 +240,11 @@ impl Remote {
         connection: &'a mut impl sqlx::Connection,
         idle: Duration,
     ) -> Option<BoxFuture<'a, bool>> {
-        if idle < TEST_AFTER {
+        if idle < PING_AFTER_IDLE {
             return None;
         }
         Some(Box::pin(async move {
-            let answer = timeout(TEST_LIMIT, connection.ping()).await;
+            let answer = timeout(PING_TIMEOUT, connection.ping()).await;
             if answer.is_err() {
                 // The other connections would each take as long to fail.
                 self.retire();
@@ -264,7 +267,7 @@ impl<S: Server> Source for Arc<S> {
                 let mut pause = Duration::from_millis(10);
                 loop {
                     let mut login = std::pin::pin!(self.log_in(remote.tenure()));
-                    let early = timeout(SLOW_LOGIN, &mut login).await;
+                    let early = timeout(SLOW_LOGIN_TIME, &mut login).await;
                     if !matches!(early, Ok(Ok(_))) {
                         stalled.notify_one();
                     }
@@ -334,6 +337,6 @@ pub(crate) fn search_calls(query: &str, tokens: &[Token<'_>]) -> Option<Search> 
 /// Implements [`PhysicalConnection::close`].
 pub(crate) fn close(connection: impl sqlx::Connection + 'static) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        let _ = timeout(TEST_LIMIT, connection.close()).await;
+        let _ = timeout(PING_TIMEOUT, connection.close()).await;
     })
 }

@@ -9,11 +9,11 @@ use doudou_connect::topology::{READ_ONLY, Rank};
 use super::remote::Remote;
 
 /// The time after which the role is checked before the next use of a connection.
-const INTERVAL: Duration = Duration::from_secs(1);
+const ROLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The time that the server has to answer.
-const LIMIT: Duration = Duration::from_secs(1);
+const ROLE_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time after which a connection to a second choice makes way for a search of the first.
-const SECOND_CHOICE: Duration = Duration::from_secs(10);
+const FALLBACK_LIFETIME: Duration = Duration::from_secs(10);
 
 pub(crate) struct Role {
     rank: Rank,
@@ -30,11 +30,11 @@ impl Role {
     }
 
     pub(crate) fn has_expired(&self) -> bool {
-        self.rank > 0 && self.opened.elapsed() >= SECOND_CHOICE
+        self.rank > 0 && self.opened.elapsed() >= FALLBACK_LIFETIME
     }
 
     pub(crate) fn is_due(&self) -> bool {
-        self.checked.elapsed() >= INTERVAL
+        self.checked.elapsed() >= ROLE_CHECK_INTERVAL
     }
 
     /// Returns whether the server is at least as fit as before. `now` asks it.
@@ -43,7 +43,7 @@ impl Role {
         remote: &Remote,
         now: impl Future<Output = Option<Rank>>,
     ) -> bool {
-        let Ok(now) = tokio::time::timeout(LIMIT, now).await else {
+        let Ok(now) = tokio::time::timeout(ROLE_CHECK_TIMEOUT, now).await else {
             // The other connections would each take as long to fail.
             remote.retire();
             return false;

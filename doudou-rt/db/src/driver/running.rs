@@ -19,13 +19,13 @@ use super::physical::{Attempt, Cancel, Damage, Failure, PhysicalConnection, Step
 use super::pool::Place;
 
 /// The time that a statement gets to end, before and after each cancellation.
-const DRAIN: Duration = Duration::from_millis(100);
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
 /// The same for one that can't be cancelled, and would cost its session.
-const LONG_DRAIN: Duration = Duration::from_secs(1);
+const LONG_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time after which a statement that was cancelled loses its session.
-const CANCEL_LIMIT: Duration = Duration::from_secs(3);
+const CANCEL_TIMEOUT: Duration = Duration::from_secs(3);
 /// The time after which the rollback of a dropped transaction is stopped like a statement.
-const ROLLBACK_WAIT: Duration = Duration::from_secs(2);
+const ROLLBACK_TIMEOUT: Duration = Duration::from_secs(2);
 
 tokio::task_local! {
     /// Makes a [`Running`] statement give up its connection. A channel would allocate for each.
@@ -67,17 +67,17 @@ impl<T: Send + 'static> Running<T> {
         let Self { mut work, canceller, place } = self;
         let mut ended = None;
         if is_undone.is_none() {
-            let time = if canceller.is_some() { DRAIN } else { LONG_DRAIN };
+            let time = if canceller.is_some() { DRAIN_TIMEOUT } else { LONG_DRAIN_TIMEOUT };
             ended = timeout(time, &mut work).await.ok();
         }
         if let (None, Some(canceller)) = (&ended, &canceller) {
             // A cancellation is lost if it arrives between the round trips of a statement.
             let cancel = async {
                 while ended.is_none() && place.pool.cancel(&**canceller).await != Some(false) {
-                    ended = timeout(DRAIN, &mut work).await.ok();
+                    ended = timeout(DRAIN_TIMEOUT, &mut work).await.ok();
                 }
             };
-            let _ = timeout(CANCEL_LIMIT, cancel).await;
+            let _ = timeout(CANCEL_TIMEOUT, cancel).await;
         }
         // An unconfirmed cancellation may still arrive.
         let is_settled = ended.is_some() || canceller.is_none();
@@ -100,7 +100,7 @@ impl<T: Send + 'static> Running<T> {
 
 /// Returns a connection to the pool, after ending any transaction.
 pub(super) async fn roll_back(mut physical: Box<dyn PhysicalConnection>, place: Place) {
-    match timeout(ROLLBACK_WAIT, physical.control(Step::Rollback)).await {
+    match timeout(ROLLBACK_TIMEOUT, physical.control(Step::Rollback)).await {
         Ok(Ok(())) => place.release(physical, Handle::current()),
         _ => stop(physical, place).await,
     }

@@ -11,7 +11,7 @@ use crate::error::{Error, Result};
 
 /// The time without a notification after which the listening connection is reopened, because a
 /// firewall may have dropped it silently.
-const SILENCE: Duration = Duration::from_mins(5);
+const IDLE_TIMEOUT: Duration = Duration::from_mins(5);
 
 /// Passes the payload of each notification on `channel` to `receive`. See
 /// [`Admin::listen`](crate::backend::Admin::listen).
@@ -36,7 +36,7 @@ pub(super) async fn listen(
         let mut listener = PgListener::connect_with(&pool).await.map_err(lost)?;
         listener.eager_reconnect(false);
         listener.listen(channel).await.map_err(lost)?;
-        while let Ok(received) = timeout(SILENCE, listener.try_recv()).await {
+        while let Ok(received) = timeout(IDLE_TIMEOUT, listener.try_recv()).await {
             let closed = || Error::Connection("the server closed the connection".into());
             receive(received.map_err(lost)?.ok_or_else(closed)?.payload());
         }

@@ -51,7 +51,7 @@ use crate::{driver::BatchedRead, value::Fetched};
 const SET_GUARD: &str = "SAVEPOINT doudou_0";
 const RELEASE_GUARD: &str = "RELEASE doudou_0";
 /// The longest time to wait for the server while closing or abandoning a connection.
-const PARTING: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct PostgresPhysical {
     pub(super) inner: PgConnection,
@@ -118,7 +118,7 @@ pub(super) async fn close(connection: PgConnection, shared_socket: Option<Shared
     if let Some(mut shared_socket) = shared_socket {
         let mut messages = Messages(Vec::new());
         messages.terminate();
-        let _ = timeout(PARTING, shared_socket.send(&messages.0)).await;
+        let _ = timeout(CLOSE_TIMEOUT, shared_socket.send(&messages.0)).await;
         return;
     }
     remote::close(connection).await;
@@ -583,7 +583,7 @@ impl PhysicalConnection for PostgresPhysical {
         Box::pin(async move {
             #[cfg(feature = "pipeline")]
             if self.shared_socket.is_some() && self.trip.awaits_identity() {
-                let _ = timeout(PARTING, self.receive(|trip| !trip.awaits_identity())).await;
+                let _ = timeout(CLOSE_TIMEOUT, self.receive(|trip| !trip.awaits_identity())).await;
             }
             // The pooler forgets the key when the socket closes, and then gives this session to no
             // other client. Without an identity, the statement may be a commit.

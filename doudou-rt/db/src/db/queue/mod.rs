@@ -36,7 +36,7 @@ use crate::error::{Error, Result};
 /// The most writes of a group.
 const GROUP: usize = 128;
 /// The time after which a group with a request takes no more writes, since all wait for its commit.
-const GROUP_TIME: Duration = Duration::from_millis(100);
+const MAX_GROUP_TIME: Duration = Duration::from_millis(100);
 
 /// A write that waits for the turn.
 struct Queued {
@@ -68,7 +68,7 @@ struct Group {
 
 impl Group {
     fn next(&mut self) -> Option<Write> {
-        let is_late = self.has_request && self.start.elapsed() >= GROUP_TIME;
+        let is_late = self.has_request && self.start.elapsed() >= MAX_GROUP_TIME;
         if is_late || self.receipts.len() + 1 >= GROUP {
             return None;
         }

@@ -23,10 +23,10 @@ use crate::options::Options;
 use crate::sql::{Effect, Use, View};
 
 /// The longest wait of a read for a replica that has nearly caught up.
-const PATIENCE: Duration = Duration::from_millis(25);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(25);
 /// The same for a job that has not written. It needs all commits before its start, so it would
 /// rarely find a replica otherwise.
-const JOB_PATIENCE: Duration = Duration::from_secs(1);
+const JOB_CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Db {
     /// Starts to use the servers of `DB_REPLICAS`. The box keeps it from being compiled with every
@@ -95,9 +95,9 @@ impl Db {
         let history = caller.map_or(history, |caller| &caller.history);
         let can_wait =
             caller.is_some_and(|caller| caller.is_job && caller.writes() == Writes::None);
-        let patience = if can_wait { JOB_PATIENCE } else { PATIENCE };
+        let max_wait = if can_wait { JOB_CATCH_UP_TIMEOUT } else { CATCH_UP_TIMEOUT };
         let mut failure = None;
-        if let Some(choice) = replicas.choose(Bookmark::of_caller(caller), history, patience).await
+        if let Some(choice) = replicas.choose(Bookmark::of_caller(caller), history, max_wait).await
         {
             match self.read_on_replica(&choice, operation, reading).await {
                 Ok(Some(outcome)) => {

@@ -47,14 +47,14 @@ use crate::options::Options;
 /// The most bookmarks that are remembered. One that is forgotten only costs another sample.
 const MAX_BOOKMARKS: usize = 50_000;
 /// The longest time for which the startup waits for the replicas.
-const STARTUP_WAIT: Duration = Duration::from_secs(1);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time for which reads avoid a replica after one has given up on it.
-const AVOIDANCE: Duration = Duration::from_secs(3);
+const EJECTION_TIME: Duration = Duration::from_secs(3);
 /// The time without trouble after which the next one is logged again.
-const QUIET: Duration = Duration::from_mins(1);
+const LOG_AGAIN_AFTER: Duration = Duration::from_mins(1);
 
 /// The time for which an answer through a pooler shows that the next read will begin too.
-const RECENT: Duration = Duration::from_millis(5);
+const LIVENESS_WINDOW: Duration = Duration::from_millis(5);
 
 /// Opens the pool of a replica.
 pub(crate) type Open = fn(&Options) -> BoxFuture<'_, Result<Arc<Pool>>>;
@@ -150,7 +150,7 @@ impl Replicas {
             nodes.push(node);
         }
         let are_ready = || nodes.iter().all(|node| node.is_usable()).then_some(());
-        let _ = timeout(STARTUP_WAIT, signals.until(are_ready)).await;
+        let _ = timeout(STARTUP_TIMEOUT, signals.until(are_ready)).await;
         let (bookmarks, next) = Default::default();
         Ok(Self { nodes, signals, bookmarks, migrated, next, tasks: Mutex::new(tasks) })
     }
@@ -276,7 +276,7 @@ impl Node {
     /// Sends the next reads elsewhere, so that they don't each wait for this replica first.
     fn avoid(&self, trouble: Trouble, cause: impl Display) {
         let last = lock(&self.troubles)[trouble as usize].replace(Instant::now());
-        if last.is_none_or(|last| last.elapsed() >= QUIET) {
+        if last.is_none_or(|last| last.elapsed() >= LOG_AGAIN_AFTER) {
             let name = &self.name;
             doudou_text::log!(WARN, "reads move away from the read replica {name}: {cause}");
         }
@@ -285,7 +285,7 @@ impl Node {
     fn is_avoided(&self) -> bool {
         let troubles = *lock(&self.troubles);
         let has = |trouble: Trouble| {
-            troubles[trouble as usize].is_some_and(|time| time.elapsed() < AVOIDANCE)
+            troubles[trouble as usize].is_some_and(|time| time.elapsed() < EJECTION_TIME)
         };
         let has_idle = |pool: &Arc<Pool>| pool.size().1 > 0 && !pool.is_exhausted();
         has(Trouble::Stall) || has(Trouble::NoConnection) && !self.pool.get().is_some_and(has_idle)
@@ -308,7 +308,8 @@ impl Choice<'_> {
         if connection.physical()?.keeps_session() {
             return self.has_commits(connection, true).await;
         }
-        let is_alive = lock(&self.node.answered).is_some_and(|time| time.elapsed() < RECENT);
+        let is_alive =
+            lock(&self.node.answered).is_some_and(|time| time.elapsed() < LIVENESS_WINDOW);
         let has_commits = self.has_commits(connection, is_alive && !self.has_bookmark).await?;
         self.is_underway.store(true, Ordering::Relaxed);
         Ok(has_commits)

@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 
 use tokio::time::{sleep, timeout};
 
-use super::probe::{LIMIT, MIN_PAUSE, Probe};
+use super::probe::{MIN_QUERY_INTERVAL, PROBE_TIMEOUT, Probe};
 use super::{Node, Open, Position, Replication, Sample, Signals, lock};
 use crate::driver::pool::Pool;
 use crate::error::{Error, Result};
 
 /// The time between two samples, unless a read asks for one.
-const INTERVAL: Duration = Duration::from_millis(500);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 /// The longest pause after the primary has refused to tell its position.
 const MAX_BACKOFF: Duration = Duration::from_mins(1);
 /// The most samples that are kept for a replica that lags.
@@ -33,8 +33,8 @@ pub(super) async fn sample_primary(
                 Ok(sample) => {
                     failing_since = None;
                     signals.latest.send_replace(Some(Arc::new(sample)));
-                    sleep(MIN_PAUSE).await;
-                    let _ = timeout(INTERVAL, signals.demand.notified()).await;
+                    sleep(MIN_QUERY_INTERVAL).await;
+                    let _ = timeout(SAMPLE_INTERVAL, signals.demand.notified()).await;
                 }
                 Err(error) => {
                     if failing_since.is_none() {
@@ -48,9 +48,9 @@ pub(super) async fn sample_primary(
                     let failing = failing_since.get_or_insert_with(Instant::now).elapsed();
                     let is_outage = matches!(error, Error::Connection(_) | Error::ReadOnly);
                     sleep(if is_outage {
-                        INTERVAL
+                        SAMPLE_INTERVAL
                     } else {
-                        (failing / 2).clamp(INTERVAL, MAX_BACKOFF)
+                        (failing / 2).clamp(SAMPLE_INTERVAL, MAX_BACKOFF)
                     })
                     .await;
                 }
@@ -162,8 +162,9 @@ pub(super) async fn follow_replica(node: Arc<Node>, signals: Arc<Signals>, open:
     let name = &node.name;
     loop {
         // A replica that has only just fallen behind is asked again soon, because reads may wait.
-        let pause = comparison.pending.first().map_or(LIMIT, |oldest| oldest.time.elapsed() / 2);
-        if timeout(pause.clamp(MIN_PAUSE, LIMIT), samples.changed()).await.is_ok()
+        let pause =
+            comparison.pending.first().map_or(PROBE_TIMEOUT, |oldest| oldest.time.elapsed() / 2);
+        if timeout(pause.clamp(MIN_QUERY_INTERVAL, PROBE_TIMEOUT), samples.changed()).await.is_ok()
             && let Some(sample) = samples.borrow_and_update().clone()
         {
             comparison.add_sample(sample);
@@ -208,7 +209,7 @@ pub(super) async fn follow_replica(node: Arc<Node>, signals: Arc<Signals>, open:
             comparison.own = None;
             comparison.is_ahead = None;
             comparison.has_followed = false;
-            sleep(INTERVAL).await;
+            sleep(SAMPLE_INTERVAL).await;
         } else if comparison.is_ahead.is_none() {
             // Only a sample that begins after the replica's answer can decide it.
             let answered = Instant::now();
@@ -216,7 +217,7 @@ pub(super) async fn follow_replica(node: Arc<Node>, signals: Arc<Signals>, open:
             let is_later = |sample: &Option<Arc<Sample>>| {
                 sample.as_ref().is_some_and(|sample| sample.time > answered)
             };
-            let _ = timeout(LIMIT, samples.clone().wait_for(is_later)).await;
+            let _ = timeout(PROBE_TIMEOUT, samples.clone().wait_for(is_later)).await;
         }
     }
 }
@@ -241,7 +242,7 @@ mod tests {
         steps
             .iter()
             .map(|(primary, own)| {
-                std::thread::sleep(MIN_PAUSE);
+                std::thread::sleep(MIN_QUERY_INTERVAL);
                 let primary = position("a", *primary, Replication::Proven);
                 comparison.add_sample(Arc::new(Sample { time: Instant::now(), position: primary }));
                 comparison.advance(position("b", *own, replication), Duration::ZERO).is_some()

@@ -14,9 +14,9 @@ use crate::driver::remote::{Activity, SessionId};
 use crate::error::{Error, Result};
 
 /// The shortest pause between two queries to a server.
-pub(super) const MIN_PAUSE: Duration = Duration::from_millis(1);
+pub(super) const MIN_QUERY_INTERVAL: Duration = Duration::from_millis(1);
 /// The time that a server has for a login, and for each answer.
-pub(super) const LIMIT: Duration = Duration::from_secs(2);
+pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A connection beyond the pool's size, so that a busy pool doesn't look like lag.
 #[derive(Default)]
@@ -38,25 +38,26 @@ impl Probe {
     pub(super) async fn sample(&mut self, pool: &Pool) -> Result<Sample> {
         if let Some(mut physical) = self.physical.take() {
             // After a failover, these checks lead to the same server as the pool's connections.
-            let has_role = match physical.test(MIN_PAUSE) {
+            let has_role = match physical.test(MIN_QUERY_INTERVAL) {
                 Some(test) => test.await,
                 None => true,
             };
             // A killed session retires all others, but its read needs to see that this one lives.
-            let is_observer = self.latest.as_ref().is_some_and(|list| list.time.elapsed() < LIMIT);
-            if !has_role || !(is_observer || physical.is_reusable(MIN_PAUSE)) {
+            let is_observer =
+                self.latest.as_ref().is_some_and(|list| list.time.elapsed() < PROBE_TIMEOUT);
+            if !has_role || !(is_observer || physical.is_reusable(MIN_QUERY_INTERVAL)) {
                 physical.close().await;
             } else if let Ok(sample) = self.ask(physical).await {
                 return Ok(sample);
             }
         }
-        self.ask(pool.source.connect(LIMIT, &Notify::new()).await?).await
+        self.ask(pool.source.connect(PROBE_TIMEOUT, &Notify::new()).await?).await
     }
 
     async fn ask(&mut self, mut physical: Box<dyn PhysicalConnection>) -> Result<Sample> {
         let time = Instant::now();
-        let late = |_| Error::Connection(format!("no answer within {LIMIT:?}"));
-        let answer = timeout(LIMIT, physical.position()).await.map_err(late)?;
+        let late = |_| Error::Connection(format!("no answer within {PROBE_TIMEOUT:?}"));
+        let answer = timeout(PROBE_TIMEOUT, physical.position()).await.map_err(late)?;
         let position = answer.map_err(|failure| failure.error)?;
         self.physical = Some(physical);
         Ok(Sample { time, position })
@@ -71,9 +72,9 @@ impl Probe {
         if self.latest.as_ref().is_none_or(|list| list.time.elapsed() >= max_age) {
             let mut physical = match self.physical.take() {
                 Some(physical) => physical,
-                None => pool.source.connect(LIMIT, &Notify::new()).await.ok()?,
+                None => pool.source.connect(PROBE_TIMEOUT, &Notify::new()).await.ok()?,
             };
-            let sessions = match timeout(LIMIT, physical.activity()).await.ok()? {
+            let sessions = match timeout(PROBE_TIMEOUT, physical.activity()).await.ok()? {
                 Err(failure) if failure.damage == Damage::Connection => return None,
                 answer => answer.ok(),
             };

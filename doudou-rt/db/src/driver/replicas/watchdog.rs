@@ -25,12 +25,12 @@ use crate::driver::remote::SessionId;
 use crate::error::{Error, Result};
 
 /// The time before each look at the process list.
-const PAUSE: Duration = Duration::from_millis(250);
+const TICK_INTERVAL: Duration = Duration::from_millis(250);
 /// The longest waits for a connection and for a sign of work. Their sum must stay below two seconds.
 const CONNECTION_TICKS: u8 = 2;
 const SILENCE_TICKS: u8 = 5;
 /// The longest wait for a sign of work behind a pooler: the default of its `query_wait_timeout`.
-const POOLED_SILENCE: Duration = Duration::from_mins(2);
+const POOLER_WAIT_TIMEOUT: Duration = Duration::from_mins(2);
 
 impl Choice<'_> {
     /// Sleeps in steps, so that a stall of this process counts as only one.
@@ -44,7 +44,7 @@ impl Choice<'_> {
     async fn silence(&self) {
         self.wait(SILENCE_TICKS).await;
         if self.is_underway.load(Ordering::Relaxed) {
-            sleep(POOLED_SILENCE).await;
+            sleep(POOLER_WAIT_TIMEOUT).await;
         }
     }
 
@@ -76,7 +76,7 @@ impl Choice<'_> {
         let start = Instant::now();
         let limit = self.pool.timeout.unwrap_or(Duration::MAX);
         let probe = Arc::clone(&self.node.probe);
-        let pause = PAUSE.min(limit / 3);
+        let pause = TICK_INTERVAL.min(limit / 3);
         let mut watchdog = Watchdog { choice: self, session, probe, pause, last_work: None };
         let ended = tokio::select! {
             biased;
@@ -178,7 +178,7 @@ impl Watchdog<'_> {
             }
             // The address is a load balancer, so another login may reach the right server.
             self.probe = Arc::default();
-            sleep(PAUSE / 10).await;
+            sleep(TICK_INTERVAL / 10).await;
         }
     }
 }

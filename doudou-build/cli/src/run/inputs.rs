@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::watch::{Stamp, stamp};
+use super::stamp::{Stamp, stamp};
 use crate::files;
 
 /// The inputs of one build, also of one that failed.
@@ -71,13 +71,13 @@ impl Inputs {
         let output = String::from_utf8_lossy(&output);
         let instructions = output.lines().filter_map(|line| line.strip_prefix("cargo:"));
         // The generator dates the inputs that it writes to the start of the script.
-        let start = stamp(&file.with_file_name("invoked.timestamp")).map(|(time, _)| time);
+        let start = stamp(&file.with_file_name("invoked.timestamp")).map(|stamp| stamp.modified);
         let mut names_inputs = false;
         for instruction in instructions.map(|instruction| instruction.trim_start_matches(':')) {
             names_inputs |= instruction.starts_with("rerun-if-");
             if let Some(path) = instruction.strip_prefix("rerun-if-changed=") {
                 let path = folder.join(path.trim());
-                let written = stamp(&path).filter(|(time, _)| Some(*time) == start);
+                let written = stamp(&path).filter(|stamp| Some(stamp.modified) == start);
                 self.written.extend(files::absolute(&path).ok().zip(written));
                 self.add(&path);
             }

@@ -12,6 +12,7 @@ mod platform;
 mod process;
 mod service;
 mod signals;
+mod stamp;
 mod watch;
 
 use std::collections::BTreeSet;

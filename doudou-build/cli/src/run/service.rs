@@ -17,7 +17,7 @@ use tempfile::TempDir;
 use super::cluster::Cluster;
 use super::platform::{SHARES_SOCKET, Socket};
 use super::process::{self, Process};
-use super::watch::{Stamp, stamp};
+use super::stamp::{Stamp, stamp};
 use crate::arguments::Run;
 use crate::keys::{OWN_KEY, PUBLIC_KEYS, Rings};
 use crate::outcome::{Context, Result, failure};

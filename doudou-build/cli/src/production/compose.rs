@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::image::{self, Dockerfile};
 use super::service::{Service, System, Variables};
 use super::settings::{self, GOSSIP_KEY};
-use super::{database, routes};
+use super::{database, exposure, routes};
 use crate::arguments::production::Compose;
 use crate::gateway::{self, Table};
 use crate::keys::{self, Rings};
@@ -93,7 +93,7 @@ impl<'a> Project<'_, 'a> {
         let mut secret = Variables::new();
         environment.insert("GDD_PORT".into(), port.to_string());
         if self.table.of(&service.package.name).next().is_some() {
-            environment.entry(routes::TRUSTED_PROXIES.into()).or_insert(DOCKER_NETWORKS.into());
+            environment.entry(exposure::TRUSTED_PROXIES.into()).or_insert(DOCKER_NETWORKS.into());
         }
         if service.joins_cluster() {
             environment.insert("GDD_MODE".into(), "micro".into());

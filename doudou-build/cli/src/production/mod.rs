@@ -4,6 +4,7 @@
 
 mod compose;
 mod database;
+mod exposure;
 mod image;
 mod kubernetes;
 mod push;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use doudou_text::yaml::Node;
 
+use super::exposure::{host, warn_of_untrusted_proxy};
 use super::kubernetes;
 use super::service::{Service, System};
 use super::settings::PRODUCTION;
@@ -16,7 +17,6 @@ use crate::project::Workspace;
 
 /// The time that a proxy needs to notice a replica that stops or returns, with a margin.
 const SHUTDOWN_DELAY: Duration = Duration::from_secs(3);
-pub(super) const TRUSTED_PROXIES: &str = "GDD_TRUSTED_PROXIES";
 
 pub(super) fn routes(arguments: &Routes) -> Result<()> {
     let Routes { format, profile, upstream, web, listen } = arguments;
@@ -178,32 +178,4 @@ fn own_proxy<'a>(
             .help(format!("set it once, in the workspace's .env.{}", system.profile)));
     }
     Ok(proxy)
-}
-
-/// Returns the profile's public host name.
-pub(super) fn host<'a>(service: &'a Service<'_>) -> Result<Option<&'a str>> {
-    match service.settings.host.as_deref() {
-        Some(host) if !is_dns_name(host) => {
-            Err(failure!("DOUDOU_HOST: `{host}` is not a host name")
-                .help("write it without a scheme or a port, as in `shop.example.com`"))
-        }
-        host => Ok(host),
-    }
-}
-
-pub(super) fn is_dns_name(name: &str) -> bool {
-    let is_allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
-    name.split('.').all(|label| {
-        !label.is_empty() && label.trim_matches('-') == label && label.bytes().all(is_allowed)
-    })
-}
-
-pub(super) fn warn_of_untrusted_proxy(system: &System<'_>, service: &Service<'_>) {
-    if service.settings.value(TRUSTED_PROXIES).is_none() {
-        output::warning(format_args!(
-            "{} will take the proxy for its only client, also in rate limits: set \
-             {TRUSTED_PROXIES} to the proxy's network in .env.{}",
-            service.name, system.profile
-        ));
-    }
 }

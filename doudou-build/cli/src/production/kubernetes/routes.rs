@@ -16,7 +16,7 @@ use super::loaded::Manifest;
 use crate::gateway::{self, Table};
 use crate::outcome::{Context, Result, failure};
 use crate::output;
-use crate::production::routes::{host, is_dns_name, warn_of_untrusted_proxy};
+use crate::production::exposure::{host, is_dns_name, warn_of_untrusted_proxy};
 use crate::production::service::{GENERATED, Service, System};
 
 const KIND: &str = "httproutes.gateway.networking.k8s.io";

@@ -1,9 +1,9 @@
 //! The files of a new project.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
+use super::application::{Application, Files, sync_statement};
 use super::names::Names;
 use super::server::Server;
 use crate::arguments::New;
@@ -12,31 +12,12 @@ use crate::project::Source;
 use crate::template::{fill, template};
 use crate::{files, import, production, tools};
 
-/// File contents by relative path.
-pub(super) type Files = BTreeMap<String, String>;
-
 /// The surroundings of a new package.
 pub(super) struct Place {
     pub(super) source: Source,
     pub(super) is_member: bool,
     /// The value of `GDD_PORT`.
     pub(super) port: String,
-}
-
-/// The part of a project that depends on its tables or its document.
-#[derive(Default)]
-pub(super) struct Application {
-    pub(super) files: Files,
-    /// Additional lines for `[dependencies]`.
-    pub(super) dependencies: String,
-    /// The features of doudou-rt for the database and the column types; empty without a database.
-    pub(super) features: Vec<&'static str>,
-    /// Additional lines for `[package.metadata.doudou]`.
-    pub(super) metadata: String,
-    /// Additional lines for `.env`.
-    pub(super) settings: String,
-    /// The lines of `main` that sync the tables.
-    pub(super) sync: String,
 }
 
 const PROJECT: &[(&str, &str)] = &[
@@ -127,11 +108,6 @@ pub(super) fn imported(
     }
     application.files.extend(files);
     Ok(application)
-}
-
-pub(super) fn sync_statement(names: &Names) -> String {
-    let version = r#"let (name, version) = (env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"));"#;
-    format!("{version}\n    db.release({}::dao::TABLES, name, version).await?;", names.module)
 }
 
 /// Replaces the placeholders in the path and in the contents of each template.

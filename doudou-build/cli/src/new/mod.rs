@@ -1,5 +1,6 @@
 //! `doudou new`: creates a service or a workspace.
 
+mod application;
 mod contents;
 mod database;
 mod names;
@@ -14,7 +15,8 @@ use crate::arguments::New;
 use crate::outcome::{Context, Outcome, Result, failure};
 use crate::project::{Source, Workspace, membership};
 use crate::{files, output, tools};
-use contents::{Files, Place};
+use application::Files;
+use contents::Place;
 pub(crate) use database::crud;
 use names::Names;
 use server::Start;

@@ -5,7 +5,7 @@ use std::path::Path;
 use doudou_connect::Target;
 use doudou_schema::Kind;
 
-use super::contents::Application;
+use super::application::Application;
 use super::database;
 use super::names::Names;
 use crate::arguments::New;

@@ -5,7 +5,7 @@ use doudou_ddl::parse::snake_case;
 use doudou_schema::declared::Type;
 
 use super::resource::{Field, Resource, Role};
-use crate::new::contents::Files;
+use crate::new::application::Files;
 use crate::new::names::Names;
 use crate::output::list;
 use crate::template::{fill, template};
@@ -31,37 +31,41 @@ const EXTERN_TYPES: &[(&str, &str)] = &[
 
 /// Returns the crates that some code uses, each with its entry for Cargo.toml.
 pub(super) fn crates(code: &str) -> Vec<(&'static str, String)> {
+    // The ORM's code for a field with `local_time` reads the clock too.
     let uses_clock = ["Utc::now()", "Local::now()", ", local_time)"]
         .iter()
         .any(|snippet| code.contains(snippet));
-    let entry = |&(name, entry): &(&'static str, &str)| match name {
-        "chrono" if uses_clock => Some((name, entry.replace('[', "[\"clock\", "))),
-        _ => [" ", "<"]
-            .iter()
-            .any(|before| code.contains(&format!("{before}{name}::")))
-            .then(|| (name, entry.to_owned())),
-    };
-    CRATES.iter().filter_map(entry).collect()
+
+    let mut used = Vec::new();
+    for &(name, entry) in CRATES {
+        if name == "chrono" && uses_clock {
+            // This puts `clock` at the start of the list of features.
+            used.push((name, entry.replace('[', "[\"clock\", ")));
+        } else if code.contains(&format!(" {name}::")) || code.contains(&format!("<{name}::")) {
+            used.push((name, entry.to_owned()));
+        }
+    }
+    used
 }
 
-/// Returns the calls that declare the unknown column types, except those that `script` has.
+/// Returns the calls for the build script that declare the [`EXTERN_TYPES`] which the resources use,
+/// except those that `script` has already.
 pub(super) fn externs(resources: &[Resource], script: &str) -> String {
-    let has_type = |ty: &str| {
-        resources.iter().flat_map(|resource| &resource.fields).any(|field| field.ty.contains(ty))
-    };
-    EXTERN_TYPES
-        .iter()
-        .filter(|(ty, _)| has_type(ty) && !script.contains(ty))
-        .map(|(ty, schema)| {
-            format!("\n        .extern_type({ty:?}, doudou_build::ExternType::{schema})")
-        })
-        .collect()
+    let mut calls = String::new();
+    for (ty, schema) in EXTERN_TYPES {
+        let mut fields = resources.iter().flat_map(|resource| &resource.fields);
+        if fields.any(|field| field.ty.contains(ty)) && !script.contains(ty) {
+            calls += &format!("\n        .extern_type({ty:?}, doudou_build::ExternType::{schema})");
+        }
+    }
+    calls
 }
 
 /// Generates the module with the requests of a table. `dao` is the path of the ORM's module.
 pub(super) fn requests(resource: &Resource, dao: &str) -> String {
     let dao = format!("{dao}::{}", identifier(&snake_case(resource.ident())));
     let text = for_table(template!("tables/types.rs.in"), resource, &[("dao", &dao)]);
+    // Under this condition, the template imports `crate::domain`.
     if resource.has("domain") { text.replace("crate::domain::", "domain::") } else { text }
 }
 
@@ -72,6 +76,8 @@ pub(super) fn service(resources: &[Resource], names: &Names) -> Files {
     while resources.iter().any(|resource| resource.ident().starts_with(&page)) {
         page += "Of";
     }
+
+    // `doudou crud` fills the same templates with the names of an existing project.
     let shared = [
         ("App", "App"),
         ("Error", "ApiError"),
@@ -83,144 +89,235 @@ pub(super) fn service(resources: &[Resource], names: &Names) -> Files {
         ("page", "page"),
         ("svc", "crate::svc"),
     ];
-    let all = |template| {
+    let for_all_tables = |template| {
         resources.iter().map(|resource| for_table(template, resource, &shared)).collect::<String>()
     };
-    let declarations = all(template!("tables/declarations.rs.in")).replace(" crate::svc::", " ");
-    let imported =
-        |code: String| code.replace("crate::domain::", "domain::").replace("crate::svc::", "svc::");
+
+    // The declarations go into the module `svc` itself, so they need no path to it.
+    let declarations =
+        for_all_tables(template!("tables/declarations.rs.in")).replace(" crate::svc::", " ");
+    let methods = for_all_tables(template!("tables/methods.rs.in"));
     let values = [
         ("module", &*names.module),
         ("Service", &names.service),
         ("Page", &page),
-        ("modules", &all("pub mod @module@;\n")),
-        ("declarations", &imported(declarations)),
+        ("modules", &for_all_tables("pub mod @module@;\n")),
+        ("declarations", &with_short_paths(&declarations)),
         ("shared", &fill(template!("tables/shared.rs.in"), &shared)),
         ("paging", &fill(template!("tables/page.rs.in"), &shared)),
-        ("methods", &imported(all(template!("tables/methods.rs.in")))),
-        ("tests", &all(template!("tables/test.rs.in"))),
+        ("methods", &with_short_paths(&methods)),
+        ("tests", &for_all_tables(template!("tables/test.rs.in"))),
         ("auth", ""),
         ("externs", &externs(resources, "")),
     ];
-    let files = [
+
+    let mut files = Files::new();
+    for resource in resources {
+        files.insert(format!("src/svc/{}.rs", resource.module), requests(resource, "crate::dao"));
+    }
+    let templates = [
         ("build.rs", template!("tables/build.rs.in")),
         ("src/svc.rs", template!("tables/svc.rs.in")),
         ("src/@module@.rs", template!("tables/app.rs.in")),
         ("tests/api.rs", template!("tables/tests.rs.in")),
     ];
-    let modules = resources.iter().map(|resource| {
-        (format!("src/svc/{}.rs", resource.module), requests(resource, "crate::dao"))
-    });
-    modules.chain(files.map(|(path, text)| (fill(path, &values), fill(text, &values)))).collect()
+    for (path, text) in templates {
+        files.insert(fill(path, &values), fill(text, &values));
+    }
+    files
+}
+
+/// Removes `crate::` before `domain` and `svc`, for a file that has these modules in scope.
+fn with_short_paths(code: &str) -> String {
+    code.replace("crate::domain::", "domain::").replace("crate::svc::", "svc::")
 }
 
 /// Fills a template for one table. A line such as `#if list !get` states the conditions for the
-/// lines up to the next such line.
+/// lines up to the next such line. `shared` has the values that don't depend on the table.
 pub(super) fn for_table(template: &str, resource: &Resource, shared: &[(&str, &str)]) -> String {
-    let mut sections = template.split("#if ");
-    let mut text = sections.next().unwrap_or_default().to_owned();
-    for (conditions, lines) in sections.filter_map(|section| section.split_once('\n')) {
-        text.extend(conditions.split(' ').all(|part| resource.has(part)).then_some(lines));
-    }
-    let searchable =
-        || resource.fields.iter().filter(|field| field.searchable && field.role != Role::Deleted);
-    let stamp = |field: &Field| Some(format!("{}.set({})", field.constant(), field.now.as_ref()?));
-    // The later of two values for a column wins, so a caller can override a default.
-    let initial = resource.fields.iter().filter_map(|field| match field.role {
-        Role::Ordinary if !field.column.defaults_to_now() => None,
-        _ => stamp(field),
-    });
-    let touched = resource
-        .fields
-        .iter()
-        .filter(|field| field.role == Role::Updated || field.column.is_touched());
-    let inserted = resource.insertable().map(|field| field.assignment(field.in_insert()));
+    let text = fill(&select_sections(template, resource), shared);
 
-    // Numbered names avoid keys that aren't valid in a route, or that collide with the body.
-    let key = resource.key.iter().zip(1..).map(|(field, number)| {
-        let is_plain = field.ident.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-        if is_plain && field.ident != "row" { field.ident.clone() } else { format!("key{number}") }
-    });
-    let key: Vec<String> = key.collect();
-    let of_row = |field: &Field| match field.column.ty {
-        Type::Text | Type::Native => format!("row.{}.clone()", field.access),
-        _ if field.is_binary() => format!("row.{}.clone().into()", field.access),
-        _ => format!("row.{}", field.access),
+    let rename = match &resource.case {
+        Some(case) => format!(", rename_all = {case:?}"),
+        None => String::new(),
     };
-    let values = list(key.iter().zip(&resource.key).map(|(name, field)| {
-        format!("{name}{}", if field.is_binary() { ".to_vec()" } else { "" })
-    }));
-    let filter_field =
-        |field: &Field| format!("    pub {}: Option<{}>,\n", field.ident, field.parameter_type());
-    let filter = |field: &Field| {
-        let borrow = if field.is_binary() { ".as_deref()" } else { "" };
-        format!(".and({}.eq_some(self.{}{borrow}))", field.constant(), field.ident)
-    };
-    let assignment = |field: &Field| field.assignment(field.in_update());
-    let update_field = |field: &Field| {
-        const STAYS: &str = "    /// If this is omitted, the stored value stays.\n";
-        let docs = if field.in_update().may_be_omitted() { STAYS } else { "" };
-        format!("{docs}{}", field.declaration(field.in_update()))
-    };
+    let sample =
+        list(resource.insertable().map(|field| format!("{}: Default::default()", field.ident)));
+    let key = KeyCode::new(resource);
+    let query = QueryCode::new(resource);
     fill(
-        &fill(&text, shared),
+        &text,
         &[
             ("name", &resource.name),
             ("module", &resource.module),
             ("row", &resource.row),
             ("Row", resource.ident()),
-            (
-                "rename",
-                &resource
-                    .case
-                    .iter()
-                    .map(|case| format!(", rename_all = {case:?}"))
-                    .collect::<String>(),
-            ),
-            (
-                "sample",
-                &list(
-                    resource
-                        .insertable()
-                        .map(|field| format!("{}: Default::default()", field.ident)),
-                ),
-            ),
-            ("path", &key.iter().map(|name| format!("/{{{name}}}")).collect::<String>()),
-            (
-                "parameters",
-                &list(
-                    key.iter()
-                        .zip(&resource.key)
-                        .map(|(name, field)| format!("{name}: {}", field.parameter_type())),
-                ),
-            ),
-            ("key", &if key.len() == 1 { values } else { format!("({values})") }),
-            ("key_of_row", &list(resource.key.iter().map(of_row))),
-            ("filter_fields", &searchable().map(filter_field).collect::<String>()),
-            ("filters", &searchable().map(filter).collect::<String>()),
-            (
-                "order_names",
-                &list(searchable().map(|field| format!("`{}`", resource.order_name(field)))),
-            ),
-            (
-                "orders",
-                &list(searchable().map(|field| {
-                    format!("({:?}, {}.asc())", resource.order_name(field), field.constant())
-                })),
-            ),
-            (
-                "new_fields",
-                &resource
-                    .insertable()
-                    .map(|field| field.declaration(field.in_insert()))
-                    .collect::<String>(),
-            ),
-            ("inserts", &list(initial.chain(inserted))),
-            ("update_fields", &resource.changeable().map(update_field).collect::<String>()),
-            (
-                "updates",
-                &list(resource.changeable().map(assignment).chain(touched.filter_map(stamp))),
-            ),
+            ("rename", &rename),
+            ("sample", &sample),
+            ("path", &key.path),
+            ("parameters", &key.parameters),
+            ("key", &key.of_parameters),
+            ("key_of_row", &key.of_row),
+            ("filter_fields", &query.fields),
+            ("filters", &query.filters),
+            ("order_names", &query.order_names),
+            ("orders", &query.orders),
+            ("new_fields", &insert_fields(resource)),
+            ("inserts", &insert_assignments(resource)),
+            ("update_fields", &update_fields(resource)),
+            ("updates", &update_assignments(resource)),
         ],
     )
+}
+
+/// Returns the start of a template, and each `#if` section whose conditions all hold for `resource`.
+fn select_sections(template: &str, resource: &Resource) -> String {
+    let mut sections = template.split("#if ");
+    let mut text = sections.next().unwrap_or_default().to_owned();
+    for section in sections {
+        let Some((conditions, lines)) = section.split_once('\n') else { continue };
+        if conditions.split(' ').all(|condition| resource.has(condition)) {
+            text += lines;
+        }
+    }
+    text
+}
+
+/// The code by which the methods name a row by its primary key.
+struct KeyCode {
+    /// The end of the route, such as `/{id}`.
+    path: String,
+    /// The declarations of the parameters, such as `id: u64`.
+    parameters: String,
+    /// The key for the ORM, built from these parameters. A key of several columns is a tuple.
+    of_parameters: String,
+    /// The arguments for these parameters, taken from a variable `row`.
+    of_row: String,
+}
+
+impl KeyCode {
+    fn new(resource: &Resource) -> Self {
+        let mut path = String::new();
+        let mut parameters = Vec::new();
+        let mut values = Vec::new();
+        for (index, field) in resource.key.iter().enumerate() {
+            let name = key_parameter_name(field, index);
+            path += &format!("/{{{name}}}");
+            parameters.push(format!("{name}: {}", field.parameter_type()));
+            values.push(if field.is_binary() { format!("{name}.to_vec()") } else { name });
+        }
+
+        let of_parameters = match &values[..] {
+            [only] => only.clone(),
+            all => format!("({})", list(all)),
+        };
+        let of_row = list(resource.key.iter().map(key_argument));
+        Self { path, parameters: list(parameters), of_parameters, of_row }
+    }
+}
+
+/// Returns the name of the parameter for the field at `index` in the primary key.
+fn key_parameter_name(field: &Field, index: usize) -> String {
+    // Numbered names avoid keys that aren't valid in a route, or that collide with the body.
+    let is_plain = field.ident.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    if is_plain && field.ident != "row" { field.ident.clone() } else { format!("key{}", index + 1) }
+}
+
+/// Returns the code that passes a key field of the variable `row` without moving it.
+fn key_argument(field: &Field) -> String {
+    match field.column.ty {
+        Type::Text | Type::Native => format!("row.{}.clone()", field.access),
+        _ if field.is_binary() => format!("row.{}.clone().into()", field.access),
+        _ => format!("row.{}", field.access),
+    }
+}
+
+/// The code by which a list request filters and sorts.
+struct QueryCode {
+    /// The request's field for each filter.
+    fields: String,
+    /// The calls that add these filters to a query.
+    filters: String,
+    /// The names that `order_by` accepts, for its doc comment.
+    order_names: String,
+    /// Each of these names with the order of its column.
+    orders: String,
+}
+
+impl QueryCode {
+    fn new(resource: &Resource) -> Self {
+        let mut fields = String::new();
+        let mut filters = String::new();
+        let mut order_names = Vec::new();
+        let mut orders = Vec::new();
+        for field in &resource.fields {
+            if !field.searchable || field.role == Role::Deleted {
+                continue;
+            }
+            let ident = &field.ident;
+            let constant = field.constant();
+
+            fields += &format!("    pub {ident}: Option<{}>,\n", field.parameter_type());
+            let borrow = if field.is_binary() { ".as_deref()" } else { "" };
+            filters += &format!(".and({constant}.eq_some(self.{ident}{borrow}))");
+
+            let order_name = resource.order_name(field);
+            order_names.push(format!("`{order_name}`"));
+            orders.push(format!("({order_name:?}, {constant}.asc())"));
+        }
+        Self { fields, filters, order_names: list(order_names), orders: list(orders) }
+    }
+}
+
+/// Declares the fields of the request that adds a row.
+fn insert_fields(resource: &Resource) -> String {
+    resource.insertable().map(|field| field.declaration(field.in_insert())).collect()
+}
+
+/// Returns the values that an insert sets: the timestamps, and then the fields of the request.
+fn insert_assignments(resource: &Resource) -> String {
+    let mut assignments = Vec::new();
+    // The later of two values for a column wins, so a caller can override a default.
+    for field in &resource.fields {
+        if field.role != Role::Ordinary || field.column.defaults_to_now() {
+            assignments.extend(set_to_now(field));
+        }
+    }
+    for field in resource.insertable() {
+        assignments.push(field.assignment(field.in_insert()));
+    }
+    list(assignments)
+}
+
+/// Declares the fields of the request that updates a row.
+fn update_fields(resource: &Resource) -> String {
+    let mut declarations = String::new();
+    for field in resource.changeable() {
+        let presence = field.in_update();
+        if presence.may_be_omitted() {
+            declarations += "    /// If this is omitted, the stored value stays.\n";
+        }
+        declarations += &field.declaration(presence);
+    }
+    declarations
+}
+
+/// Returns the values that an update sets: the fields of the request, and then the timestamps.
+fn update_assignments(resource: &Resource) -> String {
+    let mut assignments = Vec::new();
+    for field in resource.changeable() {
+        assignments.push(field.assignment(field.in_update()));
+    }
+    for field in &resource.fields {
+        if field.role == Role::Updated || field.column.is_touched() {
+            assignments.extend(set_to_now(field));
+        }
+    }
+    list(assignments)
+}
+
+/// Returns the code that sets a column to the current time, or `None` if the methods don't do that.
+fn set_to_now(field: &Field) -> Option<String> {
+    let now = field.now.as_ref()?;
+    Some(format!("{}.set({now})", field.constant()))
 }

@@ -19,16 +19,18 @@ use std::collections::{BTreeSet, HashMap};
 use doudou_ddl::emit::{File, emit_for_service, type_path};
 use doudou_ddl::model::Mapping;
 use doudou_schema::declared::names::same_name;
-use doudou_schema::declared::{Described, Index, Table, TableName};
+use doudou_schema::declared::{Column, Described, Index, Table, TableName};
 use quote::ToTokens;
 use syn::Item;
 
-use super::contents::{Application, Files, sync_statement};
+use super::application::{Application, Files, sync_statement};
 use super::names::Names;
 use crate::arguments::New;
+use crate::arguments::crud::Conventions;
 use crate::outcome::{Context, Result, failure};
 use crate::output;
 use crate::template::{quoted, template};
+use attributes::Insertions;
 use bookkeeping::is_bookkeeping;
 use conventions::{Recogniser, shared_prefix};
 pub(crate) use existing::crud;
@@ -50,22 +52,98 @@ const CHECK_TABLES: &str = "
 DB_SYNC=check
 ";
 
+/// The code that is generated for the tables.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scope {
+    /// The structs, and a service with CRUD methods.
+    StructsAndRoutes,
+    /// Only the structs.
+    Structs,
+}
+
+/// A table that gets no routes or no struct.
+struct LeftOut {
+    table: String,
+    reason: String,
+}
+
+/// The tables to generate code for, by their full names.
+struct Selection {
+    /// The tables that `--tables` names. Empty without that option.
+    chosen: Vec<String>,
+    /// The chosen tables, or else all that aren't bookkeeping.
+    wanted: Vec<String>,
+    left_out: Vec<LeftOut>,
+}
+
+impl Selection {
+    /// Selects among `tables`. `left_out` has the other tables, which no struct can declare.
+    fn new(tables: &[Table], chosen: Vec<String>, mut left_out: Vec<LeftOut>) -> Self {
+        let mut wanted = chosen.clone();
+        if chosen.is_empty() {
+            for table in tables {
+                if is_bookkeeping(table) {
+                    left_out.push(LeftOut { table: name(table), reason: BOOKKEEPING.to_owned() });
+                } else {
+                    wanted.push(name(table));
+                }
+            }
+        }
+        Self { chosen, wanted, left_out }
+    }
+
+    /// Fails if a table that `--tables` names is left out. Without that option, prints each table
+    /// that is left out.
+    fn report_left_out(&self, scope: Scope) -> Result<()> {
+        let missing = match scope {
+            Scope::StructsAndRoutes => "routes",
+            Scope::Structs => "struct",
+        };
+        for LeftOut { table, reason } in &self.left_out {
+            if self.chosen.contains(table) {
+                return Err(
+                    failure!("can't serve `{table}`: {reason}").help("remove it from --tables")
+                );
+            }
+            if self.chosen.is_empty() {
+                output::line(format_args!("No {missing} for `{table}`: {reason}"));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The files of `src/domain/`, and the tables among them that get routes.
+struct Domain {
+    files: Files,
+    resources: Vec<Resource>,
+}
+
+/// The struct of a table in an emitted file.
+#[derive(Default)]
+struct RowStruct {
+    /// The path of the struct, from `crate`.
+    path: String,
+    fields: Vec<Field>,
+}
+
 /// Returns a CRUD service for the tables of a database.
 pub(super) fn application(url: &str, arguments: &New, names: &Names) -> Result<Application> {
-    generate(url, arguments, names, true)
+    generate(url, arguments, names, Scope::StructsAndRoutes)
 }
 
 /// Returns only the structs and the settings for the tables of a database.
 pub(super) fn domain(url: &str, arguments: &New, names: &Names) -> Result<Application> {
-    generate(url, arguments, names, false)
+    generate(url, arguments, names, Scope::Structs)
 }
 
-/// Whether a database has no tables.
+/// Whether a database has no tables. False for a text that is no valid URL.
 pub(super) fn is_empty(url: &str) -> Result<bool> {
     let Ok((target, _)) = doudou_connect::Target::parse(url) else { return Ok(false) };
     let mut source = source::Source::open(&target)?;
     let is_empty = source.is_empty()?;
-    source.close().map(|()| is_empty)
+    source.close()?;
+    Ok(is_empty)
 }
 
 /// Returns a URL as a value of a `.env` file, with the name of its time zone. Single quotes prevent
@@ -84,100 +162,92 @@ fn external_tables(tables: &[&String]) -> String {
     )
 }
 
+/// Returns the line of the manifest that makes a sync ignore the bookkeeping among `tables`, or an
+/// empty string if there is none.
+fn ignored_tables(tables: &[Table]) -> String {
+    let names: Vec<_> = tables
+        .iter()
+        .filter(|table| is_bookkeeping(table))
+        .map(|table| quoted(&name(table)))
+        .collect();
+    if names.is_empty() {
+        return String::new();
+    }
+    format!("ignore-tables = [{}]\n", names.join(", "))
+}
+
+/// Returns the lines of the manifest that remember the options for a later `doudou crud`, or an
+/// empty string if there are none.
+fn remembered_options(options: &Conventions) -> String {
+    let settings = options.settings();
+    if settings.is_empty() {
+        return String::new();
+    }
+    let mut lines = "# The options of `doudou crud`.\n".to_owned();
+    for (key, value) in settings {
+        lines += &format!("{key} = {value}\n");
+    }
+    lines
+}
+
+/// Generates the code and the settings for the tables of a database, and prints what it finds.
 /// Reads the database without changing it.
-fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Result<Application> {
-    let (mut source, url, zone_setting) = source::open(url, arguments.conventions.local_time)?;
+fn generate(url: &str, arguments: &New, names: &Names, scope: Scope) -> Result<Application> {
+    let (mut source, project_url, zone_setting) =
+        source::open(url, arguments.conventions.local_time)?;
     let Described { mut tables, omitted, approximate } = source.describe("", Mapping::Wide)?;
-    let mut left_out: Vec<_> =
-        omitted.into_iter().map(|omitted| (omitted.table, omitted.reason)).collect();
-    let all: Vec<String> = tables.iter().map(name).collect();
-    let known: Vec<&String> = all.iter().chain(left_out.iter().map(|omitted| &omitted.0)).collect();
+    let undeclarable: Vec<_> = omitted
+        .into_iter()
+        .map(|omitted| LeftOut { table: omitted.table, reason: omitted.reason })
+        .collect();
+
+    let mut all_names: Vec<String> = tables.iter().map(name).collect();
+    all_names.extend(undeclarable.iter().map(|left_out| left_out.table.clone()));
+    let known: Vec<&String> = all_names.iter().collect();
     output::line(format_args!("Found {}", output::count(known.len(), "table")));
-    let mut metadata = external_tables(&known);
-    let bookkeeping =
-        tables.iter().filter(|table| is_bookkeeping(table)).map(|table| quoted(&name(table)));
-    let bookkeeping = bookkeeping.collect::<Vec<_>>().join(", ");
-    metadata
-        .extend((!bookkeeping.is_empty()).then(|| format!("ignore-tables = [{bookkeeping}]\n")));
+
     let mut options = arguments.conventions.clone();
     let prefix = omitted_prefix(options.prefix.clone(), &tables);
-    options.prefix = options.prefix.or(Some(prefix.clone()).filter(|prefix| !prefix.is_empty()));
-    let chosen = arguments.tables.iter().map(|name| find_table(&known, name, &prefix));
-    let chosen = chosen.collect::<Result<Vec<_>>>()?;
-    let mut wanted = chosen.clone();
-    if chosen.is_empty() {
-        for table in &tables {
-            if is_bookkeeping(table) {
-                left_out.push((name(table), BOOKKEEPING.to_owned()));
-            } else {
-                wanted.push(name(table));
-            }
-        }
+    // A prefix that was detected is remembered like one that was given.
+    if options.prefix.is_none() && !prefix.is_empty() {
+        options.prefix = Some(prefix.clone());
     }
-    keep_with_references(&mut tables, &wanted);
-    let optional = source.fit(&mut tables, "")?;
-    let is_approximate = tables.iter().any(|table| approximate.contains(&table.name));
-    let mut difference = is_approximate.then_some("only approximate the SQLite tables");
-    let columns = tables.iter_mut().flat_map(|Table { columns, primary_key, .. }| {
-        let is_key =
-            |name: &str| primary_key.iter().flat_map(Index::columns).any(|column| column == name);
-        columns.iter_mut().filter(move |column| !is_key(&column.name))
-    });
-    for column in columns {
-        // Only an `Option` can read a zero date.
-        if defaults_to_zero_date(column) && !column.nullable {
-            column.nullable = true;
-            difference = Some("have an `Option` for `NOT NULL` columns with zero dates");
-        }
-    }
+    let metadata =
+        external_tables(&known) + &ignored_tables(&tables) + &remembered_options(&options);
 
-    let emitted = emit_for_service(&prefix, &with_optional_dates(&tables, &optional));
+    let chosen = arguments
+        .tables
+        .iter()
+        .map(|name| find_table(&known, name, &prefix))
+        .collect::<Result<Vec<_>>>()?;
+    let mut selection = Selection::new(&tables, chosen, undeclarable);
+    keep_with_references(&mut tables, &selection.wanted);
+
+    let optional_columns = source.fit(&mut tables, "")?;
+    let has_zero_date_defaults = make_zero_date_columns_nullable(&mut tables);
+    // How the structs differ from the tables. The text follows "the structs".
+    let difference = if has_zero_date_defaults {
+        Some("have an `Option` for `NOT NULL` columns with zero dates")
+    } else if tables.iter().any(|table| approximate.contains(&table.name)) {
+        Some("only approximate the SQLite tables")
+    } else {
+        None
+    };
+
+    let emitted = emit_for_service(&prefix, &with_optional_dates(&tables, &optional_columns));
     let mut features = source.features(&tables);
     options.check(&tables)?;
-    let remembered = options.settings();
-    let declared = source.zone.clone();
-    let mut recogniser = Recogniser::new(options, Some(source), declared);
-    let mut files = Files::new();
-    let mut resources: Vec<Resource> = Vec::new();
-    // The first files are those of the tables, in the same order.
-    for (at, mut file) in emitted.into_iter().enumerate() {
-        let table = tables.get(at);
-        let markers = table.map_or(Ok(Vec::new()), |table| recogniser.markers(table));
-        let (row, fields) = annotate(&mut file, table, markers.as_deref().unwrap_or_default())?;
-        files.insert(format!("src/domain/{}", file.name), file.text);
-        let Some(table) = table else { continue };
-        recogniser.note_tenants(table);
-        if !has_routes || !wanted.contains(&name(table)) {
-            if let Err(reason) = markers {
-                warn_of_marker(table, &reason);
-            }
-            continue;
-        }
-        let mut route = file.name.trim_end_matches(".rs").trim_end_matches('_').to_owned();
-        while resources.iter().any(|other| other.name == route) {
-            route += "_table";
-        }
-        let is_taken = |module: &str| resources.iter().any(|other| other.module == module);
-        match markers.and_then(|_| Resource::new(table, route, row, fields, is_taken)) {
-            Ok(mut resource) => {
-                recogniser.stamp(table, &mut resource);
-                resource.parts.push("comparable");
-                resources.push(resource);
-            }
-            Err(reason) => left_out.push((name(table), reason.message)),
-        }
-    }
-    for (table, reason) in left_out {
-        if chosen.contains(&table) {
-            return Err(failure!("can't serve `{table}`: {reason}").help("remove it from --tables"));
-        } else if chosen.is_empty() {
-            let missing = if has_routes { "routes" } else { "struct" };
-            output::line(format_args!("No {missing} for `{table}`: {reason}"));
-        }
-    }
+    let declared_zone = source.zone.clone();
+    let mut recogniser = Recogniser::new(options, Some(source), declared_zone);
+    let Domain { mut files, resources } =
+        annotate_domain(emitted, &tables, scope, &mut selection, &mut recogniser)?;
+    selection.report_left_out(scope)?;
+
     let mut settings = template!("tables/env").to_owned();
-    settings.extend(zone_setting.as_deref().map(zone::setting));
-    if has_routes {
+    if let Some(zone_name) = &zone_setting {
+        settings += &zone::setting(zone_name);
+    }
+    if scope == Scope::StructsAndRoutes {
         if resources.is_empty() {
             return Err(failure!("the database has no table that can be served")
                 .help("to start without tables, omit --database"));
@@ -187,6 +257,7 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
         settings.insert_str(0, LOCAL_ONLY);
     }
     recogniser.finish()?;
+
     let sync = if let Some(difference) = difference {
         output::note(format!(
             "the structs {difference}: change tables with SQL, not with `doudou ddl sync`"
@@ -197,13 +268,95 @@ fn generate(url: &str, arguments: &New, names: &Names, has_routes: bool) -> Resu
         settings += CHECK_TABLES;
         sync_statement(names)
     };
-    let crates = code::crates(&files.values().map(String::as_str).collect::<String>());
-    features.extend(crates.iter().map(|(name, _)| *name).filter(|name| *name == "bigdecimal"));
-    let dependencies = crates.iter().map(|(name, entry)| format!("{name} = {entry}\n")).collect();
-    files.insert(".env.local".into(), format!("DATABASE_URL={}\n", quoted_url(&url)));
-    metadata.extend((!remembered.is_empty()).then_some("# The options of `doudou crud`.\n"));
-    metadata.extend(remembered.iter().flat_map(|(key, value)| [key, " = ", value, "\n"]));
+
+    let all_code: String = files.values().map(String::as_str).collect();
+    let mut dependencies = String::new();
+    for (name, entry) in code::crates(&all_code) {
+        dependencies += &format!("{name} = {entry}\n");
+        // doudou-rt supports this crate's type only with the feature of the same name.
+        if name == "bigdecimal" {
+            features.push(name);
+        }
+    }
+
+    files.insert(".env.local".into(), format!("DATABASE_URL={}\n", quoted_url(&project_url)));
     Ok(Application { files, dependencies, features, metadata, settings, sync })
+}
+
+/// Makes each `NOT NULL` column nullable whose default is a zero date, because only an `Option` can
+/// read that. Columns of the primary key stay. Returns whether a column was changed.
+fn make_zero_date_columns_nullable(tables: &mut [Table]) -> bool {
+    let mut has_changed = false;
+    for Table { columns, primary_key, .. } in tables {
+        for column in columns {
+            let is_key = primary_key.iter().flat_map(Index::columns).any(|key| key == column.name);
+            if !is_key && !column.nullable && defaults_to_zero_date(column) {
+                column.nullable = true;
+                has_changed = true;
+            }
+        }
+    }
+    has_changed
+}
+
+/// [Annotates](annotate) the `emitted` files. If routes are generated, it also describes each wanted
+/// table as a resource, or adds it to those that `selection` leaves out.
+fn annotate_domain(
+    emitted: Vec<File>,
+    tables: &[Table],
+    scope: Scope,
+    selection: &mut Selection,
+    recogniser: &mut Recogniser,
+) -> Result<Domain> {
+    let mut files = Files::new();
+    let mut resources: Vec<Resource> = Vec::new();
+    for (position, mut file) in emitted.into_iter().enumerate() {
+        let path = format!("src/domain/{}", file.name);
+        // The first files are those of the tables, in the same order.
+        let Some(table) = tables.get(position) else {
+            annotate(&mut file, None, &[])?;
+            files.insert(path, file.text);
+            continue;
+        };
+
+        // If the form of a soft delete is unknown, the table gets a struct without it, and no routes.
+        let markers = recogniser.markers(table);
+        let row = annotate(&mut file, Some(table), markers.as_deref().unwrap_or_default())?;
+        files.insert(path, file.text);
+        recogniser.note_tenants(table);
+
+        // A table that isn't wanted is here because a wanted one refers to it.
+        if scope == Scope::Structs || !selection.wanted.contains(&name(table)) {
+            if let Err(reason) = markers {
+                warn_of_marker(table, &reason);
+            }
+            continue;
+        }
+
+        let route = route_name(&file.name, &resources);
+        let is_taken = |module: &str| resources.iter().any(|other| other.module == module);
+        match markers.and_then(|_| Resource::new(table, route, row.path, row.fields, is_taken)) {
+            Ok(mut resource) => {
+                recogniser.stamp(table, &mut resource);
+                // This lets the generated test compare whole rows.
+                resource.parts.push("comparable");
+                resources.push(resource);
+            }
+            Err(reason) => {
+                selection.left_out.push(LeftOut { table: name(table), reason: reason.message });
+            }
+        }
+    }
+    Ok(Domain { files, resources })
+}
+
+/// Derives a table's name in routes from the name of its file. None of `resources` has that name.
+fn route_name(file_name: &str, resources: &[Resource]) -> String {
+    let mut route = file_name.trim_end_matches(".rs").trim_end_matches('_').to_owned();
+    while resources.iter().any(|other| other.name == route) {
+        route += "_table";
+    }
+    route
 }
 
 /// Returns the tables with nullable columns where rows have zero dates. [`annotate`] adds `not_null`.
@@ -218,10 +371,17 @@ fn with_optional_dates(tables: &[Table], optional: &BTreeSet<(TableName, String)
     tables
 }
 
-/// Returns the table prefix that structs and routes omit, and reports it.
+/// Returns the table prefix that structs and routes omit, and reports it. It is the `given` one, or
+/// else the one that all tables share, or else empty.
 fn omitted_prefix(given: Option<String>, tables: &[Table]) -> String {
-    let names = tables.iter().filter(|table| !is_bookkeeping(table)).map(|table| &*table.name);
-    let prefix = given.or_else(|| shared_prefix(&names.collect::<Vec<_>>())).unwrap_or_default();
+    let prefix = given.unwrap_or_else(|| {
+        let names: Vec<&str> = tables
+            .iter()
+            .filter(|table| !is_bookkeeping(table))
+            .map(|table| &*table.name)
+            .collect();
+        shared_prefix(&names).unwrap_or_default()
+    });
     if !prefix.is_empty() {
         output::line(format_args!(
             "Table prefix `{prefix}`: structs and routes omit it; it needs no DB_PREFIX or `--pre`"
@@ -230,46 +390,61 @@ fn omitted_prefix(given: Option<String>, tables: &[Table]) -> String {
     prefix
 }
 
-/// Adds serde and the soft delete to an emitted file. Returns the path and the fields of its struct.
-fn annotate(
-    file: &mut File,
-    table: Option<&Table>,
-    markers: &[Marker],
-) -> Result<(String, Vec<Field>)> {
-    let mut row = String::new();
-    let mut fields = Vec::new();
-    let mut insertions = Vec::new();
+/// Adds the attributes of serde and of the soft delete to an emitted file, and returns the struct of
+/// `table`. For a file without a table, such as that of an enum, the result is empty.
+fn annotate(file: &mut File, table: Option<&Table>, markers: &[Marker]) -> Result<RowStruct> {
+    let mut row = RowStruct::default();
+    let mut insertions = Insertions::new();
     for item in syn::parse_file(&file.text).context(&file.name)?.items {
         if let (Item::Struct(item), Some(table)) = (&item, table) {
-            row = format!("crate::domain::{}", item.ident);
+            row.path = format!("crate::domain::{}", item.ident);
             for (written, column) in item.fields.iter().zip(&table.columns) {
-                let ty = written.ty.to_token_stream().to_string().replace(' ', "");
-                let has_zero_dates =
-                    !column.nullable && is_date(column) && ty.starts_with("Option<");
-                if has_zero_dates {
-                    insertions.push(attributes::above(&written.vis, "#[dd(not_null)]"));
-                }
-                // The innermost name of `Option<Vec<Mood>>`.
-                let of_enum = ty.rsplit('<').next().unwrap_or_default().trim_end_matches('>');
-                let ty = type_path(&column.ty, &format!("crate::domain::{of_enum}"));
-                let ty =
-                    if column.nullable || has_zero_dates { format!("Option<{ty}>") } else { ty };
-                let mut field =
-                    Field::new(written.ident.to_token_stream().to_string(), &ty, column, table);
-                if let Some(marker) = markers.iter().find(|marker| marker.at == fields.len()) {
-                    field.role = if marker.is_deleted { Role::Deleted } else { Role::Ordinary };
-                    field.is_set_on_delete = true;
-                    marker.report(table);
-                    insertions.push(attributes::above(&written.vis, &marker.attribute()));
-                }
-                fields.push(field);
+                let position = row.fields.len();
+                let marker = markers.iter().find(|marker| marker.at == position);
+                row.fields.push(annotate_field(written, column, table, marker, &mut insertions));
             }
         }
-        insertions.extend(attributes::serde(&item, &fields, None, |_| false));
+        insertions.extend(attributes::serde(&item, &row.fields, None, |_| false));
     }
+
+    // Inserting from the end keeps the earlier offsets valid.
     insertions.sort();
-    insertions.iter().rev().for_each(|(offset, text)| file.text.insert_str(*offset, text));
-    Ok((row, fields))
+    for (offset, text) in insertions.iter().rev() {
+        file.text.insert_str(*offset, text);
+    }
+    Ok(row)
+}
+
+/// Describes the emitted field of a column, and adds the `#[dd(…)]` attributes that it lacks to
+/// `insertions`. `marker` is set if a soft delete writes the column.
+fn annotate_field(
+    written: &syn::Field,
+    column: &Column,
+    table: &Table,
+    marker: Option<&Marker>,
+    insertions: &mut Insertions,
+) -> Field {
+    let written_type = written.ty.to_token_stream().to_string().replace(' ', "");
+    // Such a field was emitted as an `Option` because of `with_optional_dates`.
+    let has_zero_dates = !column.nullable && is_date(column) && written_type.starts_with("Option<");
+    if has_zero_dates {
+        insertions.push(attributes::above(&written.vis, "#[dd(not_null)]"));
+    }
+
+    // If the column has an enum, its name is the innermost one, as in `Option<Vec<Mood>>`.
+    let enum_name = written_type.rsplit('<').next().unwrap_or_default().trim_end_matches('>');
+    let inner_type = type_path(&column.ty, &format!("crate::domain::{enum_name}"));
+    let is_option = column.nullable || has_zero_dates;
+    let ty = if is_option { format!("Option<{inner_type}>") } else { inner_type };
+    let mut field = Field::new(written.ident.to_token_stream().to_string(), &ty, column, table);
+
+    if let Some(marker) = marker {
+        field.role = if marker.is_deleted { Role::Deleted } else { Role::Ordinary };
+        field.is_set_on_delete = true;
+        marker.report(table);
+        insertions.push(attributes::above(&written.vis, &marker.attribute()));
+    }
+    field
 }
 
 /// Returns the name by which `--tables` chooses a table: `users` or `auth.users`.
@@ -280,18 +455,22 @@ fn name(table: &Table) -> String {
 /// Returns a table's name as the database spells it. `name` may lack the `prefix`.
 fn find_table(known: &[&String], name: &str, prefix: &str) -> Result<String> {
     let name = name.trim();
-    let find = |name: &str| match known
-        .iter()
-        .filter(|candidate| same_name(candidate, name))
-        .collect::<Vec<_>>()[..]
-    {
-        [only] => Some((*only).clone()),
-        _ => known.iter().any(|candidate| *candidate == name).then(|| name.to_owned()),
-    };
-    find(name).or_else(|| find(&format!("{prefix}{name}"))).ok_or_else(|| {
+    let found = spelling_of(known, name).or_else(|| spelling_of(known, &format!("{prefix}{name}")));
+    found.ok_or_else(|| {
         failure!("the database has no table `{name}`")
             .help(format!("it has: {}", output::list(known)))
     })
+}
+
+/// Returns the known name that equals `name` in any letter case. If several do, only the exact
+/// spelling counts.
+fn spelling_of(known: &[&String], name: &str) -> Option<String> {
+    let candidates: Vec<&String> =
+        known.iter().copied().filter(|candidate| same_name(candidate, name)).collect();
+    if let [only] = candidates[..] {
+        return Some(only.clone());
+    }
+    known.iter().copied().find(|candidate| candidate.as_str() == name).cloned()
 }
 
 /// Removes all tables but the wanted ones, their parents and the targets of their foreign keys.
@@ -299,17 +478,17 @@ fn keep_with_references(tables: &mut Vec<Table>, wanted: &[String]) {
     let by_name: HashMap<_, _> = tables.iter().map(|table| (name(table), table)).collect();
     let mut kept = BTreeSet::new();
     let mut pending = wanted.to_vec();
-    while let Some(name) = pending.pop() {
-        if let Some(table) = by_name.get(&name)
-            && kept.insert(name)
-        {
-            let parents = table
-                .inherits
-                .iter()
-                .chain(table.partition_of.iter().map(|partition| &partition.0));
-            let referenced = table.foreign_keys.iter().map(|key| &key.parent);
-            pending.extend(parents.chain(referenced).map(ToString::to_string));
+    while let Some(next) = pending.pop() {
+        let Some(table) = by_name.get(&next) else { continue };
+        let is_first_visit = kept.insert(next);
+        if !is_first_visit {
+            continue;
         }
+        pending.extend(table.inherits.iter().map(ToString::to_string));
+        if let Some((parent, _)) = &table.partition_of {
+            pending.push(parent.to_string());
+        }
+        pending.extend(table.foreign_keys.iter().map(|key| key.parent.to_string()));
     }
     tables.retain(|table| kept.contains(&name(table)));
 }

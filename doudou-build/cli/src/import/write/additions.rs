@@ -33,7 +33,7 @@ impl Writer<'_> {
             declarations.line(0, "");
             self.declare(index, states_security(method), &mut declarations);
             calls.line(0, "");
-            self.stub(method, "async fn", ("&self", None), modules.find(index), &mut calls);
+            self.implement(method, modules.find(index), &mut calls);
         }
         let mut handlers = Vec::new();
         for (module, methods) in &modules.0 {

@@ -48,7 +48,12 @@ impl Source {
         docs::lines(docs)
             .iter()
             .for_each(|line| self.line(depth, format!("/// {line}").trim_end()));
-        attributes.iter().for_each(|attribute| self.line(depth, format!("#[{attribute}]")));
+        attributes.iter().for_each(|attribute| self.attribute(depth, attribute));
+    }
+
+    /// Writes an attribute, which is given without `#[…]`.
+    fn attribute(&mut self, depth: usize, attribute: &str) {
+        self.line(depth, format!("#[{attribute}]"));
     }
 
     /// Puts a title and imports before the code. An import is written if the code has its pattern.

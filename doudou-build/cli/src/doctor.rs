@@ -8,7 +8,7 @@ use doudou_text::dotenv::{Files, process};
 
 use crate::origin::Origin;
 use crate::outcome::{Outcome, Result, failure};
-use crate::project::{Package, Source, Workspace};
+use crate::project::{CrateSource, Package, Workspace};
 use crate::{files, output, port, production, tools};
 
 pub(crate) fn doctor() -> Outcome {
@@ -21,7 +21,7 @@ pub(crate) fn doctor() -> Outcome {
     if files::current_dir().is_ok_and(|dir| in_project(&dir)) {
         match Workspace::load() {
             Ok(workspace) => {
-                warnings.extend(workspace.origin().as_ref().and_then(Source::local_warning));
+                warnings.extend(workspace.origin().as_ref().and_then(CrateSource::local_warning));
                 for package in workspace.services() {
                     checks.extend([versions(&workspace, package), settings(package)]);
                     checks.extend(database(package, &mut warnings));

@@ -10,9 +10,9 @@ use crate::files::{self, TextFile};
 use crate::origin::{CRATES, GIT_REFERENCES, Origin};
 use crate::outcome::{Outcome, Result, failure};
 use crate::output;
-use crate::project::{Source, Workspace, manifest};
+use crate::project::{CrateSource, Workspace, manifest};
 
-pub(crate) fn source(arguments: &arguments::Source) -> Result<Outcome> {
+pub(crate) fn source(arguments: &arguments::SourceArguments) -> Result<Outcome> {
     let workspace = Workspace::load()?;
     let Some(text) = &arguments.source else {
         let origin = workspace.origin().ok_or_else(|| {
@@ -46,7 +46,7 @@ pub(crate) fn source(arguments: &arguments::Source) -> Result<Outcome> {
              folder for a new one",
         );
     }
-    Source::local_warning(&origin).iter().for_each(output::warning);
+    CrateSource::local_warning(&origin).iter().for_each(output::warning);
     Ok(Outcome::Done)
 }
 

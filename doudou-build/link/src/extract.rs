@@ -54,8 +54,9 @@ enum Fact {
     Copied(ModuleId, String),
 }
 
+/// The items of the crate that can be copied.
 #[derive(Default)]
-struct Source {
+struct CrateItems {
     /// The pieces of each module by name. Globs have the name `*`.
     modules: BTreeMap<ModuleId, BTreeMap<String, Vec<Piece>>>,
     /// The imports of traits and globs of other crates, which code uses without naming them.
@@ -65,7 +66,7 @@ struct Source {
 
 struct Search<'a> {
     tree: &'a mut Modules,
-    source: &'a Source,
+    source: &'a CrateItems,
     /// The paths that are yet to be traced, each with the module in which it is written.
     pending: Vec<(ModuleId, Path)>,
     traced: HashSet<(ModuleId, Path)>,
@@ -88,7 +89,7 @@ pub(crate) fn needed_by(
     skips_fields: bool,
 ) -> (TokenStream, BTreeSet<String>) {
     let Some(root) = tree.ids().next() else { return Default::default() };
-    let source = &Source::new(tree, stand_ins, skips_fields);
+    let source = &CrateItems::new(tree, stand_ins, skips_fields);
     let mut search = Search {
         tree,
         source,
@@ -164,7 +165,7 @@ fn adapters_of(attribute: &Attribute) -> Vec<TokenStream> {
     strings.filter_map(|adapter| adapter.value().parse().ok()).collect()
 }
 
-impl Source {
+impl CrateItems {
     fn new(tree: &mut Modules, stand_ins: &BTreeSet<ItemId>, skips_fields: bool) -> Self {
         let mut source = Self::default();
         let mut imports = Vec::new();

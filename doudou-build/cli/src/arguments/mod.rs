@@ -39,7 +39,7 @@ pub(crate) enum Command {
     /// Let a service of the workspace call another
     Link(Link),
     /// Show or change where the project gets the doudou crates
-    Source(Source),
+    Source(SourceArguments),
     /// Build and run, with a hot reload after every change
     Run(Run),
     /// Show the latest requests of a running service, or the trace of one
@@ -159,7 +159,7 @@ pub(crate) struct Link {
   doudou source
   doudou source https://git.example.com/team/doudou#COMMIT
   doudou source ../doudou")]
-pub(crate) struct Source {
+pub(crate) struct SourceArguments {
     /// Git repository or checkout of the doudou crates; without it, the current one is printed
     #[arg(value_name = "URL|PATH")]
     pub(crate) source: Option<String>,

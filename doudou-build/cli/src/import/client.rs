@@ -17,7 +17,7 @@ use super::write::Writer;
 use super::{Options, Taken, client_forms, client_methods};
 use crate::arguments::Client;
 use crate::outcome::{Context, Outcome, Result, failure};
-use crate::project::{Source, membership};
+use crate::project::{CrateSource, membership};
 use crate::template::{fill, template};
 use crate::{files, output};
 
@@ -46,7 +46,7 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
     }
     let mut workspace = membership::find(&folder)?;
     let source =
-        Source::choose(arguments.doudou.as_deref(), workspace.as_mut())?.for_folder(&folder);
+        CrateSource::choose(arguments.doudou.as_deref(), workspace.as_mut())?.for_folder(&folder);
 
     let builder = doudou_build::configure().server(false).openapi(false).errors(true);
     let (api, mut code) =

@@ -15,7 +15,7 @@ use super::write::Writer;
 use super::{Options, Taken};
 use crate::arguments::New;
 use crate::outcome::Result;
-use crate::project::Source;
+use crate::project::CrateSource;
 use crate::template::{fill, template};
 
 const TEMPLATES: &[(&str, &str)] = &[
@@ -66,7 +66,7 @@ pub(crate) fn project(
     path: &Path,
     arguments: &New,
     module: &str,
-    source: &Source,
+    source: &CrateSource,
     database: Option<&Database<'_>>,
 ) -> Result<Project> {
     let New { only, jackson, .. } = arguments;
@@ -152,7 +152,7 @@ pub(super) fn breaking_changes(original: &str, generated: &str) -> Vec<String> {
 }
 
 /// Returns the lines of `[dependencies]`, followed by `[build-dependencies]`.
-fn dependencies(code: &Verified, source: &Source, database: Option<&Database<'_>>) -> String {
+fn dependencies(code: &Verified, source: &CrateSource, database: Option<&Database<'_>>) -> String {
     let own = |name: &str, more: &str| format!("{name} = {{ {}{more} }}", source.dependency(name));
     let features = database.map(|database| format!(", features = {:?}", database.features));
     let tokio = r#"tokio = { version = "1", features = ["macros", "rt-multi-thread"] }"#;

@@ -12,7 +12,8 @@ use crate::files::TextFile;
 use crate::generate::client;
 use crate::outcome::{Outcome, Result, failure};
 use crate::project::{
-    Declared, Dependency, Package, Source, Workspace, enter_build_environment, manifest, membership,
+    CrateSource, Declared, Dependency, Package, Workspace, enter_build_environment, manifest,
+    membership,
 };
 use crate::template::quoted;
 use crate::{files, output};
@@ -84,7 +85,7 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
         file.save()?;
         output::line(format_args!("Changed {shown}"));
     }
-    workspace.origin().iter().for_each(Source::note_if_other);
+    workspace.origin().iter().for_each(CrateSource::note_if_other);
     explain(caller, &client, &wiring);
     Ok(Outcome::Done)
 }

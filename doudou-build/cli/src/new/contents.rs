@@ -8,13 +8,13 @@ use super::names::Names;
 use super::server::Server;
 use crate::arguments::New;
 use crate::outcome::Result;
-use crate::project::Source;
+use crate::project::CrateSource;
 use crate::template::{fill, template};
 use crate::{files, import, production, tools};
 
 /// The surroundings of a new package.
 pub(super) struct Place {
-    pub(super) source: Source,
+    pub(super) source: CrateSource,
     pub(super) is_member: bool,
     /// The value of `GDD_PORT`.
     pub(super) port: String,
@@ -164,7 +164,7 @@ pub(super) fn lock_file() -> Files {
 }
 
 /// Returns the files of a workspace without members.
-pub(super) fn workspace(name: &str, source: &Source) -> Files {
+pub(super) fn workspace(name: &str, source: &CrateSource) -> Files {
     let values = [("name", name), ("dependencies", &source.declarations()), ("profile", PROFILE)];
     let mut files = fill_all(WORKSPACE, &values);
     files.extend(shared(""));

@@ -13,7 +13,7 @@ use std::process::Command;
 
 use crate::arguments::New;
 use crate::outcome::{Context, Outcome, Result, failure};
-use crate::project::{Source, Workspace, membership};
+use crate::project::{CrateSource, Workspace, membership};
 use crate::{files, output, tools};
 use application::Files;
 use contents::Place;
@@ -40,7 +40,7 @@ pub(crate) fn new(arguments: &New) -> Result<Outcome> {
     // An existing manifest is kept, and needs no declarations in the workspace's.
     let declaring = workspace.as_mut().filter(|_| !folder.join("Cargo.toml").exists());
     let place = Place {
-        source: Source::choose(arguments.doudou.as_deref(), declaring)?.for_folder(&folder),
+        source: CrateSource::choose(arguments.doudou.as_deref(), declaring)?.for_folder(&folder),
         is_member,
         port: free_port(workspace.as_ref().map(|workspace| &*workspace.root)).to_string(),
     };

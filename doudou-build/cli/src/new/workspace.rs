@@ -7,7 +7,7 @@ use crate::arguments::New;
 use crate::files::{self, TextFile};
 use crate::outcome::{Outcome, Result, failure};
 use crate::output;
-use crate::project::{Source, membership};
+use crate::project::{CrateSource, membership};
 
 /// Whether a folder has the manifest of a workspace that isn't a package itself.
 pub(super) fn is_root(folder: &Path) -> Result<bool> {
@@ -33,7 +33,7 @@ pub(super) fn create(folder: &Path, arguments: &New) -> Result<Outcome> {
         return Err(failure!("{shown} is inside the workspace {}", outer.root.display())
             .help("workspaces can't be nested: add a service with `doudou new NAME`"));
     }
-    let source = Source::choose(arguments.doudou.as_deref(), None)?.for_folder(folder);
+    let source = CrateSource::choose(arguments.doudou.as_deref(), None)?.for_folder(folder);
     let name = folder.file_name().unwrap_or_default().to_string_lossy();
     let mut files = contents::workspace(&name, &source);
     if is_repository_root(folder) {

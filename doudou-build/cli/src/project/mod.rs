@@ -15,5 +15,5 @@ pub(crate) use journal::Journal;
 pub(crate) use proto::ProtoFile;
 pub(crate) use revision::Revision;
 pub(crate) use service::{Declared, enter_build_environment};
-pub(crate) use source::Source;
+pub(crate) use source::CrateSource;
 pub(crate) use workspace::{Dependency, Package, Workspace};

@@ -13,7 +13,8 @@ use crate::{files, output};
 /// The crates that a workspace declares for its members.
 const SHARED: [&str; 4] = ["doudou-rt", "doudou-build", "doudou-ddl", "doudou-link"];
 
-pub(crate) struct Source {
+/// The place from which a new package gets the doudou crates.
+pub(crate) struct CrateSource {
     pub(crate) origin: Origin,
     /// Whether the package takes the crates from `[workspace.dependencies]`.
     is_inherited: bool,
@@ -23,7 +24,7 @@ pub(crate) struct Source {
     folder: PathBuf,
 }
 
-impl Source {
+impl CrateSource {
     /// Takes the value of `--doudou`, else the workspace's source, else that of this command.
     /// Declares the crates in the workspace's manifest, which the caller saves.
     pub(crate) fn choose(flag: Option<&str>, workspace: Option<&mut Membership>) -> Result<Self> {

@@ -31,7 +31,7 @@ use signals::POLL_INTERVAL;
 use watch::Watcher;
 
 /// Pause between two checks whether a service has ended, if no files are watched.
-const EXIT_INTERVAL: Duration = Duration::from_millis(200);
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 struct Session<'a> {
     arguments: &'a Run,
@@ -102,7 +102,7 @@ impl Session<'_> {
                     None => {}
                 }
             }
-            sleep(EXIT_INTERVAL);
+            sleep(EXIT_POLL_INTERVAL);
         }
         Ok(())
     }

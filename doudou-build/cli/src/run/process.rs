@@ -11,7 +11,7 @@ use crate::outcome::{Result, failure};
 use crate::output;
 
 /// Time after which a start is reported as slow, and can be cancelled by an edit.
-const SLOW_START: Duration = Duration::from_secs(10);
+const SLOW_START_THRESHOLD: Duration = Duration::from_secs(10);
 
 pub(super) struct Process {
     group: Group,
@@ -58,7 +58,7 @@ impl Process {
         if signals::stopping() || self.is_slow && edited() {
             return Err(failure!("the start of {name} was cancelled"));
         }
-        if !self.is_slow && self.began.elapsed() > SLOW_START {
+        if !self.is_slow && self.began.elapsed() > SLOW_START_THRESHOLD {
             self.is_slow = true;
             output::status(format!("still waiting for {name} to call `Server::run`"));
         }

@@ -25,7 +25,7 @@ use crate::project::Package;
 use crate::{files, output, port};
 
 /// Time that a stopping process gets in addition to its own timeouts.
-const EXTRA_GRACE: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT_MARGIN: Duration = Duration::from_secs(5);
 
 pub(super) struct Service<'a> {
     pub(super) package: &'a Package,
@@ -223,8 +223,10 @@ impl<'a> Service<'a> {
         if let Some(cluster) = cluster {
             cluster.configure(name, &mut command);
         }
-        let grace =
-            config.grace_timeout.saturating_add(config.mem_drain).saturating_add(EXTRA_GRACE);
+        let grace = config
+            .grace_timeout
+            .saturating_add(config.mem_drain)
+            .saturating_add(STOP_TIMEOUT_MARGIN);
         let process = Process::spawn(command, &listener.socket, grace, self.log_prefix.clone())
             .context(format_args!("can't start {name}"))?;
         Ok(Start { process, program, config, moved, announced })

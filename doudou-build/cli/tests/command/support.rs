@@ -15,8 +15,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 /// Long enough for a cold build on an overloaded machine.
-const BUILD_DEADLINE: Duration = Duration::from_secs(1800);
-const DEADLINE: Duration = Duration::from_secs(120);
+const BUILD_TIMEOUT: Duration = Duration::from_secs(1800);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A user's folder. docker and kubectl are always recorders there.
 pub(crate) struct Folder {
@@ -170,7 +170,7 @@ impl Running {
     /// Reads up to a line that contains `part`, and returns the rest of that line.
     #[track_caller]
     pub(crate) fn wait_for(&mut self, part: &str) -> String {
-        while let Ok(line) = self.lines.recv_timeout(BUILD_DEADLINE) {
+        while let Ok(line) = self.lines.recv_timeout(BUILD_TIMEOUT) {
             self.log += &format!("{line}\n");
             if let Some((_, rest)) = line.split_once(part) {
                 return rest.to_owned();
@@ -208,7 +208,7 @@ impl Drop for Running {
 /// Sends a request on a new connection, and returns the whole response.
 pub(crate) fn get(port: u16, path: &str) -> io::Result<String> {
     let mut stream = TcpStream::connect(("127.0.0.1", port))?;
-    stream.set_read_timeout(Some(DEADLINE))?;
+    stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
     let request = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n");
     stream.write_all(request.as_bytes())?;
     let mut response = String::new();
@@ -229,7 +229,7 @@ pub(crate) fn free_ports(from: u16) -> u16 {
 pub(crate) fn wait_until(mut condition: impl FnMut() -> bool) {
     let began = Instant::now();
     while !condition() {
-        assert!(began.elapsed() < DEADLINE, "the condition never held");
+        assert!(began.elapsed() < WAIT_TIMEOUT, "the condition never held");
         thread::sleep(Duration::from_millis(100));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Source, Writer, mentions};
+use super::{GeneratedFile, Writer, mentions};
 use crate::import::model::{Method, reachable};
 use crate::import::modules::Modules;
 
@@ -27,8 +27,8 @@ impl Writer<'_> {
         modules: &Modules,
         states_security: impl Fn(&Method) -> bool,
     ) -> Additions {
-        let mut declarations = Source::default();
-        let mut calls = Source::default();
+        let mut declarations = GeneratedFile::default();
+        let mut calls = GeneratedFile::default();
         for (index, method) in self.api.methods.iter().enumerate() {
             declarations.line(0, "");
             self.declare(index, states_security(method), &mut declarations);

@@ -25,12 +25,12 @@ pub(super) enum Part {
 
 /// The text of a file, with the offset at which each part starts.
 #[derive(Default)]
-pub(super) struct Source {
+pub(super) struct GeneratedFile {
     pub(super) text: String,
     parts: Vec<(usize, Part)>,
 }
 
-impl Source {
+impl GeneratedFile {
     pub(super) fn part_at(&self, offset: usize) -> Option<Part> {
         self.parts[..self.parts.partition_point(|part| part.0 <= offset)].last().map(|part| part.1)
     }

@@ -1,7 +1,7 @@
 //! Writes `svc.rs` and the stubs that implement it.
 
 use super::fields::Written;
-use super::{Part, Source, Writer, with_declarations};
+use super::{GeneratedFile, Part, Writer, with_declarations};
 use crate::import::client_forms::is_grouped;
 use crate::import::model::{Field, Method, most_frequent};
 use crate::import::modules::Modules;
@@ -26,13 +26,13 @@ impl<'a> StubParameters<'a> {
 
 impl Writer<'_> {
     /// Returns `svc.rs`: the trait with all methods, and the conversions for its error types.
-    pub(in crate::import) fn service(&self) -> Source {
+    pub(in crate::import) fn service(&self) -> GeneratedFile {
         let api = self.api;
         // The trait gets the most frequent security, so that most methods need no attribute.
         let (common_security, _) =
             most_frequent(api.methods.iter().map(|method| &*method.security)).unwrap_or_default();
 
-        let mut source = Source::default();
+        let mut source = GeneratedFile::default();
         source.line(0, "");
         self.trait_attributes(common_security, &mut source);
         source.line(0, format!("pub trait {} {{", api.name));
@@ -59,7 +59,7 @@ impl Writer<'_> {
 
     /// Writes the doc comment and the attributes of the trait. `common_security` is its
     /// `#[security]`, or empty if it has none.
-    fn trait_attributes(&self, common_security: &[String], source: &mut Source) {
+    fn trait_attributes(&self, common_security: &[String], source: &mut GeneratedFile) {
         let api = self.api;
         source.head(0, &api.docs, &["doudou_rt::service".to_owned()]);
 
@@ -88,7 +88,7 @@ impl Writer<'_> {
     }
 
     /// Writes the method at `index` for the trait. `states_security` asks for its own `#[security]`.
-    pub(super) fn declare(&self, index: usize, states_security: bool, source: &mut Source) {
+    pub(super) fn declare(&self, index: usize, states_security: bool, source: &mut GeneratedFile) {
         let method = &self.api.methods[index];
         source.start(Part::Method(index));
         source.head(1, &self.method_docs(method), &method.attributes);
@@ -122,7 +122,7 @@ impl Writer<'_> {
         app: &str,
         modules: &Modules,
     ) -> Vec<(String, String)> {
-        let mut source = Source::default();
+        let mut source = GeneratedFile::default();
         source.line(0, format!("\n/// The state that all requests share.\n{app}\n"));
         source.line(0, format!("impl crate::svc::{} for App {{", self.api.name));
         for (index, method) in self.api.methods.iter().enumerate() {
@@ -147,7 +147,7 @@ impl Writer<'_> {
 
     /// Returns the file of a module, with a `todo!` for each of these methods.
     pub(super) fn handlers(&self, module: &str, methods: &[usize]) -> String {
-        let mut source = Source::default();
+        let mut source = GeneratedFile::default();
         for &index in methods {
             source.line(0, "");
             self.handler(&self.api.methods[index], &mut source);
@@ -171,7 +171,12 @@ impl Writer<'_> {
 
     /// Writes a method for `App`'s implementation of the trait. It calls the function of the same
     /// name in `module`, or is `todo!` if there is no module.
-    pub(super) fn implement(&self, method: &Method, module: Option<&str>, source: &mut Source) {
+    pub(super) fn implement(
+        &self,
+        method: &Method,
+        module: Option<&str>,
+        source: &mut GeneratedFile,
+    ) {
         let name = &method.name;
         let StubParameters { declarations, mut names } = self.stub_parameters(method);
         let result = self.return_type(method);
@@ -187,7 +192,7 @@ impl Writer<'_> {
     }
 
     /// Writes the function in a module that a method calls. It takes the `App`, and is `todo!`.
-    fn handler(&self, method: &Method, source: &mut Source) {
+    fn handler(&self, method: &Method, source: &mut GeneratedFile) {
         // The API may have a parameter with this name.
         let mut app = "app".to_owned();
         while method.parameters.iter().any(|parameter| parameter.name == app) {
@@ -284,7 +289,7 @@ impl Writer<'_> {
 }
 
 /// Writes the body of the stub `name`. It uses the `parameters`, so that they cause no warnings.
-fn write_todo(depth: usize, name: &str, parameters: &[&str], source: &mut Source) {
+fn write_todo(depth: usize, name: &str, parameters: &[&str], source: &mut GeneratedFile) {
     match parameters {
         [] => {}
         [only] => source.line(depth, format!("let _ = {only};")),

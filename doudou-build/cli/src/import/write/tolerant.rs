@@ -1,6 +1,6 @@
 //! The parts of a client's types that accept what the document doesn't describe.
 
-use super::{Source, Writer};
+use super::{GeneratedFile, Writer};
 use crate::import::model::{Base, Definition, Field, Kind, Place, Type};
 
 impl Writer<'_> {
@@ -54,7 +54,7 @@ fn containers(ty: &Type) -> Option<String> {
 }
 
 /// Writes the variant for unknown values, the end of the enum, and its implementations of serde.
-pub(super) fn finish_enum(ty: &Definition, unknown: &str, source: &mut Source) {
+pub(super) fn finish_enum(ty: &Definition, unknown: &str, source: &mut GeneratedFile) {
     let list = |item: &dyn Fn(&str, &str) -> String| {
         ty.variants
             .iter()

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use heck::ToSnakeCase;
 
 use super::fields::{Written, attribute, renamed};
-use super::{Part, Source, Writer, mentions, tolerant, with_declarations};
+use super::{GeneratedFile, Part, Writer, mentions, tolerant, with_declarations};
 use crate::import::model::{BYTES, Definition, Field, Kind, Variant};
 use crate::import::modules::Modules;
 
@@ -20,7 +20,7 @@ const IMPORTS: &[(&str, &str)] = &[
 
 impl Writer<'_> {
     /// Returns all types as one file.
-    pub(in crate::import) fn types(&self) -> Source {
+    pub(in crate::import) fn types(&self) -> GeneratedFile {
         self.some_types(&self.usage.used, TITLE, &[])
     }
 
@@ -50,8 +50,13 @@ impl Writer<'_> {
         self.some_types(own, title, &imports).text
     }
 
-    fn some_types(&self, ids: &BTreeSet<usize>, title: &str, more: &[(&str, &str)]) -> Source {
-        let mut source = Source::default();
+    fn some_types(
+        &self,
+        ids: &BTreeSet<usize>,
+        title: &str,
+        more: &[(&str, &str)],
+    ) -> GeneratedFile {
+        let mut source = GeneratedFile::default();
         let mut ids: Vec<_> = ids.iter().collect();
         ids.sort_by_key(|id| &self.api.types[**id].name);
         ids.into_iter().for_each(|id| self.definition(*id, &mut source));
@@ -63,7 +68,7 @@ impl Writer<'_> {
         source.finish(title, &imports)
     }
 
-    fn definition(&self, id: usize, source: &mut Source) {
+    fn definition(&self, id: usize, source: &mut GeneratedFile) {
         let ty @ Definition { name, kind, variants, .. } = &self.api.types[id];
         source.start(Part::Type(id));
         source.line(0, "");
@@ -135,7 +140,7 @@ impl Writer<'_> {
         head: &str,
         depth: usize,
         written: &[Written],
-        source: &mut Source,
+        source: &mut GeneratedFile,
     ) {
         let fields = &self.api.types[id].variants[variant].fields;
         let (visibility, after_tuple, after_braces) =

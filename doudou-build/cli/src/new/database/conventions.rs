@@ -13,7 +13,7 @@ use heck::ToSnakeCase;
 
 use super::resource::{Field, Resource, Role};
 use super::soft_delete::Marker;
-use super::source::Source;
+use super::source::ReadOnlyConnection;
 use crate::arguments::crud::Conventions;
 use crate::outcome::Result;
 use crate::output;
@@ -100,7 +100,7 @@ impl TimeForm {
 
 pub(super) struct Recogniser {
     pub(super) options: Conventions,
-    source: Option<Source>,
+    source: Option<ReadOnlyConnection>,
     /// Whether a column without a time zone gets times in UTC.
     pub(super) assumes_utc: bool,
     /// The database's declared time zone.
@@ -116,7 +116,11 @@ pub(super) struct Recogniser {
 }
 
 impl Recogniser {
-    pub(super) fn new(options: Conventions, source: Option<Source>, zone: Option<Zone>) -> Self {
+    pub(super) fn new(
+        options: Conventions,
+        source: Option<ReadOnlyConnection>,
+        zone: Option<Zone>,
+    ) -> Self {
         Self {
             options,
             source,
@@ -310,8 +314,8 @@ impl Recogniser {
                 output::list(tables)
             ));
         }
-        let mismatch = self.source.as_mut().and_then(Source::zone_mismatch);
+        let mismatch = self.source.as_mut().and_then(ReadOnlyConnection::zone_mismatch);
         self.report_zone(mismatch);
-        self.source.map_or(Ok(()), Source::close)
+        self.source.map_or(Ok(()), ReadOnlyConnection::close)
     }
 }

@@ -140,7 +140,7 @@ pub(super) fn domain(url: &str, arguments: &New, names: &Names) -> Result<Applic
 /// Whether a database has no tables. False for a text that is no valid URL.
 pub(super) fn is_empty(url: &str) -> Result<bool> {
     let Ok((target, _)) = doudou_connect::Target::parse(url) else { return Ok(false) };
-    let mut source = source::Source::open(&target)?;
+    let mut source = source::ReadOnlyConnection::open(&target)?;
     let is_empty = source.is_empty()?;
     source.close()?;
     Ok(is_empty)

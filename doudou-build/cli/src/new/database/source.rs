@@ -23,14 +23,14 @@ const UNREADABLE: &str = "can't read the database";
 const SPECIAL: &AsciiSet = &CONTROLS.add(b'%').add(b'?');
 
 /// A connection that only reads.
-pub(super) struct Source {
+pub(super) struct ReadOnlyConnection {
     connection: Connection,
     runtime: Runtime,
     /// The declared time zone.
     pub(super) zone: Option<Zone>,
 }
 
-impl Source {
+impl ReadOnlyConnection {
     pub(super) fn open(target: &Target) -> Result<Self> {
         let runtime = Runtime::new().context(UNREADABLE)?;
         let connection = runtime.block_on(Connection::open(target, Waits::default()));
@@ -102,7 +102,10 @@ impl Source {
 /// Opens a URL or the path of a SQLite file. The database is neither changed nor created. Also
 /// returns a value for `DATABASE_URL` that is valid in any folder, and one for `DB_TIME_ZONE` if the
 /// project needs it: that of the environment or the URL, or this machine's for `--local-time`.
-pub(super) fn open(given: &str, is_local: bool) -> Result<(Source, String, Option<String>)> {
+pub(super) fn open(
+    given: &str,
+    is_local: bool,
+) -> Result<(ReadOnlyConnection, String, Option<String>)> {
     let (url, options) = match file_of(given) {
         Some(path) => (url_of(path.as_ref())?, "?mode=ro"),
         None => (given.to_owned(), ""),
@@ -133,7 +136,7 @@ pub(super) fn open(given: &str, is_local: bool) -> Result<(Source, String, Optio
             target.zone_parameters()
         ));
     }
-    Ok((Source::open(&target)?, url, zone))
+    Ok((ReadOnlyConnection::open(&target)?, url, zone))
 }
 
 fn exported(name: &str) -> Option<String> {

@@ -16,11 +16,11 @@ use crate::arguments::production::Wait;
 use crate::outcome::{Context, Failure, Result, failure};
 use crate::{output, tools};
 
-const TICK: Duration = Duration::from_millis(50);
+const ROLLOUT_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Time between two looks at the pods of a rollout.
-const INSPECTION: Duration = Duration::from_secs(2);
+const POD_INSPECTION_INTERVAL: Duration = Duration::from_secs(2);
 /// Time for which a problem that may pass is ignored.
-const PATIENCE: Duration = Duration::from_secs(6);
+const PROBLEM_GRACE_PERIOD: Duration = Duration::from_secs(6);
 
 /// A workload that was applied.
 pub(super) struct Rollout {
@@ -116,7 +116,7 @@ pub(super) fn wait(rollouts: Vec<Rollout>, timeout: &str, way_back: Option<&str>
         watches.push(Watch { rollout, child, inspected: Instant::now(), problem: None });
     }
     while !watches.is_empty() {
-        thread::sleep(TICK);
+        thread::sleep(ROLLOUT_POLL_INTERVAL);
         for index in (0..watches.len()).rev() {
             match watches[index].is_ready() {
                 Ok(true) => watches.remove(index).rollout.finish()?,
@@ -149,7 +149,7 @@ impl Watch {
                 },
                 |problem| problem.failure,
             )),
-            None if self.inspected.elapsed() < INSPECTION => Ok(false),
+            None if self.inspected.elapsed() < POD_INSPECTION_INTERVAL => Ok(false),
             None => {
                 let problem = pods::diagnose(kubectl, workload);
                 self.inspected = Instant::now();
@@ -168,17 +168,22 @@ impl Watch {
     fn endure(&mut self, problem: pods::Problem) -> Result<()> {
         let now = self.inspected;
         let outlook = problem.outlook;
-        let new = Ongoing { outlook, since: now, retried: now + PATIENCE, is_reported: false };
+        let new = Ongoing {
+            outlook,
+            since: now,
+            retried: now + PROBLEM_GRACE_PERIOD,
+            is_reported: false,
+        };
         self.problem.take_if(|old| (old.outlook == Outlook::Open) != (outlook == Outlook::Open));
         let ongoing = self.problem.get_or_insert(new);
         if outlook == Outlook::Crowded {
             // The controller doubles its delay after each refusal.
-            ongoing.retried = now + (now - ongoing.since) + PATIENCE;
+            ongoing.retried = now + (now - ongoing.since) + PROBLEM_GRACE_PERIOD;
         }
         if outlook == Outlook::Lasting || outlook == Outlook::Refused && now >= ongoing.retried {
             return Err(problem.failure);
         }
-        if !ongoing.is_reported && now - ongoing.since >= PATIENCE {
+        if !ongoing.is_reported && now - ongoing.since >= PROBLEM_GRACE_PERIOD {
             ongoing.is_reported = true;
             output::note(format_args!("still waiting: {}", problem.failure.message));
         }

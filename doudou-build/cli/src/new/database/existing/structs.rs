@@ -25,7 +25,7 @@ use crate::link::tokens::mentions;
 use crate::new::database::conventions::{Recogniser, is_timestamp};
 use crate::new::database::resource::{Resource, Role};
 use crate::new::database::soft_delete::{deletes_without_zone, warn_of_marker};
-use crate::new::database::source::Source;
+use crate::new::database::source::ReadOnlyConnection;
 use crate::new::database::{attributes, find_table, keep_with_references, name, omitted_prefix};
 use crate::outcome::{Context, Failure, Result, failure};
 use crate::output;
@@ -114,12 +114,12 @@ impl Domain {
         self.code
     }
 
-    fn connect(&self, package: &Package) -> Result<Source> {
+    fn connect(&self, package: &Package) -> Result<ReadOnlyConnection> {
         let lookup = |name: &str| Ok(Variable::find(name, &process, &self.settings));
         let chosen = Target::choose(&lookup, &self.settings.profile);
         let chosen = chosen.context("can't find the database")?;
         chosen.conflict.iter().for_each(output::warning);
-        package.in_folder(|| Source::open(&chosen.target))?
+        package.in_folder(|| ReadOnlyConnection::open(&chosen.target))?
     }
 
     /// Generates the missing structs from the database. Returns the names of all wanted tables, and
@@ -129,7 +129,7 @@ impl Domain {
         tables: &[String],
         options: &Conventions,
         journal: &mut Journal<'_>,
-    ) -> Result<(Vec<String>, Option<Source>)> {
+    ) -> Result<(Vec<String>, Option<ReadOnlyConnection>)> {
         let (mut names, missing): (Vec<_>, Vec<_>) =
             tables.iter().cloned().partition(|name| self.find(name).is_some());
         let Some(first) = missing.first() else {

@@ -15,7 +15,7 @@ use tokio::sync::{Notify, oneshot, watch};
 use tokio::task::JoinHandle;
 
 use super::errors::closed;
-use super::physical::{PhysicalConnection, Source};
+use super::physical::{ConnectionSource, PhysicalConnection};
 use crate::error::{Error, Result};
 
 pub(super) struct Idle {
@@ -55,7 +55,7 @@ impl Idle {
 type Delivery = Result<Idle, (Error, Instant)>;
 
 pub(super) struct IdleConnections {
-    source: Arc<dyn Source>,
+    source: Arc<dyn ConnectionSource>,
     state: Mutex<State>,
     /// Ends the running logins.
     closing: watch::Sender<bool>,
@@ -121,7 +121,7 @@ impl Drop for Waiter<'_> {
 }
 
 impl IdleConnections {
-    pub(super) fn new(source: Arc<dyn Source>) -> Arc<Self> {
+    pub(super) fn new(source: Arc<dyn ConnectionSource>) -> Arc<Self> {
         Arc::new(Self { source, state: Mutex::default(), closing: watch::Sender::new(false) })
     }
 

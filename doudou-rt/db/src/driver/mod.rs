@@ -19,8 +19,8 @@ mod running;
 
 pub(crate) use connection::{Connection, FollowUp};
 pub(crate) use physical::{
-    Access, Attempt, BatchedRead, Batching, Cancel, Damage, Event, Failure, Outcome,
-    PhysicalConnection, Script, Search, Source, Step, StoredCode,
+    Access, Attempt, BatchedRead, Batching, Cancel, ConnectionSource, Damage, Event, Failure,
+    Outcome, PhysicalConnection, Script, Search, Step, StoredCode,
 };
 #[cfg(any(feature = "mysql", feature = "pipeline"))]
 pub(crate) use pool::Place;

@@ -19,7 +19,7 @@ use crate::table::Shape;
 use crate::value::{Bound, Fetched};
 
 /// A database that connections can be opened to.
-pub(crate) trait Source: Any + Send + Sync {
+pub(crate) trait ConnectionSource: Any + Send + Sync {
     /// Opens a connection. Fails if that takes longer than `limit`.
     ///
     /// It notifies `stalled` if a login is refused or slow.

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use super::connection::Connection;
 use super::errors::closed;
 use super::idle::{Idle, IdleConnections};
-use super::physical::{Cancel, PhysicalConnection, Script, Search, Source};
+use super::physical::{Cancel, ConnectionSource, PhysicalConnection, Script, Search};
 use crate::error::{Error, Result};
 use crate::options::Options;
 use crate::value::Fetched;
@@ -55,7 +55,7 @@ fn share_of(size: u32) -> u32 {
 }
 
 pub(crate) struct Pool {
-    pub(crate) source: Arc<dyn Source>,
+    pub(crate) source: Arc<dyn ConnectionSource>,
     /// Whether the database is a server, so that a connection costs a login.
     pub(crate) is_remote: bool,
     /// One permit per connection that may be in use.
@@ -129,8 +129,12 @@ async fn sweep_regularly(pool: Weak<Pool>) {
 }
 
 impl Pool {
-    pub(crate) fn new(source: Box<dyn Source>, size: u32, options: &Options) -> Arc<Self> {
-        let source = Arc::<dyn Source>::from(source);
+    pub(crate) fn new(
+        source: Box<dyn ConnectionSource>,
+        size: u32,
+        options: &Options,
+    ) -> Arc<Self> {
+        let source = Arc::<dyn ConnectionSource>::from(source);
         Arc::new(Self {
             turn: source.queues_writers().then(|| Queue::new(Resource::Writer, 1)),
             is_remote: source.size().is_none(),

@@ -10,7 +10,9 @@ use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
-use super::physical::{Batching, Failure, PhysicalConnection, Search, Source, StoredCode};
+use super::physical::{
+    Batching, ConnectionSource, Failure, PhysicalConnection, Search, StoredCode,
+};
 use super::pool::SLOW_LOGIN_TIME;
 use crate::error::{Error, Result};
 use crate::sql::Builder;
@@ -31,23 +33,23 @@ const MAX_LIFETIME: Duration = Duration::from_mins(30);
 /// all the time.
 const MIN_RETIRE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A database server. It is a [`Source`] in an `Arc`.
+/// A database server. It is a [`ConnectionSource`] in an `Arc`.
 pub(crate) trait Server: Send + Sync + 'static {
     type PhysicalConnection: PhysicalConnection;
     /// Identifies a session, also among those of other servers.
     type Identity: Clone + Send + Sync;
 
-    /// See [`Source::batching`].
+    /// See [`ConnectionSource::batching`].
     fn batching(&self) -> Option<Batching> {
         None
     }
 
     fn remote(&self) -> &Remote;
 
-    /// See [`Source::forget_statements`].
+    /// See [`ConnectionSource::forget_statements`].
     fn forget_statements(&self) {}
 
-    /// See [`Source::search`].
+    /// See [`ConnectionSource::search`].
     fn search(code: StoredCode<'_>) -> Option<Search>;
 
     /// Makes one attempt to open a connection.
@@ -96,7 +98,7 @@ pub(crate) struct Remote {
     /// The account and the address, for messages.
     pub(super) name: String,
     pub(crate) builder: Builder,
-    /// See [`Source::has_peers`].
+    /// See [`ConnectionSource::has_peers`].
     pub(crate) has_peers: bool,
     /// Whether the server is one of `DB_REPLICAS`.
     pub(crate) is_replica: bool,
@@ -105,7 +107,7 @@ pub(crate) struct Remote {
     retired_at: Mutex<Option<Instant>>,
     /// Whether the server ever accepted writes. If not, it is taken for a replica by design.
     was_writable: AtomicBool,
-    /// See [`Source::is_down`].
+    /// See [`ConnectionSource::is_down`].
     is_down: AtomicBool,
     warned_at: Mutex<Option<Instant>>,
     /// Lets one replacement connect at a time. Holds the time at which the server was last lost.
@@ -254,7 +256,7 @@ impl Remote {
     }
 }
 
-impl<S: Server> Source for Arc<S> {
+impl<S: Server> ConnectionSource for Arc<S> {
     fn connect<'a>(
         &'a self,
         limit: Duration,

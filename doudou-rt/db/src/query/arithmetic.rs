@@ -7,7 +7,7 @@ use sea_query::BinOper;
 use super::column::Column;
 use super::computed::Computed;
 use super::expr::{Expr, Origin};
-use crate::sql::{Formula, Source};
+use crate::sql::{Computation, Formula};
 use crate::table::Table;
 use crate::value::{Field, Number};
 
@@ -28,13 +28,16 @@ impl<T, V: Number> Amount<T, V> for V {
     type Field = V;
 
     fn into_formula(self) -> Formula {
-        Formula::new::<V>(Source::Value(self.into_bound()))
+        Formula::new::<V>(Computation::Value(self.into_bound()))
     }
 }
 
 impl<T: Table, V: Field, O: Origin> Expr<T, V, O> {
     fn to_formula(&self) -> Formula {
-        self.origin.formula().cloned().unwrap_or_else(|| Formula::new::<V>(Source::Term(self.term)))
+        match self.origin.formula() {
+            Some(formula) => formula.clone(),
+            None => Formula::new::<V>(Computation::Term(self.term)),
+        }
     }
 
     /// Converts an integer to another type of number, for arithmetic with that.
@@ -42,7 +45,7 @@ impl<T: Table, V: Field, O: Origin> Expr<T, V, O> {
     where
         V::Plain: Number + Into<i128>,
     {
-        Computed::new(Source::Converted(self.to_formula()))
+        Computed::new(Computation::Converted(self.to_formula()))
     }
 }
 
@@ -70,7 +73,8 @@ macro_rules! operators {
 
             fn $method(self, other: A) -> Self::Output {
                 let left = self.to_formula();
-                Computed::new(Source::Arithmetic(left, BinOper::$operator, other.into_formula()))
+                let right = other.into_formula();
+                Computed::new(Computation::Arithmetic(left, BinOper::$operator, right))
             }
         }
     };

@@ -9,7 +9,7 @@ use super::expr::Expr;
 use super::operand::Operand;
 use super::order::{ComputedOrder, Order};
 use crate::sql::tree::{Change, Function, Right, Term};
-use crate::sql::{Formula, Input, Source};
+use crate::sql::{Computation, Formula, Input};
 use crate::table::Table;
 use crate::value::{Bound, Field, Number, argument};
 
@@ -74,12 +74,12 @@ impl<T, V> Deref for Computed<T, V> {
 /// # Ok(()) }
 /// ```
 pub fn sql<V: Field, T: Table>(text: &str, inputs: impl Inputs<T>) -> Computed<T, V> {
-    Computed::new(Source::Sql(text.into(), inputs.into_inputs()))
+    Computed::new(Computation::Sql(text.into(), inputs.into_inputs()))
 }
 
 impl<T: Table, V: Field> Computed<T, V> {
     /// Its term is the first column after those of the table.
-    pub(super) fn new(source: Source) -> Self {
+    pub(super) fn new(source: Computation) -> Self {
         let term = Term::column(T::shape().columns().len());
         Self(Expr { term, marker: PhantomData, origin: Formula::new::<V>(source) })
     }

@@ -7,7 +7,7 @@ use super::computed::Computed;
 use super::filter::{Condition, Filter};
 use super::operand::Maybe;
 use crate::sql::tree::Node;
-use crate::sql::{Search, Source};
+use crate::sql::{Computation, Search};
 use crate::table::Table;
 
 /// A full-text index of `T`. The table's module has one in `search` for each `#[dd(fulltext)]`.
@@ -50,6 +50,6 @@ impl<T: Table> FullText<T> {
     ///
     /// Sorting by it computes the rank of every matching row, so it is slower if many rows match.
     pub fn relevance(&self, text: impl AsRef<str>) -> Computed<T, f64> {
-        Computed::new(Source::Relevance(Search::new(self.0, text.as_ref())))
+        Computed::new(Computation::Relevance(Search::new(self.0, text.as_ref())))
     }
 }

@@ -9,7 +9,7 @@ use sea_query::{BinOper, Expr, ExprTrait as _};
 use super::coerce::{Purpose, coerce};
 use super::decimal;
 use super::dialect::{Form, fill};
-use super::formula::{Formula, Source};
+use super::formula::{Computation, Formula};
 use super::scope::{Scope, invalid};
 use super::tree::Term;
 use crate::error::{Error, Result};
@@ -103,8 +103,8 @@ impl Scope<'_> {
             operand(scope.view(at), &scope.layout.columns[at], &scope.layout.forms[at])
         };
         match &*formula.source {
-            Source::Term(Term { column, function: None }) => of_column(self, *column),
-            Source::Value(value) => {
+            Computation::Term(Term { column, function: None }) => of_column(self, *column),
+            Computation::Value(value) => {
                 let scale = if let Bound::Decimal(text) = value { decimal::scale(text) } else { 0 };
                 let scale = u8::try_from(scale).ok().filter(|scale| *scale <= 30);
                 let scale = scale.ok_or_else(|| invalid(None, "it has over 30 decimal places"))?;
@@ -115,11 +115,11 @@ impl Scope<'_> {
                 let value = self.dialect.operand(value, &column.ty);
                 operand(value, &column, &Form::plain(column.ty.clone()))
             }
-            Source::Converted(integer) if ty == Type::INTEGER => self.number(integer),
-            Source::Converted(integer) => {
+            Computation::Converted(integer) if ty == Type::INTEGER => self.number(integer),
+            Computation::Converted(integer) => {
                 Ok(Scaled::plain(self.dialect.widen(self.number(integer)?.value, &ty)))
             }
-            Source::Arithmetic(left, operator, right) => {
+            Computation::Arithmetic(left, operator, right) => {
                 self.combine(self.number(left)?, *operator, self.number(right)?, &ty)
             }
             _ => self.appending(formula).and_then(|(scope, term)| of_column(&scope, term.column)),

@@ -18,13 +18,14 @@ use crate::value::{Bound, Field, FieldType};
 /// A computed value without its Rust type.
 #[derive(Debug, Clone)]
 pub struct Formula {
-    pub(crate) source: Arc<Source>,
+    pub(crate) source: Arc<Computation>,
     pub(crate) field: &'static FieldType,
     pub(crate) is_nullable: bool,
 }
 
+/// The way in which the value of a [`Formula`] is computed.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Source {
+pub(crate) enum Computation {
     Term(Term),
     Value(Bound),
     /// An integer as another type of number.
@@ -59,7 +60,7 @@ impl PartialEq for Formula {
 }
 
 impl Formula {
-    pub(crate) fn new<V: Field>(source: Source) -> Self {
+    pub(crate) fn new<V: Field>(source: Computation) -> Self {
         Self {
             source: Arc::new(source),
             field: &const { FieldType::of::<V>() },
@@ -70,27 +71,27 @@ impl Formula {
     /// Describes the formula without its values.
     pub(crate) fn outline(&self) -> String {
         match &*self.source {
-            Source::Term(term) => format!("{term:?}"),
-            Source::Value(_) => "?".to_owned(),
-            Source::Converted(inner) => inner.outline(),
-            Source::Arithmetic(left, operator, right) => {
+            Computation::Term(term) => format!("{term:?}"),
+            Computation::Value(_) => "?".to_owned(),
+            Computation::Converted(inner) => inner.outline(),
+            Computation::Arithmetic(left, operator, right) => {
                 format!("({} {operator:?} {})", left.outline(), right.outline())
             }
-            Source::Sql(sql, inputs) => {
+            Computation::Sql(sql, inputs) => {
                 format!("{sql} {:?}", inputs.iter().map(Input::column).collect::<Vec<_>>())
             }
-            Source::Relevance(_) => "relevance".to_owned(),
+            Computation::Relevance(_) => "relevance".to_owned(),
         }
     }
 
     /// Returns the values that the program gave it.
     pub(crate) fn values(&self) -> Vec<&Bound> {
         match &*self.source {
-            Source::Term(_) | Source::Relevance(_) => Vec::new(),
-            Source::Value(value) => vec![value],
-            Source::Converted(inner) => inner.values(),
-            Source::Arithmetic(left, _, right) => [left.values(), right.values()].concat(),
-            Source::Sql(_, inputs) => inputs.iter().filter_map(Input::value).collect(),
+            Computation::Term(_) | Computation::Relevance(_) => Vec::new(),
+            Computation::Value(value) => vec![value],
+            Computation::Converted(inner) => inner.values(),
+            Computation::Arithmetic(left, _, right) => [left.values(), right.values()].concat(),
+            Computation::Sql(_, inputs) => inputs.iter().filter_map(Input::value).collect(),
         }
     }
 }
@@ -120,15 +121,15 @@ impl Scope<'_> {
 
     fn compute(&self, formula: &Formula) -> Result<(Expr, Column, Form)> {
         let mut value = match &*formula.source {
-            Source::Sql(sql, inputs) => self.raw_value(sql, inputs)?,
-            Source::Term(term) => self.term(*term)?,
-            Source::Relevance(search) => self.search(search)?.relevance,
-            Source::Value(_) | Source::Converted(_) | Source::Arithmetic(..) => {
+            Computation::Sql(sql, inputs) => self.raw_value(sql, inputs)?,
+            Computation::Term(term) => self.term(*term)?,
+            Computation::Relevance(search) => self.search(search)?.relevance,
+            Computation::Value(_) | Computation::Converted(_) | Computation::Arithmetic(..) => {
                 return self.arithmetic(formula);
             }
         };
         let column = Column {
-            is_raw_sql: matches!(*formula.source, Source::Sql(..)),
+            is_raw_sql: matches!(*formula.source, Computation::Sql(..)),
             ..Column::computed(*formula.field, Type::of(formula.field.kind))
         };
         // A cursor has the float that was read, and must find the same value again.
@@ -142,7 +143,7 @@ impl Scope<'_> {
     /// Returns a formula as the new value of a column.
     pub(super) fn assigned(&self, formula: &Formula, column: usize) -> Result<Expr> {
         match &*formula.source {
-            Source::Sql(sql, inputs) => Ok(self
+            Computation::Sql(sql, inputs) => Ok(self
                 .dialect
                 .fit(self.raw_value(sql, inputs)?, &self.layout.forms[column].stored)),
             _ => self.arithmetic_for(formula, column),
@@ -191,14 +192,14 @@ impl Scope<'_> {
     /// Returns the columns that a formula has as inputs. `by_name` adds those that its SQL may name.
     pub(super) fn inputs(&self, formula: &Formula, by_name: bool) -> Vec<usize> {
         match &*formula.source {
-            Source::Term(term) => vec![term.column],
-            Source::Value(_) => Vec::new(),
-            Source::Relevance(search) => self.searched(search),
-            Source::Converted(inner) => self.inputs(inner, by_name),
-            Source::Arithmetic(left, _, right) => {
+            Computation::Term(term) => vec![term.column],
+            Computation::Value(_) => Vec::new(),
+            Computation::Relevance(search) => self.searched(search),
+            Computation::Converted(inner) => self.inputs(inner, by_name),
+            Computation::Arithmetic(left, _, right) => {
                 [left, right].map(|side| self.inputs(side, by_name)).concat()
             }
-            Source::Sql(sql, inputs) => {
+            Computation::Sql(sql, inputs) => {
                 let typed = inputs.iter().filter_map(Input::column);
                 typed.chain(self.named_in(if by_name { sql } else { "" })).collect()
             }

@@ -38,7 +38,7 @@ pub(crate) use confine::OTHER_TENANT;
 pub(crate) use dialect::{
     Capabilities, Conversion, Dialect, Equality, Form, fill, write_query, write_window,
 };
-pub(crate) use formula::{Formula, Input, Source};
+pub(crate) use formula::{Computation, Formula, Input};
 pub(crate) use search::{Found, Lookup, Search, Template};
 pub(crate) use tenant::{Reach, Settings, TenantTables, Use, View};
 pub(crate) use write::{InsertMode, KEEPS_TIMES};

@@ -39,7 +39,8 @@ use crate::driver::remote::{self, Activity, Tenure};
 use crate::driver::replicas::Position;
 use crate::driver::role::Role;
 use crate::driver::{
-    Attempt, Cancel, Damage, Failure, Outcome, PhysicalConnection, Script, Source as _, Step, kill,
+    Attempt, Cancel, ConnectionSource as _, Damage, Failure, Outcome, PhysicalConnection, Script,
+    Step, kill,
 };
 use crate::error::{Error, Index};
 use crate::options::Isolation;

@@ -13,7 +13,7 @@ use super::physical::PostgresPhysical;
 use super::request::Request;
 use super::state::State;
 use crate::driver::errors::warn_once;
-use crate::driver::{Failure, Outcome, Script, Source as _};
+use crate::driver::{ConnectionSource as _, Failure, Outcome, Script};
 use crate::error::{Error, Result};
 use crate::sql::tokens::{self, Kind, Marks, Syntax, Token, is_at};
 use crate::sql::{Effect, Purpose, coerce, fill};

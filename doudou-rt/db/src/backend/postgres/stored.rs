@@ -13,7 +13,8 @@ const FUNCTIONS: &str = "SELECT proname::text FROM pg_catalog.pg_proc WHERE prov
      AND (oid >= 16384 OR proname ~ '^(setval|pg_notify|lo_(creat|from|import|put|unlink))') \
      AND lower(proname) IN";
 
-/// Returns the catalogue query for `code`. See [`Source::search`](crate::driver::Source::search).
+/// Returns the catalogue query for `code`. See
+/// [`ConnectionSource::search`](crate::driver::ConnectionSource::search).
 pub(super) fn search(code: StoredCode<'_>) -> Option<Search> {
     let (table, on_delete) = match code {
         StoredCode::Functions(sql) => {

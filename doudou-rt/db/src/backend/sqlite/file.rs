@@ -12,7 +12,7 @@ use super::dialect::SqliteDialect;
 use super::errors::classify;
 use super::physical::SqlitePhysical;
 use super::raw_sql;
-use crate::driver::{Access, PhysicalConnection, Search, Source, StoredCode};
+use crate::driver::{Access, ConnectionSource, PhysicalConnection, Search, StoredCode};
 use crate::error::Result;
 use crate::sql::Builder;
 
@@ -85,7 +85,7 @@ impl File {
     }
 }
 
-impl Source for Arc<File> {
+impl ConnectionSource for Arc<File> {
     /// sqlx's pool limits the wait itself, and opening a file does not hang.
     fn connect<'a>(
         &'a self,

@@ -15,7 +15,7 @@ use crate::driver::ONLY_READS;
 use crate::error::{Error, Result};
 use crate::options::Isolation;
 use crate::sql::tree::{Projection, Select, Term};
-use crate::sql::{Formula, Input, Source, clock_text};
+use crate::sql::{Computation, Formula, Input, clock_text};
 use crate::table::{Shape, Tables};
 use crate::value::{Bound, FieldKind};
 
@@ -139,7 +139,8 @@ impl Session<'_> {
             _ => "coalesce(octet_length(concat(?)), 0)",
         });
         let sum = lengths.collect::<Vec<_>>().join(" + ").into();
-        let size = Formula::new::<i64>(Source::Sql(sum, (0..width).map(Input::Column).collect()));
+        let size =
+            Formula::new::<i64>(Computation::Sql(sum, (0..width).map(Input::Column).collect()));
         select.projection = Projection::Terms(vec![select.adopt(Term::column(width), size)]);
         let mut sizes = VecDeque::new();
         // One query for all ranges couldn't use the index on every database.

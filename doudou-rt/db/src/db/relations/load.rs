@@ -34,13 +34,13 @@ pub struct Related<T, V> {
     columns: &'static [usize],
     /// The condition that a row must meet to have a value.
     needs: Node,
-    source: Source,
-    read: Box<dyn FnOnce(Db, Source) -> Values<V> + Send>,
+    source: RelatedRows,
+    read: Box<dyn FnOnce(Db, RelatedRows) -> Values<V> + Send>,
     table: PhantomData<fn() -> T>,
 }
 
 /// The place from which the related rows come.
-enum Source {
+enum RelatedRows {
     /// A statement of their own. The keys of their owners are added at the start.
     Statement(Box<Fetch>, Vec<Bound>),
     List(Columns),
@@ -60,8 +60,8 @@ impl<T, V> Related<T, V> {
 
     fn new<F>(
         columns: &'static [usize],
-        source: Source,
-        read: impl FnOnce(Db, Source) -> F + Send + 'static,
+        source: RelatedRows,
+        read: impl FnOnce(Db, RelatedRows) -> F + Send + 'static,
     ) -> Self
     where
         F: Future<Output = Result<Vec<Option<V>>>> + Send + 'static,
@@ -84,7 +84,7 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
     }
 
     fn start(mut self, db: &Db, rows: usize, key_of: KeyOf<'_>) -> Values<V> {
-        if let Source::Statement(fetch, keys) = &mut self.source {
+        if let RelatedRows::Statement(fetch, keys) = &mut self.source {
             fetch.keep_tenants_apart(db);
             let columns = fetch.path[0].columns;
             keys.reserve(rows * columns.len());
@@ -103,10 +103,10 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
     /// Lets the statement of a list read this relation, if it can.
     fn folded(mut self, list: &mut List) -> Self {
         list.require(std::mem::replace(&mut self.needs, Node::Absent));
-        if let Source::Statement(fetch, _) = &self.source
+        if let RelatedRows::Statement(fetch, _) = &self.source
             && let Some(columns) = list.add(fetch)
         {
-            self.source = Source::List(columns);
+            self.source = RelatedRows::List(columns);
         } else {
             list.add_keys(self.columns);
         }
@@ -120,11 +120,11 @@ impl<T: Table, V: Send + 'static> Related<T, V> {
         let columns = fetch.path[0].columns;
         Self::new(
             columns,
-            Source::Statement(Box::new(fetch), Vec::new()),
+            RelatedRows::Statement(Box::new(fetch), Vec::new()),
             |db, source| async move {
                 match source {
-                    Source::Statement(fetch, keys) => fetch.run(&db, &keys).await,
-                    Source::List(columns) => columns.read(),
+                    RelatedRows::Statement(fetch, keys) => fetch.run(&db, &keys).await,
+                    RelatedRows::List(columns) => columns.read(),
                 }
             },
         )

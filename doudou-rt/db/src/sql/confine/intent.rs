@@ -119,7 +119,10 @@ impl<'a> Intent<'a> {
                 parts.iter().map(|part| self.of_predicate(part, wanted, reached)).min()
             }
             Predicate::Any(parts) => {
-                let is_missing = |part: &Predicate| matches!(part, Predicate::Missing(source) if *source == wanted.source);
+                let is_missing = |part: &Predicate| match part {
+                    Predicate::Missing(source) => *source == wanted.source,
+                    _ => false,
+                };
                 let present = parts.iter().filter(|(part, _)| !is_missing(part));
                 let all: Vec<_> =
                     present.map(|(part, _)| self.of_predicate(part, wanted, reached)).collect();

@@ -27,7 +27,7 @@ use doudou_model::declared::IndexKind;
 
 use self::intent::{Intent, Tenants};
 use self::landmarks::{Landmarks, Role};
-use self::names::{Names, Source};
+use self::names::{Names, TableUse};
 use super::builder::Builder;
 use super::tenant::PLACEHOLDER;
 use super::tokens::{self, Kind, Token};
@@ -130,7 +130,7 @@ impl Context<'_> {
     fn names(self, marks: Landmarks<'_>) -> Names<'_> {
         let is_lax = self.builder.dialect.syntax().has_hash_comments;
         let mut names = Names::new(marks, is_lax, &|first| self.shape(marks, first));
-        names.sources.extend(self.outer.map(|shape| Source {
+        names.sources.extend(self.outer.map(|shape| TableUse {
             first: 0,
             role: Role::Outer,
             shape: shape.tenant().map(|_| shape),
@@ -237,13 +237,13 @@ impl Edits<'_> {
     fn limit(
         &mut self,
         shape: &Shape,
-        source: &Source,
+        source: &TableUse,
         tenants: Tenants,
         others: &[String],
         gives_away: bool,
     ) -> Result<(), String> {
         let Self { builder, sql, marks, .. } = *self;
-        let Source { first, role, .. } = *source;
+        let TableUse { first, role, .. } = *source;
         let last = marks.end_of_name(first);
         let tokens = marks.0;
         let table = shape.name();

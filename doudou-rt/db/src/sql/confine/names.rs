@@ -14,7 +14,7 @@ pub(super) const RESPELLING: &str = "LOWER UPPER HEX UNHEX UUID_TO_BIN BIN_TO_UU
 pub(super) const MAX_DEPTH: usize = 64;
 
 /// One use of a table, a CTE or a subquery.
-pub(super) struct Source {
+pub(super) struct TableUse {
     pub(super) first: usize,
     pub(super) role: Role,
     /// Its table, if that has tenants.
@@ -48,7 +48,7 @@ const UNKNOWN: Operand = Operand::Other(0..0);
 
 pub(super) struct Names<'a> {
     pub(super) marks: Landmarks<'a>,
-    pub(super) sources: Vec<Source>,
+    pub(super) sources: Vec<TableUse>,
     /// Whether `"…"` is a string, and `||`, `XOR` and `&&` join conditions.
     pub(super) is_lax: bool,
     queries: Vec<Range<usize>>,
@@ -88,7 +88,7 @@ impl<'a> Names<'a> {
             if role == Role::Inserted {
                 names.queries.push(first..marks.siblings(first).last().unwrap_or(first));
             }
-            names.sources.push(Source {
+            names.sources.push(TableUse {
                 first,
                 role,
                 shape,
@@ -132,7 +132,7 @@ impl<'a> Names<'a> {
     fn resolve(&self, at: usize, name: String) -> Option<Column> {
         let marks = self.marks;
         let qualifier = (at > 1 && marks.follows(at, ".")).then(|| marks.0[at - 2].name());
-        let rank = |source: &Source| match (&qualifier, source.shape) {
+        let rank = |source: &TableUse| match (&qualifier, source.shape) {
             (Some(qualifier), _) if *qualifier == source.alias => Some(0),
             // `excluded`, or another alias of the new row.
             (Some(_), _) => {
@@ -210,7 +210,7 @@ impl<'a> Names<'a> {
 
     fn definition(&self, Column { source, name }: &Column) -> Option<Vec<Operand>> {
         let marks = self.marks;
-        let Source { body, columns, .. } = &self.sources[*source];
+        let TableUse { body, columns, .. } = &self.sources[*source];
         let rows = marks.rows(body.clone()?);
         let heads = columns.clone().map(|list| marks.split(list, ","));
         let heads = heads.as_ref().or(rows.first())?;

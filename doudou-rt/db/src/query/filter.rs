@@ -6,6 +6,7 @@ use sea_query::BinOper;
 
 use super::Marker;
 use super::inference::Settled;
+use super::presence::{Optional, Presence, Required};
 use crate::sql::tree::{Node, Rows};
 use crate::table::Table;
 use crate::value::Arguments;
@@ -22,33 +23,6 @@ wrapper!(Filter<T, P>);
 
 /// A [`Filter`] without optional parts. `into()` turns it into a `Filter`.
 pub type Condition<T> = Filter<T, Required>;
-
-/// Marks a [`Filter`] that may have optional parts.
-#[derive(Debug)]
-pub enum Optional {}
-
-/// Marks a filter without optional parts, which is a [`Condition`].
-#[derive(Debug)]
-pub enum Required {}
-
-/// A marker for whether a filter may have optional parts: [`Optional`] or [`Required`].
-pub trait Presence {
-    /// The marker of two combined filters. It is `Required` only if both are `Required`.
-    type With<Other: Presence>: Presence;
-    /// `Other` if [`Self::With`] drops it, so that no later use can decide it.
-    #[doc(hidden)]
-    type Dropped<Other>;
-}
-
-impl Presence for Optional {
-    type With<Other: Presence> = Self;
-    type Dropped<Other> = Other;
-}
-
-impl Presence for Required {
-    type With<Other: Presence> = Other;
-    type Dropped<Other> = ();
-}
 
 impl<T: Table> Filter<T> {
     /// Matches all rows.

@@ -8,7 +8,7 @@
 //! The first read decides, so a later delete of the same filter doesn't compile. Preferring
 //! `Required` would instead break code that reads a filter and then passes it on as a `Filter<T>`.
 
-use super::filter::Optional;
+use super::presence::Optional;
 
 /// Holds for every type and marker.
 pub trait Preference<P> {

@@ -37,6 +37,7 @@ mod inference;
 mod join;
 mod operand;
 mod order;
+mod presence;
 mod search;
 mod select;
 
@@ -46,11 +47,12 @@ pub(crate) use change::{changes, whole_row};
 pub use column::{Aggregate, Column, count};
 pub use computed::{Computed, ComputedAggregate, Inputs, RowValue, sql};
 pub use expr::Expr;
-pub use filter::{Condition, Filter, Optional, Presence, Required};
+pub use filter::{Condition, Filter};
 pub use having::Having;
 pub use join::Joined;
 pub use operand::{Assign, Comparable, Maybe, Now, Operand, now};
 pub use order::{ComputedOrder, Order, Orders, Sortable};
+pub use presence::{Optional, Presence, Required};
 pub use search::FullText;
 pub use select::{IntoQuery, Query, Selection};
 

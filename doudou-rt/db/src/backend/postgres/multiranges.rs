@@ -9,8 +9,8 @@ use sqlx::postgres::PgColumn;
 use sqlx::{AssertSqlSafe, Column as _, Executor as _, PgConnection, Row as _};
 
 use super::casts;
-use super::plain::type_of;
 use super::raw_sql::{NUMBERED, replace_marks};
+use super::types::type_of;
 use super::wire::Wire;
 use crate::sql::tokens;
 

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use futures_util::TryStreamExt as _;
 use sqlx::encode::IsNull;
 use sqlx::postgres::{
-    PgArgumentBuffer, PgArguments, PgColumn, PgConnection, PgStatement, PgTypeInfo, PgTypeKind,
+    PgArgumentBuffer, PgArguments, PgColumn, PgConnection, PgStatement, PgTypeInfo,
 };
 use sqlx::{
     Arguments as _, AssertSqlSafe, Column as _, Connection as _, Either, Encode, Execute,
-    Executor as _, Postgres, Row as _, SqlSafeStr as _, SqlStr, Statement as _, TypeInfo as _,
+    Executor as _, Postgres, Row as _, SqlSafeStr as _, SqlStr, Statement as _,
 };
 
 use super::exchange::{Command, Results, Work};
@@ -21,25 +21,8 @@ use super::physical::PostgresPhysical;
 use super::rows::RawRows;
 use super::server::Identity;
 use super::statements::Described;
-use super::types::{Column, Kind, Type};
+use super::types::{Column, type_of};
 use crate::error::BoxError;
-
-pub(super) fn type_of(ty: &PgTypeInfo) -> Type {
-    let name = match ty.name() {
-        "BIT" => "varbit",
-        "CHAR" => "bpchar",
-        "\"CHAR\"" => "\"char\"",
-        name => name,
-    };
-    // sqlx names a type that it has not looked up `?`, and `kind()` would panic for it.
-    let kind = match (name != "?").then(|| ty.kind()) {
-        Some(PgTypeKind::Enum(_)) => Kind::Enum,
-        Some(PgTypeKind::Domain(base)) => Kind::Domain(type_of(base).into()),
-        Some(PgTypeKind::Array(element)) => Kind::Array(type_of(element).into()),
-        _ => Kind::Plain,
-    };
-    Type { oid: ty.oid().map_or(0, |oid| oid.0), name: name.to_owned(), kind }
-}
 
 fn columns_of(columns: &[PgColumn]) -> Arc<[Column]> {
     let convert = |own: &PgColumn| Column { name: own.name().into(), ty: type_of(own.type_info()) };

@@ -4,6 +4,9 @@
 use std::collections::HashMap;
 use std::io;
 
+use sqlx::TypeInfo as _;
+use sqlx::postgres::{PgTypeInfo, PgTypeKind};
+
 use super::exchange::Work;
 use super::fields::{Fields, malformed};
 use super::physical::PostgresPhysical;
@@ -24,6 +27,24 @@ pub(super) enum Kind {
     Enum,
     Domain(Box<Type>),
     Array(Box<Type>),
+}
+
+/// Converts sqlx's description of a type.
+pub(super) fn type_of(ty: &PgTypeInfo) -> Type {
+    let name = match ty.name() {
+        "BIT" => "varbit",
+        "CHAR" => "bpchar",
+        "\"CHAR\"" => "\"char\"",
+        name => name,
+    };
+    // sqlx names a type that it has not looked up `?`, and `kind()` would panic for it.
+    let kind = match (name != "?").then(|| ty.kind()) {
+        Some(PgTypeKind::Enum(_)) => Kind::Enum,
+        Some(PgTypeKind::Domain(base)) => Kind::Domain(type_of(base).into()),
+        Some(PgTypeKind::Array(element)) => Kind::Array(type_of(element).into()),
+        _ => Kind::Plain,
+    };
+    Type { oid: ty.oid().map_or(0, |oid| oid.0), name: name.to_owned(), kind }
 }
 
 pub(super) struct Column {

@@ -15,7 +15,7 @@ impl IdempotencyKey {
     pub(crate) const HEADER: &str = "Idempotency-Key";
 
     /// The default of `keep`. It outlasts the retries of an outbox call.
-    pub(crate) const KEEP: Duration = Duration::from_hours(7 * 24);
+    pub(crate) const DEFAULT_RETENTION: Duration = Duration::from_hours(7 * 24);
 
     /// Describes `keep` in its largest whole unit, such as `7 days`.
     pub(crate) fn kept_for(self) -> String {

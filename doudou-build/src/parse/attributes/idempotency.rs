@@ -7,8 +7,10 @@ use syn::{Attribute, LitStr, Meta};
 use crate::model::IdempotencyKey;
 use crate::parse::finding::Finding;
 
-const SHORTEST: Duration = Duration::from_secs(1);
-const LONGEST: Duration = Duration::from_hours(3650 * 24);
+/// The smallest value of `keep`, the time for which a key and its response are stored.
+const MIN_RETENTION: Duration = Duration::from_secs(1);
+/// The largest value of `keep`.
+const MAX_RETENTION: Duration = Duration::from_hours(3650 * 24);
 
 /// Reads `#[idempotency_key]` or `#[idempotency_key(required, keep = "30d")]`.
 pub(super) fn read(attribute: &Attribute) -> Result<IdempotencyKey, Finding> {
@@ -33,12 +35,13 @@ pub(super) fn read(attribute: &Attribute) -> Result<IdempotencyKey, Finding> {
         })?;
     }
     let Some(text) = keep else {
-        return Ok(IdempotencyKey { required, keep: IdempotencyKey::KEEP });
+        return Ok(IdempotencyKey { required, keep: IdempotencyKey::DEFAULT_RETENTION });
     };
     let keep = doudou_text::parse_duration(&text.value());
-    let keep = keep.filter(|keep| (SHORTEST..=LONGEST).contains(keep)).ok_or_else(|| {
-        let message = "`keep` must be a duration from `1s` to `3650d`";
-        Finding::new(text.span(), message, "").with_help("write `keep = \"30d\"`")
-    })?;
+    let keep =
+        keep.filter(|keep| (MIN_RETENTION..=MAX_RETENTION).contains(keep)).ok_or_else(|| {
+            let message = "`keep` must be a duration from `1s` to `3650d`";
+            Finding::new(text.span(), message, "").with_help("write `keep = \"30d\"`")
+        })?;
     Ok(IdempotencyKey { required, keep })
 }

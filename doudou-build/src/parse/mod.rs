@@ -73,29 +73,41 @@ pub(crate) fn parse(
 ) -> (Modules, Option<Service>) {
     let description = modules.docs(root);
     let mut types = Types::new(modules, options);
-    let mut service = None;
-    if !types.modules.broken
-        && let Some((id, item)) = service::find(&mut types, root)
-        && let Some(rust) = types.reach(root, id, item.ident.span(), &item.ident)
-    {
-        let methods = service::read_methods(&mut types, root, &item, options);
-        types.check_requests(&methods);
-        types.warn_of_habits(root, &item, &methods);
-        types.warn_of_mixed_case(&methods);
-        types.find_openings(id, &methods);
-        types.check_extern_paths(root, types.modules.span(root, item.ident.span()));
-        let read = Service {
-            rust,
-            description,
-            may_lack_garde: types.check_garde_feature(&methods),
-            ..assemble(&mut types, root, &item, package, methods)
-        };
-        if options.server {
-            types.check_pitfalls(root, &item, &read);
-        }
-        service = Some(read);
-    }
+    let service = read_service(&mut types, root, package, description, options);
     finish(types, service)
+}
+
+/// Reads and checks the service of the module `root`. [`finish`] adds its types.
+///
+/// Returns `None` if the module tree is incomplete, or if the module has no service that generated
+/// code can name.
+fn read_service(
+    types: &mut Types<'_>,
+    root: ModuleId,
+    package: Package,
+    description: String,
+    options: &Options,
+) -> Option<Service> {
+    if types.modules.broken {
+        return None;
+    }
+    let (trait_id, item) = service::find(types, root)?;
+    let trait_path = types.reach(root, trait_id, item.ident.span(), &item.ident)?;
+    let methods = service::read_methods(types, root, &item, options);
+
+    types.check_requests(&methods);
+    types.warn_of_habits(root, &item, &methods);
+    types.warn_of_mixed_case(&methods);
+    types.find_openings(trait_id, &methods);
+    types.check_extern_paths(root, types.modules.span(root, item.ident.span()));
+    let may_lack_garde = types.check_garde_feature(&methods);
+
+    let assembled = assemble(types, root, &item, package, methods);
+    let service = Service { rust: trait_path, description, may_lack_garde, ..assembled };
+    if options.server {
+        types.check_pitfalls(root, &item, &service);
+    }
+    Some(service)
 }
 
 /// Reads a trait that no file declares as a service in the module `root`. Its code can't be emitted.
@@ -115,7 +127,9 @@ pub(crate) fn parse_trait(
     (modules, service.expect("a service was passed"))
 }
 
-/// Returns a service without its path, description and types.
+/// Reads the attributes of the trait, and builds a service from them and from `methods`.
+///
+/// The service's path, description and types stay empty.
 fn assemble(
     types: &mut Types<'_>,
     root: ModuleId,
@@ -153,11 +167,16 @@ fn assemble(
     }
 }
 
-/// Adds the types that were read to the service.
+/// Moves the types and error enums that were read into the service, and returns the module tree,
+/// which holds the diagnostics.
 fn finish(mut types: Types<'_>, service: Option<Service>) -> (Modules, Option<Service>) {
     types.finish_names();
     let Types { modules, mut defs, errors, ruled, .. } = types;
-    defs.iter_mut().zip(ruled).for_each(|(def, ruled)| def.ruled = ruled && def.validates);
+    for (def, has_rules) in defs.iter_mut().zip(ruled) {
+        def.ruled = has_rules && def.validates;
+    }
+
     let costly_types = crate::model::buffering::costly_types(&defs);
-    (modules, service.map(|service| Service { types: defs, errors, costly_types, ..service }))
+    let service = service.map(|service| Service { types: defs, errors, costly_types, ..service });
+    (modules, service)
 }

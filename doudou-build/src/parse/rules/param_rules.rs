@@ -14,6 +14,7 @@ use crate::model::{
 use crate::parse::attributes::pattern::to_ecma;
 use crate::parse::modules::segments_of;
 use crate::parse::state::Types;
+use crate::parse::traits::ContextWithoutDefault;
 use crate::parse::types::extern_check::check_pattern;
 
 /// An error message and a suggested fix.
@@ -60,7 +61,8 @@ impl Types<'_> {
         let mut ruled = None;
         param.ty.each_named(&mut |id| ruled = Some(id).filter(|id| self.ruled[id.0]));
         let id = ruled.filter(|_| self.options.server)?;
-        let (context, is_certain) = self.context_without_default(id)?;
+        let ContextWithoutDefault { name: context, is_certain } =
+            self.context_without_default(id)?;
         let def = &self.defs[id.0];
         let is_enforced = self.field_ruled[id.0] && def.validates && !def.garde.is_uncertain;
         let message = if !is_enforced {

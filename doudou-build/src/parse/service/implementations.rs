@@ -4,10 +4,10 @@
 //! So the files are searched as text, and only those with an implementation are parsed.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::path::{Path, PathBuf};
 
 use syn::{FnArg, Ident, ImplItem, Item, ItemTrait, Pat, Signature};
 
+use super::package_files::Files;
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::{Method, Verb, ident_text};
 use crate::parse::habits::Habit;
@@ -15,48 +15,6 @@ use crate::parse::inspect::{derive_paths, last_name, words};
 use crate::parse::modules::parse_file;
 use crate::parse::state::Types;
 use crate::parse::{attributes, cfg};
-
-/// The Rust files of a package, with their texts.
-pub(super) struct Files(pub(super) Vec<(PathBuf, String)>);
-
-impl Files {
-    pub(super) fn read(folder: &Path) -> Self {
-        let mut files = Vec::new();
-        let mut pending = vec![folder.to_owned()];
-        while let Some(folder) = pending.pop() {
-            for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
-                let path = entry.path();
-                if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                    let is_foreign = ["Cargo.toml", "CACHEDIR.TAG", "package.json", "HEAD"]
-                        .iter()
-                        .any(|mark| path.join(mark).exists());
-                    pending.extend((!is_foreign).then_some(path));
-                } else if path.extension().is_some_and(|extension| extension == "rs") {
-                    files.extend(std::fs::read_to_string(&path).ok().map(|text| (path, text)));
-                }
-            }
-        }
-        files.sort();
-        Self(files)
-    }
-
-    /// Lists the types that follow `start` and then `before` on a line, without their paths, each
-    /// with its file.
-    pub(super) fn names_after(&self, start: &str, before: &str) -> Vec<(&str, &Path)> {
-        let mut found = Vec::new();
-        for (path, text) in self.0.iter().filter(|(_, text)| text.contains(start)) {
-            let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
-            found.extend(code.filter_map(|line| {
-                let (_, rest) = line.split_once(start)?.1.split_once(before)?;
-                let ty = rest
-                    .split(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter))
-                    .next()?;
-                Some((ty.rsplit(':').find(|name| !name.is_empty())?, &**path))
-            }));
-        }
-        found
-    }
-}
 
 impl Types<'_> {
     /// Explains a `dyn` of the trait, which rustc refuses without naming the usual cure.
@@ -117,7 +75,6 @@ impl Types<'_> {
                     .any(|marker| text.contains(marker))
         };
         for (path, text) in files
-            .0
             .iter()
             .filter(|(_, text)| text.contains(&format!("{name} for ")) || declares_strays(text))
         {

@@ -7,6 +7,7 @@ mod implementations;
 mod keep;
 mod nested_errors;
 mod outcomes;
+mod package_files;
 mod pitfalls;
 mod places;
 mod result;
@@ -28,74 +29,35 @@ use super::inspect;
 use super::modules::{ItemId, ModuleId, Resolved, segments_of};
 use super::state::Types;
 use super::types::externs::is_builtin;
-use super::{Options, RouteStyle, cfg};
+use super::{Options, RouteStyle, attributes, cfg};
 use crate::diagnostics::{Diagnostic, Reporter, Span};
 use crate::model::{Method, Param, PathTemplate, Place, Type, TypeKind, TypeRef, Verb, ident_text};
 use places::place_params;
 
-/// Finds the file's one `#[service]` trait.
+/// Finds the file's one `#[service]` trait. Reports an error if the file has none or several; of
+/// several, the first is returned.
 pub(crate) fn find(types: &mut Types<'_>, module: ModuleId) -> Option<(ItemId, ItemTrait)> {
-    let traits: Vec<(ItemId, ItemTrait)> = types
-        .modules
-        .items(module)
-        .iter()
-        .enumerate()
-        .filter_map(|(at, item)| match &**item {
-            Item::Trait(item) => Some(((module, at), item.clone())),
-            _ => None,
-        })
-        .collect();
-    let (services, others): (Vec<_>, Vec<_>) =
-        traits.into_iter().partition(|(_, item)| is_service(item));
-    for (_, item) in &services {
-        let above = item.attrs.iter().take_while(|own| inspect::last_name(own.path()) != "service");
-        for own in
-            above.filter(|own| super::attributes::is_ours(own, super::attributes::Target::Trait))
+    let mut services: Vec<(ItemId, ItemTrait)> = Vec::new();
+    for (index, item) in types.modules.items(module).iter().enumerate() {
+        if let Item::Trait(item) = &**item
+            && is_service(item)
         {
-            let message =
-                format!("`#[{}]` must be below `#[service]`", inspect::last_name(own.path()));
-            let help = "rustc reads attributes from the top, so put `#[doudou_rt::service]` first";
-            types.refuse::<()>(module, own.span(), message, Some(help.into()));
+            services.push(((module, index), item.clone()));
         }
     }
+
+    for (_, item) in &services {
+        check_attribute_order(types, module, item);
+    }
     for (_, second) in services.iter().skip(1) {
-        let finding = Finding::new(
-            second.ident.span(),
-            "a file can declare only one service",
-            "a second one",
-        )
-        .with_help("move it to a file of its own and call `compile` for that file too");
+        let message = "a file can declare only one service";
+        let finding = Finding::new(second.ident.span(), message, "a second one")
+            .with_help("move it to a file of its own and call `compile` for that file too");
         types.modules.found(module, finding, Reporter::Build);
     }
     if services.is_empty() {
-        let start = types.modules.span(module, proc_macro2::Span::call_site());
-        let hidden = types.modules.items(module).iter().find_map(|item| {
-            let words = inspect::words(item);
-            (matches!(**item, Item::Macro(_) | Item::Mod(_))
-                && words.contains("trait")
-                && words.contains("service"))
-            .then(|| item.span())
-        });
-        let diagnostic = match others.first() {
-            _ if let Some(span) = hidden => {
-                let message =
-                    "the build script doesn't look for the service in a macro or an inner module";
-                Diagnostic::error(message, types.modules.span(module, span), "")
-                    .with_help(Habit::named("macro_rules").cure)
-            }
-            Some((_, other)) => {
-                let span = types.modules.span(module, other.ident.span());
-                Diagnostic::error("no trait here is a service", span, "is it this one?")
-                    .with_help(format!("put `#[doudou_rt::service]` above `trait {}`", other.ident))
-            }
-            None => Diagnostic::error(
-                "there is no service in this file",
-                Span { start: 0, end: 0, ..start },
-                "",
-            )
-            .with_help("declare one: `#[doudou_rt::service] pub trait Usersvc { … }`"),
-        };
-        types.modules.diagnostics.push(diagnostic);
+        let error = missing_service_error(types, module);
+        types.modules.diagnostics.push(error);
     }
     services.into_iter().next()
 }
@@ -104,6 +66,55 @@ fn is_service(item: &ItemTrait) -> bool {
     item.attrs.iter().any(|attribute| {
         attribute.path().segments.last().is_some_and(|segment| segment.ident == "service")
     })
+}
+
+/// Reports each of doudou's attributes that a trait has above `#[service]`.
+fn check_attribute_order(types: &mut Types<'_>, module: ModuleId, item: &ItemTrait) {
+    for attribute in &item.attrs {
+        let name = inspect::last_name(attribute.path());
+        if name == "service" {
+            break;
+        }
+        if attributes::is_ours(attribute, attributes::Target::Trait) {
+            let message = format!("`#[{name}]` must be below `#[service]`");
+            let help = "rustc reads attributes from the top, so put `#[doudou_rt::service]` first";
+            types.refuse::<()>(module, attribute.span(), message, Some(help.into()));
+        }
+    }
+}
+
+/// Returns the error for a module without a service. It points at the item that was most likely
+/// meant as one, or else at the start of the file.
+fn missing_service_error(types: &Types<'_>, module: ModuleId) -> Diagnostic {
+    let items = types.modules.items(module);
+    if let Some(container) = items.iter().find(|item| may_contain_service(item)) {
+        let message = "the build script doesn't look for the service in a macro or an inner module";
+        return Diagnostic::error(message, types.modules.span(module, container.span()), "")
+            .with_help(Habit::named("macro_rules").cure);
+    }
+
+    let first_trait = items.iter().find_map(|item| match &**item {
+        Item::Trait(item) => Some(item),
+        _ => None,
+    });
+    if let Some(item) = first_trait {
+        let span = types.modules.span(module, item.ident.span());
+        return Diagnostic::error("no trait here is a service", span, "is it this one?")
+            .with_help(format!("put `#[doudou_rt::service]` above `trait {}`", item.ident));
+    }
+
+    let start_of_file = Span::new(types.modules.file(module), 0..0);
+    Diagnostic::error("there is no service in this file", start_of_file, "")
+        .with_help("declare one: `#[doudou_rt::service] pub trait Usersvc { … }`")
+}
+
+/// Whether an item is a macro or an inner module that has the words `trait` and `service`.
+fn may_contain_service(item: &Item) -> bool {
+    if !matches!(item, Item::Macro(_) | Item::Mod(_)) {
+        return false;
+    }
+    let words = inspect::words(item);
+    words.contains("trait") && words.contains("service")
 }
 
 /// Parses the trait's methods. Invalid methods are skipped; `#[service]` reports them.
@@ -119,6 +130,9 @@ pub(crate) fn read_methods(
     if !contract::check_trait(item).is_empty() {
         return Vec::new();
     }
+
+    let service_name = ident_text(&item.ident);
+    // `check_trait` has found no errors in these attributes.
     let inherited = OperationSyntax::read(&item.attrs, &mut Vec::new());
     let functions = item.items.iter().filter_map(|item| match item {
         TraitItem::Fn(function) if cfg::hold(&function.attrs) => Some(function),
@@ -129,14 +143,11 @@ pub(crate) fn read_methods(
         match contract::read_method(function, &inherited) {
             Ok(mut syntax) => {
                 syntax.params.retain(|param| cfg::hold(param.attrs));
-                methods.extend(read_method(
-                    types,
-                    module,
-                    &ident_text(&item.ident),
-                    &syntax,
-                    options,
-                ));
+                if let Some(method) = read_method(types, module, &service_name, &syntax, options) {
+                    methods.push(method);
+                }
             }
+            // `contract::check` skips a method with a `cfg_attr`, so its errors are still new.
             Err(findings) if contract::is_conditional(function) => {
                 for finding in findings {
                     types.modules.found(module, finding, Reporter::Build);
@@ -145,6 +156,7 @@ pub(crate) fn read_methods(
             Err(_) => {}
         }
     }
+
     unify_paths(&mut methods);
     methods
 }
@@ -153,20 +165,23 @@ pub(crate) fn read_methods(
 ///
 /// OpenAPI allows one spelling per path, and the names do not appear in requests.
 pub(crate) fn unify_paths(methods: &mut [Method]) {
-    let mut spellings = HashMap::new();
+    let mut first_paths = HashMap::new();
     for method in methods {
         let unnamed = method.path.unnamed();
-        let first = spellings.entry(unnamed).or_insert_with(|| method.path.clone());
+        let first_path = first_paths.entry(unnamed).or_insert_with(|| method.path.clone());
+
         for param in method.params.iter_mut().filter(|param| param.place == Place::Path) {
-            let mut names = method.path.params().zip(first.params());
-            if let Some((_, name)) = names.find(|(own, _)| *own == param.wire) {
-                param.wire = name.to_owned();
+            let mut renames = method.path.params().zip(first_path.params());
+            if let Some((_, new_name)) = renames.find(|(old_name, _)| *old_name == param.wire) {
+                param.wire = new_name.to_owned();
             }
         }
-        method.path = first.clone();
+        method.path = first_path.clone();
     }
 }
 
+/// Resolves the route and the types of a method of the trait named `service`. Returns `None` after
+/// reporting errors.
 fn read_method(
     types: &mut Types<'_>,
     module: ModuleId,
@@ -178,65 +193,60 @@ fn read_method(
     let sig = &syntax.function.sig;
     let name = ident_text(&sig.ident);
     let span = types.modules.span(module, sig.ident.span());
-    let (verb, path, route_span) = match &syntax.route {
-        Some(route) => (route.verb, route.path.clone(), types.modules.span(module, route.span)),
-        None => {
-            let (verb, path) = route_of(service, &name, options.route_style);
-            if let Some(meant) =
-                ["patch", "head"].iter().find(|verb| name.starts_with(&format!("{verb}_")))
-                && types.in_signature
-            {
-                let help = format!(
-                    "for {}, write `#[{meant}(\"/…\")]`; to keep this route, `#[post(\"{path}\")]`",
-                    meant.to_uppercase()
-                );
-                types.tolerate(
-                    module,
-                    sig.ident.span(),
-                    format!("`{name}` has the route `POST {path}`"),
-                    help,
-                );
-            }
-            if name.contains(char::is_uppercase) && types.in_signature {
-                let message = format!("`{name}` has the route `{} {path}`", verb.as_str());
-                let help =
-                    "write the name in snake case, as in `get_book`, or add a route attribute";
-                types.tolerate(module, sig.ident.span(), message, help);
-            }
-            (verb, path, span)
-        }
-    };
-    if let Some(warning) = syntax.route.as_ref().and_then(|route| route.warning.clone()) {
-        types.modules.found(module, warning, Reporter::Build);
-    }
+    let MethodRoute { verb, path, route_span } =
+        read_route(types, module, service, syntax, options.route_style);
     check_placeholders(types, module, &path, &syntax.params)?;
-    let (context, rest) = read_context(types, module, &syntax.params);
-    let types_of_params: Vec<_> =
-        rest.iter().map(|param| (param, types.read(module, param.ty))).collect();
+
+    // All types are read before the first error ends this function, so that each error is reported.
+    let (context, request_params) = read_context(types, module, &syntax.params);
+    let param_types: Vec<_> =
+        request_params.iter().map(|param| types.read(module, param.ty)).collect();
     let result = types.read_result(module, syntax);
-    let mut params = Vec::new();
-    for (param, ty) in types_of_params {
-        params.push((param, ty?));
+
+    let mut typed_params = Vec::new();
+    for (param, ty) in request_params.iter().zip(param_types) {
+        typed_params.push((param, ty?));
     }
-    let mut params = place_params(types, module, verb, &path, &params, options)?;
+    let mut params = place_params(types, module, verb, &path, &typed_params, options)?;
     for param in &mut params {
-        param
-            .ty
-            .ty
-            .each_named(&mut |id| param.is_checkable &= !types.defs[id.0].garde.is_uncertain);
+        param.ty.ty.each_named(&mut |id| {
+            // The type may lack garde's derive in the build that compiles the generated code.
+            if types.defs[id.0].garde.is_uncertain {
+                param.is_checkable = false;
+            }
+        });
     }
-    let context = context.ok()?;
-    let path = path.renamed(|name| {
-        let is_it = |(syntax, param): &(&ParamSyntax<'_>, &Param)| {
-            param.place == Place::Path && syntax.path_name() == name
-        };
-        rest.iter().zip(&params).find(is_it).map(|(_, param)| param.wire.clone())
-    });
+
+    let context = match context {
+        ContextParam::Absent => None,
+        ContextParam::Present { principal } => Some(principal),
+        ContextParam::Invalid => return None,
+    };
+    let path = path.renamed(|placeholder| wire_name_of(placeholder, request_params, &params));
     let (output, error) = result?;
-    let operation = &syntax.operation;
+
     let has_envelope = types.has_envelope(module, syntax, verb, output.as_ref());
-    // An envelope needs a body, even without a result.
-    let declared_status = syntax.status.or((has_envelope && output.is_none()).then_some(200));
+    let declared_status = match syntax.status {
+        // An envelope needs a body, even without a result.
+        None if has_envelope && output.is_none() => Some(200),
+        status => status,
+    };
+
+    let operation = &syntax.operation;
+    let tags =
+        if operation.tags.is_empty() { vec![service.to_owned()] } else { operation.tags.clone() };
+    // A method with `none` in its `#[security]` does not inherit roles and scopes.
+    let (roles, scopes) = if operation.has_none {
+        (Vec::new(), Vec::new())
+    } else {
+        (operation.roles.clone().unwrap_or_default(), operation.scopes.clone().unwrap_or_default())
+    };
+    let tool = match operation.tool.as_deref() {
+        // A `#[tool]` without an argument has the name of its method.
+        Some("") => Some(name.clone()),
+        tool => tool.map(str::to_owned),
+    };
+
     Some(Method {
         has_envelope,
         kept: types.kept_names(span, &params),
@@ -244,24 +254,20 @@ fn read_method(
         span,
         docs: inspect::docs(&syntax.function.attrs),
         summary: operation.summary.clone(),
-        tags: if operation.tags.is_empty() {
-            vec![service.to_owned()]
-        } else {
-            operation.tags.clone()
-        },
+        tags,
         hidden: operation.hidden,
         exposure: operation.exposure.unwrap_or_default(),
         skips_grpc: operation.skips_grpc,
         context,
         security: operation.security.clone().unwrap_or_default(),
+        // `#[security(none)]` has no schemes: authentication is absent, not optional.
         anonymous: operation.has_none && operation.security != Some(Vec::new()),
-        // A method with `none` in its `#[security]` does not inherit roles and scopes.
-        roles: operation.roles.clone().filter(|_| !operation.has_none).unwrap_or_default(),
-        scopes: operation.scopes.clone().filter(|_| !operation.has_none).unwrap_or_default(),
+        roles,
+        scopes,
         callers: operation.callers.clone().unwrap_or_default(),
         annotations: operation.annotations.clone(),
         idempotency_key: operation.idempotency_key,
-        tool: operation.tool.clone().map(|tool| if tool.is_empty() { name.clone() } else { tool }),
+        tool,
         deprecated: inspect::is_deprecated(&syntax.function.attrs),
         verb,
         path,
@@ -274,8 +280,87 @@ fn read_method(
     })
 }
 
+/// The route of a method, from its attribute or from its name.
+struct MethodRoute {
+    verb: Verb,
+    path: PathTemplate,
+    /// Span of the attribute's path, or of the method's name if there is no attribute.
+    route_span: Span,
+}
+
+/// Returns the route of a method's attribute, or else derives one from the method's name. Warns of
+/// a route that is probably unintended.
+fn read_route(
+    types: &mut Types<'_>,
+    module: ModuleId,
+    service: &str,
+    syntax: &MethodSyntax<'_>,
+    style: RouteStyle,
+) -> MethodRoute {
+    if let Some(route) = &syntax.route {
+        if let Some(warning) = &route.warning {
+            types.modules.found(module, warning.clone(), Reporter::Build);
+        }
+        let route_span = types.modules.span(module, route.span);
+        return MethodRoute { verb: route.verb, path: route.path.clone(), route_span };
+    }
+
+    let ident = &syntax.function.sig.ident;
+    let (verb, path) = route_of(service, &ident_text(ident), style);
+    // `parse_trait` clears this flag: it reads traits whose methods aren't served as routes.
+    if types.in_signature {
+        warn_of_misleading_name(types, module, ident, verb, &path);
+    }
+    MethodRoute { verb, path, route_span: types.modules.span(module, ident.span()) }
+}
+
+/// Warns if a method's name suggests another route than `verb` and `path`, which were derived from it.
+fn warn_of_misleading_name(
+    types: &mut Types<'_>,
+    module: ModuleId,
+    ident: &syn::Ident,
+    verb: Verb,
+    path: &PathTemplate,
+) {
+    let name = ident_text(ident);
+
+    // `route_of` doesn't take these two prefixes for verbs.
+    for prefix in ["patch", "head"] {
+        if name.starts_with(&format!("{prefix}_")) {
+            let message = format!("`{name}` has the route `POST {path}`");
+            let help = format!(
+                "for {}, write `#[{prefix}(\"/…\")]`; to keep this route, `#[post(\"{path}\")]`",
+                prefix.to_uppercase()
+            );
+            types.tolerate(module, ident.span(), message, help);
+        }
+    }
+
+    if name.contains(char::is_uppercase) {
+        let message = format!("`{name}` has the route `{} {path}`", verb.as_str());
+        let help = "write the name in snake case, as in `get_book`, or add a route attribute";
+        types.tolerate(module, ident.span(), message, help);
+    }
+}
+
+/// Returns the wire name of the path parameter that a placeholder refers to. `written` and `params`
+/// list the same parameters in the same order.
+fn wire_name_of(
+    placeholder: &str,
+    written: &[ParamSyntax<'_>],
+    params: &[Param],
+) -> Option<String> {
+    for (syntax, param) in written.iter().zip(params) {
+        if param.place == Place::Path && syntax.path_name() == placeholder {
+            return Some(param.wire.clone());
+        }
+    }
+    None
+}
+
 /// Reports the placeholders whose parameter has another location. A server ignores their values,
-/// but a client has none to send.
+/// but a client has none to send. So this is an error, and returns `None`, only if the client is
+/// generated.
 fn check_placeholders(
     types: &mut Types<'_>,
     module: ModuleId,
@@ -316,62 +401,67 @@ fn success_status(types: &mut Types<'_>, declared: Option<u16>, output: Option<&
     declared.unwrap_or(200)
 }
 
-/// Splits off a leading `Context` and returns its principal type and the remaining parameters.
+/// The `Context` parameter of a method.
+enum ContextParam {
+    Absent,
+    Present {
+        /// The type `P` of `Context<P>` as Rust code; `()` for a plain `Context`.
+        principal: String,
+    },
+    /// An error was reported for it.
+    Invalid,
+}
+
+/// Splits off a leading `Context`, and returns it with the remaining parameters. A `Context` in
+/// another position is reported, and then no parameters remain.
 fn read_context<'p, 'a>(
     types: &mut Types<'_>,
     module: ModuleId,
     params: &'p [ParamSyntax<'a>],
-) -> (Result<Option<String>, ()>, &'p [ParamSyntax<'a>]) {
-    let Some((first, rest)) = params.split_first() else { return (Ok(None), params) };
-    if let Some(late) = rest.iter().find(|param| principal(types, module, param.ty).is_some()) {
+) -> (ContextParam, &'p [ParamSyntax<'a>]) {
+    let Some((first, rest)) = params.split_first() else { return (ContextParam::Absent, params) };
+    let misplaced = rest.iter().find(|param| context_path(types, module, param.ty).is_some());
+    if let Some(param) = misplaced {
         let finding =
-            Finding::new(late.ident.span(), "the `Context` must be the first parameter", "")
+            Finding::new(param.ident.span(), "the `Context` must be the first parameter", "")
                 .with_help("move it directly after `&self`");
         types.modules.found(module, finding, Reporter::Build);
-        return (Err(()), &[]);
+        return (ContextParam::Invalid, &[]);
     }
-    match principal(types, module, first.ty) {
-        None => (Ok(None), params),
-        Some(None) => (Ok(Some("()".to_owned())), rest),
-        Some(Some(ty)) => (types.rust_text(module, ty).map(Some).ok_or(()), rest),
+
+    let Some(path) = context_path(types, module, first.ty) else {
+        return (ContextParam::Absent, params);
+    };
+    let principal = match inspect::types_of(path).first() {
+        Some(argument) => types.principal_code(module, argument),
+        None => Some("()".to_owned()),
+    };
+    match principal {
+        Some(principal) => (ContextParam::Present { principal }, rest),
+        None => (ContextParam::Invalid, rest),
     }
 }
 
-/// Returns `Some` if the type is `Context`, with its type argument if it has one.
-fn principal<'t>(
+/// Returns the path of a type as it is written, if that type is `doudou_rt::Context`.
+fn context_path<'t>(
     types: &mut Types<'_>,
     module: ModuleId,
     ty: &'t syn::Type,
-) -> Option<Option<&'t syn::Type>> {
-    let syn::Type::Path(path) = ty else { return None };
-    let segments = segments_of(&path.path);
-    let found = types.modules.resolve_across(module, &segments)?;
-    let is_context = matches!(found, Resolved::Extern(full) if full == ["doudou_rt", "Context"]);
-    is_context.then(|| arguments(&path.path).next())
-}
-
-/// The types between the angle brackets of a path.
-fn arguments(path: &syn::Path) -> impl Iterator<Item = &syn::Type> {
-    let arguments = path.segments.last().and_then(|last| match &last.arguments {
-        syn::PathArguments::AngleBracketed(arguments) => Some(&arguments.args),
+) -> Option<&'t syn::Path> {
+    let syn::Type::Path(written) = ty else { return None };
+    match types.modules.resolve_across(module, &segments_of(&written.path))? {
+        Resolved::Extern(full) if full == ["doudou_rt", "Context"] => Some(&written.path),
         _ => None,
-    });
-    arguments.into_iter().flatten().filter_map(|argument| match argument {
-        syn::GenericArgument::Type(ty) => Some(ty),
-        _ => None,
-    })
+    }
 }
 
 impl Types<'_> {
-    /// Returns the Rust code for a type that needs no schema.
-    fn rust_text(&mut self, module: ModuleId, ty: &syn::Type) -> Option<String> {
+    /// Returns a principal type as generated code must spell it, or `None` after reporting an error.
+    /// Unlike the types of requests and responses, it needs no schema.
+    fn principal_code(&mut self, module: ModuleId, ty: &syn::Type) -> Option<String> {
         let syn::Type::Path(path) = ty else {
-            return self.refuse(
-                module,
-                ty.span(),
-                "the principal must be a named type",
-                Some("write a struct".into()),
-            );
+            let message = "the principal must be a named type";
+            return self.refuse(module, ty.span(), message, Some("write a struct".into()));
         };
         let name = match self.modules.resolve(module, &segments_of(&path.path)) {
             Some(Resolved::Item(id)) => {
@@ -382,26 +472,36 @@ impl Types<'_> {
             Some(Resolved::Extern(full)) if is_builtin(&full[0]) => full.concat(),
             _ => return self.unknown(module, &path.path),
         };
-        let inner: Option<Vec<_>> =
-            arguments(&path.path).map(|ty| self.rust_text(module, ty)).collect();
-        let inner = inner?.join(", ");
-        Some(if inner.is_empty() { name } else { format!("{name}<{inner}>") })
+
+        let mut arguments = Vec::new();
+        for argument in inspect::types_of(&path.path) {
+            arguments.push(self.principal_code(module, argument)?);
+        }
+        if arguments.is_empty() {
+            return Some(name);
+        }
+        Some(format!("{name}<{}>", arguments.join(", ")))
     }
 }
 
-/// Derives a route from a method name: `get_user_posts` is `GET /user/posts`.
+/// Derives a route from a method name: `get_user_posts` is `GET /user/posts`. A name that doesn't
+/// start with the word `get`, `post`, `put` or `delete` gets `POST`.
 fn route_of(service: &str, name: &str, style: RouteStyle) -> (Verb, PathTemplate) {
     let words: Vec<&str> = name.split('_').filter(|word| !word.is_empty()).collect();
     let verb = words.first().and_then(|first| match *first {
         "get" | "post" | "put" | "delete" => Verb::from_attribute(first),
         _ => None,
     });
-    let words = if verb.is_some() { &words[1..] } else { &words[..] };
+    let path_words = if verb.is_some() { &words[1..] } else { &words[..] };
+
     let path = match style {
-        RouteStyle::Words => PathTemplate::literal(words.iter().copied()),
+        RouteStyle::Words => PathTemplate::literal(path_words.iter().copied()),
         RouteStyle::Method => {
-            let method = (!words.is_empty()).then(|| words.concat().to_lowercase());
-            PathTemplate::literal([service.to_lowercase()].into_iter().chain(method))
+            let mut segments = vec![service.to_lowercase()];
+            if !path_words.is_empty() {
+                segments.push(path_words.concat().to_lowercase());
+            }
+            PathTemplate::literal(segments)
         }
     };
     (verb.unwrap_or(Verb::Post), path)

@@ -1,6 +1,6 @@
 //! Finds the columns of tables that a method would leak in its response, or erase with its request.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use doudou_text::keep::KEEP;
 use doudou_text::secret::is_stored_secret;
@@ -9,52 +9,55 @@ use syn::{Item, ItemStruct};
 
 use crate::diagnostics::Span;
 use crate::model::types::reachable;
-use crate::model::{ErrorVariant, Field, Method, Service, Type, TypeId, TypeKind, ident_text};
+use crate::model::{
+    ErrorVariant, Field, Method, Service, Type, TypeId, TypeKind, TypeRef, ident_text,
+};
 use crate::parse::attributes::serde;
 use crate::parse::inspect::{derives, name_span};
 use crate::parse::state::Types;
 
 /// A field of a table that is dangerous in an API.
 struct Column {
+    /// The struct that declares the field.
     owner: TypeId,
     name: String,
     span: Span,
 }
 
+/// A dangerous column, and the methods that send or take it.
+struct ColumnUses<'m> {
+    column: Column,
+    methods: Vec<&'m Method>,
+}
+
 /// Returns the names of the settings in `#[dd(…)]` attributes.
-fn settings(attrs: &[syn::Attribute]) -> BTreeSet<String> {
-    let lists = attrs.iter().filter(|attribute| attribute.path().is_ident("dd"));
-    let tokens = lists
-        .filter_map(|attribute| attribute.meta.require_list().ok())
-        .flat_map(|list| list.tokens.clone());
-    tokens
-        .filter(|token| matches!(token, TokenTree::Ident(_)))
-        .map(|token| token.to_string())
-        .collect()
+fn dd_settings(attrs: &[syn::Attribute]) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for attribute in attrs.iter().filter(|attribute| attribute.path().is_ident("dd")) {
+        let Ok(list) = attribute.meta.require_list() else { continue };
+        for token in list.tokens.clone() {
+            if let TokenTree::Ident(name) = token {
+                names.insert(name.to_string());
+            }
+        }
+    }
+    names
 }
 
 /// Whether `Db::update` writes a field with these settings.
 fn is_updated(settings: &BTreeSet<String>) -> bool {
-    let spared = ["skip", "pk", "auto", "generated", "on_update", "deleted", "tenant"];
+    let never_updated = ["skip", "pk", "auto", "generated", "on_update", "deleted", "tenant"];
     // Beside `live`, the default value of the field's type may mark the row as deleted.
-    settings.contains("live") || !spared.iter().any(|name| settings.contains(*name))
+    settings.contains("live") || !never_updated.iter().any(|name| settings.contains(*name))
 }
 
 impl Types<'_> {
+    /// Reports the methods that send a secret column, or take a row without one of its columns.
+    /// Each is an error in the edition, and otherwise a warning.
     pub(super) fn check_rows(&mut self, service: &Service) {
-        let sent = service.methods.iter().flat_map(|method| {
-            let variants = method.error.iter().flat_map(|error| &self.errors[*error].variants);
-            let members =
-                variants.flat_map(ErrorVariant::all_fields).filter(|field| !field.write_only);
-            let roots =
-                members.map(|field| &field.ty).chain(&method.output).chain(&service.error_format);
-            roots.map(move |root| (method, &root.ty))
-        });
-        let leaks = self.uses(self.secrets(), sent, |field| field.write_only);
-        let taken = service.methods.iter();
-        let taken =
-            taken.flat_map(|method| method.params.iter().map(move |param| (method, &param.ty.ty)));
-        let erasures = self.uses(self.hidden_columns(), taken, |field| field.read_only);
+        let leaks = self.leaks(service);
+        let erasures = self.erasures(service);
+
         self.refuse_uses(&leaks, "return another struct without this field", |method, column| {
             format!("`{method}` sends `{column}`, which looks like a stored secret")
         });
@@ -63,8 +66,48 @@ impl Types<'_> {
         });
     }
 
-    /// Returns the struct of a type if it has one of these derives.
-    fn deriving(&self, id: TypeId, names: &[&str]) -> Option<ItemStruct> {
+    /// Pairs each secret column with the methods whose result or errors contain it.
+    fn leaks<'m>(&self, service: &'m Service) -> Vec<ColumnUses<'m>> {
+        let secrets = self.secret_columns();
+        if secrets.is_empty() {
+            return Vec::new();
+        }
+
+        let mut senders: Vec<Vec<&Method>> = vec![Vec::new(); self.defs.len()];
+        for method in &service.methods {
+            let mut sent: Vec<&TypeRef> = Vec::new();
+            if let Some(error) = method.error {
+                let fields = self.errors[error].variants.iter().flat_map(ErrorVariant::all_fields);
+                sent.extend(fields.filter(|field| !field.write_only).map(|field| &field.ty));
+            }
+            sent.extend(&method.output);
+            sent.extend(&service.error_format);
+
+            for type_ref in sent {
+                type_ref.ty.each_named(&mut |id| senders[id.0].push(method));
+            }
+        }
+        self.find_uses(secrets, &senders, |field| field.write_only)
+    }
+
+    /// Pairs each hidden column with the methods whose parameters contain its row.
+    fn erasures<'m>(&self, service: &'m Service) -> Vec<ColumnUses<'m>> {
+        let hidden = self.hidden_columns();
+        if hidden.is_empty() {
+            return Vec::new();
+        }
+
+        let mut takers: Vec<Vec<&Method>> = vec![Vec::new(); self.defs.len()];
+        for method in &service.methods {
+            for param in &method.params {
+                param.ty.ty.each_named(&mut |id| takers[id.0].push(method));
+            }
+        }
+        self.find_uses(hidden, &takers, |field| field.read_only)
+    }
+
+    /// Returns the declaration of a type if it is a struct with one of these derives.
+    fn struct_deriving(&self, id: TypeId, names: &[&str]) -> Option<ItemStruct> {
         match &*self.modules.item(self.origins[id.0].item) {
             Item::Struct(item) if derives(&item.attrs).any(|derive| names.contains(&&*derive)) => {
                 Some(item.clone())
@@ -75,16 +118,18 @@ impl Types<'_> {
 
     /// Lists the secrets of rows. Other types, such as a login's result, are written in order to be
     /// sent.
-    fn secrets(&self) -> Vec<Column> {
-        let is_row = |id: &TypeId| self.deriving(*id, &["Table", "FromRow"]).is_some();
+    fn secret_columns(&self) -> Vec<Column> {
+        let is_row = |id: &TypeId| self.struct_deriving(*id, &["Table", "FromRow"]).is_some();
         let rows: Vec<_> =
             (0..self.defs.len()).map(TypeId).filter(is_row).map(Type::Named).collect();
+
         let mut found = Vec::new();
         for owner in reachable(rows.iter(), &self.defs) {
-            for Field { name, wire, span, ty, write_only, .. } in self.defs[owner.0].kind.fields() {
-                let is_secret = is_stored_secret(name) || is_stored_secret(wire);
-                if !write_only && is_secret && self.can_hold_secret(&ty.ty) {
-                    found.push(Column { owner, name: name.clone(), span: *span });
+            for field in self.defs[owner.0].kind.fields() {
+                let has_secret_name =
+                    is_stored_secret(&field.name) || is_stored_secret(&field.wire);
+                if !field.write_only && has_secret_name && self.can_hold_secret(&field.ty.ty) {
+                    found.push(Column { owner, name: field.name.clone(), span: field.span });
                 }
             }
         }
@@ -101,32 +146,48 @@ impl Types<'_> {
         }
     }
 
+    /// Whether a type derives `Table`, and has neither the setting `skip` nor `view`.
+    fn is_writable_table(&self, id: TypeId) -> bool {
+        let Some(item) = self.struct_deriving(id, &["Table"]) else { return false };
+        let settings = dd_settings(&item.attrs);
+        !settings.contains("skip") && !settings.contains("view")
+    }
+
     /// Lists the columns that get a default when a caller sends back the row that it has received.
+    /// The structs that a table embeds are searched too.
     fn hidden_columns(&self) -> Vec<Column> {
-        let is_table = |id: &TypeId| {
-            let own = self.deriving(*id, &["Table"]).map(|item| settings(&item.attrs));
-            own.is_some_and(|own| !own.contains("skip") && !own.contains("view"))
-        };
-        let mut pending: Vec<_> = (0..self.defs.len()).map(TypeId).filter(is_table).collect();
+        let all_types = (0..self.defs.len()).map(TypeId);
+        let mut pending: Vec<_> = all_types.filter(|id| self.is_writable_table(*id)).collect();
         let mut seen = BTreeSet::new();
         let mut found = Vec::new();
         while let Some(owner) = pending.pop() {
+            if !seen.insert(owner) {
+                continue;
+            }
             let (module, _) = self.origins[owner.0].item;
             let item = self.modules.item(self.origins[owner.0].item);
-            let (Item::Struct(item), true) = (&*item, seen.insert(owner)) else { continue };
-            let fields = self.defs[owner.0].kind.fields().into_iter();
-            let fields: HashMap<_, _> = fields.map(|field| (&field.name, field)).collect();
-            for written in &item.fields {
-                let name = written.ident.as_ref().map(ident_text).unwrap_or_default();
-                let own = settings(&written.attrs);
-                let field = fields.get(&name);
-                let serde = serde::read(&written.attrs, serde::On::Field, &mut Vec::new());
-                if serde.skip_deserializing.is_some()
-                    || field.is_some_and(|field| field.write_only && !field.required)
+            let Item::Struct(item) = &*item else { continue };
+            let model_fields = self.defs[owner.0].kind.fields();
+            let by_name: HashMap<_, _> =
+                model_fields.into_iter().map(|field| (&field.name, field)).collect();
+
+            // The syntax is read, because the model lacks the fields that serde skips entirely.
+            for declared in &item.fields {
+                let name = declared.ident.as_ref().map(ident_text).unwrap_or_default();
+                let settings = dd_settings(&declared.attrs);
+                let field = by_name.get(&name);
+                let serde = serde::read(&declared.attrs, serde::On::Field, &mut Vec::new());
+
+                let gets_default = serde.skip_deserializing.is_some()
+                    || field.is_some_and(|field| field.write_only && !field.required);
+                if gets_default {
+                    if is_updated(&settings) {
+                        let span = self.modules.span(module, name_span(declared));
+                        found.push(Column { owner, name, span });
+                    }
+                } else if settings.contains("embed")
+                    && let Some(field) = field
                 {
-                    let span = self.modules.span(module, name_span(written));
-                    found.extend(is_updated(&own).then_some(Column { owner, name, span }));
-                } else if let Some(field) = field.filter(|_| own.contains("embed")) {
                     field.ty.ty.each_named(&mut |id| pending.push(id));
                 }
             }
@@ -134,72 +195,80 @@ impl Types<'_> {
         found
     }
 
-    /// Pairs each column with the methods whose `roots` contain it, outside of skipped fields.
-    fn uses<'m: 't, 't>(
+    /// Pairs each column with the methods that use its struct at any depth, except through a field
+    /// that `is_skipped`. Columns and methods are returned in source order.
+    ///
+    /// `direct_users` has, for each type, the methods that use it directly.
+    fn find_uses<'m>(
         &self,
         columns: Vec<Column>,
-        roots: impl Iterator<Item = (&'m Method, &'t Type)>,
+        direct_users: &[Vec<&'m Method>],
         is_skipped: fn(&Field) -> bool,
-    ) -> Vec<(Column, Vec<&'m Method>)> {
-        if columns.is_empty() {
-            return Vec::new();
-        }
-        let mut users = vec![Vec::new(); self.defs.len()];
-        roots.for_each(|(method, ty)| ty.each_named(&mut |id| users[id.0].push(method)));
-        let mut containers = vec![Vec::new(); self.defs.len()];
+    ) -> Vec<ColumnUses<'m>> {
+        // For each type, the types whose bodies contain it.
+        let mut containers: Vec<Vec<TypeId>> = vec![Vec::new(); self.defs.len()];
         for outer in (0..self.defs.len()).map(TypeId) {
             for part in self.parts_of(outer, is_skipped) {
                 part.each_named(&mut |id| containers[id.0].push(outer));
             }
         }
-        let with_methods = |column: Column| {
-            let mut methods = Vec::<&Method>::new();
+
+        // A generic type is reached once for each instantiation, so columns are merged by span.
+        let mut by_span: BTreeMap<Span, ColumnUses<'m>> = BTreeMap::new();
+        for column in columns {
             let mut pending = vec![column.owner];
             let mut seen = BTreeSet::from([column.owner]);
+            let uses = by_span
+                .entry(column.span)
+                .or_insert_with(|| ColumnUses { column, methods: Vec::new() });
             while let Some(id) = pending.pop() {
-                methods.extend(&users[id.0]);
-                pending.extend(containers[id.0].iter().filter(|outer| seen.insert(**outer)));
+                uses.methods.extend(&direct_users[id.0]);
+                for &outer in &containers[id.0] {
+                    if seen.insert(outer) {
+                        pending.push(outer);
+                    }
+                }
             }
-            (column, methods)
-        };
-        let mut found: Vec<_> = columns.into_iter().map(with_methods).collect();
-        // A generic type is reached once for each instantiation.
-        found.sort_by_key(|(column, _)| column.span);
-        found.dedup_by(|(column, methods), (first, all)| {
-            all.extend(methods.iter().filter(|_| column.span == first.span));
-            column.span == first.span
-        });
-        for (_, methods) in &mut found {
-            methods.sort_by_key(|method| method.span);
-            methods.dedup_by_key(|method| method.span);
         }
-        found
+
+        for uses in by_span.values_mut() {
+            uses.methods.sort_by_key(|method| method.span);
+            uses.methods.dedup_by_key(|method| method.span);
+        }
+        by_span.into_values().collect()
     }
 
     /// Reports each use of a column, unless a comment on the field or the method covers it.
+    /// `message` gets the names of the method and of the column.
     fn refuse_uses(
         &mut self,
-        uses: &[(Column, Vec<&Method>)],
-        cure: &str,
+        uses: &[ColumnUses<'_>],
+        advice: &str,
         message: fn(&str, &str) -> String,
     ) {
-        for (Column { owner, name, span }, methods) in uses {
-            let column = format!("{}.{name}", self.origins[owner.0].name);
+        for ColumnUses { column, methods } in uses {
+            let full_name = format!("{}.{}", self.origins[column.owner.0].name, column.name);
             for method in methods {
                 // A comment for several methods must name each, so that it can't hide a later one.
-                let is_kept = self.modules.sources.keep_comments(*span).iter().any(|comment| {
-                    comment.has("all")
-                        || comment.has(&method.name)
-                        || comment.is_bare() && methods.len() == 1
-                });
-                if !is_kept {
-                    let help = format!(
-                        "{cure}. If the field is harmless in every method, write `{KEEP} all` above it"
-                    );
-                    let found =
-                        self.refusal(message(&method.name, &column), method.span).about(name);
-                    self.push_unless_kept(found.with_secondary(*span, "the field").with_help(help));
+                let is_kept =
+                    self.modules.sources.keep_comments(column.span).iter().any(|comment| {
+                        comment.has("all")
+                            || comment.has(&method.name)
+                            || (comment.is_bare() && methods.len() == 1)
+                    });
+                if is_kept {
+                    continue;
                 }
+
+                let help = format!(
+                    "{advice}. If the field is harmless in every method, write `{KEEP} all` above it"
+                );
+                let diagnostic = self
+                    .refusal(message(&method.name, &full_name), method.span)
+                    .about(&column.name)
+                    .with_secondary(column.span, "the field")
+                    .with_help(help);
+                self.push_unless_kept(diagnostic);
             }
         }
     }

@@ -7,7 +7,7 @@ use syn::parse::Parser;
 use syn::spanned::Spanned;
 use syn::{Attribute, FnArg, Item, ItemTrait, Pat, TraitItem, TypeParamBound};
 
-use super::implementations::Files;
+use super::package_files::Files;
 use crate::diagnostics::{Diagnostic, Reporter};
 use crate::model::{Method, Place, Type, Verb, is_bytes, lower_camel};
 use crate::parse::attributes::{Target, is_ours, stray};

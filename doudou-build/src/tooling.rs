@@ -14,7 +14,7 @@ use crate::model::Service;
 pub use crate::model::formats::{FORMAT_ALIASES, FORMAT_TYPES};
 pub use crate::model::jackson::jackson_schema;
 use crate::parse::modules::{ItemId, ModuleId, Modules};
-use crate::project::Manifest;
+use crate::project::{Manifest, Targets};
 #[cfg(feature = "grpc")]
 pub use crate::proto::Proto;
 pub use crate::public::{Member, PublicApi};
@@ -28,7 +28,8 @@ pub struct OtherPackage(Manifest);
 impl OtherPackage {
     /// Reads the manifest in a folder. Returns `None` if there is no package.
     pub fn read(folder: &Path) -> Option<Self> {
-        Some(Self(Manifest::read(folder))).filter(|package| package.0.name().is_some())
+        let manifest = Manifest::read(folder);
+        if manifest.name().is_some() { Some(Self(manifest)) } else { None }
     }
 
     /// Returns the package's name.
@@ -55,7 +56,7 @@ impl OtherPackage {
 
     /// Returns the names of the dependencies in Rust code.
     pub fn dependencies(&self) -> Vec<String> {
-        self.0.dependencies().iter().map(|(name, _)| name.replace('-', "_")).collect()
+        self.0.dependency_identifiers()
     }
 
     /// Returns the name of doudou-rt in Rust code.
@@ -65,24 +66,25 @@ impl OtherPackage {
 
     /// Whether the package enables a feature of doudou-rt.
     pub fn has_feature(&self, name: &str) -> bool {
-        crate::project::dependency_features(&self.0.dir, "doudou-rt")
-            .iter()
-            .any(|feature| feature == name)
+        let features = crate::project::dependency_features(&self.0.dir, "doudou-rt");
+        features.iter().any(|feature| feature == name)
     }
 
     /// Returns the root files of the library and of the binaries.
     pub fn crate_roots(&self) -> Vec<PathBuf> {
-        self.0.crate_roots(&self.0.library(), false)
+        self.0.crate_roots(&self.0.library(), Targets::LibraryAndBinaries)
     }
 
     /// Makes a builder generate what it would in this package's build script.
     pub fn adopt(&self, mut builder: crate::Builder) -> crate::Builder {
-        builder.settings.package =
-            Some(std::path::absolute(&self.0.dir).unwrap_or_else(|_| self.0.dir.clone()));
-        let features = self.0.default_features().into_iter();
-        let features = features.map(|feature| (format!("feature = {feature:?}"), true));
-        // The script's own `.cfg(…)` comes later, and wins.
-        builder.settings.cfg.splice(..0, features);
+        let folder = std::path::absolute(&self.0.dir).unwrap_or_else(|_| self.0.dir.clone());
+        builder.settings.package = Some(folder);
+
+        let features = self.0.default_features();
+        let options = features.into_iter().map(|feature| (format!("feature = {feature:?}"), true));
+        // They go in front: the script's own `.cfg(…)` comes later, and wins.
+        builder.settings.cfg.splice(..0, options);
+
         let root = self.root(&builder);
         builder.root(root)
     }
@@ -105,14 +107,16 @@ impl OtherPackage {
             tree.crates = self.0.crates(tree.cfg.get_or_insert_default());
             tree.runtime = self.0.runtime_alias();
             tree.extern_types = builder.settings.options.externs.keys().cloned().collect();
-            if tree.load_root(&root).is_some() {
-                let mut found = crate::stored_jobs::read(tree, self.name(), &builder);
-                found.retain(|job| {
-                    jobs.iter()
-                        .all(|other| (&other.kind, other.is_topic) != (&job.kind, job.is_topic))
-                });
-                jobs.append(&mut found);
+            if tree.load_root(&root).is_none() {
+                continue;
             }
+
+            // Two crates may declare the same job. That of the first one counts.
+            let mut found = crate::stored_jobs::read(tree, self.name(), &builder);
+            found.retain(|job| {
+                !jobs.iter().any(|known| known.kind == job.kind && known.is_topic == job.is_topic)
+            });
+            jobs.append(&mut found);
         }
         jobs
     }
@@ -122,6 +126,7 @@ impl OtherPackage {
         let folder = crate_root.parent().unwrap_or(crate_root);
         let mut tree = Modules::new(Sources::new(&self.0.dir), folder);
         let mut cfg = builder.settings.checked_cfg().unwrap_or_default();
+        // An option that the builder sets wins over one that the script prints.
         for option in self.0.constant_cfgs() {
             cfg.options.entry(option).or_insert(true);
         }
@@ -193,6 +198,7 @@ pub fn baseline_path(builder: &crate::Builder) -> Option<&Path> {
 /// # Errors
 /// The path isn't that of a TypeScript module, or the file exists and was not generated.
 pub fn typescript(service: &Service, path: &Path) -> Result<String, crate::Error> {
+    // Only the checks of the existing file are needed, not its text.
     crate::generate::typescript::previous(path)?;
     Ok(crate::emit::typescript::emit(service))
 }
@@ -205,18 +211,30 @@ pub fn item_path(modules: &mut Modules, item: ItemId) -> Option<String> {
 /// Returns the OpenAPI document of a service as JSON, with its `#[hidden]` methods.
 pub fn whole_document(service: &Service) -> String {
     let mut service = service.clone();
-    service.methods.iter_mut().for_each(|method| method.hidden = false);
+    for method in &mut service.methods {
+        method.hidden = false;
+    }
     crate::emit::document(&service, crate::OpenApiVersion::default())
 }
 
 /// Returns the methods that accept API keys without asking for a scope, and whether `Sessions` refuses
 /// a key with scopes there. It is empty if no method asks a key for a scope.
 pub fn unscoped_methods(service: &Service) -> (Vec<&str>, bool) {
-    let with_keys = service.methods.iter().filter(|method| method.accepts_keys());
-    let (unscoped, scoped): (Vec<_>, Vec<_>) =
-        with_keys.partition(|method| method.scopes.is_empty());
-    let names = unscoped.into_iter().filter(|_| !scoped.is_empty()).map(|method| &*method.name);
-    (names.collect(), service.has_edition)
+    let mut unscoped = Vec::new();
+    let mut has_scoped_method = false;
+    for method in service.methods.iter().filter(|method| method.accepts_keys()) {
+        if method.scopes.is_empty() {
+            unscoped.push(method.name.as_str());
+        } else {
+            has_scoped_method = true;
+        }
+    }
+    if !has_scoped_method {
+        unscoped.clear();
+    }
+
+    // Only the edition refuses such a key. Without it, the call passes with a warning.
+    (unscoped, service.has_edition)
 }
 
 /// Maps changes of the OpenAPI document to the source spans that caused them.

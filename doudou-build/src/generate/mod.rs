@@ -21,7 +21,7 @@ use crate::emit::{self, FileNames, Products, frame};
 use crate::error::{Error, copy_command};
 use crate::handover::{self, Entry};
 use crate::model::Service;
-use crate::parse::modules::{ModuleId, Modules};
+use crate::parse::modules::{GeneratedFile, ModuleId, Modules};
 use crate::project::{Lints, Located, Locator, Manifest, check_edition, has_edition};
 use crate::{cargo, check, parse};
 
@@ -62,15 +62,17 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         root: &paths.root,
         file: &paths.source,
         module: settings.module.as_deref(),
-        output: ([&paths.name, &paths.alias], paths.output("rs")),
+        output: GeneratedFile {
+            names: [paths.name.clone(), paths.alias.clone()],
+            path: paths.output("rs"),
+        },
         cfg: settings.checked_cfg()?,
         extern_types: settings.options.externs.keys().map(|path| path.replace("r#", "")).collect(),
     };
     let Located { modules, module, foreign, undeclared } = locator.locate()?;
     let Products { server, client, mock, .. } = settings.products;
     let sides = check::Sides { server, client, mock };
-    let dependencies =
-        manifest.dependencies().iter().map(|dependency| dependency.0.replace('-', "_")).collect();
+    let dependencies = manifest.dependency_identifiers();
     let omits_garde = server && manifest.omits_garde(&settings.checked_cfg()?);
     let mut missing_features = vec![("bigdecimal", "serde"), ("time", "serde-human-readable")];
     missing_features.retain(|(package, feature)| {

@@ -10,7 +10,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 use std::{env, fs};
 
-use super::Manifest;
+use super::{Manifest, Targets};
 
 /// Groups that generated code can't always satisfy. rustc accepts the allowance of a lint that only
 /// its group forbids, with a note about future versions.
@@ -36,7 +36,7 @@ impl Lints {
         let manifest = Manifest::read(dir);
         let mut names: Vec<_> = manifest.forbidden_lints().chain(in_flags()).collect();
         // A module may belong to any crate of the package.
-        let roots = Some(manifest.crate_roots(file, false))
+        let roots = Some(manifest.crate_roots(file, Targets::LibraryAndBinaries))
             .filter(|roots| !roots.iter().any(|root| root == file));
         for source in roots.into_iter().flatten().chain([file.to_owned()]) {
             names.extend(in_source(&fs::read_to_string(source).unwrap_or_default()));

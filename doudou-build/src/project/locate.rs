@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use super::files;
-use super::manifest::Manifest;
+use super::manifest::{Manifest, Targets};
 use crate::error::Error;
 use crate::model::identifiers::escape;
 use crate::parse::cfg::{Cfg, Features};
-use crate::parse::modules::{ModuleId, Modules, encoding};
+use crate::parse::modules::{GeneratedFile, ModuleId, Modules, encoding};
 use crate::source::{Sources, Unreadable, same_file};
 
 /// The inputs of the search.
@@ -16,11 +16,11 @@ pub(crate) struct Locator<'a> {
     pub(crate) manifest: &'a Manifest,
     /// The directory that the build script's paths are relative to.
     pub(crate) root: &'a Path,
+    /// The source file of the service.
     pub(crate) file: &'a Path,
     /// The value of `Builder::module`.
     pub(crate) module: Option<&'a str>,
-    /// The names by which the generated file can be included, and its path.
-    pub(crate) output: ([&'a str; 2], PathBuf),
+    pub(crate) output: GeneratedFile,
     pub(crate) cfg: Cfg,
     pub(crate) extern_types: Vec<String>,
 }
@@ -37,11 +37,18 @@ pub(crate) struct Located {
 }
 
 impl Locator<'_> {
+    /// Finds the file's module, and reads it with its descendants.
     pub(crate) fn locate(&self) -> Result<Located, Error> {
         let mut searched = Vec::new();
         let mut located = self.search(&mut searched)?;
-        let read = searched.iter().flat_map(|tree| tree.sources.paths());
-        for path in read.chain(self.manifest.files.iter().map(|path| &**path)) {
+
+        // An edit to one of these files could change the result, so the build script watches them.
+        for tree in &searched {
+            for path in tree.sources.paths() {
+                located.modules.sources.watch(path);
+            }
+        }
+        for path in &self.manifest.files {
             located.modules.sources.watch(path);
         }
         Ok(located)
@@ -51,119 +58,199 @@ impl Locator<'_> {
     /// module from the file's path. `searched` receives the crates that lack the file.
     fn search(&self, searched: &mut Vec<Modules>) -> Result<Located, Error> {
         let explicit = self.module.map(module_path).transpose()?;
-        let first = explicit.as_ref().map(|path| &*path[0]);
-        let named_crate = first.filter(|segment| !["crate", "self", "super"].contains(segment));
-        let is_crate = named_crate.is_some_and(|name| self.manifest.has_crate(name));
-        if !is_crate && let Some((mut tree, module)) = self.find(self.manifest, false, searched) {
-            let Some(path) = explicit.as_deref().filter(|path| path[0] == "crate") else {
-                let library = self.library_for_program(&mut tree, module, searched);
-                tree.compiled = library.as_ref().map(|_| true);
-                return Ok(found(tree, module, library.as_deref()));
-            };
-            if tree.undeclared(&path[1..]).is_none() {
-                return Ok(found(tree, module, None));
-            }
-            // Another crate of the package may declare the file under the given path.
-            let roots = self.manifest.crate_roots(self.file, true);
-            let mut others = roots.iter().filter_map(|root| self.open(root, self.manifest, false));
-            if others.all(|mut other| other.undeclared(&path[1..]).is_some()) {
-                return Err(Error::option(format!(
-                    "there is no module `{}`: write `.module({:?})`, or remove the call",
-                    path.join("::"),
-                    tree.rust_path(module),
-                )));
-            }
-        }
-        if let Some(home) = self.home()
-            && let Some(name) = named_crate.map(str::to_owned).or(self.manifest.name_of(&home))
-            && let is_other = !same_file(&home.dir, &self.manifest.dir)
-            && let Some((mut tree, module)) = self.find(&home, is_other, &mut Vec::new())
+        // `.module("users::svc")` may start with the name of a crate.
+        let first_segment = explicit.as_ref().map(|path| &*path[0]);
+        let named_crate =
+            first_segment.filter(|segment| !["crate", "self", "super"].contains(segment));
+        let is_known_crate = named_crate.is_some_and(|name| self.manifest.has_crate(name));
+
+        if !is_known_crate
+            && let Some(located) = self.search_own_package(explicit.as_deref(), searched)?
         {
-            home.files.iter().for_each(|file| tree.sources.watch(file));
-            return Ok(found(tree, module, Some(&name)));
+            return Ok(located);
         }
-        let foreign = is_crate || (named_crate.is_some() && self.manifest.files.is_empty());
-        let path = explicit.map_or_else(|| self.conventional_path(), Ok)?;
+        if let Some(located) = self.search_containing_package(named_crate) {
+            return Ok(located);
+        }
+
+        // Without a manifest, no crate is known, so any such name is taken for one.
+        let foreign = is_known_crate || (named_crate.is_some() && self.manifest.files.is_empty());
+        let path = match explicit {
+            Some(path) => path,
+            None => self.conventional_path()?,
+        };
         let undeclared = self.undeclared(&path, searched);
         let (modules, module) = self.load(path)?;
         Ok(Located { modules, module, foreign, undeclared })
     }
 
+    /// Searches the package of the build script. `explicit` is the path of `Builder::module`.
+    ///
+    /// Returns `None` if the file isn't found, or if `explicit` may be a module of another of the
+    /// package's crates. It is an error if it certainly is none.
+    fn search_own_package(
+        &self,
+        explicit: Option<&[String]>,
+        searched: &mut Vec<Modules>,
+    ) -> Result<Option<Located>, Error> {
+        let Some((mut tree, module)) = self.find(self.manifest, &Features::Reported, searched)
+        else {
+            return Ok(None);
+        };
+
+        let Some(path) = explicit.filter(|path| path[0] == "crate") else {
+            let library = self.library_for_program(&mut tree, module, searched);
+            // The library's own tree can't show that the program compiles the generated code.
+            if library.is_some() {
+                tree.compiled = Some(true);
+            }
+            return Ok(Some(enter_module(tree, module, library.as_deref())));
+        };
+        let below_root = &path[1..];
+        if tree.undeclared(below_root).is_none() {
+            return Ok(Some(enter_module(tree, module, None)));
+        }
+
+        // Another crate of the package may declare the file under the given path.
+        for root in self.manifest.crate_roots(self.file, Targets::All) {
+            if let Some(mut other) = self.open(&root, self.manifest, &Features::Reported)
+                && other.undeclared(below_root).is_none()
+            {
+                return Ok(None);
+            }
+        }
+        Err(Error::option(format!(
+            "there is no module `{}`: write `.module({:?})`, or remove the call",
+            path.join("::"),
+            tree.rust_path(module),
+        )))
+    }
+
+    /// Searches the package whose directory contains the file. Generated code calls its crate
+    /// `named_crate`, or else by the name that it has as a dependency; it must have one of them.
+    fn search_containing_package(&self, named_crate: Option<&str>) -> Option<Located> {
+        let package = self.containing_package()?;
+        let crate_name = match named_crate {
+            Some(name) => name.to_owned(),
+            None => self.manifest.name_of(&package)?,
+        };
+        // Cargo tells a build script only the features of its own package.
+        let is_own = same_file(&package.dir, &self.manifest.dir);
+        let features = if is_own { Features::Reported } else { Features::Unknown };
+
+        let (mut tree, module) = self.find(&package, &features, &mut Vec::new())?;
+        for file in &package.files {
+            tree.sources.watch(file);
+        }
+        Some(enter_module(tree, module, Some(&crate_name)))
+    }
+
     /// Returns the name of the library if it declares the service but only a program of the package
-    /// includes the generated code.
+    /// includes the generated code. `searched` receives the programs that were read.
     fn library_for_program(
         &self,
         tree: &mut Modules,
         module: ModuleId,
         searched: &mut Vec<Modules>,
     ) -> Option<String> {
-        let library = self.manifest.library_at(tree.sources.paths().next()?)?;
-        let (names, output) = &self.output;
-        if tree.includes(names, output) {
+        let crate_root = tree.sources.paths().next()?;
+        let library = self.manifest.library_at(crate_root)?;
+        if tree.includes_output() {
             return None;
         }
-        for root in self.manifest.crate_roots(self.file, false).iter().skip(1) {
-            let program = searched.push_mut(self.open(root, self.manifest, false)?);
-            if program.includes(names, output) {
-                return program.undeclared(&tree.path(module)[1..]).map(|_| library);
+
+        // The first root is the library's.
+        let roots = self.manifest.crate_roots(self.file, Targets::LibraryAndBinaries);
+        for root in roots.iter().skip(1) {
+            let program = searched.push_mut(self.open(root, self.manifest, &Features::Reported)?);
+            if program.includes_output() {
+                // A program that may have such a module itself keeps the paths with `crate`.
+                let lacks_module = program.undeclared(&tree.path(module)[1..]).is_some();
+                return if lacks_module { Some(library) } else { None };
             }
         }
         None
     }
 
     /// Reads the manifest of the package whose directory contains the file.
-    fn home(&self) -> Option<Manifest> {
+    fn containing_package(&self) -> Option<Manifest> {
         let file = self.file.canonicalize().ok()?;
         file.ancestors().skip(1).find(|dir| dir.join("Cargo.toml").is_file()).map(Manifest::read)
     }
 
-    /// Searches the crates of a package: first along the file's path, then everywhere.
+    /// Searches the crates of a package: first along the file's path, then everywhere. Returns the
+    /// crate that has the file, and the file's module. `searched` receives the other crates that
+    /// were read.
     fn find(
         &self,
         package: &Manifest,
-        foreign: bool,
+        features: &Features,
         searched: &mut Vec<Modules>,
     ) -> Option<(Modules, ModuleId)> {
         // A build script that names the module has no need for a slow search.
-        let thorough = self.module.is_none();
-        for root in package.crate_roots(self.file, thorough) {
-            let Some(mut tree) = self.open(&root, package, foreign) else { continue };
+        let is_thorough = self.module.is_none();
+        let targets = if is_thorough { Targets::All } else { Targets::LibraryAndBinaries };
+        for root in package.crate_roots(self.file, targets) {
+            let Some(mut tree) = self.open(&root, package, features) else { continue };
             match tree.find_file(self.file, false) {
                 Some(module) => return Some((tree, module)),
                 None => searched.push(tree),
             }
         }
-        let mut trees = searched.iter_mut().enumerate().filter(|_| thorough);
-        let (at, module) =
-            trees.find_map(|(at, tree)| Some((at, tree.find_file(self.file, true)?)))?;
-        Some((searched.remove(at), module))
+        if !is_thorough {
+            return None;
+        }
+
+        // This time, all modules are read.
+        for (index, tree) in searched.iter_mut().enumerate() {
+            if let Some(module) = tree.find_file(self.file, true) {
+                return Some((searched.remove(index), module));
+            }
+        }
+        None
     }
 
-    fn open(&self, root: &Path, package: &Manifest, foreign: bool) -> Option<Modules> {
-        let mut tree = self.empty_tree(root.parent()?, package, foreign);
-        tree.load_root(root).map(|_| tree)
+    /// Returns a tree with only the root file of a crate, or `None` if that can't be read.
+    fn open(&self, root: &Path, package: &Manifest, features: &Features) -> Option<Modules> {
+        let mut tree = self.empty_tree(root.parent()?, package, features);
+        tree.load_root(root)?;
+        Some(tree)
     }
 
-    fn empty_tree(&self, crate_dir: &Path, package: &Manifest, foreign: bool) -> Modules {
+    /// Returns a tree without modules for a crate of `package`, with that package's `cfg` options and
+    /// dependencies.
+    fn empty_tree(&self, crate_dir: &Path, package: &Manifest, features: &Features) -> Modules {
+        let mut cfg = Cfg { features: features.clone(), ..Cfg::default() };
+        cfg.options.extend(package.constant_cfgs().into_iter().map(|option| (option, true)));
+        // The builder's options come last, so they win.
+        cfg.options.extend(self.cfg.options.clone());
+
         let mut tree = Modules::new(Sources::new(&self.manifest.dir), crate_dir);
-        let constant = package.constant_cfgs().into_iter().map(|option| (option, true));
-        let options = constant.chain(self.cfg.options.clone()).collect();
-        let features = if foreign { Features::Unknown } else { Features::Reported };
-        tree.crates = package.crates(tree.cfg.insert(Cfg { options, features, for_tables: false }));
+        tree.crates = package.crates(&cfg);
+        tree.cfg = Some(cfg);
         tree.runtime = package.runtime_alias();
-        tree.library =
-            package.library_at(&package.library()).filter(|_| package.library().is_file());
-        tree.output = (self.output.0.map(str::to_owned), self.output.1.clone());
+        let library_root = package.library();
+        if library_root.is_file() {
+            tree.library = package.library_at(&library_root);
+        }
+        tree.output = self.output.clone();
         tree.extern_types.clone_from(&self.extern_types);
         tree
     }
 
-    /// Reads the file as the module `path`, without a `mod` item that confirms it.
+    /// Reads the file as the module `path`, without a `mod` item that confirms it. The module is
+    /// `None` if the file isn't UTF-8.
     fn load(&self, mut path: Vec<String>) -> Result<(Modules, Option<ModuleId>), Error> {
         let crate_dir = files::crate_dir(self.root, self.file, path.len() - 1);
-        let mut tree = self.empty_tree(&crate_dir, self.manifest, false);
-        let first = std::mem::replace(&mut path[0], "crate".to_owned());
-        tree.crate_name = Some(escape(&first)).filter(|name| name != "crate");
+        let mut tree = self.empty_tree(&crate_dir, self.manifest, &Features::Reported);
+
+        // In the tree, the root is always `crate`. Only generated code uses another name for it.
+        let crate_name = escape(&path[0]);
+        if crate_name != "crate" {
+            tree.crate_name = Some(crate_name);
+        }
+        path[0] = "crate".to_owned();
+
         match tree.load(self.file, path, None) {
             Ok((module, _)) => Ok((tree, Some(module))),
             Err(Unreadable::Io(source)) => {
@@ -177,33 +264,48 @@ impl Locator<'_> {
         }
     }
 
+    /// Derives the module from the file's path: `src/api/users.rs` is `crate::api::users`.
     fn conventional_path(&self) -> Result<Vec<String>, Error> {
         match &files::module_parts(self.root, self.file)[..] {
             [root] if root == "lib" || root == "main" => module_path("crate"),
-            parts => module_path(&identifiers(&format!("crate::{}", parts.join("::")))),
+            parts => module_path(&closest_module_path(&format!("crate::{}", parts.join("::")))),
         }
     }
 
-    /// Returns an error message if it is certain that no crate declares the module `path`.
+    /// Returns an error message if it is certain that no crate declares the module `path`. `crates`
+    /// are those that were searched for the file.
     fn undeclared(&self, path: &[String], crates: &mut [Modules]) -> Option<String> {
-        let (_, path) = path.split_first().filter(|(first, _)| *first == "crate")?;
-        let gaps: Option<Vec<_>> = crates.iter_mut().map(|tree| tree.undeclared(path)).collect();
-        let (name, parent) = gaps?.into_iter().next()?;
+        let (first, below_root) = path.split_first()?;
+        if first != "crate" {
+            return None;
+        }
+
+        // Every crate must lack the module. The message is about the first one.
+        let mut gaps = Vec::new();
+        for tree in &mut *crates {
+            gaps.push(tree.undeclared(below_root)?);
+        }
+        let (missing_name, parent_file) = gaps.into_iter().next()?;
         // With an explicit module, the tests and examples were not searched.
-        let roots = self.manifest.crate_roots(self.file, true);
-        let file =
-            crates.first().filter(|_| roots.len() == crates.len())?.sources.relative(self.file);
-        let src = self.manifest.dir.join("src");
-        let is_usual = self.file.starts_with(src) && files::below_src(self.root, self.file) == path;
-        let attribute = if is_usual { "" } else { ", with a `#[path = \"…\"]` to the file" };
+        if self.manifest.crate_roots(self.file, Targets::All).len() != crates.len() {
+            return None;
+        }
+
+        let file = crates.first()?.sources.relative(self.file);
+        let is_at_usual_path = self.file.starts_with(self.manifest.dir.join("src"))
+            && files::below_src(self.root, self.file) == below_root;
+        let attribute =
+            if is_at_usual_path { "" } else { ", with a `#[path = \"…\"]` to the file" };
         Some(format!(
-            "{file} is not a module of this crate: add `pub mod {};` to {parent}{attribute}",
-            escape(name)
+            "{file} is not a module of this crate: add `pub mod {};` to {parent_file}{attribute}",
+            escape(missing_name)
         ))
     }
 }
 
-fn found(mut modules: Modules, module: ModuleId, crate_name: Option<&str>) -> Located {
+/// Reads the descendants of the module that was found, and returns it as the result of the search.
+/// `crate_name` is the name of its crate, unless that crate also compiles the generated code.
+fn enter_module(mut modules: Modules, module: ModuleId, crate_name: Option<&str>) -> Located {
     let foreign = crate_name.is_some();
     modules.crate_name = crate_name.map(escape);
     modules.enter(module);
@@ -213,26 +315,30 @@ fn found(mut modules: Modules, module: ModuleId, crate_name: Option<&str>) -> Lo
 /// Splits a module path into its segments, without `r#`. The result is never empty.
 fn module_path(text: &str) -> Result<Vec<String>, Error> {
     let plain = text.trim().trim_start_matches("::").replace("r#", "");
-    let valid = identifiers(&plain);
+    let valid = closest_module_path(&plain);
     if valid == plain {
         return Ok(plain.split("::").map(str::to_owned).collect());
     }
     Err(Error::option(format!("`{text}` is not a module path: write `.module({valid:?})`")))
 }
 
-/// Returns the valid module path that is closest to a text.
-fn identifiers(text: &str) -> String {
-    let text = text.strip_suffix(".rs").unwrap_or(text).replacen("src/", "crate/", 1);
-    let segments = text.split([':', '/']).filter(|segment| !segment.is_empty()).map(|segment| {
-        let name = segment.replace(
-            |character: char| character.is_ascii() && !character.is_ascii_alphanumeric(),
-            "_",
-        );
-        if name.starts_with(|character: char| character.is_ascii_digit()) {
-            format!("_{name}")
-        } else {
-            name
-        }
-    });
-    segments.reduce(|path, name| path + "::" + &name).unwrap_or_else(|| "crate".to_owned())
+/// Returns the valid module path that is closest to a text, which may be the path of a file:
+/// `src/my-api.rs` becomes `crate::my_api`.
+fn closest_module_path(text: &str) -> String {
+    let path = text.strip_suffix(".rs").unwrap_or(text).replacen("src/", "crate/", 1);
+    let segments: Vec<String> =
+        path.split([':', '/']).filter(|segment| !segment.is_empty()).map(to_identifier).collect();
+    if segments.is_empty() { "crate".to_owned() } else { segments.join("::") }
+}
+
+/// Replaces each ASCII character that is no letter or digit with `_`, and puts `_` before a leading
+/// digit.
+fn to_identifier(segment: &str) -> String {
+    let is_invalid = |character: char| character.is_ascii() && !character.is_ascii_alphanumeric();
+    let name = segment.replace(is_invalid, "_");
+    if name.starts_with(|character: char| character.is_ascii_digit()) {
+        format!("_{name}")
+    } else {
+        name
+    }
 }

@@ -11,5 +11,5 @@ mod toml;
 pub use edition::{check_edition, has_edition, is_edition_key};
 pub use lints::Lints;
 pub(crate) use locate::{Located, Locator};
-pub(crate) use manifest::Manifest;
+pub(crate) use manifest::{Manifest, Targets};
 pub use manifest::{dependency_features, dependency_names, package_settings};

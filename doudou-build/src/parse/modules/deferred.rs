@@ -7,9 +7,8 @@ use std::rc::Rc;
 
 use syn::Item;
 
-use super::load::parse_file;
 use super::macros;
-use super::syntax::Visibility;
+use super::syntax::{Visibility, parse_file};
 use super::tree::{Binding, Module, ModuleId, Modules};
 use crate::diagnostics::Diagnostic;
 

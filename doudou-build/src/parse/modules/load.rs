@@ -8,12 +8,12 @@ use syn::{Item, ItemMod, UseTree};
 
 use super::deferred::can_defer;
 use super::macros;
-use super::syntax::{self, Visibility};
+use super::syntax::{self, Visibility, parse_file};
 use super::tree::{Binding, Dirs, Module, ModuleId, Modules, Namespace};
 use crate::diagnostics::{Diagnostic, Reporter};
 use crate::model::ident_text;
 use crate::parse::{cfg, inspect};
-use crate::source::{Span, Unreadable, same_file};
+use crate::source::{Unreadable, same_file};
 
 impl Modules {
     /// Reads the module in `file` and all its descendants. `path` starts with `crate`. Returns the
@@ -314,21 +314,4 @@ impl Modules {
 /// Returns the two possible files of the module whose children are in `dir`.
 fn files_of(dir: &Path) -> [PathBuf; 2] {
     [dir.with_extension("rs"), dir.join("mod.rs")]
-}
-
-pub(crate) fn parse_file(text: &str, file: usize) -> Result<syn::File, Box<Diagnostic>> {
-    if let Some(at) = syntax::too_deep(text) {
-        let error =
-            Diagnostic::error("brackets are nested too deeply", Span::new(file, at..at + 1), "");
-        return Err(Box::new(error.with_help("move an inner part into an item of its own")));
-    }
-    crate::source::parse_rust(text).map_err(|error| {
-        let cause = match error.to_string() {
-            cause if cause.contains("token stream") => "unbalanced bracket or quote".to_owned(),
-            cause => cause,
-        };
-        let message = format!("this file can't be parsed: {cause}");
-        let span = Span::new(file, error.span().byte_range());
-        Box::new(Diagnostic::error(message, span, "").by(Reporter::Rustc))
-    })
 }

@@ -18,6 +18,7 @@ mod tree;
 
 pub(crate) use crates::{Crates, LocalCrate};
 pub use deferred::{DeferredFile, Outline};
-pub(crate) use load::parse_file;
+pub(crate) use syntax::parse_file;
 pub use syntax::{encoding, segments_of};
+pub(crate) use tree::GeneratedFile;
 pub use tree::{ItemId, ModuleId, Modules, Resolved, Target};

@@ -27,6 +27,25 @@ pub(super) struct Query<'a> {
     pub(super) depth: usize,
 }
 
+/// A glob import, `use path::*`.
+struct Glob {
+    /// The module that has the import.
+    module: ModuleId,
+    path: Vec<String>,
+    visibility: Visibility,
+}
+
+/// The result of one attempt to resolve the pending glob imports.
+#[derive(Default)]
+struct GlobPass {
+    /// Whether any glob led to a module whose source was read.
+    has_progress: bool,
+    /// The globs that didn't.
+    unresolved: VecDeque<Glob>,
+    /// Those of `unresolved` that seem to lead into another crate, each with its path there.
+    externs: Vec<Glob>,
+}
+
 impl Modules {
     /// Resolves a type path that is written in `module`.
     pub fn resolve(&mut self, module: ModuleId, path: &[String]) -> Option<Resolved> {
@@ -55,6 +74,11 @@ impl Modules {
         }
     }
 
+    /// Resolves a path that is written in `module`, segment by segment. A path into another crate
+    /// isn't followed there.
+    ///
+    /// `namespace` applies to the last segment. `depth` is the number of imports that are being
+    /// followed; it is 0 for a path that isn't in a `use`.
     pub(super) fn resolve_path(
         &mut self,
         module: ModuleId,
@@ -68,14 +92,18 @@ impl Modules {
             let is_last = index + 1 == path.len();
             let namespace = if is_last { namespace } else { Namespace::Types };
             let query = Query { name, namespace, viewer: &viewer, depth };
+
             target = match (target, &**name) {
                 (Target::Item(id), _) if namespace == Namespace::Variants => {
                     let Item::Enum(item) = &*self.item(id) else { return None };
-                    item.variants.iter().find(|variant| ident_text(&variant.ident) == *name)?;
+                    if !item.variants.iter().any(|variant| ident_text(&variant.ident) == *name) {
+                        return None;
+                    }
                     Target::Item(id)
                 }
                 (Target::Item(_), _) => return None,
                 (Target::Extern(outer), _) => self.extern_path(module, outer, name),
+                // A leading `::` is an empty first segment.
                 (_, "") => Target::Extern(Vec::new()),
                 (_, "crate") => Target::Module(self.root_of(module)),
                 (target, "self") => target,
@@ -89,52 +117,75 @@ impl Modules {
         Some(target)
     }
 
-    /// Appends a segment to a path in another crate. The runtime gets its original name back.
+    /// Appends a segment to a path in another crate. If `outer` is empty, `name` names the crate.
     fn extern_path(&self, module: ModuleId, mut outer: Vec<String>, name: &str) -> Target {
-        let renamed = outer.is_empty().then(|| self.renamed_crate(module, name)).flatten();
-        if let Some(target) = renamed {
+        if outer.is_empty() {
+            return self.crate_named(module, name);
+        }
+        outer.push(name.to_owned());
+        Target::Extern(outer)
+    }
+
+    /// Returns the crate that `module` calls `name`. The runtime gets its original name back.
+    fn crate_named(&self, module: ModuleId, name: &str) -> Target {
+        if let Some(target) = self.renamed_crate(module, name) {
             return target;
         }
-        let local = self.dependency(module).filter(|_| outer.is_empty());
-        let name = local.and_then(|local| local.names.get(name)).map_or(name, String::as_str);
-        let is_runtime = outer.is_empty() && self.runtime.as_deref() == Some(name);
-        outer.push(if is_runtime { "doudou_rt" } else { name }.to_owned());
-        Target::Extern(outer)
+        let name_in_tree = self.crate_name_in_tree(module, name);
+        let is_runtime = self.runtime.as_deref() == Some(name_in_tree);
+        let canonical = if is_runtime { "doudou_rt" } else { name_in_tree };
+        Target::Extern(vec![canonical.to_owned()])
+    }
+
+    /// Translates the name by which `module` knows a crate into the name that the tree uses. They
+    /// can differ if the module is in a path dependency, which has its own manifest.
+    fn crate_name_in_tree<'a>(&'a self, module: ModuleId, name: &'a str) -> &'a str {
+        let translated = self.dependency(module).and_then(|local| local.names.get(name));
+        translated.map_or(name, String::as_str)
     }
 
     /// Returns the crate that `extern crate … as name` in the root names for all modules. A crate
     /// keeps that name if its source isn't read, or if an `extern_type` uses it.
     fn renamed_crate(&self, module: ModuleId, name: &str) -> Option<Target> {
         let root = *self.by_path.get(&self.path(module)[..1])?;
-        self.modules[root.0].bindings.get(name)?;
-        let original = self.items(root).iter().find_map(|item| match &**item {
-            Item::ExternCrate(item) if item.rename.as_ref()?.1 == name => {
-                Some(item.ident.to_string())
-            }
-            _ => None,
+        // This spares most names the search through the root's items.
+        if !self.modules[root.0].bindings.contains_key(name) {
+            return None;
+        }
+        let original = self.items(root).iter().find_map(|item| {
+            let Item::ExternCrate(item) = &**item else { return None };
+            let (_, alias) = item.rename.as_ref()?;
+            if alias == name { Some(item.ident.to_string()) } else { None }
         })?;
+
         if self.extern_types.iter().any(|path| path.split("::").next() == Some(name)) {
             return None;
         }
         if original == "self" {
             return Some(Target::Module(root));
         }
-        let in_tree = self.dependency(module).and_then(|local| local.names.get(&original));
-        let in_tree = in_tree.unwrap_or(&original);
-        self.crates.local.contains_key(in_tree).then(|| Target::Extern(vec![in_tree.clone()]))
+        let name_in_tree = self.crate_name_in_tree(module, &original);
+        if !self.is_path_dependency(name_in_tree) {
+            return None;
+        }
+        Some(Target::Extern(vec![name_in_tree.to_owned()]))
     }
 
+    /// Resolves `super` in a module. Returns `None` for the root of a crate.
     fn parent(&mut self, module: ModuleId, depth: usize) -> Option<Target> {
         if let Some(parent) = self.modules[module.0].parent {
             return Some(Target::Module(parent));
         }
-        let (_, outer) = self.path(module).split_last().filter(|(_, outer)| !outer.is_empty())?;
-        let outer = [&["crate".to_owned()], &outer[1..]].concat();
-        self.resolve_path(module, &outer, Namespace::Types, depth)
+
+        // The `mod` item of this module wasn't seen, so its parent is resolved from the crate root.
+        let [_crate_name, between @ .., _own_name] = self.path(module) else { return None };
+        let mut parent_path = vec!["crate".to_owned()];
+        parent_path.extend_from_slice(between);
+        self.resolve_path(module, &parent_path, Namespace::Types, depth)
     }
 
     /// Resolves the first segment of a path. A name that is not in scope belongs to another crate
-    /// or to the prelude.
+    /// or to the prelude. `is_last` tells whether the path has no other segment.
     fn first_segment(
         &mut self,
         module: ModuleId,
@@ -143,72 +194,96 @@ impl Modules {
     ) -> Option<Target> {
         match self.lookup(module, query) {
             // `use uuid::uuid` imports a macro, so `uuid::Uuid` still starts at the crate.
-            Some(Target::Extern(path)) if path.first().is_some_and(|name| name == query.name) => {}
-            // The same, where a path dependency has another name for that crate.
-            Some(Target::Extern(path))
-                if path.len() > 1
-                    && self.extern_path(module, Vec::new(), query.name)
-                        == Target::Extern(path[..1].to_vec()) => {}
-            Some(target) => return Some(target),
-            // The name is imported, but the import is broken.
-            None if is_last
-                && query.depth == 0
-                && self.modules[module.0].bindings.contains_key(query.name) =>
-            {
-                return None;
+            Some(Target::Extern(path)) if self.starts_at_crate(module, &path, query.name) => {
+                Some(self.crate_named(module, query.name))
             }
-            None => {}
+            Some(target) => Some(target),
+            None => {
+                let is_broken_import = is_last
+                    && query.depth == 0
+                    && self.modules[module.0].bindings.contains_key(query.name);
+                if is_broken_import { None } else { Some(self.crate_named(module, query.name)) }
+            }
         }
-        Some(self.extern_path(module, Vec::new(), query.name))
     }
 
-    /// Resolves a segment that follows a module.
+    /// Whether a resolved path into another crate starts with the crate that `module` calls `name`.
+    fn starts_at_crate(&self, module: ModuleId, path: &[String], name: &str) -> bool {
+        if path.first().is_some_and(|first| first == name) {
+            return true;
+        }
+        // A path dependency may have another name for that crate.
+        path.len() > 1 && self.crate_named(module, name) == Target::Extern(path[..1].to_vec())
+    }
+
+    /// Resolves a segment that follows a module. If that fails and the module's file is missing or
+    /// can't be parsed, that error is reported.
     fn member(&mut self, module: ModuleId, query: Query<'_>) -> Option<Target> {
-        // rustc reports a private name better than "unknown type" would.
+        // Visibility is ignored: rustc reports a private name better than "unknown type" would.
         let inside = self.path(module).to_vec();
-        let found = self.lookup(module, Query { viewer: &inside, ..query });
+        if let Some(target) = self.lookup(module, Query { viewer: &inside, ..query }) {
+            return Some(target);
+        }
+
         // On a case-insensitive file system, a missing type `Item` must not find item.rs.
         let may_be_module =
             query.namespace == Namespace::Types && !query.name.starts_with(char::is_uppercase);
-        let found = found.or_else(|| {
-            may_be_module.then(|| self.undeclared_child(module, query.name))?.map(Target::Module)
-        });
-        if found.is_none() {
-            self.report_error(module);
+        if may_be_module && let Some(child) = self.undeclared_child(module, query.name) {
+            return Some(Target::Module(child));
         }
-        found
+
+        self.report_error(module);
+        None
     }
 
     /// Looks a name up among the items, the imports and the glob imports of a module.
     pub(super) fn lookup(&mut self, start: ModuleId, query: Query<'_>) -> Option<Target> {
         let access = self.access(start, query.viewer, usize::MAX);
-        if let Some((target, visibility)) = self.own(start, query) {
-            return (visibility <= access).then_some(target);
+        if let Some((target, visibility)) = self.lookup_binding(start, query) {
+            // Even a name that the viewer can't see shadows the globs of its module.
+            return if visibility <= access { Some(target) } else { None };
         }
+
         self.resolve_globs(start);
         if self.modules[start.0].globs.is_empty() {
             return None;
         }
         // Most names end here: `String` and `u64` are declared by no module.
-        self.by_name.get(query.name)?;
-        let mut seen = HashMap::from([(start, access)]);
-        let mut queue = VecDeque::from([(start, access)]);
+        if !self.by_name.contains_key(query.name) {
+            return None;
+        }
+        self.search_globs(start, access, query)
+    }
+
+    /// Searches the graph of glob imports for a name, breadth first. `start_access` is the viewer's
+    /// [`access`](Self::access) to the module `start`.
+    fn search_globs(
+        &mut self,
+        start: ModuleId,
+        start_access: Visibility,
+        query: Query<'_>,
+    ) -> Option<Target> {
+        // A module is searched again only if another chain of globs gives more access to it.
+        let mut best_access = HashMap::from([(start, start_access)]);
+        let mut queue = VecDeque::from([(start, start_access)]);
         while let Some((module, access)) = queue.pop_front() {
             // Direct hits come first, so a module with many globs is rarely expanded.
             for source in self.globs_with(module, query.name, access) {
-                if let Some((target, visibility)) = self.own(source, query) {
+                if let Some((target, visibility)) = self.lookup_binding(source, query) {
                     if visibility <= self.access(source, query.viewer, access) {
                         return Some(target);
                     }
-                    // A private name shadows the globs of its module.
-                    seen.insert(source, usize::MAX);
+                    // A private name shadows the globs of its module, so they are never searched.
+                    best_access.insert(source, usize::MAX);
                 }
             }
+
             for (source, visibility) in self.globs_towards(module, query) {
-                let inner = self.access(source, query.viewer, access);
-                if visibility <= access && seen.get(&source).is_none_or(|before| *before < inner) {
-                    seen.insert(source, inner);
-                    queue.push_back((source, inner));
+                let source_access = self.access(source, query.viewer, access);
+                let is_better = best_access.get(&source).is_none_or(|best| *best < source_access);
+                if visibility <= access && is_better {
+                    best_access.insert(source, source_access);
+                    queue.push_back((source, source_access));
                 }
             }
         }
@@ -218,7 +293,9 @@ impl Modules {
     /// Returns the most restricted visibility in `module` that `viewer` can see, at most `limit`.
     /// A name passes a chain of globs only if every module of the chain can see it.
     fn access(&self, module: ModuleId, viewer: &[String], limit: Visibility) -> Visibility {
-        self.path(module).iter().zip(viewer).take(limit).take_while(|(a, b)| a == b).count()
+        // A visibility is a number of leading path segments that both modules must share.
+        let segments = self.path(module).iter().zip(viewer).take(limit);
+        segments.take_while(|(ours, theirs)| ours == theirs).count()
     }
 
     /// Lists the modules that `module` imports with a visible glob and that bind `name`.
@@ -228,6 +305,8 @@ impl Modules {
         let in_both = |id: &ModuleId| {
             binders.contains(id) && globs.get(id).is_some_and(|visibility| *visibility <= access)
         };
+
+        // Both are sorted, so iterating over the smaller one gives the same result.
         if binders.len() < globs.len() {
             binders.iter().copied().filter(in_both).collect()
         } else {
@@ -240,8 +319,10 @@ impl Modules {
     fn globs_towards(&self, module: ModuleId, query: Query<'_>) -> Vec<(ModuleId, Visibility)> {
         let globs = &self.modules[module.0].globs;
         let binders = self.by_name.get(query.name).into_iter().flatten().copied();
+        // The viewer also sees the private globs of its enclosing modules, which `exported_by` omits.
         let starts = binders.chain(self.enclosing(query.viewer));
         let mut pending: Vec<_> = starts.take(globs.len()).collect();
+
         let mut found = BTreeSet::new();
         let mut steps = pending.len();
         while let Some(next) = pending.pop() {
@@ -254,29 +335,44 @@ impl Modules {
                 pending.extend(exporters);
             }
         }
+
         found.into_iter().filter_map(|source| Some((source, *globs.get(&source)?))).collect()
     }
 
-    /// Looks a name up among the items and the named imports of a module.
-    fn own(&mut self, module: ModuleId, query: Query<'_>) -> Option<(Target, Visibility)> {
+    /// Looks a name up among the items and the named imports of a module, whatever its visibility.
+    /// The first lookup of a name also reports the warnings about its item.
+    fn lookup_binding(
+        &mut self,
+        module: ModuleId,
+        query: Query<'_>,
+    ) -> Option<(Target, Visibility)> {
         let Query { name, namespace, depth, .. } = query;
-        self.diagnostics.extend(self.modules[module.0].warnings.remove(name).unwrap_or_default());
+        if let Some(warnings) = self.modules[module.0].warnings.remove(name) {
+            self.diagnostics.extend(warnings);
+        }
+
         let mut bindings = self.modules[module.0].bindings.get(name)?.clone();
         // The namespace of an import from another crate is unknown, so items go first.
         bindings.sort_by_key(|(binding, _)| matches!(binding, Binding::Import(_)));
-        bindings.into_iter().find_map(|(binding, visibility)| {
+        for (binding, visibility) in bindings {
             let target = match binding {
-                Binding::Item(own, index) if own == namespace => Target::Item((module, index)),
-                Binding::Module(index) if namespace == Namespace::Types => {
-                    Target::Module(self.child((module, index))?)
+                Binding::Item(item_namespace, index) if item_namespace == namespace => {
+                    Some(Target::Item((module, index)))
                 }
-                Binding::Import(path) if depth < MAX_DEPTH => self.import(module, path, query)?,
-                _ => return None,
+                Binding::Module(index) if namespace == Namespace::Types => {
+                    self.child((module, index)).map(Target::Module)
+                }
+                Binding::Import(path) if depth < MAX_DEPTH => self.import(module, path, query),
+                _ => None,
             };
-            Some((target, visibility))
-        })
+            if let Some(target) = target {
+                return Some((target, visibility));
+            }
+        }
+        None
     }
 
+    /// Resolves the path of a `use` in `module`, and caches the result.
     fn import(&mut self, module: ModuleId, path: Vec<String>, query: Query<'_>) -> Option<Target> {
         if self.names_other_crate(module, &path) {
             return Some(Target::Extern(path));
@@ -285,25 +381,34 @@ impl Modules {
         if let Some(known) = self.imports.get(&key) {
             return known.clone();
         }
+
+        // A cycle of imports finds this entry, and ends there.
         self.imports.insert(key.clone(), None);
-        let target = self.resolve_path(module, &key.1, query.namespace, query.depth + 1);
+        let (_, path, _) = &key;
+        let target = self.resolve_path(module, path, query.namespace, query.depth + 1);
         self.imports.insert(key, target.clone());
         target
     }
 
     /// Whether an import resolves to its own path in another crate, as most do. Finding that out is
-    /// cheaper than caching it.
+    /// cheaper than caching it. `false` means that the import must be resolved in full.
     fn names_other_crate(&self, module: ModuleId, path: &[String]) -> bool {
+        let Some(first) = path.first() else { return false };
         let Module { bindings, warnings, .. } = &self.modules[module.0];
-        path.first().is_some_and(|first| {
-            !(self.has_globs(module)
-                || self.dependency(module).is_some()
-                || matches!(&**first, "" | "crate" | "self" | "super")
-                || bindings.contains_key(first)
-                || warnings.contains_key(first)
-                || self.renamed_crate(module, first).is_some()
-                || self.runtime.as_ref() == Some(first))
-        })
+
+        let may_be_in_this_crate = self.has_globs(module)
+            || matches!(first.as_str(), "" | "crate" | "self" | "super")
+            || bindings.contains_key(first);
+        // Only a lookup of the name reports these.
+        let has_warnings = warnings.contains_key(first);
+        if may_be_in_this_crate || has_warnings {
+            return false;
+        }
+
+        let may_be_renamed = self.dependency(module).is_some()
+            || self.renamed_crate(module, first).is_some()
+            || self.runtime.as_ref() == Some(first);
+        !may_be_renamed
     }
 
     /// Resolves the glob imports of a module and of all modules that they lead to.
@@ -314,50 +419,63 @@ impl Modules {
         if self.modules[module.0].pending_globs.is_empty() {
             return;
         }
+        // An outer call is already resolving globs, and takes this module too.
         if let Some(queue) = &mut self.glob_queue {
-            return queue.push(module);
+            queue.push(module);
+            return;
         }
+
         self.glob_queue = Some(vec![module]);
         // Imports that are resolved with an incomplete graph must not be cached.
-        let imports = std::mem::take(&mut self.imports);
-        let mut pending = VecDeque::new();
-        let mut externs = Vec::new();
-        let mut changed = true;
-        while std::mem::take(&mut changed) {
+        let cached_imports = std::mem::take(&mut self.imports);
+        let mut pass = self.try_globs(VecDeque::new());
+        while pass.has_progress {
             self.imports.clear();
-            externs.clear();
-            let mut unresolved = VecDeque::new();
-            loop {
-                while let Some(next) = self.glob_queue.as_mut().and_then(Vec::pop) {
-                    let globs = std::mem::take(&mut self.modules[next.0].pending_globs);
-                    pending.extend(globs.into_iter().map(|(path, vis)| (next, path, vis)));
-                }
-                let Some((module, path, visibility)) = pending.pop_front() else { break };
-                match self.resolve_path(module, &path, Namespace::Types, 1) {
-                    Some(Target::Module(source)) => {
-                        self.report_error(source);
-                        self.add_glob(module, source, visibility);
-                        self.resolve_globs(source);
-                        changed = true;
-                        continue;
-                    }
-                    Some(Target::Extern(source)) => externs.push((module, source, visibility)),
-                    _ => {}
-                }
-                unresolved.push_back((module, path, visibility));
-            }
-            pending = unresolved;
+            pass = self.try_globs(pass.unresolved);
         }
-        self.imports = imports;
+        self.imports = cached_imports;
         self.glob_queue = None;
-        for (module, path, visibility) in externs {
-            let source = self.extern_module(&path);
-            self.add_glob(module, source, visibility);
+
+        for glob in pass.externs {
+            let source = self.extern_module(&glob.path);
+            self.add_glob(glob.module, source, glob.visibility);
         }
     }
 
+    /// Tries once to resolve each glob of `pending`, and of the modules that enter `glob_queue`.
+    fn try_globs(&mut self, mut pending: VecDeque<Glob>) -> GlobPass {
+        let mut pass = GlobPass::default();
+        loop {
+            // Resolving the previous glob may have queued more modules.
+            while let Some(module) = self.glob_queue.as_mut().and_then(Vec::pop) {
+                for (path, visibility) in std::mem::take(&mut self.modules[module.0].pending_globs)
+                {
+                    pending.push_back(Glob { module, path, visibility });
+                }
+            }
+            let Some(glob) = pending.pop_front() else { return pass };
+
+            match self.resolve_path(glob.module, &glob.path, Namespace::Types, 1) {
+                Some(Target::Module(source)) => {
+                    self.report_error(source);
+                    self.add_glob(glob.module, source, glob.visibility);
+                    self.resolve_globs(source);
+                    pass.has_progress = true;
+                }
+                Some(Target::Extern(path)) => {
+                    pass.externs.push(Glob { path, ..glob });
+                    pass.unresolved.push_back(glob);
+                }
+                _ => pass.unresolved.push_back(glob),
+            }
+        }
+    }
+
+    /// Records that `module` imports all names of `source`. Of several such globs, the widest
+    /// visibility counts.
     fn add_glob(&mut self, module: ModuleId, source: ModuleId, visibility: Visibility) {
-        if visibility < self.path(module).len() {
+        let is_reexport = visibility < self.path(module).len();
+        if is_reexport {
             self.modules[source.0].exported_by.push(module);
         }
         let widest = self.modules[module.0].globs.entry(source).or_insert(visibility);
@@ -366,19 +484,27 @@ impl Modules {
 
     /// Returns a stand-in for a module of another crate, with the types that it is known to export.
     pub(crate) fn extern_module(&mut self, path: &[String]) -> ModuleId {
-        let key = [&[String::new()], path].concat();
-        if let Some(known) = self.by_path.get(&key) {
+        // The empty first segment, a leading `::`, keeps it apart from the modules that were read.
+        let absolute_path = [&[String::new()], path].concat();
+        if let Some(known) = self.by_path.get(&absolute_path) {
             return *known;
         }
-        let module = self.insert(Module { path: key, ..Module::default() });
+        let module = self.insert(Module { path: absolute_path, ..Module::default() });
+
         let written = path.join("::");
-        let mut exports =
-            exports::of(&written, &self.original(path).join("::"), &self.extern_types);
-        exports.extend(self.exported_names(path).iter().map(|name| format!("{written}::{name}")));
+        let original = self.original(path).join("::");
+        let mut exports = exports::of(&written, &original, &self.extern_types);
+        for name in self.exported_names(path) {
+            exports.push(format!("{written}::{name}"));
+        }
+
+        // The stand-in has a `pub use ::…;` for each of them.
+        let public: Visibility = 0;
         for export in exports {
-            let path: Vec<String> = format!("::{export}").split("::").map(str::to_owned).collect();
-            let name = path.last().cloned().unwrap_or_default();
-            self.bind(module, name, Binding::Import(path), 0);
+            let import: Vec<String> =
+                format!("::{export}").split("::").map(str::to_owned).collect();
+            let name = import.last().cloned().unwrap_or_default();
+            self.bind(module, name, Binding::Import(import), public);
         }
         module
     }

@@ -8,7 +8,7 @@ use quote::ToTokens;
 use syn::Item;
 
 use super::resolve::Query;
-use super::tree::{ModuleId, Modules, Namespace, Target};
+use super::tree::{GeneratedFile, ModuleId, Modules, Namespace, Target};
 use crate::model::ident_text;
 use crate::source::same_file;
 
@@ -67,9 +67,14 @@ impl Modules {
 
     /// Whether the generated code is compiled. A crate may use only the document.
     pub(crate) fn compiles_output(&mut self) -> bool {
-        let ([name, alias], output) = self.output.clone();
-        let compiled = self.compiled.unwrap_or_else(|| self.includes(&[&name, &alias], &output));
+        let compiled = self.compiled.unwrap_or_else(|| self.includes_output());
         *self.compiled.insert(compiled)
+    }
+
+    /// Whether the crate includes the file that is generated for the service.
+    pub(crate) fn includes_output(&mut self) -> bool {
+        let GeneratedFile { names: [name, alias], path } = self.output.clone();
+        self.includes(&[&name, &alias], &path)
     }
 
     /// Whether an identifier occurs in the crate's code. Comments and strings don't count.

@@ -1,4 +1,4 @@
-//! Helpers that read single pieces of syntax.
+//! Helpers that parse a file, and that read single pieces of syntax.
 
 use syn::spanned::Spanned;
 use syn::{Attribute, Item};
@@ -57,9 +57,27 @@ pub(super) fn to_diagnostic(file: usize, finding: Finding, reporter: Reporter) -
     diagnostic
 }
 
+/// Parses the text of the source file with the index `file`.
+pub(crate) fn parse_file(text: &str, file: usize) -> Result<syn::File, Box<Diagnostic>> {
+    if let Some(at) = too_deep(text) {
+        let error =
+            Diagnostic::error("brackets are nested too deeply", Span::new(file, at..at + 1), "");
+        return Err(Box::new(error.with_help("move an inner part into an item of its own")));
+    }
+    crate::source::parse_rust(text).map_err(|error| {
+        let cause = match error.to_string() {
+            cause if cause.contains("token stream") => "unbalanced bracket or quote".to_owned(),
+            cause => cause,
+        };
+        let message = format!("this file can't be parsed: {cause}");
+        let span = Span::new(file, error.span().byte_range());
+        Box::new(Diagnostic::error(message, span, "").by(Reporter::Rustc))
+    })
+}
+
 /// Returns the offset at which nesting is deep enough to overflow the parser's stack. Brackets in
 /// strings and comments count too, which is harmless at this depth.
-pub(super) fn too_deep(text: &str) -> Option<usize> {
+fn too_deep(text: &str) -> Option<usize> {
     const DEEPEST: usize = 100;
     let mut depth = 0_usize;
     let mut angles = 0_usize;

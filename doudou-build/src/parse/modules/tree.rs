@@ -46,7 +46,7 @@ pub enum Target {
 }
 
 impl Target {
-    /// Converts the target of the type path `written`.
+    /// Converts the target of the type path `written`. Returns `None` if that path means a module.
     pub(super) fn resolved(self, written: &[String]) -> Option<Resolved> {
         match self {
             Self::Item(id) => Some(Resolved::Item(id)),
@@ -54,11 +54,13 @@ impl Target {
                 Some(Resolved::Extern(path.iter().map(|name| escape(name)).collect()))
             }
             // A primitive type wins over a module of the same name.
-            Self::Module(_) => (written.len() == 1).then(|| Resolved::Extern(written.to_vec())),
+            Self::Module(_) if written.len() == 1 => Some(Resolved::Extern(written.to_vec())),
+            Self::Module(_) => None,
         }
     }
 }
 
+/// The kind of item that a name is looked up as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) enum Namespace {
     /// Types, traits and modules.
@@ -89,6 +91,15 @@ pub(super) struct Dirs {
     pub(super) base: PathBuf,
 }
 
+/// The file that the build script generates for the service.
+#[derive(Clone, Default)]
+pub(crate) struct GeneratedFile {
+    /// The names by which a crate can include it.
+    pub(crate) names: [String; 2],
+    pub(crate) path: PathBuf,
+}
+
+/// One module, with its items and the names that are in scope in it.
 #[derive(Default)]
 pub(super) struct Module {
     /// The segments of the module's path without `r#`, such as `["crate", "svc", "vo"]`.
@@ -102,9 +113,11 @@ pub(super) struct Module {
     /// The inner attributes of the file.
     pub(super) attributes: Vec<syn::Attribute>,
     pub(super) items: Vec<Rc<Item>>,
+    /// For each name, the items and imports that bring it into the module.
     pub(super) bindings: BTreeMap<String, Vec<(Binding, Visibility)>>,
     /// Glob imports that are not resolved yet.
     pub(super) pending_globs: Vec<(Vec<String>, Visibility)>,
+    /// The modules whose names this one imports with a resolved glob.
     pub(super) globs: BTreeMap<ModuleId, Visibility>,
     /// The paths of all glob imports as they are written, also of unresolved ones.
     pub(super) glob_paths: BTreeSet<String>,
@@ -125,10 +138,16 @@ pub(super) struct Module {
 }
 
 impl Module {
-    /// Returns the index of the item of a binding, if it is a type and no trait.
-    fn type_at(&self, binding: &Binding) -> Option<usize> {
-        let Binding::Item(Namespace::Types, at) = *binding else { return None };
-        (!matches!(*self.items[at], Item::Trait(_))).then_some(at)
+    /// Returns the index of the first item among the bindings of a name that is a type and no trait.
+    fn declared_type(&self, bindings: &[(Binding, Visibility)]) -> Option<usize> {
+        for (binding, _) in bindings {
+            if let Binding::Item(Namespace::Types, index) = *binding
+                && !matches!(*self.items[index], Item::Trait(_))
+            {
+                return Some(index);
+            }
+        }
+        None
     }
 }
 
@@ -154,8 +173,7 @@ pub struct Modules {
     pub(crate) crate_name: Option<String>,
     /// The name of the package's library in Rust code.
     pub(crate) library: Option<String>,
-    /// The names by which the crate can include the generated file, and the file's path.
-    pub(crate) output: ([String; 2], PathBuf),
+    pub(crate) output: GeneratedFile,
     /// Whether the generated code is compiled, once that is known.
     pub(crate) compiled: Option<bool>,
     /// Lints that the crate root forbids.
@@ -209,11 +227,17 @@ impl Modules {
 
     /// Lists the modules that have a file, parents before their children.
     pub fn ids(&self) -> impl Iterator<Item = ModuleId> + use<> {
-        let with_file = self.modules.iter().enumerate().filter(|(_, module)| module.file.is_some());
-        with_file.map(|(index, _)| ModuleId(index)).collect::<Vec<_>>().into_iter()
+        // The ids are collected, so that the caller may change the tree while it iterates.
+        let mut ids = Vec::new();
+        for (index, module) in self.modules.iter().enumerate() {
+            if module.file.is_some() {
+                ids.push(ModuleId(index));
+            }
+        }
+        ids.into_iter()
     }
 
-    /// Returns the index of a module's file in [`Self::sources`].
+    /// Returns the index of a module's file in [`Self::sources`], or `usize::MAX` if it has none.
     pub fn file(&self, module: ModuleId) -> usize {
         self.modules[module.0].file.unwrap_or(usize::MAX)
     }
@@ -240,36 +264,39 @@ impl Modules {
 
     /// Returns the path of a module as Rust code.
     pub(crate) fn rust_path(&self, module: ModuleId) -> String {
-        let root = match self.dependency(module) {
-            Some(_) => escape(&self.path(module)[0]),
-            None => self.crate_name.as_deref().unwrap_or("crate").to_owned(),
+        let segments = self.path(module);
+        let mut code = if self.dependency(module).is_some() {
+            escape(&segments[0])
+        } else {
+            self.crate_name.as_deref().unwrap_or("crate").to_owned()
         };
-        self.path(module).iter().skip(1).fold(root, |path, name| path + "::" + &escape(name))
+        for name in segments.iter().skip(1) {
+            code += "::";
+            code += &escape(name);
+        }
+        code
     }
 
     /// Lists the types that a module declares, then the names that it imports.
     pub fn names_in_scope(&self, module: ModuleId) -> impl Iterator<Item = &str> {
-        let own = &self.modules[module.0];
-        let names = |wanted: fn(&Module, &Binding) -> bool| {
-            let all = own.bindings.iter();
-            all.filter(move |(_, bindings)| {
-                bindings.iter().any(|(binding, _)| wanted(own, binding))
-            })
-            .map(|(name, _)| &**name)
-        };
-        names(|own, binding| own.type_at(binding).is_some())
-            .chain(names(|_, binding| matches!(binding, Binding::Import(_))))
+        let scope = &self.modules[module.0];
+        let declared = scope
+            .bindings
+            .iter()
+            .filter(move |(_, bindings)| scope.declared_type(bindings).is_some());
+        let imported = scope.bindings.iter().filter(|(_, bindings)| {
+            bindings.iter().any(|(binding, _)| matches!(binding, Binding::Import(_)))
+        });
+        declared.chain(imported).map(|(name, _)| name.as_str())
     }
 
     /// Lists the structs, enums and aliases with this name in the modules that were read.
     pub(crate) fn declarations(&self, name: &str) -> impl Iterator<Item = ItemId> {
-        let modules = self.by_name.get(name).into_iter().flatten();
-        modules.filter_map(move |module| {
-            let own = &self.modules[module.0];
-            Some((
-                *module,
-                own.bindings.get(name)?.iter().find_map(|(binding, _)| own.type_at(binding))?,
-            ))
+        let candidates = self.by_name.get(name).into_iter().flatten();
+        candidates.filter_map(move |&id| {
+            let module = &self.modules[id.0];
+            let index = module.declared_type(module.bindings.get(name)?)?;
+            Some((id, index))
         })
     }
 
@@ -298,6 +325,7 @@ impl Modules {
         std::iter::successors(Some(module), |module| self.modules[module.0].parent)
     }
 
+    /// Adds a module to the tree, under its path.
     pub(super) fn insert(&mut self, module: Module) -> ModuleId {
         let id = ModuleId(self.modules.len());
         self.by_path.insert(module.path.clone(), id);
@@ -305,20 +333,29 @@ impl Modules {
         id
     }
 
+    /// Brings a name into a module. Earlier bindings of that name remain.
     pub(super) fn bind(&mut self, module: ModuleId, name: String, to: Binding, vis: Visibility) {
         self.index_name(module, &name);
         self.modules[module.0].bindings.entry(name).or_default().push((to, vis));
     }
 
+    /// Records in `by_name` that a module declares or imports a name.
     pub(super) fn index_name(&mut self, module: ModuleId, name: &str) {
-        match self.by_name.get_mut(name) {
-            Some(binders) => binders.extend([module]),
-            None => self.by_name.extend([(name.to_owned(), [module].into())]),
+        // Unlike `entry`, this copies only a new name.
+        if let Some(modules) = self.by_name.get_mut(name) {
+            modules.insert(module);
+        } else {
+            self.by_name.insert(name.to_owned(), BTreeSet::from([module]));
         }
     }
 
+    /// Records a `use path::*` in a module. It is resolved when a lookup first needs it.
     pub(super) fn declare_glob(&mut self, module: ModuleId, path: Vec<String>, vis: Visibility) {
-        self.pending_exporters.extend((vis < self.path(module).len()).then_some(module));
+        // A private glob has the depth of its module as its visibility.
+        let is_reexport = vis < self.path(module).len();
+        if is_reexport {
+            self.pending_exporters.insert(module);
+        }
         self.modules[module.0].glob_paths.insert(path.join("::"));
         self.modules[module.0].pending_globs.push((path, vis));
     }

@@ -12,9 +12,25 @@ use super::toml::{self, Entry};
 #[derive(Debug, Default)]
 pub(crate) struct Manifest {
     pub(crate) dir: PathBuf,
-    /// The manifest files that were read.
+    /// The manifest files that were read: the package's, then that of its workspace.
     pub(crate) files: Vec<PathBuf>,
     entries: Vec<Entry>,
+}
+
+/// The crates of a package that [`Manifest::crate_roots`] lists.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Targets {
+    LibraryAndBinaries,
+    /// Also the examples, tests and benchmarks.
+    All,
+}
+
+/// One setting of a dependency, such as its version or one of its features.
+struct DependencyEntry<'a> {
+    /// The key of the dependency in its table.
+    key: &'a str,
+    /// The name of the package, if this setting renames it.
+    package: Option<&'a str>,
 }
 
 /// Returns the names in Rust code of those `packages` that the package in `dir` depends on.
@@ -42,50 +58,103 @@ pub fn package_settings(dir: &Path) -> Vec<(String, String)> {
 
 /// Returns the entries of the manifest in `dir` whose keys have a prefix, without that.
 pub(super) fn settings(dir: &Path, prefix: &str) -> Vec<(String, String)> {
-    let entries = Manifest::read(dir).entries.into_iter();
-    let own = |(key, value): Entry| Some((key.join(".").strip_prefix(prefix)?.to_owned(), value));
-    entries.filter_map(own).collect()
+    let mut found = Vec::new();
+    for (key, value) in Manifest::read(dir).entries {
+        if let Some(name) = key.join(".").strip_prefix(prefix) {
+            found.push((name.to_owned(), value));
+        }
+    }
+    found
+}
+
+/// Returns the path and the entries of the Cargo.toml in `dir`, or `None` if it can't be read.
+fn read_file(dir: &Path) -> Option<(PathBuf, Vec<Entry>)> {
+    let file = dir.join("Cargo.toml");
+    let text = std::fs::read_to_string(&file).ok()?;
+    Some((file, toml::entries(&text)))
+}
+
+/// Whether an entry belongs to the table `[workspace]`.
+fn is_in_workspace_table((key, _): &Entry) -> bool {
+    key.first().is_some_and(|segment| segment == "workspace")
+}
+
+/// Whether an entry refers to the workspace, as `version.workspace = true` does.
+fn refers_to_workspace((key, _): &Entry) -> bool {
+    key.last().is_some_and(|segment| segment == "workspace")
+}
+
+/// Returns the feature that an entry such as `url?/serde` enables in the dependency `key`.
+fn passed_to<'a>(key: &str, entry: &'a str) -> Option<&'a str> {
+    entry.strip_prefix(key)?.trim_start_matches('?').strip_prefix('/')
+}
+
+/// Lists the files that cargo may take for crate roots in a directory such as `src/bin`: each `.rs`
+/// file, and the `main.rs` of each subdirectory, which may not exist. `source` comes last.
+fn discover_roots(dir: &Path, source: &Path) -> Vec<PathBuf> {
+    let Ok(entries) = std::fs::read_dir(dir) else { return Vec::new() };
+    let mut roots = Vec::new();
+    for entry in entries.flatten() {
+        let path = entry.path();
+        if path.is_dir() {
+            roots.push(path.join("main.rs"));
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            roots.push(path);
+        }
+    }
+
+    // tests/svc.rs is more likely a module of its neighbour than a crate of its own.
+    roots.sort_by_key(|path| (path == source, path.clone()));
+    roots
 }
 
 impl Manifest {
     /// Reads the manifest in `dir`. A missing manifest counts as empty.
     pub(crate) fn read(dir: &Path) -> Self {
-        let read = |dir: &Path| {
-            let file = dir.join("Cargo.toml");
-            std::fs::read_to_string(&file).ok().map(|text| (file, toml::entries(&text)))
-        };
-        let Some((file, entries)) = read(dir) else {
+        let Some((file, entries)) = read_file(dir) else {
             return Self { dir: dir.to_owned(), ..Self::default() };
         };
+        let inherits = entries.iter().any(refers_to_workspace);
+        let is_workspace_root = entries.iter().any(is_in_workspace_table);
+
         let mut manifest = Self { dir: dir.to_owned(), files: vec![file], entries };
-        let is_shared =
-            |(key, _): &Entry| key.first().is_some_and(|segment| segment == "workspace");
-        let inherits = |(key, _): &Entry| key.last().is_some_and(|segment| segment == "workspace");
-        if manifest.entries.iter().any(inherits) && !manifest.entries.iter().any(is_shared) {
-            let explicit =
-                manifest.values(&["package", "workspace"]).next().map(|path| dir.join(path));
-            let mut outer = explicit.as_deref().unwrap_or(dir).ancestors().filter_map(read);
-            if let Some((file, entries)) = outer.find(|(_, all)| all.iter().any(is_shared)) {
-                manifest.files.push(file);
-                manifest.entries.extend(entries.into_iter().filter(is_shared));
-            }
+        if inherits && !is_workspace_root {
+            manifest.add_workspace_table();
         }
         manifest
     }
 
-    /// See [`dependency_features`].
+    /// Adds the entries of the nearest `[workspace]` table. The search goes upwards from the
+    /// directory that `package.workspace` names, or else from that of the package.
+    fn add_workspace_table(&mut self) {
+        let start = match self.values(&["package", "workspace"]).next() {
+            Some(path) => self.dir.join(path),
+            None => self.dir.clone(),
+        };
+        for (file, entries) in start.ancestors().filter_map(read_file) {
+            if entries.iter().any(is_in_workspace_table) {
+                self.files.push(file);
+                self.entries.extend(entries.into_iter().filter(is_in_workspace_table));
+                return;
+            }
+        }
+    }
+
+    /// Returns the features of a dependency that this package enables, or can enable through a
+    /// feature of its own.
     pub(crate) fn features_of(&self, package: &str) -> Vec<String> {
         let Some(name) = self.dependency(package) else { return Vec::new() };
         let features = self.entries.iter().filter_map(|(key, value)| match &key[..] {
+            // `url = { features = ["serde"] }`, here or in the workspace
             [.., dependency, field] if dependency == name && field == "features" => Some(&**value),
-            [table, _] if table == "features" => {
-                value.strip_prefix(name)?.trim_start_matches('?').strip_prefix('/')
-            }
+            // `own = ["url/serde"]` in `[features]`
+            [table, _] if table == "features" => passed_to(name, value),
             _ => None,
         });
         features.map(str::to_owned).collect()
     }
 
+    /// Lists the values of a key, such as `["package", "name"]`. An array has one for each element.
     fn values<'a>(&'a self, key: &[&str]) -> impl Iterator<Item = &'a str> {
         self.entries
             .iter()
@@ -93,52 +162,71 @@ impl Manifest {
             .map(|(_, value)| &**value)
     }
 
-    /// Lists the keys of the dependencies, each with its package if it is renamed.
-    pub(crate) fn dependencies(&self) -> Vec<(&str, Option<&str>)> {
-        let mut keys: Vec<(&str, Option<&str>)> = Vec::new();
-        for (key, value) in &self.entries {
-            let skip = if key.first().is_some_and(|segment| segment == "target") { 2 } else { 0 };
-            if let Some([table, name, field @ ..]) = key.get(skip..)
-                && (table == "dependencies" || table == "dev-dependencies")
-            {
-                let original = match field {
-                    [field] if field == "package" => Some(&**value),
-                    [field] if field == "workspace" => {
-                        self.values(&["workspace", "dependencies", name, "package"]).next()
-                    }
-                    _ => None,
-                };
-                keys.push((name, original));
+    /// Lists the keys of the dependencies and dev-dependencies as Rust identifiers. A key is repeated
+    /// for each of its settings.
+    pub(crate) fn dependency_identifiers(&self) -> Vec<String> {
+        self.dependency_entries().iter().map(|entry| entry.key.replace('-', "_")).collect()
+    }
+
+    /// Lists the settings of the dependencies and dev-dependencies, for all targets.
+    fn dependency_entries(&self) -> Vec<DependencyEntry<'_>> {
+        let mut found = Vec::new();
+        for (full_key, value) in &self.entries {
+            let without_target = match &full_key[..] {
+                [first, _platform, rest @ ..] if first == "target" => rest,
+                all => all,
+            };
+            let [table, key, setting @ ..] = without_target else { continue };
+            if table != "dependencies" && table != "dev-dependencies" {
+                continue;
             }
+
+            let package = match setting {
+                [field] if field == "package" => Some(&**value),
+                [field] if field == "workspace" => {
+                    self.values(&["workspace", "dependencies", key, "package"]).next()
+                }
+                _ => None,
+            };
+            found.push(DependencyEntry { key, package });
         }
-        keys
+        found
     }
 
     /// Returns the key under which this package depends on `package`.
     fn dependency(&self, package: &str) -> Option<&str> {
-        let keys = self.dependencies();
-        let plain = keys.iter().find(|(name, _)| *name == package);
-        let found = plain.or_else(|| keys.iter().find(|(_, original)| *original == Some(package)));
-        found.map(|(name, _)| *name)
+        let entries = self.dependency_entries();
+        if let Some(entry) = entries.iter().find(|entry| entry.key == package) {
+            return Some(entry.key);
+        }
+        let renamed = entries.iter().find(|entry| entry.package == Some(package))?;
+        Some(renamed.key)
     }
 
     /// Returns the name of the runtime in Rust code if the dependency is renamed.
     pub(crate) fn runtime_alias(&self) -> Option<String> {
-        Some(self.dependency("doudou-rt")?.replace('-', "_")).filter(|name| name != "doudou_rt")
+        let name = self.dependency("doudou-rt")?.replace('-', "_");
+        if name == "doudou_rt" { None } else { Some(name) }
     }
 
     /// Returns the name of another package's library in Rust code, if this package depends on it.
     pub(crate) fn name_of(&self, other: &Self) -> Option<String> {
-        let package = other.values(&["package", "name"]).next()?;
+        let package = other.name()?;
         let key = self.dependency(package)?;
-        let library = other.values(&["lib", "name"]).next().filter(|_| key == package);
-        Some(library.unwrap_or(key).replace('-', "_"))
+        // The key of a renamed dependency also replaces the name in its `[lib]`.
+        let is_renamed = key != package;
+        let name =
+            if is_renamed { key } else { other.values(&["lib", "name"]).next().unwrap_or(key) };
+        Some(name.replace('-', "_"))
     }
 
     /// Returns the name of this package's library in Rust code, if `root` is its root file.
     pub(crate) fn library_at(&self, root: &Path) -> Option<String> {
-        let name = self.values(&["lib", "name"]).chain(self.values(&["package", "name"])).next()?;
-        (root == self.library()).then(|| name.replace('-', "_"))
+        if root != self.library() {
+            return None;
+        }
+        let name = self.values(&["lib", "name"]).next().or_else(|| self.name())?;
+        Some(name.replace('-', "_"))
     }
 
     /// Lists the `cfg` options that the package's build script always sets.
@@ -151,6 +239,7 @@ impl Manifest {
         self.dir.join(self.values(&["package", "build"]).next().unwrap_or("build.rs"))
     }
 
+    /// Returns the name of the package. A missing manifest has none, nor has one with only a workspace.
     pub(crate) fn name(&self) -> Option<&str> {
         self.values(&["package", "name"]).next()
     }
@@ -171,6 +260,7 @@ impl Manifest {
         while let Some(name) = pending.pop() {
             if enabled.insert(name) {
                 let key = ["features", name];
+                // For an entry such as `url/serde`, the part before the slash is taken.
                 pending.extend(self.values(&key).filter_map(|feature| feature.split('/').next()));
             }
         }
@@ -184,44 +274,39 @@ impl Manifest {
 
     /// Whether Rust code can use `name` for this package's library or for a dependency.
     pub(crate) fn has_crate(&self, name: &str) -> bool {
-        let mut own = self.values(&["package", "name"]).chain(self.values(&["lib", "name"]));
-        own.any(|own_name| own_name.replace('-', "_") == name)
-            || [name, &name.replace('_', "-")]
-                .iter()
-                .any(|spelling| self.dependency(spelling).is_some())
+        let mut own_names = self.values(&["package", "name"]).chain(self.values(&["lib", "name"]));
+        if own_names.any(|own_name| own_name.replace('-', "_") == name) {
+            return true;
+        }
+        self.dependency(name).is_some() || self.dependency(&name.replace('_', "-")).is_some()
     }
 
-    /// Lists the lints that `[lints]` forbids.
+    /// Lists the lints that `[lints]` forbids, as Rust code names them: `unsafe_code`, `clippy::all`.
     pub(crate) fn forbidden_lints(&self) -> impl Iterator<Item = String> {
-        self.entries.iter().filter(|(_, level)| level == "forbid").filter_map(|(key, _)| {
-            let mut key = key.iter().skip_while(|segment| *segment != "lints").skip(1);
-            let tool = key.next()?;
-            let lint = key.next()?.replace('-', "_");
+        let forbidden = self.entries.iter().filter(|(_, level)| level == "forbid");
+        forbidden.filter_map(|(key, _)| {
+            // The key is `lints.<tool>.<lint>`, possibly after `workspace` and before `level`.
+            let mut segments = key.iter().skip_while(|segment| *segment != "lints").skip(1);
+            let tool = segments.next()?;
+            let lint = segments.next()?.replace('-', "_");
             Some(if tool == "rust" { lint } else { format!("{tool}::{lint}") })
         })
     }
 
-    /// Lists the root files of the package's crates, library first. Examples, tests and benchmarks
-    /// are listed only with `auxiliary`, or if `file` is in their directory.
-    pub(crate) fn crate_roots(&self, file: &Path, auxiliary: bool) -> Vec<PathBuf> {
+    /// Lists the root files of the package's crates, library first. Whatever `targets` is, examples,
+    /// tests or benchmarks are also listed if `file` is in their directory.
+    pub(crate) fn crate_roots(&self, file: &Path, targets: Targets) -> Vec<PathBuf> {
         let mut roots = vec![self.library(), self.dir.join("src/main.rs")];
         let kinds =
             [("bin", "src/bin"), ("example", "examples"), ("test", "tests"), ("bench", "benches")];
-        for (kind, dir) in kinds {
-            let dir = self.dir.join(dir);
-            if kind == "bin" || auxiliary || file.starts_with(&dir) {
-                roots.extend(self.values(&[kind, "path"]).map(|path| self.dir.join(path)));
-                let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-                let mut found: Vec<PathBuf> = entries
-                    .map(|entry| entry.path())
-                    .map(|path| if path.is_dir() { path.join("main.rs") } else { path })
-                    .filter(|path| path.extension().is_some_and(|extension| extension == "rs"))
-                    .collect();
-                // tests/svc.rs is more likely a module of its neighbour than a crate of its own.
-                found.sort_by_key(|path| (path == file, path.clone()));
-                roots.extend(found);
+        for (table, default_dir) in kinds {
+            let dir = self.dir.join(default_dir);
+            if table == "bin" || targets == Targets::All || file.starts_with(&dir) {
+                roots.extend(self.values(&[table, "path"]).map(|path| self.dir.join(path)));
+                roots.extend(discover_roots(&dir, file));
             }
         }
+
         roots.retain(|root| root.is_file());
         roots
     }

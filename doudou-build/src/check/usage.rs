@@ -5,136 +5,218 @@ use std::collections::BTreeSet;
 use super::Sides;
 use crate::diagnostics::{Diagnostic, Span};
 use crate::model::{
-    Direction, ErrorVariant, Field, Method, Reply, Service, Type, TypeDef, TypeRef, Wrapper, graph,
-    types,
+    Direction, Field, Method, Service, Type, TypeDef, TypeRef, Wrapper, graph, types,
 };
 
-/// Checks the request and response types for the sides that are generated.
+/// The outermost types that some methods use.
+struct Roots<'a> {
+    /// The types of the parameters.
+    requests: Vec<&'a TypeRef>,
+    /// The results, the error format, and the fields of replies and of errors.
+    responses: Vec<&'a TypeRef>,
+}
+
+impl<'a> Roots<'a> {
+    fn of(service: &'a Service, methods: &'a [Method]) -> Self {
+        let params = methods.iter().flat_map(|method| &method.params);
+        let requests = params.map(|param| &param.ty).collect();
+
+        let mut outputs: Vec<&TypeRef> =
+            methods.iter().filter_map(|method| method.output.as_ref()).collect();
+        outputs.extend(&service.error_format);
+
+        let mut responses = outputs.clone();
+        for reply in outputs.into_iter().filter_map(|output| service.reply_of(output)) {
+            responses.extend(reply.fields().into_iter().map(|field| &field.ty));
+        }
+        let errors: BTreeSet<_> = methods.iter().filter_map(|method| method.error).collect();
+        for variant in errors.into_iter().flat_map(|error| &service.errors[error].variants) {
+            responses.extend(variant.all_fields().map(|field| &field.ty));
+        }
+        Self { requests, responses }
+    }
+}
+
+/// The diagnostics of this module, before duplicates are removed.
+struct Found {
+    general: Vec<Diagnostic>,
+    /// The problems that affect only the calls of the generated client.
+    client_only: Vec<Diagnostic>,
+}
+
+/// Checks the request and response types for the sides that are generated. `client_only` receives
+/// the problems that affect only the calls of the generated client.
 pub(super) fn check(
     service: &Service,
     sides: Sides,
     diagnostics: &mut Vec<Diagnostic>,
     client_only: &mut Vec<Diagnostic>,
 ) {
-    let [requests, responses] = roots(service, &service.methods);
-    let mut found = missing_traits(service, &service.methods, sides, &|roots| {
+    let general = missing_traits(service, &service.methods, sides, &|roots| {
         reachable(service, roots).collect()
     });
-    let mut in_calls = Vec::new();
-    for (roots, direction) in [(&requests, Direction::Request), (&responses, Direction::Response)] {
-        for def in reachable(service, roots) {
-            match def.converted_in {
-                Some(only) if only != direction => found.push(one_way_conversion(def, only)),
-                // The client needs the other direction, and reports a missing trait itself.
-                Some(only) if def.missing_derives.is_empty() => {
-                    in_calls.push(one_way_conversion(def, only));
-                }
-                _ => {}
-            }
-            let parts = def.kind.parts();
-            let fields = def.kind.fields();
-            for ty in parts {
-                let Some(only) = ty.only_in else { continue };
-                if only != direction || (sides.client && ty.changes_type.is_none()) {
-                    found.push(one_way_format(ty, only));
-                } else {
-                    in_calls.push(one_way_format(ty, only));
-                }
-            }
-            in_calls.extend(fields.iter().filter_map(|field| one_way_field(field, direction)));
-            if direction == Direction::Request {
-                in_calls.extend(refused_fields(def));
-            }
-        }
+    let mut found = Found { general, client_only: Vec::new() };
+
+    let Roots { requests, responses } = Roots::of(service, &service.methods);
+    for def in reachable(service, &requests) {
+        check_direction(def, Direction::Request, sides, &mut found);
+    }
+    for def in reachable(service, &responses) {
+        check_direction(def, Direction::Response, sides, &mut found);
     }
 
-    let nested = |roots| reachable(service, roots).flat_map(deserialized_parts);
-    found.extend(borrowed(nested(&requests), nested(&responses), sides));
+    // `missing_traits` has checked only the outermost types for this.
+    let in_requests = reachable(service, &requests).flat_map(deserialized_parts);
+    let in_responses = reachable(service, &responses).flat_map(deserialized_parts);
+    found.general.extend(borrowed(in_requests, in_responses, sides));
 
     // A type can be reached in both directions, and a generic one once per instantiation.
     let mut seen = BTreeSet::new();
     let mut is_new = |diagnostic: &Diagnostic| seen.insert(diagnostic.primary.0);
-    diagnostics.extend(found.into_iter().filter(&mut is_new));
-    client_only.extend(in_calls.into_iter().filter(is_new));
+    diagnostics.extend(found.general.into_iter().filter(&mut is_new));
+    client_only.extend(found.client_only.into_iter().filter(is_new));
+}
+
+/// Reports the conversions, custom formats and fields of a type that work in only one direction.
+///
+/// The server uses the type in `direction`. The client uses the same type the opposite way: it
+/// serializes requests and deserializes responses.
+fn check_direction(def: &TypeDef, direction: Direction, sides: Sides, found: &mut Found) {
+    match def.converted_in {
+        Some(only) if only != direction => found.general.push(one_way_conversion(def, only)),
+        // The client needs the other direction, and reports a missing trait itself.
+        Some(only) if def.missing_derives.is_empty() => {
+            found.client_only.push(one_way_conversion(def, only));
+        }
+        _ => {}
+    }
+
+    for ty in def.kind.parts() {
+        let Some(only) = ty.only_in else { continue };
+        let affects_server = only != direction;
+        // Without a known change of the JSON type, the diagnostic is only a warning.
+        let is_warning_for_client = sides.client && ty.changes_type.is_none();
+        if affects_server || is_warning_for_client {
+            found.general.push(one_way_format(ty, only));
+        } else {
+            found.client_only.push(one_way_format(ty, only));
+        }
+    }
+
+    for field in def.kind.fields() {
+        found.client_only.extend(one_way_field(field, direction));
+    }
+    if direction == Direction::Request {
+        found.client_only.extend(refused_fields(def));
+    }
 }
 
 /// Removes the methods whose types lack a trait. [`check`] has reported them, and rustc would
 /// repeat each error in the generated code.
 pub(crate) fn omit_uncompilable(service: &mut Service, sides: Sides) {
-    // One nested `Rc` of each kind decides, so the types aren't searched again for each method.
+    // One nested `Rc` of each kind decides, so the types aren't searched again for each method. For
+    // each type, these lists have the index of one type in it, or of itself, that has such an `Rc`.
     let defs = &service.types;
-    let graph = graph::of(defs, 0, |def| def.kind.parts());
-    let kinds: [fn(&TypeDef) -> bool; 2] =
-        [|def| def.kind.parts().into_iter().any(has_rc), |def| def.skipped_rc.is_some()];
-    let with_rc =
-        kinds.map(|has| graph::first_reached(&graph, (0..defs.len()).filter(|at| has(&defs[*at]))));
-    let nested = |roots: &[&TypeRef]| {
-        let mut found = Vec::new();
+    let edges = graph::of(defs, 0, |def| def.kind.parts());
+    let with_rc = (0..defs.len()).filter(|&index| defs[index].kind.parts().into_iter().any(has_rc));
+    let reached_rc = graph::first_reached(&edges, with_rc);
+    let with_skipped_rc = (0..defs.len()).filter(|&index| defs[index].skipped_rc.is_some());
+    let reached_skipped_rc = graph::first_reached(&edges, with_skipped_rc);
+
+    let types_with_rc = |roots: &[&TypeRef]| {
+        let mut indices: Vec<usize> = Vec::new();
         for root in roots {
             root.ty.each_named(&mut |id| {
-                found.extend(with_rc.iter().filter_map(|reached| reached[id.0]));
+                indices.extend(reached_rc[id.0]);
+                indices.extend(reached_skipped_rc[id.0]);
             });
         }
-        found.into_iter().map(|at| &defs[at]).collect()
+        indices.into_iter().map(|index| &defs[index]).collect()
     };
-    let compiles = |methods: &[Method]| missing_traits(service, methods, sides, &nested).is_empty();
-    if !compiles(&service.methods) {
-        service.methods = service
-            .methods
-            .chunks(1)
-            .filter(|methods| compiles(methods))
-            .flatten()
-            .cloned()
-            .collect();
+    let compiles =
+        |methods: &[Method]| missing_traits(service, methods, sides, &types_with_rc).is_empty();
+    if compiles(&service.methods) {
+        return;
     }
-}
 
-/// Lists the outermost types of the requests and of the responses.
-fn roots<'a>(service: &'a Service, methods: &'a [Method]) -> [Vec<&'a TypeRef>; 2] {
-    let requests = methods.iter().flat_map(|method| &method.params).map(|param| &param.ty);
-    let outputs =
-        methods.iter().filter_map(|method| method.output.as_ref()).chain(&service.error_format);
-    let replies = outputs.clone().filter_map(|output| service.reply_of(output));
-    let bodies = replies.flat_map(Reply::fields).map(|field| &field.ty);
-    let errors: BTreeSet<_> = methods.iter().filter_map(|method| method.error).collect();
-    let variants = errors.into_iter().flat_map(|error| &service.errors[error].variants);
-    let members = variants.flat_map(ErrorVariant::all_fields).map(|field| &field.ty);
-    [requests.collect(), outputs.chain(bodies).chain(members).collect()]
+    let mut kept = Vec::new();
+    for method in &service.methods {
+        if compiles(std::slice::from_ref(method)) {
+            kept.push(method.clone());
+        }
+    }
+    service.methods = kept;
 }
 
 /// Reports the types that lack `Serialize`, `Deserialize` or `Send` where generated code needs it.
+///
+/// `nested_types` returns the declared types in some roots, which are then searched for an `Rc`.
 fn missing_traits<'a>(
     service: &Service,
     methods: &[Method],
     sides: Sides,
     nested_types: &impl Fn(&[&TypeRef]) -> Vec<&'a TypeDef>,
 ) -> Vec<Diagnostic> {
-    let [requests, responses] = roots(service, methods);
+    let Roots { requests, responses } = Roots::of(service, methods);
     let mut found = Vec::new();
-    for (roots, side, is_generated, needed) in [
-        (&requests, "server", sides.server, "Deserialize"),
-        (&requests, "client", sides.client, "Serialize"),
-        (&responses, "server", sides.server, "Serialize"),
-        (&responses, "client", sides.client, "Deserialize"),
-    ] {
-        // Rustc reports nested types at the derive of the type that contains them.
-        for root in roots.iter().filter(|_| is_generated) {
-            root.ty.each_named(&mut |id| {
-                found.extend(missing_derive(service.type_def(id), side, needed));
-            });
-        }
+
+    if sides.server {
+        found.extend(missing_derives(service, &requests, "server", "Deserialize"));
+    }
+    if sides.client {
+        found.extend(missing_derives(service, &requests, "client", "Serialize"));
+    }
+    if sides.server {
+        found.extend(missing_derives(service, &responses, "server", "Serialize"));
+    }
+    if sides.client {
+        found.extend(missing_derives(service, &responses, "client", "Deserialize"));
     }
     found.extend(borrowed(requests.iter().copied(), responses.iter().copied(), sides));
-    let events = responses.into_iter().filter(|output| matches!(output.ty, Type::Events(_)));
-    let sent: Vec<_> = requests.into_iter().chain(events).collect();
-    let nested = nested_types(&sent).into_iter().flat_map(|def| def.kind.parts());
-    found.extend(
-        nested.chain(sent.iter().copied()).filter(|ty| has_rc(ty)).map(|ty| not_send(ty.span)),
-    );
-    // A server alone never holds such a value across an await.
-    let is_held = |ty: &&TypeRef| sides.mock || (sides.client && matches!(ty.ty, Type::Events(_)));
-    let held: Vec<_> = sent.into_iter().filter(is_held).collect();
-    found.extend(nested_types(&held).into_iter().filter_map(|def| def.skipped_rc).map(not_send));
+
+    // Requests and events move between threads, so they must be `Send`.
+    let is_event_stream = |ty: &TypeRef| matches!(ty.ty, Type::Events(_));
+    let mut moved = requests;
+    moved.extend(responses.into_iter().filter(|ty| is_event_stream(ty)));
+    let nested_parts = nested_types(&moved).into_iter().flat_map(|def| def.kind.parts());
+    for ty in nested_parts.chain(moved.iter().copied()) {
+        if has_rc(ty) {
+            found.push(not_send(ty.span));
+        }
+    }
+
+    // An `Rc` in a field that serde skips matters only where the value is held across an await. A
+    // server alone never does that.
+    let is_held = |ty: &&TypeRef| sides.mock || (sides.client && is_event_stream(ty));
+    let held: Vec<_> = moved.into_iter().filter(is_held).collect();
+    for def in nested_types(&held) {
+        if let Some(span) = def.skipped_rc {
+            found.push(not_send(span));
+        }
+    }
+    found
+}
+
+/// Reports the declared types in `roots` that lack the serde trait `needed`. `side` names the code
+/// that needs it: "server" or "client".
+///
+/// The fields of those types aren't searched: rustc reports nested types at the derive of the type
+/// that contains them.
+fn missing_derives(
+    service: &Service,
+    roots: &[&TypeRef],
+    side: &str,
+    needed: &str,
+) -> Vec<Diagnostic> {
+    let mut found = Vec::new();
+    for root in roots {
+        root.ty.each_named(&mut |id| {
+            let def = service.type_def(id);
+            if def.missing_derives.contains(&needed) {
+                found.push(missing_derive_error(def, side, needed));
+            }
+        });
+    }
     found
 }
 
@@ -169,6 +251,7 @@ fn borrowed<'a>(
     found
 }
 
+/// Lists the declared types that `roots` contain at any depth, each once.
 fn reachable<'a>(service: &'a Service, roots: &[&TypeRef]) -> impl Iterator<Item = &'a TypeDef> {
     let ids = types::reachable(roots.iter().map(|root| &root.ty), &service.types);
     ids.into_iter().map(|id| service.type_def(id))
@@ -187,9 +270,9 @@ fn one_way_field(field: &Field, direction: Direction) -> Option<Diagnostic> {
         _ => return None,
     };
     let message = format!("`{}` has `{attribute}`: the generated client {effect}", field.name);
-    Some(Diagnostic::error(message, field.span, "").with_help(
-        "declare a type for each direction, or generate no client: `.client(false)` in build.rs",
-    ).tolerated())
+    let help =
+        "declare a type for each direction, or generate no client: `.client(false)` in build.rs";
+    Some(Diagnostic::error(message, field.span, "").with_help(help).tolerated())
 }
 
 /// Reports the fields that the generated client sends, although their struct refuses them.
@@ -213,12 +296,12 @@ fn one_way_format(ty: &TypeRef, only: Direction) -> Diagnostic {
         Direction::Response => ("deserialize_with", "reads"),
     };
     let help = format!("add `{missing}`, or write `with = \"…\"` for both directions");
-    let Some([declared, own]) = ty.changes_type else {
+    let Some([declared, serde_type]) = ty.changes_type else {
         let message = "this value may be written in one format and read in another";
         return Diagnostic::warning(message, ty.span, "").with_help(help);
     };
     let message = format!(
-        "`#[schema]` declares the type `{declared}`, but serde {verb} this value as `{own}`"
+        "`#[schema]` declares the type `{declared}`, but serde {verb} this value as `{serde_type}`"
     );
     let help = format!("correct `#[schema]`; if it is right, {help}");
     Diagnostic::error(message, ty.span, "").with_help(help).tolerated()
@@ -238,23 +321,27 @@ fn one_way_conversion(def: &TypeDef, only: Direction) -> Diagnostic {
     ))
 }
 
-fn missing_derive(def: &TypeDef, side: &str, needed: &str) -> Option<Diagnostic> {
-    def.missing_derives.contains(&needed).then(|| {
-        let message = format!("the generated {side} needs `{needed}` for this type");
-        let mut help = format!("derive `{}`", def.missing_derives.join("` and `"));
-        if (side, needed) == ("server", "Deserialize") && def.missing_derives.len() > 1 {
-            help += " if callers send it; state belongs in `self`, and an extractor is replaced \
-                     by its content";
-        }
-        Diagnostic::error(message, def.span, "").with_help(help)
-    })
+/// Returns the error for a type that lacks the trait `needed`, which the generated `side` needs.
+fn missing_derive_error(def: &TypeDef, side: &str, needed: &str) -> Diagnostic {
+    let message = format!("the generated {side} needs `{needed}` for this type");
+    let mut help = format!("derive `{}`", def.missing_derives.join("` and `"));
+
+    // A parameter with neither of serde's traits may not be meant as data of the request.
+    let is_parameter = side == "server" && needed == "Deserialize";
+    if is_parameter && def.missing_derives.len() > 1 {
+        help += " if callers send it; state belongs in `self`, and an extractor is replaced \
+                 by its content";
+    }
+    Diagnostic::error(message, def.span, "").with_help(help)
 }
 
+/// Whether a use of a type has an `Rc`. The fields of declared types aren't searched.
 fn has_rc(ty: &TypeRef) -> bool {
     // The wrappers cover aliases; the spelling covers map keys and type arguments.
     ty.wrappers.contains(&Wrapper::Rc) || ty.rust.contains("::std::rc::Rc<")
 }
 
+/// Returns the error for an `Rc` in a value that must be `Send`.
 fn not_send(span: Span) -> Diagnostic {
     Diagnostic::error("requests and events move between threads, and `Rc` can't", span, "")
         .with_help("write `Arc` or `Box`")

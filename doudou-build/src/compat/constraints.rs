@@ -52,8 +52,9 @@ impl<'a> Alternatives<'_, 'a> {
             .as_ref()
             .is_none_or(|all| !all.values().all(|value| receiver.limits.allow(value)))
         {
-            for (called, ends, order) in old.limits.differences(&new.limits, types) {
-                self.report(ChangeKind::Bound, effect_of(order), &limit_words(called, ends));
+            for change in old.limits.differences(&new.limits, types) {
+                let text = limit_words(change.name, [change.old, change.new]);
+                self.report(ChangeKind::Bound, effect_of(change.strictness), &text);
             }
         }
         if types.has(Types::NUMBER) {

@@ -98,7 +98,7 @@ impl<'a> Variant<'a> {
             self.name() == other.name(),
             a.required == b.required && self.enums == other.enums,
             a.formats == b.formats && a.patterns.keys().eq(b.patterns.keys()),
-            a.limits.differences(&b.limits, a.types).next().is_none(),
+            a.limits.differences(&b.limits, a.types).is_empty(),
         ];
         Some(Similarity { shared: (enums.count(), fields.count()), equal })
     }

@@ -7,94 +7,8 @@ use serde_json::Value;
 
 use super::limits::{Limits, Number};
 use super::pattern;
+use super::types::Types;
 use crate::compat::document::{Node, Pointer};
-
-/// A bit set of JSON types, excluding `null`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::compat) struct Types(u8);
-
-const NAMES: [(&str, Types); 6] = [
-    ("boolean", Types::BOOLEAN),
-    ("integer", Types::INTEGER),
-    ("number", Types::NUMBER),
-    ("string", Types::STRING),
-    ("array", Types::ARRAY),
-    ("object", Types::OBJECT),
-];
-
-impl Default for Types {
-    fn default() -> Self {
-        Self::ALL
-    }
-}
-
-impl Types {
-    pub(in crate::compat) const ALL: Self = Self(63);
-    pub(in crate::compat) const NONE: Self = Self(0);
-    const BOOLEAN: Self = Self(1);
-    pub(in crate::compat) const INTEGER: Self = Self(2);
-    pub(in crate::compat) const FRACTION: Self = Self(4);
-    pub(in crate::compat) const NUMBER: Self = Self(2 | 4);
-    pub(in crate::compat) const STRING: Self = Self(8);
-    pub(in crate::compat) const ARRAY: Self = Self(16);
-    pub(in crate::compat) const OBJECT: Self = Self(32);
-
-    /// Parses a type name. An unknown name allows every type.
-    pub(in crate::compat) fn named(name: &str) -> Self {
-        let other = if name == "null" { Self::NONE } else { Self::ALL };
-        NAMES.iter().find(|(known, _)| *known == name).map_or(other, |(_, types)| *types)
-    }
-
-    /// Returns the JSON type of a value.
-    fn of(value: &Value) -> Self {
-        match value {
-            Value::Null => Self::NONE,
-            Value::Bool(_) => Self::BOOLEAN,
-            Value::Number(_) if matches!(Number::of(value), Some(Number::Whole(_))) => {
-                Self::INTEGER
-            }
-            Value::Number(_) => Self::NUMBER,
-            Value::String(_) => Self::STRING,
-            Value::Array(_) => Self::ARRAY,
-            Value::Object(_) => Self::OBJECT,
-        }
-    }
-
-    /// Whether the sets have a type in common.
-    pub(in crate::compat) fn has(self, other: Self) -> bool {
-        self.and(other) != Self::NONE
-    }
-
-    pub(in crate::compat) fn or(self, other: Self) -> Self {
-        Self(self.0 | other.0)
-    }
-
-    pub(in crate::compat) fn and(self, other: Self) -> Self {
-        Self(self.0 & other.0)
-    }
-
-    /// Whether `other` has a type that `self` lacks.
-    pub(in crate::compat) fn lacks(self, other: Self) -> bool {
-        other.0 & !self.0 != 0
-    }
-
-    pub(in crate::compat) fn words(self) -> String {
-        if self == Self::ALL {
-            return "any value".to_owned();
-        }
-        let mut left = self.0;
-        let mut names = Vec::new();
-        // Widest first, because `number` includes `integer`.
-        for (name, Self(bits)) in NAMES.iter().rev() {
-            if left & bits == *bits {
-                left &= !bits;
-                names.push(*name);
-            }
-        }
-        names.reverse();
-        if names.is_empty() { "nothing".to_owned() } else { names.join(" or ") }
-    }
-}
 
 /// The rule for undeclared fields.
 #[derive(Debug, Clone, Default)]
@@ -153,8 +67,8 @@ impl Alternative<'_> {
     /// Makes the enum values and the other constraints agree.
     pub(in crate::compat) fn settle_values(&mut self) {
         let Some(values) = &mut self.values else { return };
-        values.retain(|_, value| !self.types.lacks(Types::of(value)) && self.limits.allow(value));
-        self.types = values.values().map(Types::of).fold(Types::NONE, Types::or);
+        values.retain(|_, value| !self.types.lacks(json_type(value)) && self.limits.allow(value));
+        self.types = values.values().map(json_type).fold(Types::NONE, Types::or);
         if self.types == Types::BOOLEAN && values.len() == 2 {
             self.values = None;
         }
@@ -187,6 +101,19 @@ impl Alternative<'_> {
             Rc::new(alternative)
         };
         own.map(narrowed).collect()
+    }
+}
+
+/// Returns the JSON type of a value.
+fn json_type(value: &Value) -> Types {
+    match value {
+        Value::Null => Types::NONE,
+        Value::Bool(_) => Types::BOOLEAN,
+        Value::Number(_) if matches!(Number::of(value), Some(Number::Whole(_))) => Types::INTEGER,
+        Value::Number(_) => Types::NUMBER,
+        Value::String(_) => Types::STRING,
+        Value::Array(_) => Types::ARRAY,
+        Value::Object(_) => Types::OBJECT,
     }
 }
 

@@ -5,9 +5,10 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
-use super::alternative::{Alternative, Types, Unknown, value_text};
+use super::alternative::{Alternative, Unknown, value_text};
 use super::keywords::{self, STRING};
 use super::limits::Number;
+use super::types::Types;
 use super::union::Union;
 use super::wrappers::{adds_null, exact, is_null_variant};
 use super::{formats, pattern};

@@ -9,13 +9,15 @@ mod formats;
 mod keywords;
 mod limits;
 mod pattern;
+mod types;
 mod union;
 mod wrappers;
 
-pub(super) use alternative::{Alternative, Types, Unknown, value_text};
+pub(super) use alternative::{Alternative, Unknown, value_text};
 pub(super) use flatten::common_constraints;
 pub(super) use formats::is_standard_format;
 pub(super) use keywords::{IN_BOTH_VERSIONS, STRING};
 pub(super) use limits::Limit;
+pub(super) use types::Types;
 pub(super) use union::Normal;
 pub(super) use wrappers::{is_null, unwrap};

@@ -5,8 +5,9 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
-use super::alternative::{Alternative, Types, Unknown, value_text};
+use super::alternative::{Alternative, Unknown, value_text};
 use super::flatten::{Flattening, common_constraints};
+use super::types::Types;
 use super::wrappers::unwrap;
 use crate::compat::document::{Document, Node};
 

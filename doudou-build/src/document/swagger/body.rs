@@ -5,8 +5,7 @@
 
 use serde_json::{Value, json};
 
-use super::operation::resolve;
-use super::{items, members, schema};
+use super::{items, members, resolve, schema};
 
 /// Whether some operation has several body parameters.
 pub(super) fn lists_fields(root: &Value) -> bool {

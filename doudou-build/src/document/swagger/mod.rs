@@ -6,6 +6,8 @@ mod schema;
 
 use serde_json::{Value, json};
 
+use super::percent_decoded;
+
 pub(super) fn convert(root: &Value) -> Value {
     let mut document = pick(root, &["info", "tags", "externalDocs", "security"]);
     // The schemas of other files have been moved to `definitions`.
@@ -82,6 +84,12 @@ fn members(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
 
 fn items(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
+}
+
+/// Follows a reference. Returns the value itself if it is no reference or has no target.
+fn resolve<'a>(root: &'a Value, value: &'a Value) -> &'a Value {
+    let pointer = value["$ref"].as_str().and_then(|target| target.strip_prefix('#'));
+    pointer.and_then(|pointer| root.pointer(&percent_decoded(pointer))).unwrap_or(value)
 }
 
 /// Returns a reference to the new location of a shared definition.

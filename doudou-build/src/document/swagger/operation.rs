@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use serde_json::{Value, json};
 
-use super::{body, items, map, members, pick, reference, schema};
-use crate::document::{CORRECTIONS, percent_decoded};
+use super::{body, items, map, members, pick, reference, resolve, schema};
+use crate::document::CORRECTIONS;
 
 const VERBS: [&str; 7] = ["get", "put", "post", "delete", "options", "head", "patch"];
 const UNCHANGED: [&str; 7] =
@@ -140,12 +140,6 @@ fn request_body(
         }
     }
     Some(new)
-}
-
-/// Follows a reference. Returns the value itself if it is no reference or has no target.
-pub(super) fn resolve<'a>(root: &'a Value, value: &'a Value) -> &'a Value {
-    let pointer = value["$ref"].as_str().and_then(|target| target.strip_prefix('#'));
-    pointer.and_then(|pointer| root.pointer(&percent_decoded(pointer))).unwrap_or(value)
 }
 
 pub(super) fn is_in_body(parameter: &Value) -> bool {

@@ -4,6 +4,7 @@
 //! in an unoptimised build script.
 
 pub(crate) mod arguments;
+mod body_kinds;
 mod client;
 pub(crate) mod code;
 mod decode;
@@ -14,13 +15,19 @@ mod errors;
 mod fields;
 pub(crate) mod frame;
 mod idempotency;
+mod json_shapes;
 mod mock;
 mod openapi;
 mod replies;
 mod request;
 mod rivals;
+mod rule_calls;
 mod rules;
+mod scheme;
 mod server;
+mod server_call;
+mod server_dispatch;
+mod server_type;
 mod shapes;
 mod survey;
 mod tools;
@@ -136,7 +143,7 @@ pub(crate) fn rust(
     if products.server || products.client {
         envelope::emit(service, &mut code);
     }
-    shapes::emit(service, products.server, &mut code);
+    json_shapes::emit(service, products.server, &mut code);
     if products.client {
         client::emit(service, products, &mut code);
     }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
-use super::rules;
+use super::rule_calls;
 use crate::model::{OpenField, Openings, Param, Rule, RuleKind, Service, Type, TypeId};
 
 /// Maximum nesting of generic types, which have no function and are visited in place.
@@ -92,7 +92,7 @@ impl Visits<'_> {
             match &rule.kind {
                 RuleKind::Inner(rules) => inner.extend(rules),
                 _ if is_self_contained(rule, ty.without_option()) => {
-                    rules::push_call(rule, "value", ty, &mut code, |result, code| {
+                    rule_calls::push_call(rule, "value", ty, &mut code, |result, code| {
                         lines!(code, "survey.rule(|| {result});");
                     });
                 }
@@ -139,7 +139,7 @@ impl Visits<'_> {
 fn is_self_contained(rule: &Rule, ty: &Type) -> bool {
     match (&rule.kind, ty) {
         (RuleKind::Pattern(_), _) => {
-            rules::has_literal_pattern(rule) && !rule.arguments.contains('\n')
+            rule_calls::has_literal_pattern(rule) && !rule.arguments.contains('\n')
         }
         (RuleKind::Range { min, max }, Type::Integer(integer)) => {
             !integer.nonzero && min.iter().chain(max).all(|bound| integer.contains(bound))

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::arguments::location;
 use super::openapi::tools::{Definitions, is_object, with_aliases};
-use super::server::scheme;
+use super::scheme::scheme;
 use crate::model::tools::Argument;
 use crate::model::{BodyFormat, Method, Service};
 

@@ -126,13 +126,13 @@ fn database(package: &Package, warnings: &mut Vec<String>) -> Option<Result<Stri
     };
     let name = &package.name;
     let chosen = package.in_folder(choose).ok()?;
-    let Chosen { target, origin, conflict: doubt, other_port, .. } =
+    let Chosen { target, origin, conflict, other_port, .. } =
         chosen.map_err(|error| warnings.push(format!("{name}: {error}"))).ok()?;
-    if let Some(doubt) =
-        doubt.as_ref().filter(|_| doudou_build::syntax::has_edition(package.folder()))
+    if let Some(conflict) =
+        conflict.as_ref().filter(|_| doudou_build::syntax::has_edition(package.folder()))
     {
-        return Some(Err(failure!("{name}: {doubt}")));
+        return Some(Err(failure!("{name}: {conflict}")));
     }
-    warnings.extend(doubt.or(other_port).map(|doubt| format!("{name}: {doubt}")));
+    warnings.extend(conflict.or(other_port).map(|conflict| format!("{name}: {conflict}")));
     Some(Ok(format!("{name}: the database is {target}, from {origin}")))
 }

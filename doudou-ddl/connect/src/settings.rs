@@ -9,7 +9,7 @@ pub use crate::declaration::is_local;
 use crate::{Error, Replicas, Target, Zone};
 
 /// The limits of `DB_ROLLBACK_WINDOW`.
-pub const WINDOWS: RangeInclusive<Duration> =
+pub const ROLLBACK_WINDOW_LIMITS: RangeInclusive<Duration> =
     Duration::from_secs(1)..=Duration::from_hours(24 * 365);
 
 /// The limits of `DB_REPLICA_MAX_LAG`. The cookie of a bookmark lasts as long as the upper one.
@@ -105,7 +105,7 @@ settings! {
         "statements that take at least this long are logged"),
     ("DB_SYNC", "`apply`, `check` or `off`", "", SYNC: Option<SyncMode> = sync_mode,
         "action if the tables differ from the structs; empty means `apply`, but `check` for `Db::sync` outside development"),
-    ("DB_ROLLBACK_WINDOW", "a duration from `1s` to `8760h`", "24h", ROLLBACK_WINDOW: Duration = |text| time(text, &WINDOWS, "1s to 8760h, such as 30m or 72h"),
+    ("DB_ROLLBACK_WINDOW", "a duration from `1s` to `8760h`", "24h", ROLLBACK_WINDOW: Duration = |text| time(text, &ROLLBACK_WINDOW_LIMITS, "1s to 8760h, such as 30m or 72h"),
         "time for which the tables stay fit for this version after it was last seen"),
     ("DB_FINISH_RENAMES", SWITCH, "false", FINISH_RENAMES: bool = switch,
         "whether the service removes an old name once no version needs it"),

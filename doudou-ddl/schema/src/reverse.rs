@@ -278,7 +278,7 @@ impl Scan<'_> {
         let existing: Vec<_> = stored.columns.iter().map(|column| &*column.name).collect();
         let differs = |new: usize, old: usize| fields[new].ty != stored.columns[old].ty;
         let sources =
-            Columns::pair_in_doubt(&names, &existing, case_of(&existing), differs).sources;
+            Columns::pair_despite_conflict(&names, &existing, case_of(&existing), differs).sources;
         let mut possible = Vec::new();
         for (at, source) in sources.into_iter().enumerate() {
             let Some(column) = source.map(|old| &stored.columns[old]) else { continue };

@@ -20,7 +20,7 @@ use super::compared::Compared;
 use super::outcome::{Failure, Outcome, refused};
 use super::overview::Reader;
 use super::plan_file::{self, Binding, Content, PlanFile};
-use super::session::{IN_DOUBT, Session};
+use super::session::{CONFLICT_REFUSAL, Session};
 use super::{document, domain, markdown, output, overview, pending, script, selection, text};
 
 /// The name under which the records know the structs of the command.
@@ -103,7 +103,9 @@ impl Compared<'_> {
             );
         }
         let drops_or_renames = self.pass.drops_or_renames() || self.forecast.drops_or_renames();
-        refusals.extend((drops_or_renames && session.is_in_doubt()?).then(|| IN_DOUBT.to_owned()));
+        refusals.extend(
+            (drops_or_renames && session.has_conflict()?).then(|| CONFLICT_REFUSAL.to_owned()),
+        );
         Ok(refusals)
     }
 

@@ -10,7 +10,7 @@ use doudou_schema::release::{Version, protection, records};
 
 use super::compare::COMMAND_VERSION;
 use super::outcome::{Failure, Outcome};
-use super::session::{IN_DOUBT, Session};
+use super::session::{CONFLICT_REFUSAL, Session};
 use super::{domain, output};
 
 /// Connects, does the work, and prints its lines.
@@ -76,8 +76,8 @@ pub(crate) async fn forget(
     name: &str,
     only_zone: bool,
 ) -> Result<Outcome, Failure> {
-    if session.is_in_doubt()? {
-        return Err(Failure::new(IN_DOUBT));
+    if session.has_conflict()? {
+        return Err(Failure::new(CONFLICT_REFUSAL));
     }
     run(session, async |connection| {
         let labels = if only_zone {
@@ -131,8 +131,8 @@ pub(crate) async fn unprotect(session: &Session<'_>, yes: bool) -> Result<Outcom
 
 /// Names the database, unless the settings disagree about it.
 fn certain_database(session: &Session<'_>) -> Result<String, Failure> {
-    if session.is_in_doubt()? {
-        return Err(Failure::new(IN_DOUBT));
+    if session.has_conflict()? {
+        return Err(Failure::new(CONFLICT_REFUSAL));
     }
     Ok(session.database()?.place())
 }

@@ -17,14 +17,14 @@ use doudou_schema::reverse::{self, Reversed};
 
 use super::arguments::Sync;
 use super::outcome::{Failure, Outcome};
-use super::session::{IN_DOUBT, Session};
+use super::session::{CONFLICT_REFUSAL, Session};
 use super::{domain, edits, output, selection, text};
 
 pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let folder = domain::target(session.common.domain.as_deref());
     let parsed = if folder.exists() { domain::read(&folder, session)? } else { Parsed::default() };
-    if arguments.overwrite && !arguments.dry_run && session.is_in_doubt()? {
-        return Err(Failure::new(IN_DOUBT));
+    if arguments.overwrite && !arguments.dry_run && session.has_conflict()? {
+        return Err(Failure::new(CONFLICT_REFUSAL));
     }
     let mapping = if has_wide_columns(&folder) { Mapping::Wide } else { Mapping::Narrow };
     let prefix = &*session.prefix;

@@ -14,8 +14,8 @@ use super::output::{DIM, tame, tell, warn};
 use super::settings::{self, Database, Variables};
 use super::{domain, prefix};
 
-/// The refusal of a destructive command while the session [is in doubt](Session::is_in_doubt).
-pub(crate) const IN_DOUBT: &str =
+/// The refusal of a destructive command while the settings [conflict](Session::has_conflict).
+pub(crate) const CONFLICT_REFUSAL: &str =
     "nothing is dropped, renamed or overwritten while the settings disagree about the database";
 
 /// The global options, table prefix and variables of a run.
@@ -54,8 +54,9 @@ impl<'a> Session<'a> {
         let mut exception = None;
         if common.pre.is_none() {
             exception = prefix::exception(&session, &prefix).await;
-            if let Some(doubt) = session.variables.other_prefix().filter(|_| exception.is_none()) {
-                return Err(Failure::new(doubt));
+            if let Some(conflict) = session.variables.other_prefix().filter(|_| exception.is_none())
+            {
+                return Err(Failure::new(conflict));
             }
         }
         let note = match exception {
@@ -97,11 +98,11 @@ impl<'a> Session<'a> {
             return Ok(database);
         }
         let database = settings::database(self.common, &self.variables)?;
-        match database.doubt {
-            Some(doubt) if has_edition(&domain::target(self.common.domain.as_deref())) => {
-                return Err(Failure::new(doubt));
+        match database.conflict {
+            Some(conflict) if has_edition(&domain::target(self.common.domain.as_deref())) => {
+                return Err(Failure::new(conflict));
             }
-            _ => warn(database.doubt.clone()),
+            _ => warn(database.conflict.clone()),
         }
         self.detail(&format!("connecting to {}, from {}", database.target, database.origin));
         Ok(self.database.get_or_init(|| database))
@@ -115,8 +116,8 @@ impl<'a> Session<'a> {
     }
 
     /// Whether the settings disagree, so that another database may be meant.
-    pub(crate) fn is_in_doubt(&self) -> Result<bool, Failure> {
-        Ok(self.chosen()?.doubt.is_some())
+    pub(crate) fn has_conflict(&self) -> Result<bool, Failure> {
+        Ok(self.chosen()?.conflict.is_some())
     }
 
     /// Connects, past the proxy if there is a direct URL.

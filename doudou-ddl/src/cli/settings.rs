@@ -107,14 +107,14 @@ pub(crate) struct Database {
     /// The flag, or the variable and its file.
     pub(crate) origin: String,
     /// A sign that another database or prefix is meant.
-    pub(crate) doubt: Option<String>,
+    pub(crate) conflict: Option<String>,
 }
 
 /// Chooses the database: that of `--url`, or else the service's.
 pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Database, Failure> {
     let lookup = |name: &str| variables.get(name);
     let profile = &variables.files.profile;
-    let (mut target, origin, doubt) = match &common.url {
+    let (mut target, origin, conflict) = match &common.url {
         Some(url) => {
             let (mut target, warnings) =
                 Target::parse_with(url, &|name| Some(lookup(name).ok()??.value))
@@ -126,9 +126,9 @@ pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Databas
                 format!("{contradiction}, but --url selects {}", target.place())
             });
             // Two flags contradict each other. The other ways to select a profile always gave way.
-            let doubt = other.clone().filter(|_| profile.selection == Selection::Name);
-            output::warn(other.filter(|_| doubt.is_none()));
-            (target, "--url".to_owned(), doubt)
+            let conflict = other.clone().filter(|_| profile.selection == Selection::Name);
+            output::warn(other.filter(|_| conflict.is_none()));
+            (target, "--url".to_owned(), conflict)
         }
         None => {
             let chosen = Target::choose(&lookup, profile).map_err(failed)?;
@@ -150,7 +150,7 @@ pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Databas
         flags.clone().apply(url).map_err(failed)?;
     }
     let other_prefix = variables.other_prefix().filter(|_| common.pre == Some(None));
-    Ok(Database { target, direct, origin, doubt: doubt.or(other_prefix) })
+    Ok(Database { target, direct, origin, conflict: conflict.or(other_prefix) })
 }
 
 #[cfg(test)]

@@ -43,7 +43,7 @@ pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outc
             Break(outcome) => outcome,
             Continue(confirmed) => {
                 let options = ApplyOptions {
-                    allow: if session.is_in_doubt()? { Vec::new() } else { arguments.allowed() },
+                    allow: if session.has_conflict()? { Vec::new() } else { arguments.allowed() },
                     confirmed,
                     algorithm: arguments.algorithm,
                     lock: arguments.lock,

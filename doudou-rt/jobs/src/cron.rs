@@ -42,25 +42,26 @@ impl Missed {
 impl Rule {
     /// Logs a warning if the expression may not mean what its author expects.
     pub(crate) fn warn(&self, kind: &str, now: i64) {
-        for doubt in self.doubts(now) {
-            tracing::warn!(kind, "the schedule `{}` {doubt}", self.cron);
+        for warning in self.warnings(now) {
+            tracing::warn!(kind, "the schedule `{}` {warning}", self.cron);
         }
     }
 
-    fn doubts(&self, now: i64) -> Vec<&'static str> {
-        let mut doubts = Vec::new();
+    fn warnings(&self, now: i64) -> Vec<&'static str> {
+        let mut warnings = Vec::new();
         if self.ticks().is_ok_and(|ticks| ticks.after(now).is_none()) {
-            doubts.push("has no tick in the future, so it never runs; a seventh field is the year");
+            warnings
+                .push("has no tick in the future, so it never runs; a seventh field is the year");
         }
         let mut fields: Vec<&str> = self.cron.split_whitespace().collect();
         if fields.len() == 5 {
             fields.insert(0, "0");
         }
-        let [_, _, _, day, _, weekday, ..] = fields[..] else { return doubts };
+        let [_, _, _, day, _, weekday, ..] = fields[..] else { return warnings };
         if [day, weekday].iter().all(|field| !matches!(*field, "*" | "?"))
             && (day.starts_with('*') || weekday.starts_with('*'))
         {
-            doubts.push(
+            warnings.push(
                 "runs if the day or the weekday matches, but Vixie cron requires both; to confirm \
                  this, write a range in place of `*`",
             );
@@ -68,7 +69,7 @@ impl Rule {
         let is_quartz = fields.len() == 7 || day == "?" || weekday.contains(['#', 'L', 'l']);
         let is_number = |part: &str| part.starts_with(|first: char| first.is_ascii_digit());
         if is_quartz && weekday.split([',', '-']).any(is_number) {
-            doubts
+            warnings
                 .push("counts Monday as 1, but Quartz counts it as 2; write a name such as `MON`");
         }
         let oversteps = |(field, size): (&&str, u32)| {
@@ -76,12 +77,12 @@ impl Rule {
             steps.filter_map(|(_, step)| step.parse::<u32>().ok()).any(|step| step > size)
         };
         if fields.iter().zip([60, 60, 24, 31, 12, 7]).any(oversteps) {
-            doubts.push(
+            warnings.push(
                 "has a step beyond the range of its field, so only the first value matches: \
                  `*/90` minutes is hourly",
             );
         }
-        doubts
+        warnings
     }
 
     /// Fails with a text that names the mistake and its cure.
@@ -190,8 +191,8 @@ mod tests {
 
     #[test]
     fn an_expression_that_may_mislead_gets_a_warning() {
-        let doubts = |cron: &str| {
-            Rule { cron: cron.into(), zone: "UTC".into() }.doubts(1_800_000_000_000).concat()
+        let warnings = |cron: &str| {
+            Rule { cron: cron.into(), zone: "UTC".into() }.warnings(1_800_000_000_000).concat()
         };
         for (cron, text) in [
             ("0 0 */2 * 1", "Vixie"),
@@ -200,10 +201,10 @@ mod tests {
             ("*/90 * * * *", "step beyond"),
             ("0 0 0 1 1 * 2020", "never runs"),
         ] {
-            assert!(doubts(cron).contains(text), "{cron}");
+            assert!(warnings(cron).contains(text), "{cron}");
         }
         for cron in ["@daily", "*/5 * * * 1-5", "0 0 12 ? * MON#2", "0 0 1-31/2 * 1"] {
-            assert_eq!(doubts(cron), "", "{cron}");
+            assert_eq!(warnings(cron), "", "{cron}");
         }
     }
 

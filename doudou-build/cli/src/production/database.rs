@@ -83,19 +83,19 @@ fn chosen(package: &Package, settings: &Settings) -> Option<Chosen> {
     preferred(package).and(Target::choose(&lookup, &Profile::default()).ok())
 }
 
-/// Prints the database of a profile, and any doubt about it.
+/// Prints the database of a profile, and any conflict in its settings.
 ///
 /// # Errors
-/// There is a doubt, and the service has the edition, so it wouldn't start.
+/// There is a conflict, and the service has the edition, so it wouldn't start.
 pub(super) fn announce(package: &Package, settings: &Settings) -> Result<()> {
-    let Some(Chosen { target, origin, conflict: doubt, .. }) = chosen(package, settings) else {
+    let Some(Chosen { target, origin, conflict, .. }) = chosen(package, settings) else {
         return Ok(());
     };
-    match doubt {
-        Some(doubt) if doudou_build::syntax::has_edition(package.folder()) => {
-            return Err(failure!("{}: {doubt}", package.name));
+    match conflict {
+        Some(conflict) if doudou_build::syntax::has_edition(package.folder()) => {
+            return Err(failure!("{}: {conflict}", package.name));
         }
-        doubt => doubt.iter().for_each(output::warning),
+        conflict => conflict.iter().for_each(output::warning),
     }
     output::line(format_args!("  the database is {target}, from {origin}"));
     Ok(())

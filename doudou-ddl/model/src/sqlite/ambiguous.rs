@@ -139,7 +139,9 @@ pub fn warnings(table: &Table) -> Vec<String> {
     });
     let mut warnings = Vec::new();
     for sql in checks.chain(generated).chain(keys).chain(defaults) {
-        warnings.extend(doubts(table, sql).iter().map(|doubt| format!("in `{sql}`, {doubt}")));
+        warnings.extend(
+            ambiguities(table, sql).iter().map(|ambiguity| format!("in `{sql}`, {ambiguity}")),
+        );
     }
     for name in table.columns.iter().filter_map(|column| column.collation.as_ref()) {
         let known = ["_ci", "_cs", "_bin", "binary", "nocase"];
@@ -151,7 +153,7 @@ pub fn warnings(table: &Table) -> Vec<String> {
 }
 
 /// Returns the advice for each spelling that PostgreSQL or MySQL would compute differently.
-fn doubts(table: &Table, sql: &str) -> BTreeSet<&'static str> {
+fn ambiguities(table: &Table, sql: &str) -> BTreeSet<&'static str> {
     let mut all = tokens(sql).unwrap_or_default();
     // PostgreSQL gets backticks translated, so they show the dialect of the syntax alone.
     let has_other_syntax =
@@ -159,7 +161,7 @@ fn doubts(table: &Table, sql: &str) -> BTreeSet<&'static str> {
     resolve_quotes(table, sql, &mut all);
     let is_unclear =
         |sides: [Operand; 2]| sides.contains(&Operand::Unknown) && !sides.contains(&Operand::Text);
-    let doubt = |(at, spanned): (usize, &Spanned<'_>)| {
+    let ambiguity = |(at, spanned): (usize, &Spanned<'_>)| {
         let calls = |names| is(spanned, names) && all.get(at + 1).is_some_and(|next| is(next, "("));
         let is_text = matches!(spanned.token, Token::Text(_));
         Some(if !has_other_syntax && is(spanned, "||") && is_unclear(sides(table, &all, at)) {
@@ -182,7 +184,7 @@ fn doubts(table: &Table, sql: &str) -> BTreeSet<&'static str> {
             return None;
         })
     };
-    all.iter().enumerate().filter_map(doubt).collect()
+    all.iter().enumerate().filter_map(ambiguity).collect()
 }
 
 /// Counts the tokens before the first of `ends` outside brackets. See [`reach`] for `direction`.

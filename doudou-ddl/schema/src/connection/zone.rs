@@ -67,11 +67,11 @@ impl Connection {
         if let Self::MySql(own) = self {
             return own.0.follows_writers_zone();
         }
-        !is_instant && !self.like_writers().is_empty()
+        !is_instant && !self.writer_zone_settings().is_empty()
     }
 
     /// Returns the statements that make those after them compute values as the service's writes do.
-    pub(crate) fn like_writers(&self) -> String {
+    pub(crate) fn writer_zone_settings(&self) -> String {
         #[cfg(feature = "postgres")]
         #[allow(irrefutable_let_patterns, reason = "PostgreSQL may be the only database")]
         if let Self::Postgres(own) = self {

@@ -14,7 +14,7 @@ pub(crate) struct Trigger<'a> {
     /// The columns of the primary key.
     pub(crate) key: Vec<&'a str>,
     pub(crate) column: &'a str,
-    pub(crate) source: Source<'a>,
+    pub(crate) source: ValueOrigin<'a>,
     /// Whether it replaces a trigger that is in use, so that no write may pass between the two.
     pub(crate) replaces: bool,
     /// The name of the trigger of ours that must run after it.
@@ -23,7 +23,7 @@ pub(crate) struct Trigger<'a> {
 
 /// The origin of a [`Trigger`]'s value.
 #[derive(Clone, Copy)]
-pub(crate) enum Source<'a> {
+pub(crate) enum ValueOrigin<'a> {
     /// The column's former name. A write to either column reaches the other.
     Twin(&'a str),
     /// An expression, which replaces `NULL` in a new row.
@@ -114,17 +114,17 @@ impl Body<'_> {
         let own = self.trigger.column;
         let is_written = format!("{} IS NOT NULL", self.cell(own));
         match self.trigger.source {
-            Source::Twin(twin) => {
+            ValueOrigin::Twin(twin) => {
                 format!(
                     "IF {is_written} THEN {} ELSE {} END IF;",
                     self.copy(own, twin),
                     self.copy(twin, own)
                 )
             }
-            Source::Fill(Filling { value, down, .. }) if down.is_empty() => {
+            ValueOrigin::Fill(Filling { value, down, .. }) if down.is_empty() => {
                 format!("IF NOT ({is_written}) THEN {} END IF;", self.compute(value))
             }
-            Source::Fill(Filling { value, down, .. }) => {
+            ValueOrigin::Fill(Filling { value, down, .. }) => {
                 let required = down.iter().filter(|old| old.is_required);
                 let lacks_old =
                     any(required.map(|old| format!("{} IS NULL", self.cell(&old.column))));
@@ -144,8 +144,8 @@ impl Body<'_> {
         let own = self.trigger.column;
         let is_written = self.changes(own);
         let Filling { value, removed, down, siblings, .. } = match self.trigger.source {
-            Source::Fill(filling) => filling,
-            Source::Twin(twin) => {
+            ValueOrigin::Fill(filling) => filling,
+            ValueOrigin::Twin(twin) => {
                 return format!(
                     "IF {is_written} THEN {} ELSEIF {} THEN {} END IF;",
                     self.copy(own, twin),
@@ -191,8 +191,11 @@ impl Body<'_> {
 
     /// Returns the result of a formula for the new row.
     fn result(&self, formula: &Formula) -> String {
-        let twins =
-            if let Source::Fill(filling) = self.trigger.source { &filling.twins[..] } else { &[] };
+        let twins = if let ValueOrigin::Fill(filling) = self.trigger.source {
+            &filling.twins[..]
+        } else {
+            &[]
+        };
         let named = |input: &String| {
             // The trigger of a renamed input may run after this one.
             let value = match twins.iter().find(|[new, _]| new == input) {

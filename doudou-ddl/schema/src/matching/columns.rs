@@ -36,28 +36,28 @@ impl Columns {
         case: Case,
         differs: impl Fn(usize, usize) -> bool,
     ) -> Result<Self, Conflict> {
-        let (columns, doubt) = Self::with_doubt(table, declared, existing, case, differs);
-        doubt.map_or(Ok(columns), Err)
+        let (columns, conflict) = Self::with_conflict(table, declared, existing, case, differs);
+        conflict.map_or(Ok(columns), Err)
     }
 
     /// Like [`pair`](Self::pair), but a swap counts as done if nothing shows whether it is.
-    pub fn pair_in_doubt(
+    pub fn pair_despite_conflict(
         declared: &[Name<'_>],
         existing: &[&str],
         case: Case,
         differs: impl Fn(usize, usize) -> bool,
     ) -> Self {
-        Self::with_doubt("", declared, existing, case, differs).0
+        Self::with_conflict("", declared, existing, case, differs).0
     }
 
-    fn with_doubt(
+    fn with_conflict(
         table: &str,
         declared: &[Name<'_>],
         existing: &[&str],
         case: Case,
         differs: impl Fn(usize, usize) -> bool,
     ) -> (Self, Option<Conflict>) {
-        let mut doubt = None;
+        let mut conflict = None;
         let mut pairing = Pairing::new(declared, existing, case);
         let renames = |pairing: &Pairing, all: &[usize]| -> Vec<Rename> {
             all.iter().filter_map(|at| pairing.rename(*at, declared, existing)).collect()
@@ -86,7 +86,7 @@ impl Columns {
                     "can't tell whether {names} are swapped already: put each field at its old \
                      column's position"
                 );
-                doubt.get_or_insert(Conflict { table, message });
+                conflict.get_or_insert(Conflict { table, message });
             }
         }
         let respelled = declared.iter().enumerate().filter_map(|(at, Name { name, .. })| {
@@ -102,7 +102,7 @@ impl Columns {
             swaps,
             sources: pairing.sources,
         };
-        (columns, doubt)
+        (columns, conflict)
     }
 
     /// Returns the pending renames, for a database that makes them all at once.

@@ -2,7 +2,7 @@
 
 use super::{citus, names};
 use crate::declared::{Column, Table, TableName};
-use crate::dialect::trigger::{Body, Source, Trigger};
+use crate::dialect::trigger::{Body, Trigger, ValueOrigin};
 use crate::dialect::{Dialect, Misfit, OTHER_DATABASE, Probe, Right};
 
 pub(crate) enum Postgres {
@@ -18,7 +18,7 @@ fn function(name: &str, table: &TableName) -> String {
 /// Returns the statement that fails the `SET NULL` of a foreign key, as `NOT NULL` will later. The
 /// server runs that action from a trigger of its own.
 fn clearing_guard(trigger: &Trigger<'_>) -> String {
-    if !matches!(trigger.source, Source::Fill(filling) if filling.is_cleared) {
+    if !matches!(trigger.source, ValueOrigin::Fill(filling) if filling.is_cleared) {
         return String::new();
     }
     let column = names::identifier(trigger.column);

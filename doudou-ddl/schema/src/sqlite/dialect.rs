@@ -6,7 +6,7 @@ use doudou_model::sqlite::search::MARK;
 
 use super::tokens::{code, identifier, is, list, string};
 use crate::declared::{Column, TableName};
-use crate::dialect::trigger::{Filling, Formula, Source, Trigger, any};
+use crate::dialect::trigger::{Filling, Formula, Trigger, ValueOrigin, any};
 use crate::dialect::{Dialect, Misfit};
 
 /// The ends of the names of a trigger's parts.
@@ -83,8 +83,8 @@ impl Dialect for Sqlite {
         };
         let own = identifier(trigger.column);
         let parts = match trigger.source {
-            Source::Twin(twin) => row.twin_parts(&own, &identifier(twin)),
-            Source::Fill(filling) => row.fill_parts(&own, filling),
+            ValueOrigin::Twin(twin) => row.twin_parts(&own, &identifier(twin)),
+            ValueOrigin::Fill(filling) => row.fill_parts(&own, filling),
         };
         let create = parts.into_iter().zip(PARTS).map(|([event, body], part)| {
             format!(

@@ -197,7 +197,7 @@ impl Db {
         let accounts = &self.0.shared.accounts;
         let account_shapes: Vec<_> =
             accounts.read(|all| all.iter().map(|registration| registration.shape).collect());
-        let shapes = T::shape().domain.0.iter().chain(&account_shapes);
+        let shapes = T::shape().domain.shapes.iter().chain(&account_shapes);
         shapes.map(|shape| qualified(shape, shape.name())).collect()
     }
 

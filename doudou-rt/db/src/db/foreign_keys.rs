@@ -61,7 +61,7 @@ impl Session<'_> {
                 }
             }
         }
-        for child in shape.domain.0 {
+        for child in shape.domain.shapes {
             for (at, key) in child.table().foreign_keys.iter().enumerate() {
                 let action = if new.is_empty() { key.on_delete } else { key.on_update };
                 if shape.is_parent_of(key)
@@ -85,7 +85,7 @@ impl Session<'_> {
 /// Returns the query for the row that `changes` refer to, if they set the whole foreign key.
 fn parent(shape: &Shape, key: &ForeignKey, changes: &Changes) -> Option<Select> {
     let target =
-        shape.domain.0.iter().find(|target| target.is_parent_of(key) && !key.is_virtual)?;
+        shape.domain.shapes.iter().find(|target| target.is_parent_of(key) && !key.is_virtual)?;
     let value = |name: &String| {
         changes.value(shape.position(name)?).filter(|value| **value != Bound::Null).cloned()
     };

@@ -5,7 +5,7 @@ pub(crate) mod settings;
 use std::fmt;
 use std::time::Duration;
 
-use doudou_connect::settings::{self as declared, Values, WINDOWS};
+use doudou_connect::settings::{self as declared, ROLLBACK_WINDOW_LIMITS, Values};
 use doudou_connect::{Replicas, Variable, Zone};
 use doudou_text::dotenv::{Profile, is_development};
 
@@ -59,7 +59,7 @@ pub struct Options {
     /// The variable and the file that name `target`, unless the program does.
     pub(crate) origin: Option<String>,
     /// A sign that another database is meant.
-    pub(crate) doubt: Option<String>,
+    pub(crate) conflict: Option<String>,
     /// Whether `target` is the database of a test, in which all tables are the program's own.
     pub(crate) is_scratch: bool,
     /// Whether it is SQLite only by default, in a program with a server's driver.
@@ -170,7 +170,7 @@ impl Options {
             zone: declared::TIME_ZONE.read(values)?.or_else(|| target.zone()),
             target,
             origin: None,
-            doubt: None,
+            conflict: None,
             is_scratch: false,
             is_stand_in: false,
             prefix: declared::PREFIX.read(values)?,
@@ -251,7 +251,7 @@ impl Options {
         let get = &|name: &str| lookup(name).map(|variable| variable.value);
         let development = is_development(&get("GDD_ENV").unwrap_or_default());
         let options = Self::with_values(chosen.target, development, get).map_err(invalid)?;
-        let options = Self { origin: Some(chosen.origin), doubt: chosen.conflict, ..options };
+        let options = Self { origin: Some(chosen.origin), conflict: chosen.conflict, ..options };
         Ok(options.with_sources(|name| source(&lookup, name)))
     }
 
@@ -263,7 +263,7 @@ impl Options {
 
     /// Returns the rollback window, within its limits.
     pub(crate) fn window(&self) -> Duration {
-        self.rollback_window.clamp(*WINDOWS.start(), *WINDOWS.end())
+        self.rollback_window.clamp(*ROLLBACK_WINDOW_LIMITS.start(), *ROLLBACK_WINDOW_LIMITS.end())
     }
 }
 

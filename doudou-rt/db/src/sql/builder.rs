@@ -179,7 +179,8 @@ impl Builder {
     /// Returns the first table that passes a test, among the domains that were used so far.
     pub(crate) fn find_table(&self, test: impl Fn(&Shape) -> bool) -> Option<&'static Shape> {
         let layouts = self.layouts.read().unwrap_or_else(PoisonError::into_inner);
-        let mut domains: Vec<_> = layouts.values().map(|layout| layout.shape.domain.0).collect();
+        let mut domains: Vec<_> =
+            layouts.values().map(|layout| layout.shape.domain.shapes).collect();
         domains.dedup_by_key(|domain| domain.as_ptr());
         domains.into_iter().flatten().copied().find(|shape| test(shape))
     }

@@ -118,7 +118,9 @@ impl TenantTables {
 
     pub(crate) fn learn(&self, tables: Tables) {
         self.has_learned.store(true, Ordering::Relaxed);
-        for shape in tables.0.iter().filter(|shape| shape.tenant().is_some() && !self.has(shape)) {
+        for shape in
+            tables.shapes.iter().filter(|shape| shape.tenant().is_some() && !self.has(shape))
+        {
             self.shapes.write().unwrap_or_else(PoisonError::into_inner).push(shape);
             self.has_any.store(true, Ordering::Relaxed);
         }
@@ -383,7 +385,7 @@ impl Scope<'_> {
         if self.builder.is_stand_in {
             super::stand_in::warn(sql, self.builder.view.as_deref());
         }
-        let mut tables = self.shape.domain.0.to_vec();
+        let mut tables = self.shape.domain.shapes.to_vec();
         self.builder.tenant_tables.iter().for_each(|known| tables.extend(known.all().iter()));
         let has_subquery = || {
             tokens::split(sql, self.dialect.syntax()).iter().any(|token| token.is("SELECT TABLE"))

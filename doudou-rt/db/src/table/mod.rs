@@ -45,14 +45,14 @@ pub trait Keyed: Table {
 
 /// All tables of a domain: the generated `TABLES`.
 #[derive(Debug, Clone, Copy)]
-pub struct Tables(
+pub struct Tables {
     /// The tables, and then the views.
-    pub(crate) &'static [&'static Shape],
+    pub(crate) shapes: &'static [&'static Shape],
     /// A bit for each [`Feature`] whose tables belong to them, and [`EDITION`].
-    u8,
+    flags: u8,
     /// The patterns of the tables that another program owns.
-    pub(crate) &'static [&'static str],
-);
+    pub(crate) external_patterns: &'static [&'static str],
+}
 
 /// The flag of [`Tables`] for a package that has the edition.
 const EDITION: u8 = 1 << 7;
@@ -65,7 +65,7 @@ const fn feature_flag(feature: Feature) -> u8 {
 impl Tables {
     #[doc(hidden)]
     pub const fn new(shapes: &'static [&'static Shape]) -> Self {
-        Self(shapes, 0, &[])
+        Self { shapes, flags: 0, external_patterns: &[] }
     }
 
     /// Adds the tables of jobs.
@@ -100,8 +100,7 @@ impl Tables {
     #[doc(hidden)]
     #[must_use]
     pub const fn with_external(self, patterns: &'static [&'static str]) -> Self {
-        let Self(shapes, flags, _) = self;
-        Self(shapes, flags, patterns)
+        Self { external_patterns: patterns, ..self }
     }
 
     pub(crate) fn has_edition(self) -> bool {
@@ -113,13 +112,11 @@ impl Tables {
     }
 
     const fn with_flag(self, flag: u8) -> Self {
-        let Self(shapes, flags, external) = self;
-        Self(shapes, flags | flag, external)
+        Self { flags: self.flags | flag, ..self }
     }
 
     fn has_flag(self, flag: u8) -> bool {
-        let Self(_, flags, _) = self;
-        flags & flag != 0
+        self.flags & flag != 0
     }
 
     /// Returns the features of doudou whose own tables belong to the domain.
@@ -130,7 +127,7 @@ impl Tables {
 
     /// Returns the tables of a sync, and the views. The views are the last shapes.
     pub(crate) fn declared(self, prefix: &str) -> (Vec<declared::Table>, Vec<declared::Table>) {
-        declared::split_views(self.0.iter().map(|shape| (shape.define)(prefix)).collect())
+        declared::split_views(self.shapes.iter().map(|shape| (shape.define)(prefix)).collect())
     }
 }
 

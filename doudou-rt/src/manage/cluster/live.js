@@ -5,7 +5,7 @@ const root = document.getElementById("registry");
 const note = document.getElementById("live");
 
 // In milliseconds. Polling uses at most a fifth of a slow node's time.
-const PERIOD = 1000, SLOWEST = 5000, PATIENCE = 5000, SHARE = 5;
+const PERIOD = 1000, SLOWEST = 5000, TIMEOUT = 5000, SHARE = 5;
 
 // Offset of the node's clock from the browser's.
 let ahead = Number(root.dataset.now) - Date.now();
@@ -96,7 +96,7 @@ async function ask() {
     headers: { "if-none-match": `"${root.dataset.version}"` },
     cache: "no-store",
     redirect: "error",
-    signal: AbortSignal.timeout(PATIENCE),
+    signal: AbortSignal.timeout(TIMEOUT),
   });
   if (answer.status === 304) return true;
   // Stop, or the browser would prompt for the password every second.

@@ -233,7 +233,7 @@ fn only_a_sign_of_another_database_is_a_doubt() {
     let postgres = format!("DATABASE_URL=postgres://u@127.0.0.1:{port}/shop\nDB_SCHEMA=public");
     let sample = "DATABASE_URL=sqlite://sample.db";
     let exported = "sqlite://exported.db";
-    for (base, profile, url, doubt) in [
+    for (base, profile, url, conflict) in [
         (sample, "DB_PORT=1", "", "names no database"),
         (&*parts, "DB_SCHEMA=shop", "", "names no database"),
         (&*parts, "DB_SCHEMA=live", "", ""),
@@ -250,8 +250,9 @@ fn only_a_sign_of_another_database_is_a_doubt() {
             let log =
                 folder.run(&format!("-v {flag} lock-status"), &variables).prints("connecting").err;
             let warning = log.lines().find(|line| line.contains(" is used, from "));
-            let is_expected =
-                warning.map_or(doubt.is_empty(), |line| !doubt.is_empty() && line.contains(doubt));
+            let is_expected = warning.map_or(conflict.is_empty(), |line| {
+                !conflict.is_empty() && line.contains(conflict)
+            });
             assert!(is_expected, "{profile}: {log}");
         }
     }

@@ -61,7 +61,8 @@ fn pair_columns(
         ..comparable(table).columns.swap_remove(at)
     };
     let differs = |new, old| anonymous(declared, new) != anonymous(actual, old);
-    let paired = Columns::pair_in_doubt(&names.collect::<Vec<_>>(), &existing, case, differs);
+    let paired =
+        Columns::pair_despite_conflict(&names.collect::<Vec<_>>(), &existing, case, differs);
     let renames = paired.renames().chain(&paired.respelled);
     renames.map(|rename| (rename.from.to_lowercase(), rename.to.clone())).collect()
 }

@@ -208,7 +208,8 @@ async fn insert(
     }
     let rows = ids.iter().map(|id| format!("({id}{values})")).collect::<Vec<_>>().join(", ");
     let name = table.full_name();
-    let sql = connection.like_writers() + &dialect.insert_with_ids(&name, id, &names, &rows);
+    let sql =
+        connection.writer_zone_settings() + &dialect.insert_with_ids(&name, id, &names, &rows);
     connection.query("inserting the tenant of the existing rows", &sql).await.map_err(|error| {
         let message = format!("{error}; give each required field of this table a `fill`, or insert the tenant in a `once` step");
         Error::Conflicts(vec![Conflict { table: name.to_string(), message }])

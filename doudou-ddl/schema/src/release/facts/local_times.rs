@@ -16,7 +16,7 @@ const LOCAL: &str = " without time zone";
 pub(crate) fn is_local_instant(connection: &Connection, field: &Column, table: &Table) -> bool {
     let is_local = |column| matches!(connection.kind().capacity(table, column), Capacity::Sized(name, _) if name == "timestamp");
     field.ty == Type::Instant
-        && !connection.like_writers().is_empty()
+        && !connection.writer_zone_settings().is_empty()
         && table.column(&field.name).is_some_and(is_local)
 }
 

@@ -67,7 +67,7 @@ impl Backfill {
         let quoted_table = dialect.table(&table.full_name());
         let condition = connection.with_clock(format!("({})", dialect.in_update(&self.condition)));
         let set = connection.with_clock(self.set_clause(dialect, table));
-        let settings = connection.like_writers() + dialect.mark_backfill();
+        let settings = connection.writer_zone_settings() + dialect.mark_backfill();
 
         // A batch is a range of the primary key, so a table without one is updated at once.
         let Some(key) = PrimaryKey::of(dialect, table) else {

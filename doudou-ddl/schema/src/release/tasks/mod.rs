@@ -252,7 +252,7 @@ pub(crate) async fn count_differing(
     let dialect = connection.dialect();
     let query = format!(
         "{}SELECT count(*) FROM {} WHERE {}",
-        connection.like_writers(),
+        connection.writer_zone_settings(),
         dialect.table(&table.full_name()),
         connection.with_clock(disagrees(dialect, table, formula))
     );

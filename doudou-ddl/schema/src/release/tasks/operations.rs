@@ -3,7 +3,7 @@
 
 use super::backfill::Backfill;
 use crate::declared::{Column, Table, TableName, Type};
-use crate::dialect::trigger::{Filling, Formula, Source, Trigger, any};
+use crate::dialect::trigger::{Filling, Formula, Trigger, ValueOrigin, any};
 use crate::dialect::{Dialect, Health};
 use crate::release::model::transition::{Action, Stage, Task, Transition};
 
@@ -162,7 +162,7 @@ impl OperationBuilder<'_> {
     fn copy(&self) -> Vec<Operation> {
         let mut operations = vec![
             self.store_stage(Stage::Filling),
-            self.create_trigger(Source::Twin(self.old_name())),
+            self.create_trigger(ValueOrigin::Twin(self.old_name())),
             update(self.new_name(), &self.quoted_old_name(), self.twins_differ()),
             self.expect_equal_twins(),
         ];
@@ -195,7 +195,7 @@ impl OperationBuilder<'_> {
             // backfill's updates would make the trigger overwrite the old columns.
             let one_way = Filling { down: Vec::new(), siblings: Vec::new(), ..filling.clone() };
             operations.push(self.store_stage(Stage::Filling));
-            operations.push(self.create_trigger(Source::Fill(&one_way)));
+            operations.push(self.create_trigger(ValueOrigin::Fill(&one_way)));
         } else {
             // An earlier attempt may have needed a trigger, and left it behind.
             operations.push(self.remove_trigger());
@@ -207,7 +207,7 @@ impl OperationBuilder<'_> {
             operations.push(after_fill);
         }
         if !filling.down.is_empty() {
-            operations.push(self.replace_trigger(Source::Fill(filling)));
+            operations.push(self.replace_trigger(ValueOrigin::Fill(filling)));
         }
 
         // Without a trigger, nothing remains that needs a record.
@@ -262,7 +262,7 @@ impl OperationBuilder<'_> {
         }
         catch_up.push(self.expect_equal_twins());
 
-        self.repair(health, Source::Twin(self.old_name()), catch_up)
+        self.repair(health, ValueOrigin::Twin(self.old_name()), catch_up)
     }
 
     /// Returns the operations that recreate the trigger of a backfill, because it is faulty or its
@@ -286,7 +286,7 @@ impl OperationBuilder<'_> {
         let trial_rows = if is_new_expression { ALL_ROWS } else { NO_ROWS };
 
         let mut operations = self.trials(filling, trial_rows);
-        operations.extend(self.repair(health, Source::Fill(filling), catch_up));
+        operations.extend(self.repair(health, ValueOrigin::Fill(filling), catch_up));
         operations
     }
 
@@ -297,7 +297,7 @@ impl OperationBuilder<'_> {
     fn repair(
         &self,
         health: Health,
-        source: Source<'_>,
+        source: ValueOrigin<'_>,
         catch_up: Vec<Operation>,
     ) -> Vec<Operation> {
         let transition = &self.task.transition;
@@ -396,19 +396,19 @@ impl OperationBuilder<'_> {
         Operation::Store(Transition { stage, is_suspect: false, ..self.task.transition.clone() })
     }
 
-    fn create_trigger(&self, source: Source<'_>) -> Operation {
+    fn create_trigger(&self, source: ValueOrigin<'_>) -> Operation {
         Operation::Run(self.dialect.create(&self.trigger(source)))
     }
 
     /// Returns the operation that replaces a trigger which is in use, so that no write passes
     /// between the old and the new one.
-    fn replace_trigger(&self, source: Source<'_>) -> Operation {
+    fn replace_trigger(&self, source: ValueOrigin<'_>) -> Operation {
         let trigger = Trigger { replaces: true, ..self.trigger(source) };
         Operation::ReplaceTrigger(self.dialect.create(&trigger))
     }
 
     /// Describes the task's trigger, which takes the values of its column from `source`.
-    fn trigger<'s>(&'s self, source: Source<'s>) -> Trigger<'s> {
+    fn trigger<'s>(&'s self, source: ValueOrigin<'s>) -> Trigger<'s> {
         let Task { table, transition, precedes, .. } = self.task;
         Trigger {
             name: transition.name(),

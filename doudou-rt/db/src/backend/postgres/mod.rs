@@ -140,9 +140,11 @@ pub(super) async fn open(target: &postgres::Options, options: &Options) -> Resul
         let warning = refuse_or_warn(options.allow_unsafe_topology, problem, way_out);
         first.warnings.push(warning.map_err(|error| Error::Config(error.to_string()))?);
     }
-    let doubts = settings::check(&mut first.connection, &target, options.checks_zone()).await;
-    let doubts = doubts.map_err(|error| Error::Connection(postgres::describe(&error)))?;
-    for warning in first.warnings.iter().chain(&doubts) {
+    let session_warnings =
+        settings::check(&mut first.connection, &target, options.checks_zone()).await;
+    let session_warnings =
+        session_warnings.map_err(|error| Error::Connection(postgres::describe(&error)))?;
+    for warning in first.warnings.iter().chain(&session_warnings) {
         doudou_text::log!(WARN, "{warning}");
     }
     let is_citus = citus::detect(&mut first.connection, options).await;

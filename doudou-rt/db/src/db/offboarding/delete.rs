@@ -219,7 +219,7 @@ fn outside_references(
     id: &Bound,
 ) -> Vec<(Rows, &'static str)> {
     let mut found = Vec::new();
-    for &child in tables.0 {
+    for &child in tables.shapes {
         for key in references(child) {
             let Some(&parent) = parents.iter().find(|parent| parent.is_parent_of(key)) else {
                 continue;
@@ -228,7 +228,7 @@ fn outside_references(
                 Some(Action::SetNull | Action::SetDefault) => true,
                 // The cascade must not continue from the shared table to other rows.
                 Some(Action::Cascade) if child.tenant().is_none() => {
-                    let mut keys = tables.0.iter().flat_map(|shape| references(shape));
+                    let mut keys = tables.shapes.iter().flat_map(|shape| references(shape));
                     keys.all(|next| {
                         !child.is_parent_of(next) || next.on_delete == Some(Action::SetNull)
                     })

@@ -34,11 +34,11 @@ impl Db {
         let mut found = Vec::new();
         let is_listed = |name: &TableName| {
             tables
-                .0
+                .shapes
                 .iter()
                 .any(|shape| shape.tenant().is_some() && shape.table().full_name() == *name)
         };
-        for shape in tables.0.iter().filter(|shape| !shape.table().is_view) {
+        for shape in tables.shapes.iter().filter(|shape| !shape.table().is_view) {
             // The rows of a partition are those of its parent.
             if shape.table().partition_of.as_ref().is_some_and(|(parent, _)| is_listed(parent)) {
                 continue;

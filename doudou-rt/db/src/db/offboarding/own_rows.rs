@@ -39,7 +39,7 @@ impl Db {
         }
         // Logins then go with their accounts, which may have changed their tenant.
         if tables
-            .0
+            .shapes
             .iter()
             .any(|shape| shape.tenant().is_some() && self.0.shared.accounts.has(shape))
         {

@@ -42,7 +42,7 @@ impl Db {
     pub(super) fn is_unreadable(&self, tables: Tables, fill: &Fill<'_>) -> bool {
         let (table, column) = fill.position;
         let builder = self.0.shared.pool.source.builder();
-        let layout = builder.layout(tables.0[table]);
+        let layout = builder.layout(tables.shapes[table]);
         !reads_initial_value(&layout.columns[column], &builder.can)
     }
 
@@ -50,7 +50,7 @@ impl Db {
     pub(super) async fn require_no_rows(&self, tables: Tables, fills: &[Fill<'_>]) -> Result<()> {
         for fill in fills {
             let (table, _) = fill.position;
-            let rows = Rows::new(tables.0[table], Node::Absent).with_deleted();
+            let rows = Rows::new(tables.shapes[table], Node::Absent).with_deleted();
             let first_row = Select { limit: Some(1), ..Select::new(rows) };
 
             // A table that is renamed in the same sync cannot be counted yet. It may have rows, so
@@ -67,7 +67,7 @@ impl Db {
 /// Returns the table's and the column's name for each field that is an enum with a `repr`.
 pub(super) fn numbered_enums(tables: Tables, declared: &[Table]) -> BTreeSet<(String, String)> {
     let mut found = BTreeSet::new();
-    for (shape, table) in tables.0.iter().zip(declared) {
+    for (shape, table) in tables.shapes.iter().zip(declared) {
         for (at, column) in table.columns.iter().enumerate() {
             // Only such an enum states a range of one number.
             if matches!(shape.field(at).kind, FieldKind::Integer { min, max } if min == max) {

@@ -115,7 +115,7 @@ impl Sync {
     /// If the settings suggest that another database is meant, a pass that drops or renames
     /// something turns the sync into a mere check.
     fn review(&mut self, pass: &Pass, options: &Options) -> Result<()> {
-        if let Some(conflict) = database_conflict(options)
+        if let Some(conflict) = options.conflict.as_deref()
             && self.release.mode == Mode::Apply
             && pass.plan.drops_or_renames()
         {
@@ -209,7 +209,7 @@ impl Db {
             if role == Role::Recorded { Some(options.blocking_rows) } else { None };
 
         // Finishing a rename drops the old name, which must not happen in the wrong database.
-        if database_conflict(options).is_some() {
+        if options.conflict.is_some() {
             release.finishes_renames = false;
         } else if options.finish_renames {
             release.finishes_renames = true;
@@ -217,9 +217,8 @@ impl Db {
 
         // In the database of a test, all tables are the program's own.
         if !options.is_scratch {
-            let external_patterns = tables.2;
             release.external_tables =
-                external_patterns.iter().map(|&pattern| pattern.to_owned()).collect();
+                tables.external_patterns.iter().map(|&pattern| pattern.to_owned()).collect();
         }
 
         Sync {
@@ -241,7 +240,7 @@ impl Db {
             ));
         }
         // Without the edition, a conflict only prevents drops and renames.
-        if let Some(conflict) = database_conflict(options)
+        if let Some(conflict) = options.conflict.as_deref()
             && sync.tables.has_edition()
         {
             return Err(Error::Config(conflict.to_owned()));
@@ -548,11 +547,6 @@ impl Db {
     }
 }
 
-/// Returns the message for a conflict in the settings: a sign that another database is meant.
-fn database_conflict(options: &Options) -> Option<&str> {
-    options.doubt.as_deref()
-}
-
 /// Describes the version of this program, whose structs declare these tables.
 fn new_version(
     names: VersionNames<'_>,
@@ -582,7 +576,7 @@ async fn connect_directly(target: &Target, direct: &Target) -> Result<Connection
 /// Makes inserts write the defaults that the tables don't have for this version.
 fn write_own_defaults(tables: Tables, survey: &Survey) {
     // A survey numbers the tables without the views.
-    let shapes = tables.0.iter().filter(|shape| !shape.table().is_view);
+    let shapes = tables.shapes.iter().filter(|shape| !shape.table().is_view);
     for (position, shape) in shapes.enumerate() {
         shape.lose_defaults(survey.foreign_defaults(position));
     }

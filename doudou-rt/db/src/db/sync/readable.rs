@@ -78,7 +78,7 @@ impl Db {
         }
 
         let builder = self.0.shared.pool.source.builder();
-        let shapes = tables.0.iter().filter(|shape| !shape.table().is_view);
+        let shapes = tables.shapes.iter().filter(|shape| !shape.table().is_view);
         for (position, &shape) in shapes.enumerate() {
             // A table that doesn't exist yet has no stored values.
             let Some(is_ready) = survey.ready_fields(position) else { continue };

@@ -208,7 +208,7 @@ impl<'a> Intent<'a> {
             let Some(at) = key.columns.iter().position(|own| own.eq_ignore_ascii_case(name)) else {
                 continue;
             };
-            found.extend(shape.domain.0.iter().copied().filter(|parent| {
+            found.extend(shape.domain.shapes.iter().copied().filter(|parent| {
                 parent.is_parent_of(key)
                     && is_key(parent, &key.references[at])
                     && shape.stays_within_tenant(key, parent)

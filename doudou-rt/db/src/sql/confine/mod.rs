@@ -170,7 +170,7 @@ impl Context<'_> {
         let may_be = |shape: &Shape| {
             has_name(shape)
                 && (stated.is_none() || namespace(shape).is_none())
-                && !shape.domain.0.iter().any(|other| is_exact(other))
+                && !shape.domain.shapes.iter().any(|other| is_exact(other))
         };
         let exact = tables.iter().find(|shape| is_exact(shape));
         exact.or_else(|| tables.iter().find(|shape| may_be(shape))).copied()
@@ -198,7 +198,7 @@ fn refuse_crossing(marks: Landmarks<'_>, used: &[(usize, &Shape, Tenants)]) -> R
         for key in &child.table().foreign_keys {
             let parent = child
                 .domain
-                .0
+                .shapes
                 .iter()
                 .find(|parent| parent.is_parent_of(key) && parent.tenant().is_some());
             let (Some(parent), Some(column)) = (parent, key.columns.last()) else { continue };
@@ -373,7 +373,7 @@ fn may_meet_others(shape: &Shape, written: Option<&[String]>, is_checked: bool) 
                 .iter()
                 .filter(|key| !key.is_virtual && key.columns == [name]);
             keys.any(|key| {
-                shape.domain.0.iter().any(|parent| {
+                shape.domain.shapes.iter().any(|parent| {
                     parent.is_parent_of(key) && shape.stays_within_tenant(key, parent)
                 })
             })

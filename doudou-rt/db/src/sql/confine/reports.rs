@@ -96,7 +96,7 @@ fn table_names(tokens: &[Token<'_>]) -> Vec<String> {
 fn is_declared(builder: &Builder, tables: &[&Shape], name: &str) -> bool {
     let domains = tables.chunk_by(|left, right| std::ptr::eq(left.domain, right.domain));
     domains
-        .flat_map(|shapes| shapes[0].domain.0)
+        .flat_map(|shapes| shapes[0].domain.shapes)
         .any(|shape| builder.table(shape).eq_ignore_ascii_case(name))
 }
 

@@ -143,13 +143,17 @@ impl Release {
         let is_other_service = version.service != self.version.service
             && version.has_started
             && !version.is_development();
+        if !respects_other_services || !is_other_service {
+            return false;
+        }
+
         let is_replaced = records.versions.iter().any(|other| {
             other.service == version.service
                 && other.has_started
                 && !other.is_reader()
                 && other.absent_for < version.absent_for
         });
-        respects_other_services && is_other_service && !is_replaced
+        !is_replaced
     }
 
     /// Returns the other versions of this service that have started, in the order of their records.

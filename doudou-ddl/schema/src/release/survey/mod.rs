@@ -157,8 +157,7 @@ impl Survey {
 
         // A default can be another version's only if there are records, and the table still differs
         // from its struct.
-        let has_differences = self.differences().iter().any(|change| change.table == name);
-        if !self.has_records() || !has_differences {
+        if !self.has_records() || !self.differences().iter().any(|change| change.table == name) {
             return Vec::new();
         }
         let Some(actual) = self.facts.table_of(own) else { return Vec::new() };

@@ -67,8 +67,8 @@ pub(super) fn compare<'a>(
     outcome
 }
 
-/// Returns the receiver's variants that share the most fields with `sender`, the most similar first.
-/// Among equally similar ones, the one nearest to the sender's own `position` is first.
+/// Returns the receiver's variants that share the most enum fields with `sender`, and then the most
+/// fields. The most similar is first; among equals, the one nearest to the sender's own `position`.
 fn best_overlaps<'a>(
     graph: &Graph<'a>,
     index: &Index<'_, 'a>,

@@ -196,7 +196,8 @@ impl Loader<'_> {
         Ok(Some(value))
     }
 
-    /// Converts the text of a scalar. It stays a string if it is quoted, or if its tag says so.
+    /// Converts the text of a scalar. Its tag decides whether it may become a number, a boolean or
+    /// `null`. Without a tag, only a plain scalar may.
     fn scalar(&mut self, mut text: String, style: ScalarStyle, tag: Option<&str>) -> Value {
         for legacy in &self.replaced_breaks {
             text = text.replace(legacy.stand_in, legacy.character);

@@ -390,7 +390,8 @@ fn keep_private(response: &mut Response) {
     }
 }
 
-/// Tells the queues that the client of a write has left. The work still runs to its end.
+/// Tells the queues that the client of a write has left. The work goes on, unless a queue
+/// sheds it.
 #[cold]
 fn abandon(work: &mut BoxFuture<Response>, ticket: &mut Ticket) {
     ticket.is_abandoned = true;

@@ -290,7 +290,7 @@ impl Release {
             let result =
                 self.run_statements(connection, migration_lock, &pass, apply, progress).await;
             // The connection plans again before it runs anything, and may still refuse. A refused
-            // sync must leave no records behind.
+            // pass must leave none of its own records behind.
             let is_refused =
                 !matches!(result, Ok(_) | Err(Error::Server { .. } | Error::Connect { .. }));
             if is_refused {

@@ -1,7 +1,8 @@
 //! Generates the functions that decode a request into the arguments of a method.
 //!
 //! A method gets up to two: `multipart_<name>` for the parts of a multipart form, and `decode_<name>`
-//! for all other parameters. They are apart because a multipart form is read last.
+//! for all other parameters. They are apart because a multipart form may be large, so it is read
+//! only after the other parameters have been accepted, unless the `#[body]` itself may be that form.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -160,7 +161,8 @@ fn push_inline_binding(
     value: &str,
     code: &mut Code,
 ) {
-    // The decoder has the settings for warnings about the request. A number has nothing to warn of.
+    // The decoder has the settings for warnings about the request. They concern input such as an
+    // ignored key or an unsafe file path, which an integer can't have.
     if matches!(method.params[0].ty.ty, Type::Integer(_)) {
         lines!(code, "let {variable} = {value};");
         return;

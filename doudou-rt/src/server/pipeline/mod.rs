@@ -471,7 +471,8 @@ impl Pipeline {
 }
 
 impl Arrival {
-    /// Returns the state of a request that is neither counted nor logged.
+    /// Returns the state of a request that is neither counted nor logged. It is for the outer
+    /// request of a gRPC or MCP call, whose inner request is counted and logged instead.
     #[cfg(any(feature = "grpc", feature = "mcp"))]
     pub(super) fn unobserved() -> Self {
         let caller =

@@ -421,6 +421,8 @@ impl Release {
             if migration_lock.is_yet_to_take() { AdvisoryLock::Take } else { AdvisoryLock::Skip };
         let report = connection.apply_with(lock, tables, &options, &apply, progress).await;
 
+        // The entry keeps only the statements that have run or failed. It is removed if there are
+        // none, as after an `Err`.
         entry.end_plan(connection, &report, history_text).await;
         report.inspect(|report| progress.applied(report))
     }

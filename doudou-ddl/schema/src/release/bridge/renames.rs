@@ -244,8 +244,8 @@ impl<'a> TableDiff<'a> {
         }
     }
 
-    /// Plans the last stage of a rename: the existing column `new` becomes an ordinary one, and the
-    /// transition's record is deleted.
+    /// Plans the last stage of a rename: the existing column `new` becomes an ordinary one, a
+    /// remaining trigger is removed, and the transition's record is deleted.
     fn forget_rename(&mut self, own: &'a Column, new: &'a Column, transition: &Transition) {
         let column = self.change(own, new);
         self.table.columns.push(Column { renamed_from: None, ..column });

@@ -191,6 +191,7 @@ impl Release {
 
         former::recall_renames(&mut facts.wanted, &mut facts.records);
         if self.role == Role::Development {
+            // The database follows the checked-out branch, so other branches' renames are reversed.
             former::undo_renames(&mut facts.wanted, &facts.records.versions);
         }
         facts.actual = self.describe(connection, &facts.wanted).await?;

@@ -255,6 +255,7 @@ impl Release {
         let Some(previous) = self.previous(&survey.facts.records) else { return false };
         let Some(used) = previous.table(own) else { return false };
 
+        // One obstacle postpones all new constraints of the table, so all of them must be inherited.
         let mut constraints = Rule::all(own).filter(|rule| rule.restricts());
         constraints.all(|rule| used.rules.contains(&rule.text()))
     }

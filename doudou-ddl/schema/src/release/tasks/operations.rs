@@ -226,6 +226,7 @@ impl OperationBuilder<'_> {
         if let Some(check) = self.expect_fill_or_down(filling) {
             operations.push(check);
         }
+        // The `Forget` task that follows removes the trigger. It runs only if the check passes.
         operations.push(self.store_stage(Stage::Open));
         operations
     }

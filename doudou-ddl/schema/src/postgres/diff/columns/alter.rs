@@ -434,6 +434,7 @@ impl Diff<'_> {
             return Some(fill);
         }
 
+        // This is the worst case. It refuses the change only if the count isn't 0.
         change.risk = Risk::MayFail;
         change.at_stake = Some(stake);
         None

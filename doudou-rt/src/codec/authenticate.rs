@@ -1,6 +1,7 @@
 //! Authentication and the checks of roles and scopes, based on the request head.
 
-use super::{Rejection, cookie, query_fields};
+use super::parameter::peek_cookie;
+use super::{Rejection, query_fields};
 use crate::service::admission::{ADMISSION, Admission, Validity};
 use crate::service::auth::{LACKS_SCOPE, after_scheme, authorize};
 use crate::{
@@ -180,7 +181,7 @@ fn api_key<'p>(
         KeyPlace::Query => query_parameter(parts, name),
         // A logout may leave an empty cookie behind.
         KeyPlace::Cookie => {
-            cookie(&parts.headers, name).map(|key| key.filter(|key| !key.is_empty()))
+            peek_cookie(&parts.headers, name).map(|key| key.filter(|key| !key.is_empty()))
         }
     };
 

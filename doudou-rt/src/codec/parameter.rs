@@ -313,12 +313,25 @@ pub fn headers<'h>(headers: &'h HeaderMap, name: &str) -> Result<Vec<Cow<'h, str
     Ok(values)
 }
 
-/// The value of a cookie, percent-decoded; the first one if there are several.
+/// The value of a cookie, percent-decoded; the first one if there are several. If it is present,
+/// the response is private by default, because shared caches ignore cookies.
 ///
 /// # Errors
 ///
 /// 400 when it isn't UTF-8.
 pub fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Result<Option<Cow<'h, str>>, Rejection> {
+    let value = peek_cookie(headers, name);
+    if !matches!(value, Ok(None)) {
+        mark_private();
+    }
+    value
+}
+
+/// Like [`cookie`], but leaves it to the caller to mark the response as private.
+pub(super) fn peek_cookie<'h>(
+    headers: &'h HeaderMap,
+    name: &str,
+) -> Result<Option<Cow<'h, str>>, Rejection> {
     cookies(headers, name).find(|(sent, _)| *sent == name).map(decode_cookie).transpose()
 }
 

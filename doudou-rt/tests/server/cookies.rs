@@ -40,6 +40,8 @@ impl Service for Profile {
             return rejection.into_response();
         }
         codec::cookie_alike(&parts.headers, "cart").unwrap();
+        // Generated code reads a cookie like this if another one has a similar name.
+        codec::cookie(&parts.headers, "user_id").unwrap();
         let mut response = Response::default();
         if let Some(query) = parts.uri.query() {
             response.headers_mut().insert("cache-control", query.parse().unwrap());
@@ -73,6 +75,8 @@ async fn a_response_for_a_cookie_or_a_key_is_private_by_default() {
         ("", "cookie", "session=", &["private"][..]),
         ("", "cookie", "other=", &[]),
         ("", "cookie", "cart=", &["private"]),
+        ("", "cookie", "user_id=", &["private"]),
+        ("", "cookie", "userId=", &[]),
         ("", "x-key", "", &["private"]),
         ("", "authorization", "Bearer ", &[]),
         ("?public", "cookie", "session=", &["public"]),

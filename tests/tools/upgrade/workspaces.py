@@ -33,6 +33,12 @@ def with_members(manifest, paths, moved):
     return re.sub(r"^members = \[.*?\]", f"members = [{listed}]", manifest, count=1, flags=re.M | re.S)
 
 
+def lints(manifest):
+    """Returns the lints of a workspace as the tables of a package."""
+    tables = re.findall(r"^\[workspace\.lints\..*?(?=^\[|\Z)", manifest, re.M | re.S)
+    return "".join(tables).replace("[workspace.lints.", "[lints.")
+
+
 def edit(manifest, pattern, replacement):
     manifest.write_text(re.sub(pattern, replacement, manifest.read_text(), flags=re.M))
 
@@ -104,8 +110,11 @@ class Workspaces:
         new = (ROOT / "Cargo.toml").read_text()
         tests = [path for path in members(old) if not is_product(path)]
         for member in tests:
+            manifest = root / self.subfolder / member / "Cargo.toml"
             # Through the links in the subfolder, cargo would find each crate twice.
-            edit(root / self.subfolder / member / "Cargo.toml", r'path = "(?=[./]+doudou-)', 'path = "../')
+            edit(manifest, r'path = "(?=[./]+doudou-)', 'path = "../')
+            # The tests keep their own lints, because a later rule of style is no break.
+            edit(manifest, r"^\[lints\]\nworkspace = true\n", lints(old))
         paths = [path for path in members(new) if is_product(path)] + tests
         moved = lambda path: path if is_product(path) else f"{self.subfolder}/{path}"
         (root / "Cargo.toml").write_text(with_members(new, paths, moved))

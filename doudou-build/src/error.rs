@@ -110,8 +110,8 @@ impl fmt::Display for Error {
             }
             Self::NotFound { path, candidates } => {
                 let path = path.display();
-let [a, b] = candidates.each_ref().map(|candidate| candidate.display());
-write!(f, "`{path}` doesn't exist: create {a} or {b}")
+                let [a, b] = candidates.each_ref().map(|candidate| candidate.display());
+                write!(f, "`{path}` doesn't exist: create {a} or {b}")
             }
             Self::Ambiguous { candidates } => {
                 let [a, b] = candidates.each_ref().map(|path| path.display());

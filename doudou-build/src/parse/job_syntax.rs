@@ -188,7 +188,10 @@ fn read_param(input: &FnArg) -> Option<Result<JobParam<'_>>> {
     while let Type::Group(group) = ty {
         ty = &group.elem;
     }
-    let is = |name: &str| matches!(ty, Type::Path(named) if named.path.segments.last().is_some_and(|segment| segment.ident == name));
+    let is = |name: &str| {
+        let Type::Path(named) = ty else { return false };
+        named.path.segments.last().is_some_and(|segment| segment.ident == name)
+    };
     let refuse = |message| Err(Error::new_spanned(param, message));
     Some(match (&*param.pat, ty) {
         _ if param.attrs.iter().any(|attribute| !attribute.path().is_ident("allow")) => {

@@ -252,7 +252,10 @@ fn discover(
         }
         [argument] => {
             let variable = argument.stream().into_iter().next()?.to_string();
-            let declares = |statement: &syn::Stmt| matches!(statement, syn::Stmt::Local(local) if tokens::mentions(local.pat.to_token_stream(), &variable));
+            let declares = |statement: &syn::Stmt| match statement {
+                syn::Stmt::Local(local) => tokens::mentions(local.pat.to_token_stream(), &variable),
+                _ => false,
+            };
             statements[..index].iter().any(declares).then_some(variable)?
         }
         _ => return None,

@@ -69,7 +69,8 @@ fn library(deps: &Path, name: &str) -> Result<PathBuf> {
         let file = file.file_name().display().to_string();
         file.starts_with(&format!("lib{name}-")) && file.ends_with(".rlib")
     });
-    let newest = files.max_by_key(|file| file.metadata().and_then(|metadata| metadata.modified()).ok());
+    let newest =
+        files.max_by_key(|file| file.metadata().and_then(|metadata| metadata.modified()).ok());
     Ok(newest.ok_or_else(|| format!("no {name} in {}", deps.display()))?.path())
 }
 

@@ -29,7 +29,7 @@ const CALLS: [&str; 3] = ["PageUsers", "GetUser", "GetPing"];
 const COUNTS: [u32; 2] = [200, 1200];
 
 fn main() -> Result<(), BoxError> {
-    if let [_, server, address] = &env::args().into_iter().collect::<Vec<_>>()[..] {
+    if let [_, server, address] = &env::args().collect::<Vec<_>>()[..] {
         return serve(server, address.parse()?);
     }
     let runtime = Builder::new_current_thread().enable_all().build()?;

@@ -48,7 +48,10 @@ async fn rates(arguments: &[&str]) -> Result<()> {
         ["--serve", peer] => {
             peers::serve(peer, &var("DATABASE_URL")?, var("GDD_PORT")?.parse()?).await
         }
-        _ if arguments.iter().all(|argument| DATABASES.contains(argument) || LOADS.contains(argument)) => {
+        _ if arguments
+            .iter()
+            .all(|argument| DATABASES.contains(argument) || LOADS.contains(argument)) =>
+        {
             run(&chosen(&DATABASES, arguments), &chosen(&LOADS, arguments)).await
         }
         _ => Err(format!(

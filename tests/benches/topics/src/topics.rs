@@ -26,11 +26,13 @@ async fn rate(db: &Db, publishes: bool) -> Result<f64> {
     let start = Instant::now();
     let writers = (0..WRITERS).map(|org| {
         let db = db.clone();
-        let work = async move |db: Db| if publishes {
-UPDATES.publish(&db, org, &SUBJECT.to_owned()).await
-} else {
-db.insert(plain::New { org, subject: SUBJECT.to_owned() }).await.map(drop)
-};
+        let work = async move |db: Db| {
+            if publishes {
+                UPDATES.publish(&db, org, &SUBJECT.to_owned()).await
+            } else {
+                db.insert(plain::New { org, subject: SUBJECT.to_owned() }).await.map(drop)
+            }
+        };
         async move {
             for _ in 0..EACH {
                 db.transaction(work).await?;
@@ -38,7 +40,8 @@ db.insert(plain::New { org, subject: SUBJECT.to_owned() }).await.map(drop)
             Ok::<_, Error>(())
         }
     });
-    writers.collect::<JoinSet<_>>()
+    writers
+        .collect::<JoinSet<_>>()
         .join_all()
         .await
         .into_iter()

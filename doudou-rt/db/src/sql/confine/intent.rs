@@ -160,7 +160,10 @@ impl<'a> Intent<'a> {
                 }
             })
             .collect();
-        let is_own = |operand: &Operand| matches!(operand, Operand::Other(tokens) if self.names.marks.is_placeholder(tokens.start));
+        let is_own = |operand: &Operand| match operand {
+            Operand::Other(tokens) => self.names.marks.is_placeholder(tokens.start),
+            _ => false,
+        };
         union(&all, operands.iter().any(is_own))
     }
 

@@ -60,10 +60,10 @@ macro_rules! backend {
                     }
                     Task::Page { team, with_total } => {
                         let query = if with_total {
-sqlx::query(page_with_total).bind(team).bind(MIN_AGE)
-} else {
-sqlx::query(page)
-};
+                            sqlx::query(page_with_total).bind(team).bind(MIN_AGE)
+                        } else {
+                            sqlx::query(page)
+                        };
                         let rows = query.bind(team).bind(MIN_AGE).bind(20).fetch_all(db).await?;
                         let total = with_total.then(|| rows[0].get_unchecked::<i64, _>(7) as u64);
                         Answer::Page(rows.iter().map(read).collect::<Result<_>>()?, total)

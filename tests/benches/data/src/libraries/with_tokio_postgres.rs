@@ -43,10 +43,10 @@ pub async fn connect(url: &str) -> Result<Named> {
                 let offset = 20_i64;
                 let all: [&(dyn ToSql + Sync); 5] = [&team, &age, &team, &age, &offset];
                 let rows = if with_total {
-client.query(&page_with_total, &all).await?
-} else {
-client.query(&page, &all[2..]).await?
-};
+                    client.query(&page_with_total, &all).await?
+                } else {
+                    client.query(&page, &all[2..]).await?
+                };
                 let total = with_total.then(|| rows[0].get::<_, i64>(7) as u64);
                 Answer::Page(rows.iter().map(read).collect::<Result<_>>()?, total)
             }

@@ -22,7 +22,9 @@ impl<E: std::error::Error + 'static> From<E> for Error {
         let any: &dyn Any = &error;
         let status = match any.downcast_ref() {
             Some(sqlx::Error::RowNotFound) => StatusCode::NOT_FOUND,
-            Some(sqlx::Error::Database(database_error)) if database_error.is_unique_violation() => StatusCode::CONFLICT,
+            Some(sqlx::Error::Database(database_error)) if database_error.is_unique_violation() => {
+                StatusCode::CONFLICT
+            }
             _ if any.is::<garde::Report>() => StatusCode::UNPROCESSABLE_ENTITY,
             _ => StatusCode::INTERNAL_SERVER_ERROR,
         };

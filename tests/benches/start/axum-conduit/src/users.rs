@@ -116,7 +116,9 @@ pub async fn log_in(app: State<App>, body: Json<OfUser<Credentials>>) -> Answer<
     let Credentials { email, password } = body.0.user;
     let user = query_as::<_, Account>("SELECT * FROM user WHERE email = lower(?)").bind(email);
     match user.fetch_optional(&app.db).await? {
-        Some(account) if login::matches(password, &account.password_hash).await? => session(&app, account),
+        Some(account) if login::matches(password, &account.password_hash).await? => {
+            session(&app, account)
+        }
         _ => Err(refuse(StatusCode::UNAUTHORIZED)),
     }
 }

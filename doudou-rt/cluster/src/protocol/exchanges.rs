@@ -7,9 +7,8 @@ use std::time::Duration;
 use rand::Rng;
 
 use super::io::Channel;
-use super::sync::SyncState;
 use super::{Clock, Core, ExchangeError, ExchangeId, Transport};
-use crate::protocol::wire::{Answer, Id, Kind, Rejected, Request, nonce_of};
+use crate::protocol::wire::{Answer, Body, Digest, Id, Kind, Rejected, Request, Update, nonce_of};
 
 /// Maximum concurrent exchanges.
 const MAX_PENDING: usize = 64;
@@ -60,6 +59,15 @@ pub(super) enum RequestKind {
     VerifyDeath(Id),
     /// Announce this node's departure.
     Leave,
+}
+
+/// The part of a node's state that a push/pull request or response carries.
+#[derive(Default)]
+pub(super) struct SyncState {
+    pub(super) members: Vec<Update>,
+    /// The versions of records that the sender can provide.
+    pub(super) digests: Vec<Digest>,
+    pub(super) records: Vec<Body>,
 }
 
 impl Exchanges {

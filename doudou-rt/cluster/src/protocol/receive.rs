@@ -8,10 +8,10 @@ use foca::{Header, Member, Message, State};
 use rand::Rng;
 
 use super::diagnose::Diagnosis;
+use super::exchanges::SyncState;
 use super::io::Channel;
 use super::probe::TcpPing;
 use super::swim::{self, LEFT};
-use super::sync::SyncState;
 use super::{Clock, Core, Transport};
 use crate::protocol::wire::{
     Answer, Hello, Id, Kind, Rejected, Request, decode_header, decode_member, nonce_of,

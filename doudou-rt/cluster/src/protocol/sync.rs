@@ -12,7 +12,7 @@ use foca::{Member, State};
 use rand::Rng;
 
 use super::diagnose::{CLUSTER_FULL, NAME_TAKEN};
-use super::exchanges::{Exchange, RequestKind};
+use super::exchanges::{Exchange, RequestKind, SyncState};
 use super::roster::{Peer, fingerprint};
 use super::{Clock, Core, Transport};
 use crate::hash::mix;
@@ -31,15 +31,6 @@ const SMALL_CLUSTER_SIZE: usize = 32;
 
 /// Delay before retrying a join while the holder of the name is being checked.
 const NAME_CHECK_RETRY_DELAY: Duration = Duration::from_millis(250);
-
-/// The part of a node's state that a push/pull request or response carries.
-#[derive(Default)]
-pub(super) struct SyncState {
-    pub(super) members: Vec<Update>,
-    /// The versions of records that the sender can provide.
-    pub(super) digests: Vec<Digest>,
-    pub(super) records: Vec<Body>,
-}
 
 /// The decision on the sender of a push/pull request.
 struct Admission {

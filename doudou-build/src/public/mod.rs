@@ -128,7 +128,7 @@ fn trait_names(members: &[Member<'_>]) -> Vec<String> {
 
 /// Takes pairs of a prefix and a name. Returns the names, with the prefix where several are equal.
 fn distinct(wanted: impl Iterator<Item = (String, String)>) -> Vec<String> {
-    let wanted: Vec<_> = wanted.into_iter().collect();
+    let wanted: Vec<_> = wanted.collect();
     let mut uses = BTreeMap::new();
     wanted.iter().for_each(|(_, name)| *uses.entry(name.clone()).or_insert(0) += 1);
     let mut taken: BTreeSet<_> = uses.keys().cloned().collect();

@@ -87,7 +87,7 @@ fn content(all: &[Alternative<'_>]) -> Vec<(String, Node)> {
 }
 
 pub(super) fn any_of(schemas: impl Iterator<Item = Node>) -> Node {
-    let mut distinct: Vec<_> = schemas.into_iter().collect();
+    let mut distinct: Vec<_> = schemas.collect();
     let mut seen = BTreeSet::new();
     if distinct.len() > 1 {
         distinct.retain(|schema| seen.insert(schema.to_text()));

@@ -142,7 +142,7 @@ impl Emitter<'_> {
             Some(TypeKind::Enum(item)) if item.is_text() || item.has_tag() => {
                 let values = item.variants.iter().map(|variant| literal(&item.value(variant)));
                 let values = if is_ambiguous {
-                    format!("[{}]", values.into_iter().collect::<Vec<_>>().join(", "))
+                    format!("[{}]", values.collect::<Vec<_>>().join(", "))
                 } else {
                     string(self.json_type(ty))
                 };

@@ -11,5 +11,5 @@ pub const TRIGRAMS: &str = "_ngram";
 ///
 /// It depends on the columns, so that each version finds its index while a column is renamed.
 pub fn name<'a>(table: &str, columns: impl Iterator<Item = &'a str>) -> String {
-    format!("{table}{MARK}{})", columns.into_iter().collect::<Vec<_>>().join(","))
+    format!("{table}{MARK}{})", columns.collect::<Vec<_>>().join(","))
 }

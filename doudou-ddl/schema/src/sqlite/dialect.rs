@@ -75,8 +75,7 @@ impl Dialect for Sqlite {
 
     fn create(&self, trigger: &Trigger<'_>) -> String {
         let key = trigger.key.iter().map(|column| format!("{0} = NEW.{0}", identifier(column)));
-        let key =
-            Some(key.into_iter().collect::<Vec<_>>().join(" AND ")).filter(|key| !key.is_empty());
+        let key = Some(key.collect::<Vec<_>>().join(" AND ")).filter(|key| !key.is_empty());
         let row = Row {
             table: self.table(trigger.table),
             key: key.unwrap_or_else(|| "rowid = NEW.rowid".to_owned()),

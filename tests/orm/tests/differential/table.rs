@@ -119,7 +119,7 @@ fn define_related(prefix: &str) -> declared::Table {
 pub(super) async fn create(subjects: &[Subject], pairs: &[Pair]) {
     static NONE: Tables = Tables::new(&[]);
     let fields = [FieldType::of::<i64>()].into_iter().chain(pairs.iter().map(|pair| pair.field.ty));
-    let fields = &*fields.into_iter().collect::<Vec<_>>().leak();
+    let fields = &*fields.collect::<Vec<_>>().leak();
     let [shape, related] = [define, define_related]
         .map(|define| &*Box::leak(Box::new(Shape::new(define, None, &NONE, fields))));
     NUMBER.set(NUMBER.get() + 1);

@@ -98,7 +98,7 @@ fn both_readmes_have_the_same_code_and_links() {
     let readmes = ["README.md", "README_zh.md"].map(read);
     let [english, chinese] =
         readmes.each_ref().map(|readme| readme.split("```").skip(1).step_by(2));
-    assert_eq!(english.into_iter().collect::<Vec<_>>(), chinese.into_iter().collect::<Vec<_>>());
+    assert_eq!(english.collect::<Vec<_>>(), chinese.collect::<Vec<_>>());
     let in_english = |link: &String| link.replace("_zh.md", ".md");
     let [english, chinese] = ["README.md", "README_zh.md"].map(links);
     assert_eq!(
@@ -115,11 +115,7 @@ fn the_chinese_pages_have_the_code_of_the_english_ones() {
     for name in tutorial.into_iter().chain(guides) {
         let pages = ["", "_zh"].map(|suffix| read(format!("docs/{name}{suffix}.md")));
         let [english, chinese] = pages.each_ref().map(|page| page.split("```").skip(1).step_by(2));
-        assert_eq!(
-            english.into_iter().collect::<Vec<_>>(),
-            chinese.into_iter().collect::<Vec<_>>(),
-            "{name}"
-        );
+        assert_eq!(english.collect::<Vec<_>>(), chinese.collect::<Vec<_>>(), "{name}");
     }
 }
 

@@ -27,10 +27,7 @@ const LONGEST: u32 = 1_000_000;
 ///
 /// It depends on their names, so that each version finds its index while they change.
 pub fn words_name<'a>(columns: impl Iterator<Item = &'a str>) -> String {
-    format!(
-        "doudou_search_{:08x}",
-        hash([&*columns.into_iter().collect::<Vec<_>>().join(",").to_lowercase()])
-    )
+    format!("doudou_search_{:08x}", hash([&*columns.collect::<Vec<_>>().join(",").to_lowercase()]))
 }
 
 /// Returns the SQL that turns a text to lower case as the index does.

@@ -113,7 +113,7 @@ mod typescript {
             .map(|(url, case)| json!({"url": url, "call": case["call"], "args": case["args"]}));
         let node =
             Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("tools/validate/venv/bin/node");
-        let calls = json!(calls.into_iter().collect::<Vec<_>>()).to_string();
+        let calls = json!(calls.collect::<Vec<_>>()).to_string();
         let output =
             Command::new(node).args(["run.mjs", &calls]).current_dir(&folder).output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -26,10 +26,11 @@ pub struct Fill<'a> {
 #[must_use]
 pub fn fills<'a>(plan: &Plan, tables: &'a [Table]) -> Vec<Fill<'a>> {
     let mut added = BTreeSet::new();
+    let by_label = plan.by_label(tables);
     for statement in &plan.statements {
+        let Some(table) = by_label.get(&statement.table) else { continue };
         let changes = statement.changes.iter().filter(|change| change.sign() == Sign::Add);
-        // A server may spell the table's name in lower case.
-        added.extend(changes.map(|change| (statement.table.to_lowercase(), change.object())));
+        added.extend(changes.map(|change| (table.full_name(), change.object())));
     }
     let mut fills = Vec::new();
     for (table_at, table) in tables.iter().enumerate().filter(|_| !added.is_empty()) {
@@ -39,9 +40,7 @@ pub fn fills<'a>(plan: &Plan, tables: &'a [Table]) -> Vec<Fill<'a>> {
                 || column.fill.is_some()
                 || column.auto.is_some()
                 || column.generated.is_some();
-            if !has_value
-                && added.contains(&(table.name.to_lowercase(), Object::Column(&column.name)))
-            {
+            if !has_value && added.contains(&(table.full_name(), Object::Column(&column.name))) {
                 fills.push(Fill { position: (table_at, at), table, column });
             }
         }

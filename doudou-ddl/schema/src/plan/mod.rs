@@ -6,6 +6,7 @@ mod change;
 mod clauses;
 mod cost;
 mod error;
+mod labels;
 pub(crate) mod options;
 mod policy;
 mod refusal;
@@ -21,6 +22,8 @@ pub use change::{AtStake, Attribute, Cause, Change, Edit, IndexState, Object};
 pub use clauses::split_alter;
 pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
+#[cfg(feature = "connect")]
+pub(crate) use labels::TablesByLabel;
 pub use options::Options;
 pub use policy::{admit, count_drops, refused};
 #[cfg(feature = "connect")]
@@ -37,6 +40,9 @@ pub struct Plan {
     pub statements: Vec<Statement>,
     /// Differences that the plan leaves unchanged.
     pub kept: Vec<Kept>,
+    /// The connection's own namespace, which the names of tables omit. `None` if the database has
+    /// no namespaces.
+    pub(crate) home: Option<String>,
 }
 
 impl Plan {

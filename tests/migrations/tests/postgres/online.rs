@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use doudou_schema::plan::rendered::{self, Statement};
-use doudou_schema::plan::{ApplyOptions, Error, Options, Plan, Progress, Stage};
+use doudou_schema::plan::{ApplyOptions, Error, Options, Progress, Stage};
 use doudou_test_support::mysql_server::on_a_thread;
 use doudou_test_support::needs;
 use doudou_test_support::postgres_server::{Database, servers};
@@ -95,7 +95,8 @@ async fn the_next_run_finishes_a_killed_one() {
         options.keep_undeclared = true;
         let report = connection.apply(&keyed, &options, &ApplyOptions::default(), &mut ()).await;
         assert_eq!(report.unwrap().failed, None);
-        assert_eq!(plan(&mut connection, &keyed).await, Plan::default(), "{}", server.name);
+        let rest = plan(&mut connection, &keyed).await;
+        assert!(rest.is_empty() && rest.kept.is_empty(), "{}: {rest:?}", server.name);
     }
 }
 

@@ -42,10 +42,8 @@ pub(super) async fn sync(url: &str, names: &[String]) -> Vec<String> {
     );
     let pending: Vec<_> = rest.survey.differences().iter().map(ToString::to_string).collect();
     if pending.is_empty() {
-        assert_eq!(
-            connection.plan(&tables, &options).await.unwrap(),
-            doudou_schema::plan::Plan::default()
-        );
+        let plan = connection.plan(&tables, &options).await.unwrap();
+        assert!(plan.is_empty() && plan.kept.is_empty(), "{plan:?}");
     }
     pending
 }

@@ -10,6 +10,7 @@ mod overlaps;
 mod process;
 mod proof;
 mod review;
+mod schemas;
 mod search;
 mod shop;
 mod starts;

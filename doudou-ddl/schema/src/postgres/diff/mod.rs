@@ -166,7 +166,8 @@ impl<'a> Diff<'a> {
         step::arrange(&mut self.steps, max_statements);
 
         let statements = self.steps.iter().map(|step| step.statement.clone()).collect();
-        let mut plan = Plan { statements, kept: self.kept };
+        let home = Some(self.compared.home.clone());
+        let mut plan = Plan { statements, kept: self.kept, home };
         self.compared.matched.report_swaps(&mut plan, &mut self.conflicts);
 
         if !self.conflicts.is_empty() {

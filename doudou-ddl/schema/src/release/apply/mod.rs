@@ -353,10 +353,14 @@ impl Release {
             // Ask the next plan to leave out the changes of this table's columns and rules. If none
             // of them may be left out, that plan would be the same.
             let obstacles_before = self.learned.obstacles.len();
+            let planned = pass.plan.by_label(&pass.survey.bridge.tables).get(&table);
             for (changed_table, change) in pass.plan.changes_by_table() {
                 let is_whole_table = matches!(change.object(), Object::Rows | Object::Table);
-                if changed_table == table && !is_whole_table {
-                    self.postpone_if_possible(&pass.survey, &table, change, message.clone());
+                if changed_table == table
+                    && !is_whole_table
+                    && let Some(planned) = planned
+                {
+                    self.postpone_if_possible(&pass.survey, planned, change, message.clone());
                 }
             }
             if self.learned.obstacles.len() == obstacles_before {
@@ -497,7 +501,7 @@ impl Release {
                     Box::pin(self.confirm_backfill(connection, task, table, &pass.allow, progress))
                         .await;
                 if matches!(confirmed, Ok(true)) && matches!(task.action, Action::Fill(_)) {
-                    let column = (task.table.name.clone(), task.transition.target.clone());
+                    let column = (task.table.clone(), task.transition.target.clone());
                     self.learned.filled.insert(column);
                 }
                 // The earliest error is the one to report.

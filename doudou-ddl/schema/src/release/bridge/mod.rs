@@ -116,9 +116,9 @@ pub(crate) struct Situation<'a> {
     pub(crate) obstacles: &'a Obstacles,
     pub(crate) late: &'a Late,
     /// The columns that this sync has already backfilled, as pairs of table and column name.
-    pub(crate) filled: &'a BTreeSet<(String, String)>,
+    pub(crate) filled: &'a BTreeSet<(TableName, String)>,
     /// The columns that have no field, and stay as they are, in the same form.
-    pub(crate) kept: &'a BTreeSet<(String, String)>,
+    pub(crate) kept: &'a BTreeSet<(TableName, String)>,
     /// Whether the package of the structs has the edition.
     pub(crate) has_edition: bool,
     /// Tells whether another program owns the table with this full name.
@@ -144,18 +144,18 @@ impl Situation<'_> {
 /// The reasons why changes were refused in earlier plans of this sync.
 pub(crate) type Obstacles = BTreeMap<ObstacleKey, String>;
 
-/// The part of a table whose change was refused. The names are in lower case, because a plan may
-/// spell them so.
+/// The part of a table whose change was refused. The column's name is in lower case, because a
+/// plan may spell it so.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ObstacleKey {
-    table: String,
+    table: TableName,
     /// `None` stands for the table's indexes and constraints.
     column: Option<String>,
 }
 
 impl ObstacleKey {
-    pub(crate) fn new(table: &str, column: Option<&str>) -> Self {
-        Self { table: table.to_lowercase(), column: column.map(str::to_lowercase) }
+    pub(crate) fn new(table: &Table, column: Option<&str>) -> Self {
+        Self { table: table.full_name(), column: column.map(str::to_lowercase) }
     }
 }
 
@@ -167,12 +167,12 @@ pub(crate) struct Bridge {
     pub(crate) differences: Vec<Difference>,
     /// The work on triggers, views and backfills that runs after the pass's schema changes.
     pub(crate) tasks: Vec<Task>,
-    /// The old columns of finished renames, as pairs of table and column name. Dropping them loses
-    /// no data.
-    pub(crate) stale: BTreeSet<(String, String)>,
+    /// The old columns of finished renames, as pairs of table and column name, the latter in lower
+    /// case. Dropping them loses no data.
+    pub(crate) stale: BTreeSet<(TableName, String)>,
     /// The tables that get a unique index although a running version doesn't declare it. If
     /// existing rows violate the index, the sync continues without it.
-    pub(crate) early_constraints: BTreeSet<String>,
+    pub(crate) early_constraints: BTreeSet<TableName>,
     /// Whether the plan must keep the existing indexes and constraints that `tables` doesn't
     /// declare.
     pub(crate) keeps_undeclared: bool,
@@ -207,6 +207,11 @@ impl Bridge {
     /// Returns the definition that the table with this name gets in this pass.
     pub(crate) fn table(&self, name: &TableName) -> Option<&Table> {
         self.tables.iter().find(|table| table.full_name() == *name)
+    }
+
+    /// Whether `column` is the old column of a finished rename in `table`.
+    pub(crate) fn is_stale(&self, table: &Table, column: &str) -> bool {
+        self.stale.contains(&(table.full_name(), column.to_lowercase()))
     }
 
     /// Returns the tasks to run in this pass, each with its table. The list ends after the first

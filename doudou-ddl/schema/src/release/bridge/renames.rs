@@ -238,7 +238,7 @@ impl<'a> TableDiff<'a> {
             }
             // The old column is left out of the planned table, and may be dropped without a flag.
             Stage::Closed => {
-                self.bridge.stale.insert((self.table.name.to_lowercase(), old.name.to_lowercase()));
+                self.bridge.stale.insert((self.table.full_name(), old.name.to_lowercase()));
                 self.forget_rename(own, new, transition);
             }
         }

@@ -271,7 +271,7 @@ impl<'a> TableDiff<'a> {
             ),
             _ => sentence(&violating, "fails to write a duplicate"),
         };
-        self.bridge.early_constraints.extend(is_early.then(|| self.table.name.to_lowercase()));
+        self.bridge.early_constraints.extend(is_early.then(|| self.table.full_name()));
         let cost = if let Rule::Index(_) = rule { cost::SCANS } else { self.validation_cost() };
         let difference = self.note(change, verdict.clone()).costs(cost);
         difference.states(format!("only the struct has the {}", texts[0]));

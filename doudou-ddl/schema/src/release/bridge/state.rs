@@ -167,7 +167,7 @@ impl<'a> TableDiff<'a> {
         if self.situation.has_steps {
             return Some(Verdict::Next);
         }
-        let reason = self.situation.obstacles.get(&ObstacleKey::new(&self.table.name, column))?;
+        let reason = self.situation.obstacles.get(&ObstacleKey::new(&self.table, column))?;
         Some(Verdict::Left(reason.clone()))
     }
 

@@ -20,7 +20,7 @@ pub(super) async fn tables(Review { release, connection, pass, .. }: Review<'_>)
         let statements = plan.statements.iter().filter(move |one| one.effect() == effect);
         statements.map(|statement| statement.table.to_lowercase())
     };
-    let key = |table: &Table| table.full_name().to_string().to_lowercase();
+    let key = |table: &Table| plan.label(&table.full_name()).to_lowercase();
     let created: BTreeSet<_> = with(Effect::Create).collect();
     let mut unclaimed: BTreeSet<_> = with(Effect::Drop).collect();
     unclaimed.extend(plan.kept.iter().map(|kept| kept.table.to_lowercase()));

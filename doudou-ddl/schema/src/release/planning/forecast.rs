@@ -1,7 +1,6 @@
 //! Predicts the SQL that a sync will run after its first plan, without changing the database.
 
 use crate::Connection;
-use crate::declared::names::same_name;
 use crate::declared::{Table, TableName};
 use crate::plan::{
     Allow, Change, Edit, Effect, Error, Kept, Object, Plan, Statement, Work, refused, split_alter,
@@ -10,6 +9,7 @@ use crate::release::bridge::{Bridge, Late};
 use crate::release::facts::former::without_history;
 use crate::release::model::expression::mentions;
 use crate::release::model::transition::Action;
+use crate::release::model::usage::former_name;
 use crate::release::tasks::operations::Operation;
 use crate::release::{Pass, Release, Survey};
 
@@ -89,7 +89,7 @@ impl Release {
                 let target = task.transition.target.clone();
                 match task.action {
                     Action::Fill(_) => {
-                        _ = release.learned.filled.insert((table.name.clone(), target));
+                        _ = release.learned.filled.insert((table.full_name(), target));
                     }
                     Action::ReplaceAlias => {
                         let renamed =
@@ -117,10 +117,9 @@ impl Release {
         let tables: Vec<_> = bridge.tables.iter().zip(present).map(under_present_name).collect();
         match connection.plan(&tables, &release.options(&bridge, &facts)).await {
             Ok(plan) => {
+                let planned = plan.by_label(&tables);
                 for later in &plan.statements {
-                    let table = tables
-                        .iter()
-                        .find(|table| same_name(&table.full_name().to_string(), &later.table));
+                    let table = planned.get(&later.table);
                     let Some(rest) = remainder(connection, later, &pass.plan, table) else {
                         continue;
                     };
@@ -143,7 +142,8 @@ impl Release {
                 Box::pin(self.review_drops(connection, &mut last)).await?;
                 changes = later_changes(&pass.plan, &last);
                 losses.clone_from(&changes);
-                losses.retain(|(table, change)| is_loss(&last, &late, table, change));
+                let planned = last.plan.by_label(&last.survey.bridge.tables);
+                losses.retain(|(label, change)| is_loss(&last, &late, planned.get(label), change));
                 whole = last.plan;
             }
             Err(error) => {
@@ -160,11 +160,12 @@ impl Release {
 
 /// Returns the changes that `last` has and `first` lacks.
 fn later_changes(first: &Plan, last: &Pass) -> Vec<(String, Change)> {
+    let planned = last.plan.by_label(&last.survey.bridge.tables);
     let is_later = |(table, change): &(&str, &Change)| {
-        let own = last.survey.bridge.tables.iter().find(|own| same_name(&own.name, table));
+        let own = planned.get(table);
         // The first plan adds a column in a provisional form.
         let is_same = |(name, other): (&str, &Change)| {
-            is_one_table(name, table, own)
+            is_one_table(first, name, table, own)
                 && other.object == change.object
                 && (other.edit == change.edit
                     || matches!((&other.edit, &change.edit), (Edit::Add(_), Edit::Add(_))))
@@ -175,19 +176,18 @@ fn later_changes(first: &Plan, last: &Pass) -> Vec<(String, Change)> {
     changes.map(|(table, change)| (table.to_owned(), change.clone())).collect()
 }
 
-/// Whether the table `earlier` of the first plan is the table `later`, whose definition is `own`.
-fn is_one_table(earlier: &str, later: &str, own: Option<&Table>) -> bool {
-    earlier == later || own.is_some_and(|own| own.renamed_from.as_deref() == Some(earlier))
+/// Whether the table `earlier` of the plan `first` is the table `later`, whose definition is `own`.
+fn is_one_table(first: &Plan, earlier: &str, later: &str, own: Option<&Table>) -> bool {
+    earlier == later || own.and_then(former_name).is_some_and(|name| first.label(&name) == earlier)
 }
 
 /// Whether a later change is a loss. The old column of a rename has a copy, and the `NULL`s of a
 /// backfilled column will be gone.
-fn is_loss(last: &Pass, late: &Late, table: &str, change: &Change) -> bool {
-    if let Object::Column(name) = change.object() {
-        let is_late = |(own, field): &(TableName, String)| {
-            same_name(&own.to_string(), table) && field == name
-        };
-        if last.survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase())) {
+fn is_loss(last: &Pass, late: &Late, table: Option<&Table>, change: &Change) -> bool {
+    if let (Some(table), Object::Column(name)) = (table, change.object()) {
+        let is_late =
+            |(own, field): &(TableName, String)| *own == table.full_name() && field == name;
+        if last.survey.bridge.is_stale(table, name) {
             return false;
         }
         if late.values.iter().chain(&late.names).any(is_late) && change.is_refused(&[]) {
@@ -215,7 +215,7 @@ fn remainder(
 ) -> Option<Remainder> {
     let dialect = connection.dialect();
     let earlier =
-        first.statements.iter().filter(|first| is_one_table(&first.table, &later.table, table));
+        first.statements.iter().filter(|one| is_one_table(first, &one.table, &later.table, table));
     if earlier.clone().any(|first| first.sql == later.sql) {
         return None;
     }

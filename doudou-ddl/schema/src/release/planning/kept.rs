@@ -44,7 +44,7 @@ impl Release {
                 .iter()
                 .rev()
                 .find_map(|old| own.columns.iter().position(|field| field.name == old.name));
-            self.kept_columns.insert((own.name.clone(), column.name.clone()));
+            self.kept_columns.insert((own.full_name(), column.name.clone()));
             own.columns.insert(before.map_or(0, |at| at + 1), column.clone());
             for rule in Rule::all(actual).filter(|rule| rule.uses(&column.name)) {
                 if actual

@@ -15,10 +15,11 @@ use std::collections::BTreeSet;
 
 use crate::Connection;
 use crate::Program;
-use crate::declared::names::same_name;
+use crate::declared::Table;
 use crate::fills::{Fill, fills};
 use crate::plan::{
     Allow, AtStake, Cause, Change, Edit, Error, Object, Options, Plan, Risk, Sign, Statement,
+    TablesByLabel,
 };
 use crate::release::bridge::{Bridge, Late, ObstacleKey};
 use crate::release::checks::{self, Phase};
@@ -94,8 +95,11 @@ impl Release {
             Box::pin(self.refuse_breakage(connection, &mut pass, &changed_tables)).await?;
 
             let obstacles_before = self.learned.obstacles.len();
-            for (table, change) in pass.plan.changes_by_table() {
-                if change.is_refused(allow) {
+            let planned = pass.plan.by_label(&pass.survey.bridge.tables);
+            for (label, change) in pass.plan.changes_by_table() {
+                if change.is_refused(allow)
+                    && let Some(table) = planned.get(label)
+                {
                     self.postpone_if_possible(&pass.survey, table, change, refusal_reason(change));
                 }
             }
@@ -110,8 +114,9 @@ impl Release {
     /// pass leaves them out.
     fn correct_kept_tables(&self, pass: &mut Pass) {
         let bridge = &pass.survey.bridge;
-        let planned: BTreeSet<_> = bridge.tables.iter().map(|table| &table.name).collect();
-        let declared: BTreeSet<_> = self.tables.iter().map(|table| &table.name).collect();
+        let label = |table: &Table| pass.plan.label(&table.full_name());
+        let planned: BTreeSet<_> = bridge.tables.iter().map(label).collect();
+        let declared: BTreeSet<_> = self.tables.iter().map(label).collect();
         pass.plan.kept.retain(|kept| {
             // Don't report a table as having no struct if it has one, and was only left out of the
             // plan because a later version defines it.
@@ -135,6 +140,7 @@ impl Release {
 
     /// Permits the drops in `allowed_drops`, and those of the old columns of finished renames.
     fn permit_drops(&self, Pass { plan, survey, .. }: &mut Pass) {
+        let planned = plan.by_label(&survey.bridge.tables);
         for Statement { table, changes, .. } in &mut plan.statements {
             for change in changes {
                 if change.allow != Some(Allow::Drop) {
@@ -142,7 +148,7 @@ impl Release {
                 }
                 let is_old_column = match (change.object(), &change.edit) {
                     (Object::Column(name), Edit::Drop(_)) => {
-                        survey.bridge.stale.contains(&(table.to_lowercase(), name.to_lowercase()))
+                        planned.get(table).is_some_and(|table| survey.bridge.is_stale(table, name))
                     }
                     _ => false,
                 };
@@ -221,7 +227,7 @@ impl Release {
     pub(crate) fn postpone_if_possible(
         &mut self,
         survey: &Survey,
-        table: &str,
+        table: &Table,
         change: &Change,
         reason: String,
     ) {
@@ -231,7 +237,7 @@ impl Release {
         };
 
         let is_early_constraint =
-            column.is_none() && survey.bridge.early_constraints.contains(&table.to_lowercase());
+            column.is_none() && survey.bridge.early_constraints.contains(&table.full_name());
         let can_wait = if self.role == Role::Command {
             // A refusal in the command's first pass stops it before it has changed anything.
             self.learned.has_changed
@@ -248,8 +254,8 @@ impl Release {
 
     /// Whether the service's previous version already declared all constraints that this version
     /// declares on `table`. If one is missing, that version has run without it too.
-    fn inherits_constraints(&self, survey: &Survey, table: &str) -> bool {
-        let Some(own) = self.tables.iter().find(|own| same_name(&own.name, table)) else {
+    fn inherits_constraints(&self, survey: &Survey, table: &Table) -> bool {
+        let Some(own) = self.tables.iter().find(|own| own.full_name() == table.full_name()) else {
             return false;
         };
         let Some(previous) = self.previous(&survey.facts.records) else { return false };
@@ -268,6 +274,7 @@ async fn refuse_zeros(
     pass: &mut Pass,
     options: &Options,
 ) -> Result<(), Error> {
+    let planned = pass.plan.by_label(&pass.survey.bridge.tables);
     for fill @ Fill { table, column, .. } in fills(&pass.plan, &pass.survey.bridge.tables) {
         if fill.is_readable(connection.kind(), &options.reads_zero) {
             continue;
@@ -283,7 +290,7 @@ async fn refuse_zeros(
         let query = format!("SELECT count(*) FROM {}", connection.dialect().table(&name));
         let rows = connection.count(&query).await?;
 
-        let Some(change) = column_addition(&mut pass.plan, &table.name, &column.name) else {
+        let Some(change) = column_addition(&mut pass.plan, &planned, table, &column.name) else {
             continue;
         };
         if rows != Some(0) && change.at_stake.is_none() {
@@ -295,9 +302,15 @@ async fn refuse_zeros(
 }
 
 /// Returns the change with which a plan adds `column` to `table`.
-fn column_addition<'a>(plan: &'a mut Plan, table: &str, column: &str) -> Option<&'a mut Change> {
-    let statements =
-        plan.statements.iter_mut().filter(|statement| same_name(&statement.table, table));
+fn column_addition<'a>(
+    plan: &'a mut Plan,
+    planned: &TablesByLabel<'_>,
+    table: &Table,
+    column: &str,
+) -> Option<&'a mut Change> {
+    let is_its =
+        |label: &str| planned.get(label).is_some_and(|own| own.full_name() == table.full_name());
+    let statements = plan.statements.iter_mut().filter(|statement| is_its(&statement.table));
     let mut changes = statements.flat_map(|statement| &mut statement.changes);
     changes.find(|change| change.sign() == Sign::Add && change.object() == Object::Column(column))
 }

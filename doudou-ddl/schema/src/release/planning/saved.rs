@@ -17,7 +17,9 @@ use crate::Connection;
 use crate::declared::{Table, TableName, Type};
 use crate::lexer::{self, Syntax};
 use crate::plan::blocking::row_beyond;
-use crate::plan::{Allow, Change, Edit, Error, Kept, Object, Risk, Statement, TableLock, Work};
+use crate::plan::{
+    Allow, Change, Edit, Error, Kept, Object, Plan, Risk, Statement, TableLock, Work,
+};
 use crate::release::model::usage::former_names;
 use crate::release::records::history;
 use crate::release::{Forecast, Pass, Release, fingerprint};
@@ -130,7 +132,7 @@ impl Release {
         pass: &Pass,
         forecast: &Forecast,
     ) -> Result<SavedPlan, Error> {
-        let keys = Keys::new(&self.tables);
+        let keys = Keys::new(&pass.plan, &self.tables);
         let tasks = pass.survey.bridge.tasks.iter();
         let mut changes: BTreeMap<_, _> =
             tasks.map(|task| (keys.of(&task.table.to_string()), Vec::new())).collect();
@@ -188,7 +190,7 @@ impl Release {
             differences = compare("table", &saved.tables, &tables);
         } else if is_continued {
             let done = &saved.statements[..before.len() - after.len()];
-            differences = self.compare_untouched(done, &saved.tables, &tables);
+            differences = self.compare_untouched(&pass, done, &saved.tables, &tables);
         }
         if !is_rest && !saved.is_begun {
             differences.extend(lines(
@@ -212,7 +214,7 @@ impl Release {
             };
             differences.push(format!("+ {problem}: {}", statement.sql));
         }
-        let keys = Keys::new(&self.tables);
+        let keys = Keys::new(&pass.plan, &self.tables);
         let reviewed = |table: &str| saved.changes.get(&keys.of(table)).into_iter().flatten();
         let drops = forecast
             .losses
@@ -248,11 +250,12 @@ impl Release {
     /// Compares the tables that the statements which are `done` can't have changed.
     fn compare_untouched(
         &self,
+        pass: &Pass,
         done: &[SavedStatement],
         saved: &Snapshot,
         now: &Snapshot,
     ) -> Vec<String> {
-        let keys = Keys::new(&self.tables);
+        let keys = Keys::new(&pass.plan, &self.tables);
         let touched = done.iter().map(|one| Some(keys.of(&one.details.as_ref()?.table)));
         let Some(touched) = touched.collect::<Option<BTreeSet<_>>>() else { return Vec::new() };
         let is_touched = |name: &TableName| touched.contains(&name.to_string());
@@ -279,7 +282,7 @@ impl Release {
         allow: &[Allow],
     ) -> Result<Pass, Error> {
         let pass = self.plan(connection, allow).await?;
-        let keys = Keys::new(&self.tables);
+        let keys = Keys::new(&pass.plan, &self.tables);
         let mut drifted: BTreeSet<_> =
             pass.plan.statements.iter().map(|one| keys.of(&one.table)).collect();
         drifted.retain(|table| !saved.changes.contains_key(table));
@@ -306,7 +309,7 @@ impl Release {
     /// Fails if a pass goes beyond the saved plan.
     pub(crate) fn keep_to_saved(&self, pass: &Pass) -> Result<(), Error> {
         let Some(saved) = self.saved.as_ref().filter(|_| !pass.is_empty()) else { return Ok(()) };
-        let keys = Keys::new(&self.tables);
+        let keys = Keys::new(&pass.plan, &self.tables);
         let mut differences = Vec::new();
         let reviewed: BTreeSet<_> = saved.statements.iter().map(|one| &one.sql).collect();
         let statements = pass.plan.statements.iter().filter(|_| !self.learned.has_changed);
@@ -333,7 +336,8 @@ impl Release {
         connection: &mut Connection,
         saved: &SavedPlan,
     ) -> Result<Snapshot, Error> {
-        let keys = Keys::new(&self.tables);
+        // Described tables have full names, which an empty plan leaves as they are.
+        let keys = Keys::new(&Plan::default(), &self.tables);
         let mut tables =
             saved.changes.keys().map(|name| (name.clone(), Vec::new())).collect::<Snapshot>();
         for table in self.describe(connection, &self.tables).await? {
@@ -408,10 +412,11 @@ fn is_incidental(change: &Change, reviewed: &[SavedChange]) -> bool {
 struct Keys(BTreeMap<String, String>);
 
 impl Keys {
-    fn new(tables: &[Table]) -> Self {
+    fn new(plan: &Plan, tables: &[Table]) -> Self {
         let own = |table: &Table| table.full_name().to_string();
         let others = tables.iter().flat_map(|table| {
-            let names = former_names(table).chain([table.name.to_lowercase(), table.name.clone()]);
+            let label = plan.label(&table.full_name());
+            let names = former_names(table).chain([label.to_lowercase(), label]);
             names.map(|name| (name, own(table)))
         });
         Self(others.chain(tables.iter().map(|table| (own(table), own(table)))).collect())

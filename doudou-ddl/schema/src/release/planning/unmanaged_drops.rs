@@ -232,8 +232,9 @@ impl Origins<'_> {
     }
 
     fn is_declared(&self, rule: Rule<'_>) -> bool {
+        let name = self.planned.full_name();
         let mut stale = self.survey.bridge.stale.iter();
-        stale.any(|(table, column)| same_name(table, &self.planned.name) && rule.uses(column))
+        stale.any(|(table, column)| *table == name && rule.uses(column))
             || is_known(rule, self.planned, &self.survey.facts.records)
     }
 

@@ -147,7 +147,7 @@ impl Release {
             return Some(Need::Backfill);
         }
         let is_filled =
-            |table: &Table| self.learned.filled.contains(&(table.name.clone(), field.name.clone()));
+            |table: &Table| self.learned.filled.contains(&(table.full_name(), field.name.clone()));
         let planned = names.iter().find_map(|name| survey.bridge.table(name))?.column(&field.name);
         let stored =
             actual.column(&field.name).or_else(|| actual.column(field.renamed_from.as_ref()?));

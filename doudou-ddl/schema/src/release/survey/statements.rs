@@ -28,17 +28,7 @@ impl TableStatements {
         for (at, statement) in plan.statements.iter().enumerate() {
             groups.entry(&*statement.table).or_default().push(at);
         }
-        // Register each table under several spellings, because a plan may write its name in lower
-        // case, and omits the connection's default namespace.
-        let mut planned = BTreeMap::new();
-        let spellings: [fn(&Table) -> String; 3] = [
-            |table| table.name.to_lowercase(),
-            |table| table.name.clone(),
-            |table| table.full_name().to_string(),
-        ];
-        for spell in spellings {
-            planned.extend(survey.bridge.tables.iter().map(|table| (spell(table), table)));
-        }
+        let planned = plan.by_label(&survey.bridge.tables);
         let of_group = |(label, statement_indexes): (&str, Vec<usize>)| {
             let has =
                 |effect| statement_indexes.iter().any(|at| plan.statements[*at].effect() == effect);
@@ -53,7 +43,7 @@ impl TableStatements {
                     statement_indexes,
                 });
             }
-            let table = *planned.get(label).filter(|_| !has(Effect::Create))?;
+            let table = planned.get(label).filter(|_| !has(Effect::Create))?;
             let former = former_name(table).filter(|_| has(Effect::Rename));
             Some(Self {
                 stored: former.unwrap_or_else(|| table.full_name()),

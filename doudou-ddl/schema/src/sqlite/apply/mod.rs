@@ -258,7 +258,7 @@ async fn rename_and_plan(
         });
         statements.push(statement);
     }
-    let mut plan = Plan { statements, kept: plan.kept };
+    let mut plan = Plan { statements, ..plan };
     let mut conflicts = Vec::new();
     paired.tables.report_swaps(&mut plan, &mut conflicts);
     first(conflicts)?;

@@ -35,7 +35,7 @@ pub(super) fn diff(
     catalog: &Catalog,
     options: &Options,
 ) -> Result<Plan, Error> {
-    let mut plan = Plan { statements: Vec::new(), kept: paired.kept.clone() };
+    let mut plan = Plan { kept: paired.kept.clone(), ..Plan::default() };
     let mut created = Vec::new();
     let dependents = Dependents::new(catalog);
     let declared = desired.tables.iter().map(|table| (table.name.to_ascii_lowercase(), table));

@@ -17,6 +17,11 @@ impl Plan {
         table.to_string()
     }
 
+    /// Returns the name with the connection's own namespace, unless it states another.
+    pub(crate) fn qualify(&self, table: TableName) -> TableName {
+        TableName { namespace: table.namespace.or_else(|| self.home.clone()), ..table }
+    }
+
     /// Indexes tables by their labels in this plan.
     pub(crate) fn by_label<'a>(&self, tables: &'a [Table]) -> TablesByLabel<'a> {
         let mut index = TablesByLabel::default();

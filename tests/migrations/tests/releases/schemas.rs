@@ -176,3 +176,17 @@ async fn a_saved_plan_leaves_a_table_of_the_same_name_alone() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn the_history_of_a_table_permits_no_drop_in_one_of_the_same_name() {
+    needs!(Postgres);
+    on_postgres(async |shop| {
+        let both = |fields| users_in("auth", fields) + &users("code: i32");
+        shop.start("1.0", &both("code: i32")).await.unwrap();
+        let indexed = both(r#"#[dd(index(name = "by_code"))] code: i32"#);
+        shop.command(&indexed).await.unwrap();
+        shop.run("CREATE INDEX by_code ON public.users (code)").await;
+        refused(shop.command(&indexed).await, "by_code");
+    })
+    .await;
+}

@@ -7,8 +7,8 @@
 use std::collections::HashMap;
 
 use crate::Connection;
-use crate::declared::Table;
 use crate::declared::names::{foreign_key_name, hashed, qualified, same_name};
+use crate::declared::{Table, TableName};
 use crate::plan::{Allow, Change, Edit, Error, Object, Risk, Sign, Statement};
 use crate::release::model::expression::mentions;
 use crate::release::model::likeness::Renames;
@@ -59,7 +59,16 @@ pub(crate) async fn review(
         let actual = &*changed_table.actual.insert(actual);
         let renames = Renames::among(kind, [actual, planned], &all);
         let has_edition = release.has_edition;
-        let origins = Origins { survey, actual, planned, all: &all, has_records, has_edition };
+        let qualified_name = plan.qualify(actual.full_name());
+        let origins = Origins {
+            survey,
+            actual,
+            qualified_name,
+            planned,
+            all: &all,
+            has_records,
+            has_edition,
+        };
         for &at in &changed_table.statement_indexes {
             let Statement { table, changes, .. } = &mut plan.statements[at];
             for change in changes {
@@ -98,6 +107,8 @@ pub(crate) async fn review(
 struct Origins<'a> {
     survey: &'a Survey,
     actual: &'a Table,
+    /// The name of `actual` with its namespace, if the database has namespaces.
+    qualified_name: TableName,
     planned: &'a Table,
     /// All changes of the table.
     all: &'a [Change],
@@ -224,7 +235,8 @@ impl Origins<'_> {
             Removal::Rule(Some(name)) => {
                 let is_unique = matches!(&change.edit, Edit::Index { from: Some(old), .. } if old.is_constraint);
                 !self.is_own_rule(change, name)
-                    && !history::has_created(connection, &actual.name, name, is_unique).await?
+                    && !history::has_created(connection, &self.qualified_name, name, is_unique)
+                        .await?
             }
             Removal::Rule(None) | Removal::Constraints(_) => false,
         };

@@ -6,8 +6,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::store;
 use crate::Connection;
+use crate::declared::TableName;
 use crate::declared::names::HISTORY;
-use crate::lexer::{self, Syntax};
+use crate::lexer::{self, Syntax, Token};
 use crate::plan::Error;
 
 /// An entry of the migration history.
@@ -50,9 +51,11 @@ pub async fn read(connection: &mut Connection, limit: u32) -> Result<Vec<Event>,
 
 /// Whether the migration history shows that a sync created the index or constraint `name` on
 /// `table`. A plain index is no evidence for a unique one of the same name.
+///
+/// If the database has namespaces, `table` must state its own, as the statements do.
 pub(crate) async fn has_created(
     connection: &mut Connection,
-    table: &str,
+    table: &TableName,
     name: &str,
     is_unique: bool,
 ) -> Result<bool, Error> {
@@ -60,7 +63,8 @@ pub(crate) async fn has_created(
         return Ok(false);
     }
     let dialect = connection.dialect();
-    let [table, name] = [table, name].map(|name| dialect.identifier(name));
+    let table = dialect.table(table);
+    let name = dialect.identifier(name);
     let query = format!(
         "SELECT statements FROM {HISTORY} WHERE outcome = 'done' AND position({} IN statements) > 0 ORDER BY id",
         dialect.string(&name)
@@ -73,10 +77,15 @@ pub(crate) async fn has_created(
         .flatten()
         .map(|sql| lexer::code(sql, syntax).collect::<Vec<_>>())
         .collect();
+    let table: Vec<_> = lexer::code(&table, syntax).map(|token| token.text).collect();
+    let names_table = |statement: &[Token<'_>]| {
+        let mut windows = statement.windows(table.len());
+        windows.any(|window| window.iter().map(|token| &token.text).eq(&table))
+    };
     let clauses = entries
         .iter()
         .flat_map(|tokens| tokens.split(|token| token.is(";")))
-        .filter(|statement| statement.iter().any(|token| token.text == table))
+        .filter(|statement| names_table(statement))
         .flat_map(|statement| statement.split(|token| token.is(",")));
     // Only the first clause with this name counts. If that is a drop, the object was unmanaged,
     // and a sync has merely dropped and recreated it.

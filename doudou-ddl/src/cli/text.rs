@@ -349,6 +349,7 @@ pub(crate) mod tests {
                 table: "biz_old".to_owned(),
                 reason: "no struct declares it; `--prune` would drop it".to_owned(),
             }],
+            home: None,
         }
     }
 

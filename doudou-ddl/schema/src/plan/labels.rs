@@ -18,6 +18,7 @@ impl Plan {
     }
 
     /// Returns the name with the connection's own namespace, unless it states another.
+    #[cfg(feature = "connect")]
     pub(crate) fn qualify(&self, table: TableName) -> TableName {
         TableName { namespace: table.namespace.or_else(|| self.home.clone()), ..table }
     }

@@ -42,7 +42,7 @@ pub struct Plan {
     pub kept: Vec<Kept>,
     /// The connection's own namespace, which the names of tables omit. `None` if the database has
     /// no namespaces.
-    pub(crate) home: Option<String>,
+    pub home: Option<String>,
 }
 
 impl Plan {

@@ -2,7 +2,7 @@
 
 use doudou_schema::plan::{Object, Options};
 use doudou_test_support::needs;
-use doudou_test_support::production::servers;
+use doudou_test_support::postgres_server::servers;
 
 use super::has_column;
 use super::shop::{Shop, refused, remains};
@@ -23,7 +23,7 @@ fn users(fields: &str) -> String {
     format!("#[derive(Table)] struct Users {{ #[dd(pk)] id: i32, {fields} }}")
 }
 
-/// Runs a test on an empty database.
+/// Runs a test on an empty database, as a superuser whose own schema is `public`.
 async fn on_postgres(test: impl AsyncFn(&Shop)) {
     let database = servers()[0].database("schemas").await;
     test(&Shop::new(database.url.clone()).await).await;

@@ -132,8 +132,12 @@ async fn a_terminated_sync_cancels_its_statement_and_lists_only_what_has_run() {
         project.write("mod.rs", &structs);
         project.sql(sql).await.unwrap();
         let mut sync = project.start("sync --lock-wait-timeout 300");
-        let is_named = |line: &str| line.starts_with("session ") && line.contains("north_item");
-        while !project.run("lock-status").ended(0).out.lines().any(is_named) {
+        // Planning names the table too, when it copies the definition for a trial.
+        let statement = match project.engine {
+            Engine::Postgres => r#"is running: CREATE INDEX CONCURRENTLY "slow""#,
+            _ => "is running: ALTER TABLE `north_item`",
+        };
+        while !project.run("lock-status").ended(0).out.contains(statement) {
             assert_eq!(sync.try_wait().unwrap(), None, "{:?}", sync.wait_with_output());
         }
         Command::new("kill").args(["-TERM", &sync.id().to_string()]).status().unwrap();

@@ -10,5 +10,6 @@ fn uses() {
     include!("doudou_db.rs.in");
     include!("doudou_ddl.rs.in");
     include!("doudou_jobs.rs.in");
+    include!("doudou_registries.rs.in");
     include!("doudou_rt.rs.in");
 }

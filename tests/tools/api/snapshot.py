@@ -16,6 +16,7 @@ from pathlib import Path
 
 # Public paths of foreign items that are not exported as `crate::Name` or `std::module::Name`.
 FOREIGN = {
+    "doudou_cluster::Register": "doudou_rt::registry::discover::Register",
     "doudou_model::Schema": "doudou_ddl::model::Schema",
     "doudou_model::Server": "doudou_ddl::model::Server",
     "doudou_model::Table": "doudou_ddl::model::Table",

@@ -425,6 +425,30 @@ fn is_compatible(old: &str, new: &str) -> bool {
         || old.strip_suffix("int32").is_some_and(|start| new.strip_suffix("int64") == Some(start))
 }
 
+/// Returns the name of a scalar, or the full name of a message or an enum.
+fn type_name(kind: &reflect::Kind) -> &str {
+    use reflect::Kind;
+    match kind {
+        Kind::Double => "double",
+        Kind::Float => "float",
+        Kind::Int32 => "int32",
+        Kind::Int64 => "int64",
+        Kind::Uint32 => "uint32",
+        Kind::Uint64 => "uint64",
+        Kind::Sint32 => "sint32",
+        Kind::Sint64 => "sint64",
+        Kind::Fixed32 => "fixed32",
+        Kind::Fixed64 => "fixed64",
+        Kind::Sfixed32 => "sfixed32",
+        Kind::Sfixed64 => "sfixed64",
+        Kind::Bool => "bool",
+        Kind::String => "string",
+        Kind::Bytes => "bytes",
+        Kind::Message(message) => message.full_name(),
+        Kind::Enum(values) => values.full_name(),
+    }
+}
+
 /// Returns the type of a field as the file spells it, without `optional`.
 fn spell(field: &FieldDescriptor) -> String {
     let name = match field.kind() {
@@ -432,8 +456,7 @@ fn spell(field: &FieldDescriptor) -> String {
             let [key, value] = [entry.map_entry_key_field(), entry.map_entry_value_field()];
             return format!("map<{}, {}>", spell(&key), spell(&value));
         }
-        // This is the name of a scalar, or the full name of a type.
-        kind => format!("{kind:?}"),
+        kind => type_name(&kind).to_owned(),
     };
     let package = format!("{}.", field.parent_file().package_name());
     let label = if field.is_list() { "repeated " } else { "" };

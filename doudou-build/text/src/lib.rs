@@ -14,6 +14,7 @@ pub mod encoding;
 pub mod escape;
 pub mod keep;
 pub mod log;
+pub mod notation;
 mod once;
 pub mod secret;
 mod similar;

@@ -63,3 +63,18 @@ pub(super) fn own_crate(type_name: &str) -> Option<&str> {
     let (name, _) = type_name.split_once("::")?;
     (!["alloc", "core", "std", "serde_json"].contains(&name)).then_some(name)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Claims;
+
+    /// Rust doesn't specify the names of types, so a new compiler could change every id.
+    #[test]
+    fn the_id_in_a_token_stays_the_same() {
+        let name = std::any::type_name::<Claims>();
+        assert_eq!(name, "doudou_rt::jwt::kind::tests::Claims");
+        assert_eq!(Kind::register(name, &["shop".to_owned()]).unwrap().id, "1e7994ef9e5d58aa");
+    }
+}

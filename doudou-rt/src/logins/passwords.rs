@@ -235,7 +235,7 @@ where
         let identity = if stored.is_some() || legacy.is_some() {
             digest(&[&stamp(hash)])
         } else {
-            digest(&[&format!("{:?}", account.to_sql(self.db.backend())?)])
+            digest(&[&account.to_sql(self.db.backend())?.identity()])
         };
         let throttle = Throttle::new(Table(self.db.clone()), &identity, client);
         throttle.check().await?;

@@ -1,6 +1,6 @@
 //! The routes as the configuration of nginx or Traefik.
 
-use std::hash::{Hash, Hasher};
+use std::hash::Hasher as _;
 
 use doudou_text::yaml::Node;
 use serde_json::json;
@@ -45,13 +45,31 @@ pub(crate) fn refuse_as_web<T>(package: &str) -> Result<T> {
         .help("serve the front end from a server of its own"))
 }
 
+fn hash_text(hasher: &mut fnv::FnvHasher, text: &str) {
+    hasher.write(text.as_bytes());
+    // No text has this byte.
+    hasher.write(&[0xff]);
+}
+
+fn hash_list(hasher: &mut fnv::FnvHasher, texts: &[impl AsRef<str>]) {
+    hasher.write(&(texts.len() as u64).to_le_bytes());
+    for text in texts {
+        hash_text(hasher, text.as_ref());
+    }
+}
+
 impl Proxy<'_> {
     /// Returns the prefix of all names, which alone names the front end. Names are global in both
     /// proxies, so two files with equal ones would reach each other's services.
     fn id(&self, listen: &str) -> String {
+        // The names are in users' files, so these bytes must never change.
         let mut hasher = fnv::FnvHasher::default();
-        (self.host, listen, &self.web).hash(&mut hasher);
-        self.upstreams.iter().for_each(|service| service.addresses.hash(&mut hasher));
+        hash_list(&mut hasher, self.host.as_slice());
+        hash_text(&mut hasher, listen);
+        hash_list(&mut hasher, self.web.as_slice());
+        for service in &self.upstreams {
+            hash_list(&mut hasher, &service.addresses);
+        }
         format!("doudou_{:08x}", hasher.finish() & 0xffff_ffff)
     }
 

@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use doudou_model::declared::TableName;
+use doudou_text::notation;
 use sea_query::{
     IntoTableRef as _, QueryStatement, SelectStatement, SqlWriterValues, TableRef, Value,
 };
@@ -28,6 +29,17 @@ pub struct Sql {
     pub text: String,
     /// The arguments, in order.
     pub arguments: Vec<Bound>,
+}
+
+impl Sql {
+    /// Returns a text that identifies the statement with its arguments. Records have its hash, so it
+    /// must never change.
+    #[doc(hidden)]
+    pub fn identity(&self) -> String {
+        let text = notation::quoted(&self.text);
+        let arguments = notation::list(self.arguments.iter().map(Bound::identity));
+        format!("Sql {{ text: {text}, arguments: {arguments} }}")
+    }
 }
 
 /// Builds the statements for one database, and remembers their texts.

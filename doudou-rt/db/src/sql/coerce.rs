@@ -145,7 +145,7 @@ pub(crate) fn date_text(time: NaiveDateTime, separator: char, ty: &Type) -> (Str
     let minute = time.minute();
     let second = time.second();
     let mut text =
-        format!("{date:?}{separator}{hour:02}:{minute:02}:{second:02}.{:06}", micros(time));
+        format!("{date}{separator}{hour:02}:{minute:02}:{second:02}.{:06}", micros(time));
     let length = match ty {
         Type::Date => 10,
         Type::DateTime { digits: 0, .. } => 19,

@@ -5,12 +5,13 @@
 
 use std::sync::Arc;
 
+use doudou_text::notation::{list, optional};
 use sea_query::{BinOper, Expr};
 
 use super::dialect::{Form, fill};
 use super::scope::Scope;
 use super::tokens::{self, Kind};
-use super::tree::Term;
+use super::tree::{Function, Term};
 use crate::error::{Error, Result};
 use crate::table::{Column, Type};
 use crate::value::{Bound, Field, FieldType};
@@ -53,6 +54,26 @@ impl Input {
     }
 }
 
+/// Returns the name of a function in [an outline](Formula::outline).
+fn function_name(function: Function) -> &'static str {
+    match function {
+        Function::Lower => "Lower",
+        Function::Upper => "Upper",
+        Function::Length => "Length",
+        Function::Date => "Date",
+        Function::Week => "Week",
+        Function::Month => "Month",
+        Function::Year => "Year",
+        Function::Count => "Count",
+        Function::CountDistinct => "CountDistinct",
+        Function::Min => "Min",
+        Function::Max => "Max",
+        Function::Sum => "Sum",
+        Function::Average => "Average",
+        Function::Raw => "Raw",
+    }
+}
+
 impl PartialEq for Formula {
     fn eq(&self, other: &Self) -> bool {
         self.source == other.source && self.field.kind == other.field.kind
@@ -68,17 +89,28 @@ impl Formula {
         }
     }
 
-    /// Describes the formula without its values.
+    /// Describes the formula without its values. Cursors have a hash of this text, so it must never
+    /// change.
     pub(crate) fn outline(&self) -> String {
         match &*self.source {
-            Computation::Term(term) => format!("{term:?}"),
+            Computation::Term(Term { column, function }) => {
+                let function = optional(function.map(function_name));
+                format!("Term {{ column: {column}, function: {function} }}")
+            }
             Computation::Value(_) => "?".to_owned(),
             Computation::Converted(inner) => inner.outline(),
             Computation::Arithmetic(left, operator, right) => {
-                format!("({} {operator:?} {})", left.outline(), right.outline())
+                let operator = match operator {
+                    BinOper::Add => "Add",
+                    BinOper::Sub => "Sub",
+                    BinOper::Mul => "Mul",
+                    BinOper::Div => "Div",
+                    _ => unreachable!("a formula has no other operator"),
+                };
+                format!("({} {operator} {})", left.outline(), right.outline())
             }
             Computation::Sql(sql, inputs) => {
-                format!("{sql} {:?}", inputs.iter().map(Input::column).collect::<Vec<_>>())
+                format!("{sql} {}", list(inputs.iter().map(|input| optional(input.column()))))
             }
             Computation::Relevance(_) => "relevance".to_owned(),
         }
@@ -218,5 +250,47 @@ impl Scope<'_> {
         let names: Vec<_> = names.map(|name| name.to_lowercase()).collect();
         let columns = self.shape.columns();
         (0..columns.len()).filter(|at| names.contains(&columns[*at].name.to_lowercase())).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_outlines_in_cursors_stay_the_same() {
+        use Function::*;
+        let formula = Formula::new::<i32>;
+        let term = |function| formula(Computation::Term(Term { column: 3, function }));
+        assert_eq!(term(None).outline(), "Term { column: 3, function: None }");
+        assert_eq!(term(Some(Lower)).outline(), "Term { column: 3, function: Some(Lower) }");
+        let functions = [
+            Upper,
+            Length,
+            Date,
+            Week,
+            Month,
+            Year,
+            Count,
+            CountDistinct,
+            Min,
+            Max,
+            Sum,
+            Average,
+            Raw,
+        ];
+        let names = "Upper Length Date Week Month Year Count CountDistinct Min Max Sum Average Raw";
+        assert_eq!(functions.map(function_name).join(" "), names);
+
+        let mut sum = formula(Computation::Value(Bound::Null));
+        for operator in [BinOper::Add, BinOper::Sub, BinOper::Mul, BinOper::Div] {
+            let value = formula(Computation::Value(Bound::Integer(1)));
+            sum = formula(Computation::Arithmetic(sum, operator, value));
+        }
+        assert_eq!(sum.outline(), "((((? Add ?) Sub ?) Mul ?) Div ?)");
+
+        let inputs = vec![Input::Column(2), Input::Value(Bound::Null)];
+        let raw = formula(Computation::Sql("greatest(?, ?)".into(), inputs));
+        assert_eq!(raw.outline(), "greatest(?, ?) [Some(2), None]");
     }
 }

@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 use chrono::{SubsecRound as _, Timelike as _};
 use serde_json::Value as Json;
 
-use super::bound::Bound;
+use super::bound::{Bound, iso_text};
 use super::cell::{Cell, Content};
 use super::field::FieldKind;
 use super::traits::{Field, Value};
@@ -70,7 +70,7 @@ impl Bound {
             Self::DateTime(time) | Self::Timestamp(time) => {
                 // A leap second counts as the last microsecond before it.
                 let time = time.with_nanosecond(time.nanosecond().min(999_999_999)).unwrap_or(time);
-                quoted(format!("{:?}", time.trunc_subsecs(6)))
+                quoted(iso_text(time.trunc_subsecs(6)))
             }
         })
     }

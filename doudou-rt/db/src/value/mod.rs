@@ -14,6 +14,7 @@ mod traits;
 mod types;
 
 pub use bound::Bound;
+pub(crate) use bound::iso_text;
 pub use cell::Cell;
 pub(crate) use cell::{Content, parse_date_time};
 pub use field::{FieldKind, FieldType, kind_of};

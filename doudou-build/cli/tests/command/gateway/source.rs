@@ -161,6 +161,19 @@ fn wrong_options_of_a_proxy_are_explained() {
 }
 
 #[test]
+fn the_names_in_a_proxys_file_stay_the_same() {
+    let folder = workspace("");
+    folder.expect(0, "doudou routes --format nginx", &["upstream doudou_84f0f211-people"]);
+    folder.write(".env.prod", "DOUDOU_HOST=shop.example");
+    let options = "--web web:80 --upstream people=a:1 --upstream people=b:1";
+    folder.expect(
+        0,
+        &format!("doudou routes --format nginx {options}"),
+        &["upstream doudou_a28b5243-people"],
+    );
+}
+
+#[test]
 fn deploy_refuses_a_root_path_that_the_pods_lack() {
     let folder = workspace("");
     folder.write(".env.prod", "DOUDOU_GATEWAY=public\nDOUDOU_HOST=shop.example");

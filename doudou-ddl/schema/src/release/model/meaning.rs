@@ -4,13 +4,17 @@
 //! A version's record stores each as a string, which is empty if the property has its usual value.
 //! Each function destructures its struct without `..`, so that a new attribute doesn't compile
 //! until it is classified here.
+//!
+//! Other releases compare these strings, and some are hashed into a version's id. So they must never
+//! change, and a new attribute may appear in one only if it has an unusual value.
 
 use std::collections::BTreeMap;
-use std::fmt::Debug;
+
+use doudou_text::notation::{list, optional, optional_text, quoted};
 
 use super::rule::Rule;
 use crate::declared::{
-    Action, Auto, Check, Column, DefaultValue, ForeignKey, Index, IndexPart, Table,
+    Action, Auto, Check, Column, DefaultValue, Deferral, ForeignKey, Index, IndexPart, Nulls, Table,
 };
 
 /// The key under which table-level options are stored in a version's map of properties.
@@ -27,7 +31,12 @@ pub(crate) enum Aspect {
 
 impl Aspect {
     pub(crate) fn key(self, column: &str) -> String {
-        format!("{self:?} {column}")
+        let aspect = match self {
+            Self::Default => "Default",
+            Self::Expression => "Expression",
+            Self::Options => "Options",
+        };
+        format!("{aspect} {column}")
     }
 
     pub(crate) fn of(self, column: &Column) -> String {
@@ -69,8 +78,13 @@ impl Aspect {
             },
             Self::Expression => generated.iter().map(|generated| &*generated.expression).collect(),
             Self::Options => {
-                let texts = [on_update, sequence, charset, collation, extra].map(Option::as_deref);
-                unusual(&(texts, [*auto == Some(Auto::Always), *zerofill, *invisible], *srid))
+                let texts = [on_update, sequence, charset, collation, extra]
+                    .map(|text| optional_text(text.as_deref()));
+                let flags = [*auto == Some(Auto::Always), *zerofill, *invisible];
+                unless_usual(
+                    format!("({}, {}, {})", list(texts), list(flags), optional(*srid)),
+                    "([None, None, None, None, None], [false, false, false], None)",
+                )
             }
         }
     }
@@ -135,13 +149,13 @@ pub(crate) fn of_table(table: &Table) -> String {
         charset,
         collation,
     } = table;
-    let bounds = partition_of.as_ref().map(|(_, bounds)| bounds);
-    unusual(&(
-        [partition_by, engine, charset, collation].map(Option::as_deref),
-        bounds,
-        inherits.len(),
-        *is_unlogged,
-    ))
+    let texts =
+        [partition_by, engine, charset, collation].map(|text| optional_text(text.as_deref()));
+    let bounds = optional_text(partition_of.as_ref().map(|(_, bounds)| bounds.as_str()));
+    unless_usual(
+        format!("({}, {bounds}, {}, {is_unlogged})", list(texts), inherits.len()),
+        "([None, None, None, None], None, 0, false)",
+    )
 }
 
 /// Copies from `other` to `table` the table-level options that [`of_table`] records.
@@ -191,19 +205,17 @@ pub(crate) fn of_rule(rule: Rule<'_>) -> String {
             parser,
             invisible,
         }) => {
-            let part =
-                |IndexPart { key: _, prefix, collation, ops, descending, nulls }: &IndexPart| {
-                    unusual(&(*prefix, collation.as_deref(), ops.as_deref(), *descending, *nulls))
-                };
-            let parts = parts.iter().map(part).collect::<Vec<_>>().join(";");
-            unusual(&(
-                parts.trim_end_matches(';'),
-                method.as_deref(),
-                parser.as_deref(),
-                *nulls_not_distinct,
-                *deferral,
-                *invisible,
-            ))
+            let parts = parts.iter().map(of_index_part).collect::<Vec<_>>().join(";");
+            let parts = quoted(parts.trim_end_matches(';'));
+            let method = optional_text(method.as_deref());
+            let parser = optional_text(parser.as_deref());
+            let deferral = deferral_name(*deferral);
+            unless_usual(
+                format!(
+                    "({parts}, {method}, {parser}, {nulls_not_distinct}, {deferral}, {invisible})"
+                ),
+                r#"("", None, None, false, Never, false)"#,
+            )
         }
         Rule::Foreign(ForeignKey {
             name: _,
@@ -219,14 +231,18 @@ pub(crate) fn of_rule(rule: Rule<'_>) -> String {
             match_full,
             deferral,
             not_enforced,
-        }) => unusual(&(
-            effect(*on_delete),
-            on_delete_sets.len(),
-            effect(*on_update),
-            *match_full,
-            *deferral,
-            *not_enforced,
-        )),
+        }) => {
+            let on_delete = optional(effect(*on_delete).map(action_name));
+            let sets = on_delete_sets.len();
+            let on_update = optional(effect(*on_update).map(action_name));
+            let deferral = deferral_name(*deferral);
+            unless_usual(
+                format!(
+                    "({on_delete}, {sets}, {on_update}, {match_full}, {deferral}, {not_enforced})"
+                ),
+                "(None, 0, None, false, Never, false)",
+            )
+        }
         Rule::Check(Check {
             name: _,
             expression: _,
@@ -234,8 +250,41 @@ pub(crate) fn of_rule(rule: Rule<'_>) -> String {
             not_valid: _,
             no_inherit,
             not_enforced,
-        }) => unusual(&(*no_inherit, *not_enforced)),
+        }) => unless_usual(format!("({no_inherit}, {not_enforced})"), "(false, false)"),
         Rule::Exclusion(_) => String::new(),
+    }
+}
+
+fn of_index_part(part: &IndexPart) -> String {
+    let IndexPart { key: _, prefix, collation, ops, descending, nulls } = part;
+    let prefix = optional(*prefix);
+    let collation = optional_text(collation.as_deref());
+    let ops = optional_text(ops.as_deref());
+    let nulls = optional(nulls.map(|nulls| match nulls {
+        Nulls::First => "First",
+        Nulls::Last => "Last",
+    }));
+    unless_usual(
+        format!("({prefix}, {collation}, {ops}, {descending}, {nulls})"),
+        "(None, None, None, false, None)",
+    )
+}
+
+fn action_name(action: Action) -> &'static str {
+    match action {
+        Action::Restrict => "Restrict",
+        Action::NoAction => "NoAction",
+        Action::Cascade => "Cascade",
+        Action::SetNull => "SetNull",
+        Action::SetDefault => "SetDefault",
+    }
+}
+
+fn deferral_name(deferral: Deferral) -> &'static str {
+    match deferral {
+        Deferral::Never => "Never",
+        Deferral::Deferrable => "Deferrable",
+        Deferral::Deferred => "Deferred",
     }
 }
 
@@ -251,6 +300,106 @@ pub(crate) fn all(table: &Table) -> BTreeMap<String, String> {
     all.filter(|(_, text)| !text.is_empty()).collect()
 }
 
-fn unusual<T: Debug + Default + PartialEq>(properties: &T) -> String {
-    if *properties == T::default() { String::new() } else { format!("{properties:?}") }
+fn unless_usual(text: String, usual: &str) -> String {
+    if text == usual { String::new() } else { text }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::Kind;
+    use crate::declared::{IndexKey, TableName};
+    use crate::release::model::version::Version;
+
+    /// Returns a table with one unusual value of each property, and with their usual ones.
+    fn table() -> Table {
+        let text = |text: &str| Some(text.to_owned());
+        let name = || TableName { namespace: None, name: "shelf".into() };
+        let plain = |name: &str| Column { name: name.into(), ..Column::default() };
+        let column = Column {
+            default: Some(DefaultValue::Sql("'x'".into())),
+            on_update: text("now()"),
+            sequence: text("START 5"),
+            charset: text("latin1"),
+            collation: text("\"C\""),
+            extra: text("it's\n价"),
+            auto: Some(Auto::Always),
+            invisible: true,
+            srid: Some(4326),
+            ..plain("a")
+        };
+        let part = |name: &str| IndexPart::new(IndexKey::Column(name.into()));
+        let first = IndexPart { prefix: Some(9), nulls: Some(Nulls::First), ..part("a") };
+        let last = IndexPart {
+            collation: text("C"),
+            ops: text("text_ops"),
+            descending: true,
+            nulls: Some(Nulls::Last),
+            ..part("c")
+        };
+        let index = Index {
+            parts: vec![first, part("b"), last, part("d")],
+            method: text("gin"),
+            parser: text("ngram"),
+            nulls_not_distinct: true,
+            deferral: Deferral::Deferrable,
+            ..Index::default()
+        };
+        let key = |column: &str, on_delete, on_update| ForeignKey {
+            columns: vec![column.into()],
+            parent: name(),
+            on_delete: Some(on_delete),
+            on_update: Some(on_update),
+            ..ForeignKey::default()
+        };
+        let deferred = ForeignKey {
+            on_delete_sets: vec!["a".into()],
+            match_full: true,
+            deferral: Deferral::Deferred,
+            ..key("a", Action::SetNull, Action::Cascade)
+        };
+        let check = |expression: &str| Check { expression: expression.into(), ..Check::default() };
+        Table {
+            name: "book".into(),
+            columns: vec![column, plain("b")],
+            indexes: vec![index, Index { parts: vec![part("b")], ..Index::default() }],
+            foreign_keys: vec![
+                deferred,
+                key("b", Action::SetDefault, Action::Restrict),
+                key("c", Action::Restrict, Action::NoAction),
+            ],
+            checks: vec![Check { no_inherit: true, ..check("a > 0") }, check("b > 0")],
+            partition_by: text("HASH (a)"),
+            engine: text("MyISAM"),
+            collation: text("latin1_bin"),
+            partition_of: Some((name(), "DEFAULT".into())),
+            inherits: vec![name()],
+            is_unlogged: true,
+            ..Table::default()
+        }
+    }
+
+    #[test]
+    fn the_stored_properties_stay_the_same() {
+        let lines: Vec<_> =
+            all(&table()).iter().map(|(key, text)| format!("{key}: {text}")).collect();
+        let stored = r#"Default a: 'x'
+Options a: ([Some("now()"), Some("START 5"), Some("latin1"), Some("\"C\""), Some("it's\n价")], [true, false, true], Some(4326))
+check (a > 0): (true, false)
+foreign key (a) to shelf: (Some(SetNull), 1, Some(Cascade), true, Deferred, false)
+foreign key (b) to shelf: (Some(SetDefault), 0, None, false, Never, false)
+index (a, b, c, d): ("(Some(9), None, None, false, Some(First));;(None, Some(\"C\"), Some(\"text_ops\"), true, Some(Last))", Some("gin"), Some("ngram"), true, Deferrable, false)
+table: ([Some("HASH (a)"), Some("MyISAM"), None, Some("latin1_bin")], Some("DEFAULT"), 1, true)"#;
+        assert_eq!(lines.join("\n"), stored);
+        assert!(all(&Table::default()).is_empty());
+        assert_eq!(Aspect::Expression.key("a"), "Expression a");
+    }
+
+    #[test]
+    fn the_id_of_a_version_stays_the_same() {
+        let version = Version::new("shop", "1.0.0", Kind::Postgres, &[table()], Duration::ZERO);
+        assert_eq!(version.id, "f809fb239f852a27");
+    }
 }

@@ -114,8 +114,23 @@ values! { value;
         Type::Int { bits, unsigned } => format!("{}{bits}", if *unsigned { 'u' } else { 'i' }),
         Type::Enum { name, labels } => format!("enum {name} {}", labels.text()),
         Type::List(item) => format!("list of {}", item.text()),
-        // The other variants have no fields, so this gives a single word.
-        simple => format!("{simple:?}").to_lowercase(),
+        Type::Bool => "bool".to_owned(),
+        Type::Float => "float".to_owned(),
+        Type::Double => "double".to_owned(),
+        Type::Decimal => "decimal".to_owned(),
+        Type::BigDecimal => "bigdecimal".to_owned(),
+        Type::Char => "char".to_owned(),
+        Type::Text => "text".to_owned(),
+        Type::Bytes => "bytes".to_owned(),
+        Type::Uuid => "uuid".to_owned(),
+        Type::Date => "date".to_owned(),
+        Type::Time => "time".to_owned(),
+        Type::Duration => "duration".to_owned(),
+        Type::DateTime => "datetime".to_owned(),
+        Type::Instant => "instant".to_owned(),
+        Type::Json => "json".to_owned(),
+        Type::Address => "address".to_owned(),
+        Type::Native => "native".to_owned(),
     },
 }
 
@@ -135,5 +150,23 @@ impl<T: Value> Value for Vec<T> {
 impl<T: Value> Value for (T, String) {
     fn text(&self) -> String {
         format!("{}: {}", self.0.text(), self.1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_names_of_types_in_saved_plans_stay_the_same() {
+        use Type::*;
+        let types = [
+            Bool, Float, Double, Decimal, BigDecimal, Char, Text, Bytes, Uuid, Date, Time,
+            Duration, DateTime, Instant, Json, Address, Native,
+        ];
+        let stored = "bool float double decimal bigdecimal char text bytes uuid date \
+                      time duration datetime instant json address native";
+        assert_eq!(types.each_ref().map(Value::text).join(" "), stored);
+        assert_eq!(List(Box::new(Int { bits: 8, unsigned: true })).text(), "list of u8");
     }
 }

@@ -3,6 +3,7 @@
 
 pub(crate) mod compare;
 mod definition;
+mod edit_text;
 pub(crate) mod forecast;
 mod kept;
 pub(crate) mod saved;

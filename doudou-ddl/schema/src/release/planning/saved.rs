@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::definition::definition;
+use super::edit_text::edit_text;
 use super::unmanaged_drops::is_helper;
 use crate::Connection;
 use crate::declared::{Table, TableName, Type};
@@ -97,7 +98,7 @@ impl SavedChange {
         Self {
             object: change.object().to_string(),
             edit: (!matches!(change.edit, Edit::Add(_)))
-                .then(|| fingerprint(&[&format!("{:?}", change.edit)])),
+                .then(|| fingerprint(&[&edit_text(&change.edit)])),
             is_destructive: change.is_destructive(),
             lost_rows: change.allow.map(|_| rows.unwrap_or(0)),
         }

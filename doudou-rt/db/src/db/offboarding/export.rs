@@ -17,7 +17,7 @@ use crate::options::Isolation;
 use crate::sql::tree::{Projection, Select, Term};
 use crate::sql::{Computation, Formula, Input, clock_text};
 use crate::table::{Shape, Tables};
-use crate::value::{Bound, FieldKind};
+use crate::value::{Bound, FieldKind, iso_text};
 
 /// The most bytes in a batch, unless it is a single row.
 const BATCH_BYTES: u64 = 4 << 20;
@@ -163,7 +163,7 @@ fn line(shape: &Shape, row: Vec<Bound>) -> Result<String> {
         let column = &*shape.columns()[at].name;
         let json = match value {
             Bound::Bytes(bytes) => format!("\"{}\"", BASE64_STANDARD.encode(bytes)),
-            Bound::Timestamp(time) => format!("\"{time:?}Z\""),
+            Bound::Timestamp(time) => format!("\"{}Z\"", iso_text(time)),
             Bound::Time(micros) => format!("\"{}\"", clock_text(micros)),
             Bound::Float(number) if !number.is_finite() => format!("\"{number}\""),
             Bound::Float(number) if shape.field(at).kind == FieldKind::Single => {

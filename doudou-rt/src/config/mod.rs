@@ -187,8 +187,8 @@ pub struct Config {
     pub mem_on_conflict: OnConflict,
     /// `GDD_MEM_JOIN_WAIT`: maximum time for which readiness fails while the node has not joined
     /// another node, or is not [registered](crate::Server::announce) yet. Zero means unset, unless
-    /// [`var`] finds it. Default: 30 s for a registration and for a node that has seeds and finds a
-    /// callee only through them, and otherwise no time.
+    /// [`var`] finds it. Default: 30 s for a registration and for a node that has a seed other
+    /// than itself and finds a callee only through its seeds, and otherwise no time.
     pub mem_join_wait: Duration,
     /// `GDD_MEM_DRAIN`: time during which a stopping node keeps serving after announcing that it
     /// drains; a longer `GDD_SHUTDOWN_DELAY` extends it. Default: `1s`.

@@ -266,7 +266,7 @@ variables! {
     ("GDD_MEM_ON_CONFLICT", "`fail` or `suffix`", "fail", mem_on_conflict = parse::on_conflict,
         "action if the node name is taken: `fail` keeps retrying, `suffix` appends a suffix; without `GDD_MEM_NAME`, the default is `suffix`"),
     ("GDD_MEM_JOIN_WAIT", DURATION, "", mem_join_wait = |value: &str| parse::optional(value, parse::duration).map(Option::unwrap_or_default),
-        "maximum time for which readiness fails while the node has not joined another node, or is not registered yet; unset, it is 30s for a registration and for a node that has seeds and finds a callee only through them, and otherwise 0s",
+        "maximum time for which readiness fails while the node has not joined another node, or is not registered yet; unset, it is 30s for a registration and for a node that has a seed other than itself and finds a callee only through its seeds, and otherwise 0s",
         show: |config| config.given_join_wait().show()),
     ("GDD_MEM_DRAIN", DURATION, "1s", mem_drain = parse::duration,
         "time during which a stopping node keeps serving after announcing that it drains; a longer `GDD_SHUTDOWN_DELAY` extends it"),

@@ -37,6 +37,8 @@ pub(super) struct Cluster {
     registry: Registry,
     /// The maximum time for which readiness waits for the first join.
     join_wait: Duration,
+    /// Whether `join_wait` is the default, and not `GDD_MEM_JOIN_WAIT`.
+    is_default_wait: bool,
 }
 
 impl Cluster {
@@ -71,9 +73,11 @@ impl Cluster {
                 let registry = registry.unwrap_or_default();
                 let needs_seeds = !config.mem_seed.is_empty() && registry.0.needs_peers(&record);
                 let default_wait = if needs_seeds { JOIN_WAIT } else { Duration::ZERO };
-                let join_wait = config.given_join_wait().unwrap_or(default_wait);
+                let given_wait = config.given_join_wait();
+                let join_wait = given_wait.unwrap_or(default_wait);
+                let is_default_wait = given_wait.is_none();
                 let node = Node::bind(plan, record).await.map_err(JoinError::from)?;
-                Ok((Some(Self { node, registry, join_wait }), callees))
+                Ok((Some(Self { node, registry, join_wait, is_default_wait }), callees))
             }
             (Mode::Mono, registry) => {
                 if let Some(registry) = registry {
@@ -92,12 +96,15 @@ impl Cluster {
         }
         let registry = self.registry.0.clone();
         let wait = self.join_wait;
+        let is_default_wait = self.is_default_wait;
         let start = Instant::now();
         let check = move || {
             let status = registry.join_status();
             // Stay ready after the first join, even if all other nodes are lost.
             let result = match status.state {
                 _ if status.has_joined || start.elapsed() >= wait => Ok(()),
+                // The first node of a cluster has nobody to join.
+                _ if is_default_wait && status.is_own_only_seed => Ok(()),
                 JoinState::Failed(failure) => Err(format!("this node can't join: {failure}")),
                 _ => Err("no node has been joined yet".to_owned()),
             };

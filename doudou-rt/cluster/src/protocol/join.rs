@@ -58,8 +58,12 @@ pub(super) struct Joining {
     contacts_left: usize,
     /// The hosts that are looked up in this attempt.
     look_ups: BTreeMap<LookupId, String>,
+    /// Whether a lookup of this attempt has failed.
+    has_unresolved_seed: bool,
     /// The addresses of the seeds in this attempt, as opposed to those of lost members.
     seeds: BTreeSet<SocketAddr>,
+    /// Those of `seeds` that the settings name, as opposed to the snapshot file.
+    configured: Vec<SocketAddr>,
     /// Maps contacted addresses to the keys of the members that responded.
     aliases: BTreeMap<SocketAddr, u64>,
     /// Whether this node has been a member under its name.
@@ -76,7 +80,9 @@ impl Joining {
             candidates: VecDeque::new(),
             contacts_left: 0,
             look_ups: BTreeMap::new(),
+            has_unresolved_seed: false,
             seeds: BTreeSet::new(),
+            configured: Vec::new(),
             aliases: BTreeMap::new(),
             was_member: false,
             snapshot_peers: Vec::new(),
@@ -106,7 +112,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let is_alone = self.roster.active_len() == 0;
         self.joining.candidates.clear();
         self.joining.look_ups.clear();
+        self.joining.has_unresolved_seed = false;
         self.joining.seeds.clear();
+        self.joining.configured.clear();
 
         if is_alone {
             self.prepare_isolated_attempt();
@@ -187,7 +195,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     fn queue_configured_seeds(&mut self) {
         for seed in self.settings.seeds.clone() {
             match seed.host.parse::<IpAddr>() {
-                Ok(ip) => self.queue_seed(SocketAddr::new(ip, seed.port)),
+                Ok(ip) => self.queue_configured_seed(SocketAddr::new(ip, seed.port)),
                 Err(_) => {
                     let id = LookupId(self.exchanges.next_id());
                     self.joining.look_ups.insert(id, seed.host.clone());
@@ -207,11 +215,14 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         match addresses {
             Ok(addresses) => {
                 for address in addresses.into_iter().take(MAX_ADDRESSES_PER_SEED) {
-                    self.queue_seed(address);
+                    self.queue_configured_seed(address);
                 }
                 self.contact_candidates();
             }
-            Err(error) => self.report_unresolved_seed(&host, &error),
+            Err(error) => {
+                self.joining.has_unresolved_seed = true;
+                self.report_unresolved_seed(&host, &error);
+            }
         }
         self.update_gauges();
     }
@@ -232,11 +243,15 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
+    fn queue_configured_seed(&mut self, addr: SocketAddr) {
+        self.joining.configured.push(canonical(addr));
+        self.queue_seed(addr);
+    }
+
     /// Queues a candidate and marks it as a seed, so that a failure to reach it appears in the join
     /// status.
     fn queue_seed(&mut self, addr: SocketAddr) {
-        // Members advertise IPv4 addresses in their canonical form, not mapped to IPv6.
-        let addr = SocketAddr::new(addr.ip().to_canonical(), addr.port());
+        let addr = canonical(addr);
         self.joining.seeds.insert(addr);
         self.queue_candidate(addr);
     }
@@ -265,6 +280,13 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
         let index = self.random_below(self.joining.candidates.len() + 1);
         self.joining.candidates.insert(index, addr);
+    }
+
+    /// Returns whether this attempt has shown that every seed is this node.
+    pub(super) fn is_own_only_seed(&self) -> bool {
+        let Joining { look_ups, has_unresolved_seed, configured, .. } = &self.joining;
+        let knows_all_seeds = look_ups.is_empty() && !has_unresolved_seed && !configured.is_empty();
+        knows_all_seeds && configured.iter().all(|seed| self.is_own_address(*seed))
     }
 
     /// Returns whether `addr` is this node's advertised address, or an alias of it.
@@ -392,4 +414,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 /// still be there. It may have released the default seed port to another node.
 fn is_alias_current(alias: SocketAddr, advertised: SocketAddr) -> bool {
     alias.port() != Seed::PORT || advertised.port() == Seed::PORT
+}
+
+/// Returns an address as members advertise it: one of IPv4 isn't mapped to IPv6.
+fn canonical(addr: SocketAddr) -> SocketAddr {
+    SocketAddr::new(addr.ip().to_canonical(), addr.port())
 }

@@ -23,6 +23,8 @@ pub struct JoinStatus {
     pub state: JoinState,
     /// Whether the state has ever been [`JoinState::Joined`].
     pub has_joined: bool,
+    /// Whether an attempt to join has found that every seed is this node itself.
+    pub is_own_only_seed: bool,
     /// The nodes that this node has rejected in the last 30 s, unless they have joined since.
     pub rejected: Vec<RejectedJoin>,
 }
@@ -82,6 +84,7 @@ impl fmt::Display for RejectedJoin {
 #[derive(Debug, Default)]
 pub(super) struct JoinLog {
     has_joined: bool,
+    is_own_only_seed: bool,
     failure: Option<Recent<JoinFailure>>,
     rejections: Vec<Rejection>,
 }
@@ -124,8 +127,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     pub(crate) fn join_status(&mut self) -> JoinStatus {
         let now = self.clock.now();
         let is_joined = self.roster.active_len() > 0;
+        let is_own_only_seed = self.is_own_only_seed();
         let log = &mut self.join_log;
         log.has_joined |= is_joined;
+        // Each attempt resolves the seeds again, and the status must not flap meanwhile.
+        log.is_own_only_seed |= is_own_only_seed;
 
         log.failure.take_if(|failure| is_joined || failure.has_expired(now));
         log.rejections.retain(|rejection| {
@@ -142,7 +148,12 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         };
         let rejected =
             log.rejections.iter().map(|rejection| rejection.report.value.clone()).collect();
-        JoinStatus { state, has_joined: log.has_joined, rejected }
+        JoinStatus {
+            state,
+            has_joined: log.has_joined,
+            is_own_only_seed: log.is_own_only_seed,
+            rejected,
+        }
     }
 
     /// Records why this node couldn't join.

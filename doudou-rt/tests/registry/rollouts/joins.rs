@@ -141,3 +141,30 @@ async fn callers_that_are_each_others_seeds_start_from_nothing() {
         until("readiness", async || is_ready(node).await).await;
     }
 }
+
+/// Returns the settings of a node whose seeds are its own address and `others`.
+fn own_seed(others: &[String]) -> Config {
+    let (config, address) = future_seed();
+    Config { mem_seed: [&[address.to_string()], others].concat(), ..config }
+}
+
+#[tokio::test]
+async fn a_caller_that_is_its_own_only_seed_waits_only_on_request() {
+    let asked =
+        start_orders(Config { mem_join_wait: Duration::from_hours(1), ..own_seed(&[]) }).await;
+    let with_other = start_orders(own_seed(&[future_seed().1.to_string()])).await;
+    let by_address = start_orders(own_seed(&[])).await;
+
+    // It listens on all addresses and advertises another one, so it must ask who is at its seed.
+    let free = std::net::TcpListener::bind("127.0.0.2:0").unwrap().local_addr().unwrap();
+    let everywhere =
+        Config { host: "0.0.0.0".to_owned(), mem_port: free.port(), ..config("alias", &[free]) };
+    let by_alias = start_orders(everywhere).await;
+    assert_ne!(by_alias.gossip().await, free);
+
+    for node in [&by_address, &by_alias] {
+        until("readiness", async || is_ready(node).await).await;
+    }
+    // These have started earlier, so the default wait would have ended for them first.
+    assert!(!is_ready(&with_other).await && !is_ready(&asked).await);
+}

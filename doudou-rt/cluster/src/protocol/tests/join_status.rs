@@ -69,7 +69,7 @@ fn a_missing_seed_is_named_until_it_starts() {
 
     net.add_at(addr(0), settings("seed"), 0);
     net.run(11 * SECOND);
-    let joined = JoinStatus { state: JoinState::Joined, has_joined: true, rejected: Vec::new() };
+    let joined = JoinStatus { state: JoinState::Joined, has_joined: true, ..JoinStatus::default() };
     assert_eq!(net.core(node).join_status(), joined);
 }
 
@@ -113,5 +113,31 @@ fn a_late_request_of_a_renamed_node_is_no_rejection() {
     for seed in [0, renamed] {
         net.core(seed).note_rejected_join(addr(renamed), "the node name is taken".to_owned(), "");
         assert_eq!(net.core(seed).join_status().rejected, []);
+    }
+}
+
+#[test]
+fn a_node_is_its_own_only_seed_if_all_seeds_resolve_to_it() {
+    let named = |host: &str| Seed { host: host.to_owned(), port: addr(0).port() };
+    for (seeds, expected) in [
+        (vec![seed(0)], true),
+        (vec![seed(0), named("own.test")], true),
+        (vec![], false),
+        (vec![seed(0), seed(7)], false),
+        (vec![seed(0), named("both.test")], false),
+        (vec![seed(0), named("missing.test")], false),
+    ] {
+        let mut net = Net::new(1);
+        net.hosts.insert("own.test".to_owned(), vec![addr(0)]);
+        net.hosts.insert("both.test".to_owned(), vec![addr(0), addr(7)]);
+        let node = net.add(Settings { seeds: seeds.clone(), ..settings("n0") });
+        net.core(node).set_snapshot_peers(vec![addr(7)]);
+        let mut was_ever = false;
+        for _ in 0..3000 {
+            net.run(SECOND / 1000);
+            was_ever |= net.core(node).join_status().is_own_only_seed;
+        }
+        let is_now = net.core(node).join_status().is_own_only_seed;
+        assert_eq!([was_ever, is_now], [expected; 2], "{seeds:?}");
     }
 }

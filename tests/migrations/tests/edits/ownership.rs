@@ -129,9 +129,29 @@ async fn a_difference_is_a_fact_that_is_stated_once() {
                 "{text}"
             );
         }
-        // A service can't insert without this column, and so doesn't start.
-        declare(&project, &name(80), "");
-        project.run("sync").ended(1).prints("an insert needs a value for `level`");
+    }
+}
+
+#[tokio::test]
+async fn a_required_column_without_a_field_stops_no_migration_of_the_own_tables() {
+    for mut project in Project::on(ALL_ENGINES).await {
+        declare(&project, "name: String, #[dd(unique)] secret: String, phone: Option<i32>", "");
+        project.run("sync").ended(0);
+        list(&project, "\"customer\"");
+
+        declare(&project, "name: String", "a: i32");
+        project.run("plan --format sql").ended(0).prints("\nALTER TABLE");
+        let sync = project.run("sync").ended(0).prints("an insert needs a value for `secret`");
+        let sync = sync.prints("#[dd(view)]");
+        assert!(!format!("{sync:?}").contains("a value for `phone`"), "{sync:?}");
+        project.run("check").ended(1).prints("an insert needs a value for `secret`");
+
+        // A reader of the column changes nothing, because the column stays anyway.
+        project.run("reader reports north_customer.secret").ended(0);
+        declare(&project, "name: String", "a: i32, b: i32");
+        project.run("plan --out a.plan").ended(0);
+        project.run("sync --plan a.plan").ended(0);
+        project.sql("SELECT a, b, secret FROM north_note, north_customer").await.unwrap();
     }
 }
 
@@ -151,6 +171,9 @@ async fn a_service_leaves_them_alone_and_starts_if_it_can() {
             db.sync(tables).await.unwrap();
             assert_eq!(project.run("--pre= inspect").out, before);
         }
+        project.sql(r#"ALTER TABLE "user" ADD theirs int NOT NULL"#).await.unwrap();
+        fails!(db.sync(tables), Error::Schema(_), "an insert needs a value for `theirs`");
+        project.sql(r#"ALTER TABLE "user" DROP theirs"#).await.unwrap();
         project.sql(r#"ALTER TABLE "user" DROP score"#).await.unwrap();
         fails!(db.release(tables, "shop", "1.0.0").into_future(), Error::Schema(_), REVERSE);
     }

@@ -46,8 +46,9 @@ impl TableDiff<'_> {
             column.auto = None;
             column.sequence = None;
         } else {
-            // A column of the present key can't become optional.
-            if !is_in_held_key {
+            // A column of the present key can't become optional. The command inserts no rows, so
+            // it needs nothing of an external table's other columns.
+            if !is_in_held_key && !self.is_external_for_command() {
                 self.allow_omission(&mut column);
             }
             self.bridge.keeps_undeclared = true;
@@ -57,6 +58,11 @@ impl TableDiff<'_> {
             |old: &Column| self.table.columns.iter().position(|own| own.name == old.name);
         let at = before.filter_map(position).next().map_or(0, |at| at + 1);
         self.table.columns.insert(at, column);
+    }
+
+    fn is_external_for_command(&self) -> bool {
+        self.situation.role == Role::Command
+            && (self.situation.is_external)(&self.own.full_name().to_string())
     }
 
     /// Adjusts a column that stays, so that this version's inserts can omit it.
@@ -102,7 +108,7 @@ impl TableDiff<'_> {
             return waits;
         }
         match self.situation.role {
-            Role::Command if (self.situation.is_external)(&self.own.full_name().to_string()) => {
+            Role::Command if self.is_external_for_command() => {
                 return Verdict::Left("another program owns it".into());
             }
             Role::Command => {}

@@ -2,6 +2,8 @@
 
 use super::{Findings, Review};
 use crate::declared::TableName;
+use crate::declared::names::same_name;
+use crate::is_required;
 use crate::matching::is_listed;
 use crate::plan::Object;
 use crate::release::Mode;
@@ -56,6 +58,33 @@ pub(super) async fn unknown(Review { release, connection, .. }: Review<'_>) -> F
                 "`external-tables` in Cargo.toml has `{entry}`, which names no struct and no table \
                  that the account can see; correct or remove it"
             )));
+        }
+    }
+    Ok(findings)
+}
+
+/// Finds the required columns that have no field. For a service, `unsafe-change` refuses them.
+pub(super) async fn omitted(Review { release, pass, .. }: Review<'_>) -> Findings {
+    let facts = &pass.survey.facts;
+    let mut findings = Vec::new();
+    for own in &facts.wanted {
+        let table = own.full_name().to_string();
+        if !release.is_external(&table) {
+            continue;
+        }
+        let Some(actual) = facts.table_of(own) else { continue };
+        for column in actual.columns.iter().filter(|column| is_required(column)) {
+            let mut fields =
+                own.columns.iter().flat_map(|field| field.renamed_from.iter().chain([&field.name]));
+            if fields.any(|name| same_name(name, &column.name)) {
+                continue;
+            }
+            let text = format!(
+                "an insert needs a value for `{}`, which has no field, so a service starts only \
+                 with DB_SYNC=off; add the field, or `#[dd(view)]` if the service only reads",
+                column.name
+            );
+            findings.push(Finding::of_table(table.clone(), text));
         }
     }
     Ok(findings)

@@ -71,6 +71,13 @@ pub(super) const CHECKS: &[Check] = &[
         test: Test::Database(Phase::Survey, |review| Box::pin(external::unknown(review))),
     },
     Check {
+        name: "omitted-external-column",
+        finds: "A required column of an external table that has no field. For a service, that is an `unsafe-change`.",
+        command: WARNING,
+        service: OFF,
+        test: Test::Database(Phase::Survey, |review| Box::pin(external::omitted(review))),
+    },
+    Check {
         name: "reached-external-table",
         finds: "A change that would reach an external table, through a foreign key or a shared type.",
         command: ERROR,

@@ -50,6 +50,6 @@ async fn has_only_bare_tables(session: &Session<'_>, prefix: &str) -> Option<boo
 }
 
 /// Removes the namespace from the name of a table.
-fn local(table: &str) -> &str {
+pub(super) fn local(table: &str) -> &str {
     table.rsplit('.').next().unwrap_or(table)
 }

@@ -1,9 +1,11 @@
 //! The commands for the records of a database: `history`, `versions`, `reader`, `forget`,
 //! `protect` and `unprotect`.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use doudou_schema::connection::{Connection, Waits};
+use doudou_schema::declared::Table;
 use doudou_schema::plan::Error;
 use doudou_schema::release::history::{self, Event};
 use doudou_schema::release::{Version, protection, records};
@@ -11,7 +13,7 @@ use doudou_schema::release::{Version, protection, records};
 use super::compare::COMMAND_VERSION;
 use super::outcome::{Failure, Outcome};
 use super::session::{CONFLICT_REFUSAL, Session};
-use super::{domain, output};
+use super::{domain, output, prefix, settings};
 
 /// Connects, does the work, and prints its lines.
 async fn run(
@@ -94,16 +96,29 @@ pub(crate) async fn protect(session: &Session<'_>) -> Result<Outcome, Failure> {
     let database = certain_database(session)?;
     let kind = session.database()?.kind();
     // Without structs, each index and constraint counts as unmanaged until a sync declares it.
-    let tables = domain::tables_if_valid(session, &session.prefix).unwrap_or_default();
+    let structs = |prefix| domain::tables_if_valid(session, prefix).unwrap_or_default();
+    let bare = structs("");
+    // The protection holds for every prefix, so the service's own counts whatever `--pre` says.
+    let (service_prefix, _) = settings::prefix(None, &session.variables)?;
+    let prefixes = BTreeSet::from([&*session.prefix, &*service_prefix]);
+    let versions: Vec<_> = prefixes
+        .iter()
+        .map(|prefix| Version::new("", COMMAND_VERSION, kind, &structs(prefix), Duration::ZERO))
+        .collect();
     run(session, async |connection| {
-        let version = Version::new("", COMMAND_VERSION, kind, &tables, Duration::ZERO);
-        let begun = records::begin(connection, &version).await;
+        let mut begun = Ok(());
+        for version in &versions {
+            begun = begun.and(records::begin(connection, version).await);
+        }
         let is_new = protection::set(connection, true).await?;
         output::warn(begun.err().map(|error| {
             format!(
                 "the records aren't begun, so a plan may drop an index that SQL has made: {error}"
             )
         }));
+        let existing = connection.table_names().await.unwrap_or_default();
+        output::warn(unknown_prefix(&existing, &bare, &prefixes));
+
         let state = if is_new {
             "is protected now: it accepts only saved plans"
         } else {
@@ -112,6 +127,29 @@ pub(crate) async fn protect(session: &Session<'_>) -> Result<Outcome, Failure> {
         Ok(vec![format!("{database} {state}")])
     })
     .await
+}
+
+/// Returns a warning if the tables of the structs seem to exist only with a prefix that isn't `known`.
+fn unknown_prefix(
+    existing: &BTreeSet<String>,
+    structs: &[Table],
+    known: &BTreeSet<&str>,
+) -> Option<String> {
+    let mut other = None;
+    for table in existing {
+        let name = prefix::local(table).to_lowercase();
+        for prefix in structs.iter().filter_map(|own| name.strip_suffix(&own.name.to_lowercase())) {
+            if known.iter().any(|known| known.to_lowercase() == prefix) {
+                return None;
+            }
+            other.get_or_insert(table);
+        }
+    }
+    Some(format!(
+        "no struct has its table here, but `{}` exists; if the service has a prefix, repeat this \
+         command with `--pre=PREFIX`, or its own indexes are dropped only with --allow-drop",
+        other?
+    ))
 }
 
 pub(crate) async fn unprotect(session: &Session<'_>, yes: bool) -> Result<Outcome, Failure> {

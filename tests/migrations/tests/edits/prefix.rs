@@ -66,3 +66,35 @@ async fn without_the_edition_it_needs_the_flag() {
         run(&project, "plan").ended(0).prints("no prefix").prints("+ item");
     }
 }
+
+#[tokio::test]
+async fn protect_covers_the_tables_of_the_service_with_any_flag() {
+    for protect in ["protect", "--pre protect", "--pre=south_ protect"] {
+        // Without the edition, no other command takes the prefix without `--pre`.
+        for mut project in Project::on(ALL_ENGINES).await {
+            project.begin("a: i32, #[dd(index)] b: i32, #[dd(unique)] c: i32", "SELECT 1").await;
+            assert!(!run(&project, protect).ended(0).err.contains("warning"), "{protect}");
+
+            declare(&project, "a: i32, b: i32, #[dd(index)] c: i32");
+            project.run("plan --out a.plan").ended(0);
+            project.run("sync --plan a.plan").ended(0);
+            project.run("check").ended(0);
+
+            project.sql("CREATE INDEX a_idx ON north_item (a)").await.unwrap();
+            declare(&project, "a: i32, b: i32, c: i32");
+            project.run("plan --out b.plan").ended(0);
+            project.run("sync --plan b.plan").prints("a_idx");
+            project.sql("CREATE INDEX a_idx ON north_item (a)").await.expect_err("it still exists");
+        }
+    }
+}
+
+#[tokio::test]
+async fn protect_warns_if_it_doesnt_know_the_prefix() {
+    for mut project in Project::on(ALL_ENGINES).await {
+        declare(&project, "a: i32");
+        assert!(!project.run("--pre= protect").ended(0).err.contains("warning"), "{}", project.log);
+        project.sql("CREATE TABLE north_item (id int PRIMARY KEY)").await.unwrap();
+        project.run("--pre= protect").ended(0).prints("`--pre=PREFIX`");
+    }
+}

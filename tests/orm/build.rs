@@ -4,6 +4,7 @@ fn main() {
     doudou_ddl::compile("before");
     doudou_ddl::compile("after");
     doudou_ddl::compile("domains");
+    doudou_ddl::compile("instants");
     doudou_ddl::compile("keyed");
     doudou_ddl::compile("legacy");
     doudou_ddl::compile("moments");

@@ -94,7 +94,7 @@ settings! {
     ("DB_TIME_ZONE", "a zone such as `Asia/Shanghai`, an offset such as `+08:00`, or `Local`", "", TIME_ZONE: Option<Zone> = zone,
         "zone of the times that are stored without one; empty means that of the URL, or else UTC"),
     ("DB_TIME_ZONE_CONFIRMED", "a zone such as `Asia/Shanghai`, or an offset such as `+08:00`", "", TIME_ZONE_CONFIRMED: Option<Zone> = named_zone,
-        "ends the warnings that the server, the rows or another service contradict this zone"),
+        "ends the warnings that the server, the rows or another service contradict this zone, and lets a service that has run without a record of its zone record this one"),
     ("DB_POOL_SIZE", "a whole number from 1", "10", POOL_SIZE: NonZeroU32 = number,
         "maximum number of connections"),
     ("DB_WAIT_MS", MILLIS, "30000", WAIT_MS: NonZeroU32 = number,

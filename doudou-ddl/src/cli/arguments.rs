@@ -213,7 +213,8 @@ pub(crate) enum Command {
     Forget {
         /// The name of the reader or service, or the id that `versions` shows.
         name: String,
-        /// Forget only the service's time zone, so that it may start with another.
+        /// Forget only the service's time zone, so that it may start with another. It records that
+        /// one once `DB_TIME_ZONE_CONFIRMED` names it.
         #[arg(long)]
         zone: bool,
     },

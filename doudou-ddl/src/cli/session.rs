@@ -153,7 +153,7 @@ impl<'a> Session<'a> {
     async fn check_zone(&self, connection: &mut Connection) -> Result<(), Failure> {
         warn(connection.zone_mismatch().await);
         let has_edition = has_edition(&domain::target(self.common.domain.as_deref()));
-        let caller = Caller { service: "", prefix: &self.prefix, has_edition };
+        let caller = Caller { service: "", prefix: &self.prefix, tables: &[], has_edition };
         // A command such as `inspect` needs no right to read the records.
         if let Ok(comparison) = zones::compare(connection, self.database()?, caller).await {
             warn(comparison.warnings);

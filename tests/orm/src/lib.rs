@@ -4,6 +4,7 @@
 pub mod after;
 pub mod before;
 pub mod domains;
+pub mod instants;
 pub mod keyed;
 pub mod legacy;
 pub mod moments;
@@ -14,6 +15,7 @@ pub mod zoned;
 
 doudou_rt::include_tables!(pub mod dao, "after");
 doudou_rt::include_tables!(pub mod domains_dao, "domains");
+doudou_rt::include_tables!(pub mod instants_dao, "instants");
 doudou_rt::include_tables!(pub mod keyed_dao, "keyed");
 doudou_rt::include_tables!(pub mod legacy_dao, "legacy");
 doudou_rt::include_tables!(pub mod moments_dao, "moments");

@@ -61,6 +61,21 @@ impl Connection {
         self.describe(declared, prefix, mapping).await
     }
 
+    /// Returns the existing tables that are declared or have the prefix, if there is one. It gives
+    /// no warnings, because those concern writing structs for the tables.
+    pub(crate) async fn describe_quietly(
+        &mut self,
+        declared: &[Table],
+        prefix: Option<&str>,
+    ) -> Result<Vec<Table>, Error> {
+        /// A prefix that matches no table.
+        const NO_TABLES: &str = "\u{1}";
+        let earlier_warnings = self.take_warnings();
+        let described = self.describe_like(declared, prefix.unwrap_or(NO_TABLES)).await?;
+        self.set_warnings(earlier_warnings);
+        Ok(described.tables)
+    }
+
     /// Returns a script that creates the tables with the prefix, and the tables that it omits.
     ///
     /// # Errors

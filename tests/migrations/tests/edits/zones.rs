@@ -324,8 +324,9 @@ async fn a_service_gets_another_zone_once_the_command_has_forgotten_its_own() {
         declare(&project, "");
         let plain = project.url.clone();
         let start = async |zone| {
-            let db = doudou_test_support::orm::connect(&plain, &[("DB_TIME_ZONE", zone)]).await;
-            db.release(doudou_db::Tables::new(&[]), "shop", "1.0.0").await
+            let variables = [("DB_TIME_ZONE", zone), ("DB_TIME_ZONE_CONFIRMED", zone)];
+            let db = doudou_test_support::orm::connect(&plain, &variables).await;
+            db.release(doudou_test_tables::dao::TABLES, "shop", "1.0.0").await
         };
         start("").await.unwrap();
         project.url += "?TimeZone=Asia/Tokyo";

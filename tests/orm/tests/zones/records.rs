@@ -1,14 +1,22 @@
 //! The recorded time zones of services.
 
-use doudou_db::{Db, Error};
+use doudou_db::{Db, Error, Tables};
+use doudou_orm_tests::instants_dao;
 use doudou_orm_tests::zoned_dao::TABLES;
 use doudou_test_support::fails;
 use doudou_test_support::orm::connect;
 
 use super::{logged, servers};
+use crate::warnings::logged_at;
+
+const NO_TABLES: Tables = Tables::new(&[]);
 
 async fn start(url: &str, service: &str, variables: &[(&str, &str)]) -> doudou_db::Result<()> {
     connect(url, variables).await.release(TABLES, service, "1.0.0").await
+}
+
+async fn start_with(tables: Tables, url: &str, zone: &str) -> doudou_db::Result<()> {
+    connect(url, &[("DB_TIME_ZONE", zone)]).await.release(tables, "shop", "1.0.0").await
 }
 
 async fn recorded(db: &Db) -> Vec<String> {
@@ -29,6 +37,7 @@ async fn a_start_with_other_offsets_is_refused() {
         assert_eq!(recorded(&connect(&url, &[]).await).await, [record]);
         // With another prefix, it has other tables.
         start(&url, "shop", &[("DB_PREFIX", "west_")]).await.unwrap();
+        assert_eq!(recorded(&connect(&url, &[]).await).await.len(), 2);
     }
 }
 
@@ -61,16 +70,86 @@ async fn rows_that_may_be_of_0_1_10_are_warned_of_until_that_is_settled() {
         for part in ["0.1.10", "set DB_TIME_ZONE=UTC", "set DB_TIME_ZONE=Asia/Shanghai"] {
             assert!(log.contains(part), "{log}");
         }
-        assert_eq!(recorded(&db).await.len(), 0);
 
         for (url, zone) in
             [(&url, "Asia/Shanghai"), (plain, "UTC"), (&format!("{plain}?TimeZone=UTC"), "")]
         {
-            start(url, service, &[("DB_TIME_ZONE", zone)]).await.unwrap();
+            let confirmed = if zone.is_empty() { "UTC" } else { zone };
+            let variables = [("DB_TIME_ZONE", zone), ("DB_TIME_ZONE_CONFIRMED", confirmed)];
+            assert_eq!(recorded(&db).await.len(), 0);
+            start(url, service, &variables).await.unwrap();
             assert_eq!(recorded(&db).await.len(), 1, "{url}");
             downgrade().await;
         }
-        connect(&url, &[]).await.release(TABLES.with_edition(), service, "1.0.0").await.unwrap();
+        let confirmed = connect(&url, &[("DB_TIME_ZONE_CONFIRMED", "Asia/Shanghai")]).await;
+        confirmed.release(TABLES.with_edition(), service, "1.0.0").await.unwrap();
         assert_eq!(recorded(&db).await.len(), 1);
+    }
+}
+
+#[tokio::test]
+async fn after_versions_without_a_record_only_a_confirmed_zone_is_recorded() {
+    let (urls, _guard) = servers().await;
+    for url in urls {
+        let db = connect(&url, &[]).await;
+        let pods = [("DB_TIME_ZONE", "Asia/Shanghai")];
+        start(&url, "shop", &pods).await.unwrap();
+        // An earlier release records its version, but no zone.
+        db.execute("DELETE FROM doudou_steps", ()).await.unwrap();
+
+        // A migration job lacks the zone of the pods, and another zone's confirmation doesn't count.
+        start(&url, "shop", &[("DB_TIME_ZONE_CONFIRMED", "Asia/Shanghai")]).await.unwrap();
+        let log = logged_at(tracing::Level::INFO, start(&url, "shop", &pods)).await;
+        let says_so = |line: &str| {
+            line.contains("INFO")
+                && line.contains("the time zone is Asia/Shanghai, from DB_TIME_ZONE")
+                && line.contains("set DB_TIME_ZONE_CONFIRMED=Asia/Shanghai")
+        };
+        assert!(log.lines().any(says_so), "{log}");
+        assert_eq!(recorded(&db).await.len(), 0);
+
+        // A new service has no earlier rows.
+        start(&url, "desk", &pods).await.unwrap();
+        assert_eq!(recorded(&db).await.len(), 1);
+
+        start(&url, "shop", &[pods[0], ("DB_TIME_ZONE_CONFIRMED", "+08:00")]).await.unwrap();
+        let refused = start(&url, "shop", &[("DB_TIME_ZONE_CONFIRMED", "UTC")]);
+        fails!(refused, Error::Config(_), "has stored its times in Asia/Shanghai");
+    }
+}
+
+#[tokio::test]
+async fn the_zone_may_change_until_a_version_stores_local_times() {
+    let (urls, _guard) = servers().await;
+    for url in urls {
+        let start = async |tables, zone| start_with(tables, &url, zone).await;
+        let (first, second) = tokio::join!(start(NO_TABLES, ""), start(NO_TABLES, "Asia/Tokyo"));
+        first.and(second).unwrap();
+        start(NO_TABLES, "Europe/Berlin").await.unwrap();
+
+        // The release with the first local times declares their zone, and is then rolled back.
+        start(TABLES, "Asia/Shanghai").await.unwrap();
+        start(NO_TABLES, "Europe/Berlin").await.unwrap();
+        start(TABLES, "Asia/Shanghai").await.unwrap();
+        fails!(start(TABLES, "Europe/Berlin"), Error::Config(_), "its times in Asia/Shanghai");
+    }
+}
+
+#[tokio::test]
+async fn an_instant_depends_on_the_zone_only_in_a_column_of_local_times() {
+    let (urls, _guard) = servers().await;
+    for url in urls {
+        let tables = instants_dao::TABLES;
+        start_with(tables, &url, "Asia/Tokyo").await.unwrap();
+        if url.starts_with("postgres") {
+            start_with(tables, &url, "").await.unwrap();
+            start_with(tables.with_external(&["signup"]), &url, "Asia/Tokyo").await.unwrap();
+            let db = connect(&url, &[]).await;
+            db.execute("ALTER TABLE signup ALTER at TYPE timestamp", ()).await.unwrap();
+        }
+        for tables in [tables, tables.with_external(&["signup"])] {
+            let refused = start_with(tables, &url, "Asia/Shanghai");
+            fails!(refused, Error::Config(_), "its times in Asia/Tokyo");
+        }
     }
 }

@@ -10,10 +10,10 @@ use std::collections::BTreeSet;
 use super::state::TableDiff;
 use crate::declared::{Column, Table};
 use crate::release::facts::Facts;
-use crate::release::facts::former::without_history;
 use crate::release::model::difference::Verdict;
 use crate::release::model::meaning;
 use crate::release::model::rule::Rule;
+use crate::release::model::usage::without_history;
 
 /// Returns the columns, indexes, constraints and options of a struct that don't match the existing
 /// table yet. Returns `None` if the table doesn't exist.

@@ -4,18 +4,6 @@ use crate::declared::Table;
 use crate::release::model::version::Version;
 use crate::release::records::store::Records;
 
-/// Returns a copy of a table without its migration attributes: `rename_from`, `fill` and `down`.
-pub(crate) fn without_history(table: &Table) -> Table {
-    let mut table = Table { renamed_from: None, earlier_names: Vec::new(), ..table.clone() };
-    for column in &mut table.columns {
-        column.renamed_from = None;
-        column.earlier_names.clear();
-        column.fill = None;
-        column.down.clear();
-    }
-    table
-}
-
 /// Whether a table has a `fill`, or several names in a `rename_from`. The ordinary planners ignore
 /// both, so this module must handle the table.
 pub(crate) fn has_history(table: &Table) -> bool {

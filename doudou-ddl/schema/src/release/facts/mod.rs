@@ -13,7 +13,6 @@ pub(crate) mod visibility;
 use std::collections::{BTreeSet, HashMap};
 use std::mem::discriminant;
 
-use self::former::without_history;
 use self::unmanaged_objects::UnmanagedObject;
 use crate::capacity::Capacity;
 use crate::declared::{Column, IndexKind, Table, TableName};
@@ -23,14 +22,11 @@ use crate::plan::Error;
 use crate::release::model::expression::mentions;
 use crate::release::model::meaning::{self, Aspect};
 use crate::release::model::transition::{Stage, Transition};
-use crate::release::model::usage::{former_name, former_names};
+use crate::release::model::usage::{former_name, former_names, without_history};
 use crate::release::records::store::{self, Records};
 use crate::release::{Mode, Release, Role};
 use crate::storage::Storage as _;
 use crate::{Connection, Kind};
-
-/// A table name prefix that matches no table.
-pub(crate) const NO_TABLES: &str = "\u{1}";
 
 /// The state of the database, as read at the beginning of a pass.
 #[derive(Debug, Clone)]
@@ -260,13 +256,8 @@ impl Release {
     ) -> Result<Vec<Table>, Error> {
         let named = under_all_names(wanted);
         // The tables with this prefix are read too, although they have no struct.
-        let prefix = if self.drops_tables() { &self.options.prefix } else { NO_TABLES };
-
-        let earlier_warnings = connection.take_warnings();
-        let mut tables = connection.describe_like(&named, prefix).await?.tables;
-        // Discard the warnings of this call. They concern generating structs from tables, which a
-        // sync doesn't do.
-        connection.set_warnings(earlier_warnings);
+        let prefix = if self.drops_tables() { Some(&*self.options.prefix) } else { None };
+        let mut tables = connection.describe_quietly(&named, prefix).await?;
 
         if self.drops_tables() {
             self.retain_named_or_dropped(&mut tables, &named, wanted);

@@ -181,6 +181,18 @@ pub(crate) fn former_names(table: &Table) -> impl Iterator<Item = String> {
     names.map(|name| TableName { name: name.clone(), ..table.full_name() }.to_string())
 }
 
+/// Returns a copy of a table without its migration attributes: `rename_from`, `fill` and `down`.
+pub(crate) fn without_history(table: &Table) -> Table {
+    let mut table = Table { renamed_from: None, earlier_names: Vec::new(), ..table.clone() };
+    for column in &mut table.columns {
+        column.renamed_from = None;
+        column.earlier_names.clear();
+        column.fill = None;
+        column.down.clear();
+    }
+    table
+}
+
 /// Returns the zero value of a column's type: `false`, 0, an empty string or the first enum label.
 ///
 /// It serves as a temporary default while a version's inserts omit the column. Returns `None` for

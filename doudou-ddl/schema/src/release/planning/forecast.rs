@@ -6,10 +6,9 @@ use crate::plan::{
     Allow, Change, Edit, Effect, Error, Kept, Object, Plan, Statement, Work, refused, split_alter,
 };
 use crate::release::bridge::{Bridge, Late};
-use crate::release::facts::former::without_history;
 use crate::release::model::expression::mentions;
 use crate::release::model::transition::Action;
-use crate::release::model::usage::former_name;
+use crate::release::model::usage::{former_name, without_history};
 use crate::release::tasks::operations::Operation;
 use crate::release::{Pass, Release, Survey};
 

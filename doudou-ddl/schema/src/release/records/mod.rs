@@ -2,6 +2,7 @@
 
 pub mod history;
 pub(crate) mod identity;
+mod local_times;
 pub mod protection;
 pub(crate) mod store;
 pub mod zones;
@@ -160,7 +161,7 @@ pub async fn forget(connection: &mut Connection, name: &str) -> Result<Vec<Strin
     history::note(connection, &format!("forget {}", labels.join(", "))).await.map(|()| labels)
 }
 
-/// Deletes the recorded time zone of a service, so that its next start records another. Returns the
+/// Deletes the recorded time zone of a service, so that it may start in another. Returns the
 /// labels of the records.
 ///
 /// # Errors

@@ -6,9 +6,7 @@ use super::Pass;
 use crate::Connection;
 use crate::declared::{Table, TableName};
 use crate::plan::{Change, Effect, Error, Plan};
-use crate::release::facts::NO_TABLES;
-use crate::release::facts::former::without_history;
-use crate::release::model::usage::former_name;
+use crate::release::model::usage::{former_name, without_history};
 
 /// The statements of a plan for one existing table.
 pub(crate) struct TableStatements {
@@ -74,8 +72,5 @@ pub(crate) async fn describe(
             ..without_history(planned)
         })
         .collect();
-    let warnings = connection.take_warnings();
-    let described = connection.describe_like(&named, NO_TABLES).await?.tables;
-    connection.set_warnings(warnings);
-    Ok(described)
+    connection.describe_quietly(&named, None).await
 }

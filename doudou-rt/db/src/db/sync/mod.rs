@@ -344,8 +344,8 @@ impl Db {
         sync.conclude(&survey, has_failed, options.window());
 
         if sync.release.is_recorded() {
-            let warnings = zone.record(&mut connection).await.map_err(failed)?;
-            warnings.into_iter().for_each(warn_once);
+            let recorded = zone.record(&mut connection, sync.release.tables()).await;
+            recorded.map_err(failed)?.into_iter().for_each(warn_once);
             sync.release.mark_running(&mut connection).await.map_err(failed)?;
             sync.heartbeat = Some(sync.release.heartbeat(&connection));
         }

@@ -23,6 +23,7 @@ impl Db {
         let caller = Caller {
             service: &sync.release.version().service,
             prefix: &options.prefix,
+            tables: sync.release.tables(),
             has_edition: sync.tables.has_edition(),
         };
         let comparison =
@@ -31,6 +32,9 @@ impl Db {
             return Err(Error::Config(refusal));
         }
         comparison.warnings.iter().for_each(warn_once);
+        if let Some(note) = &comparison.note {
+            doudou_text::log!(INFO, "{note}");
+        }
         Ok(comparison)
     }
 }

@@ -1,0 +1,67 @@
+//! Finds the columns whose values depend on the time zone.
+
+use crate::capacity::Capacity;
+use crate::declared::{Column, Table, Type};
+use crate::plan::Error;
+use crate::release::model::usage::without_history;
+use crate::release::model::version::Version;
+use crate::storage::Storage as _;
+use crate::{Connection, Kind};
+
+/// The fields of a service whose columns hold local times, each with its table.
+pub(super) struct LocalTimes<'a>(Vec<(&'a Table, &'a Column)>);
+
+impl<'a> LocalTimes<'a> {
+    /// Finds them among the structs. An existing column counts with its own type, which may not be
+    /// its field's: an external table keeps it, and a sync converts it in the present zone.
+    pub(super) async fn find(
+        connection: &mut Connection,
+        structs: &'a [Table],
+    ) -> Result<Self, Error> {
+        let kind = connection.kind();
+        let named: Vec<_> = structs.iter().map(without_history).collect();
+        let existing = connection.describe_quietly(&named, None).await?;
+        let mut fields = Vec::new();
+        for own in structs {
+            let table = existing.iter().find(|table| table.full_name() == own.full_name());
+            for field in &own.columns {
+                let stored = table.and_then(|table| Some((table, table.column(&field.name)?)));
+                let (table, column) = stored.unwrap_or((own, field));
+                if depends_on_zone(kind, field, table, column) {
+                    fields.push((own, field));
+                }
+            }
+        }
+        Ok(Self(fields))
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Whether a version has used one of these columns, or has had other local times.
+    pub(super) fn occur_in(&self, version: &Version) -> bool {
+        let is_used = |(table, field): &(&Table, &Column)| {
+            let Some(used) = version.table(table) else { return false };
+            field.renamed_from.iter().chain([&field.name]).any(|name| used.column(name).is_some())
+        };
+        let mut columns = version.tables.values().flat_map(|table| &table.columns);
+        self.0.iter().any(is_used) || columns.any(|column| is_local_time(&column.holds))
+    }
+}
+
+fn depends_on_zone(kind: Kind, field: &Column, table: &Table, column: &Column) -> bool {
+    let capacity = kind.capacity(table, column);
+    match field.ty {
+        _ if is_local_time(&capacity) => true,
+        // In any other column, such as a text, it is stored as a local time.
+        Type::Instant => !matches!(capacity, Capacity::Sized(family, _) if family == "timestamptz"),
+        // A date is stored as it is, but its default may be the current one.
+        Type::Date => column.has_default(),
+        _ => false,
+    }
+}
+
+fn is_local_time(capacity: &Capacity) -> bool {
+    matches!(capacity, Capacity::Sized(family, _) if family == "datetime" || family == "timestamp")
+}

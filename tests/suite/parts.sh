@@ -37,7 +37,7 @@ programs_of() {
     migrations) echo "$servers pt-online-schema-change" ;;
     mysql-* | orm | orm-sqlx | random-sample | releases) echo "$servers" ;;
     postgres-sample) echo "$servers pg_createcluster" ;;
-    upgrade) echo "$build $basic faketime mariadb-install-db pg_createcluster pgbouncer" ;;
+    upgrade) echo "$build $basic faketime mariadb-install-db nginx pg_createcluster pgbouncer pt-online-schema-change" ;;
     timed) echo "$servers wrk" ;;
     command) echo "$servers nginx" ;;
     apps | distributed | tokens | typescript) echo "$servers chromium nginx" ;;
@@ -58,7 +58,7 @@ download() {
         install_servers
         ;;&
     command) install_command_tools ;;
-    upgrade) DOUDOU_DATABASES='' install_servers ;;
+    upgrade) DOUDOU_DATABASES='' install_servers && install_command_tools ;;
     # Some tests build packages of their own, without the network.
     packages | readme | repository | typescript) cargo fetch --locked ;;&
     documents | typescript) install_tools validate ;;
@@ -230,7 +230,7 @@ part_deploy() {
 
 part_upgrade() {
     build_binaries
-    python3 -B tests/tools/upgrade/check.py "$target"
+    PATH=$traefik/bin:$PATH python3 -B tests/tools/upgrade/check.py "$target"
 }
 
 part_doc() {

@@ -33,7 +33,7 @@ class MySql:
     """A server outside UTC, with the database `shop` and the accounts `admin` and `shop`."""
 
     def __init__(self, home):
-        self.port = free_port()
+        self.port, self.socket = free_port(), home / "socket"
         common = [os.environ["DOUDOU_MYSQLD"], "--no-defaults", f"--datadir={home}/data", f"--tmpdir={home}"]
         common += ["--user=root"] * (os.geteuid() == 0) + [f"--log-error={home}/mysql.log"]
         subprocess.run([*common, "--initialize-insecure"], check=True)
@@ -42,13 +42,17 @@ class MySql:
             "CREATE USER admin IDENTIFIED BY 'secret', shop IDENTIFIED BY 'secret';\n"
             "GRANT ALL ON *.* TO admin WITH GRANT OPTION;\n"
         )
-        options = [f"--port={self.port}", f"--socket={home}/socket", f"--init-file={home}/init.sql"]
+        options = [f"--port={self.port}", f"--socket={self.socket}", f"--init-file={home}/init.sql"]
         options += ["--bind-address=127.0.0.1", "--mysqlx=OFF", "--default-time-zone=+08:00", f"--secure-file-priv={home}"]
         self.process = subprocess.Popen([*common, *options, "--skip-log-bin", "--innodb-flush-log-at-trx-commit=0"])
         wait_until("MySQL starts", lambda: is_listening(self.port))
 
-    def url(self, account):
-        return f"mysql://{account}:secret@127.0.0.1:{self.port}/shop"
+    def url(self, account, database="shop"):
+        return f"mysql://{account}:secret@127.0.0.1:{self.port}/{database}"
+
+    def run(self, script):
+        client = ["mariadb", "--no-defaults", f"--socket={self.socket}", "--user=root", "--default-character-set=utf8mb4", "--comments"]
+        subprocess.run(client, input=script, text=True, stdout=subprocess.DEVNULL, check=True)
 
     def stop(self):
         self.process.kill()

@@ -104,6 +104,9 @@ def run_tests(workspaces, root, release, run):
     started = time.monotonic()
     listed = re.findall(r"^(\S+): test$", harness("--list", "--skip=::timed_"), re.M)
     tests = [name for name in listed if name.startswith(run.modules) and not release.is_internal(f"{run.program} {name}")]
+    if run.label != run.program:
+        # A test that fails in the program's first run would tell nothing in its second.
+        tests = [name for name in tests if f"{run.program} {name}" not in release.failures]
     if not tests:
         raise SystemExit(f"error: `{run.label}` has no tests")
     output = harness("--format=pretty", "--color=never", "--exact", *tests)

@@ -55,6 +55,9 @@ def move_tests(files, program):
     folder = f"tests/{program}"
     (files / folder).mkdir()
     (files / package / "tests").rename(files / folder / "tests")
+    # The golden files name the paths of their inputs.
+    for golden in (files / folder).rglob("*.txt"):
+        edit(golden, f"{package}/tests/", f"{folder}/tests/")
     manifest = (files / package / "Cargo.toml").read_text()
     tables = re.findall(r"^\[(?:target\..*\.)?(?:dev-)?dependencies\]\n(?:[^\[].*\n|\n)*", manifest, re.M)
     dependencies = "".join(tables).replace(", optional = true", "")

@@ -6,7 +6,7 @@ use doudou_db::__private::warn_once;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::sessions::{Sessions, invalid};
+use super::sessions::{Sessions, invalid, no_account};
 use crate::db::{self, Db, Keyed};
 use crate::login_table::{New, Row};
 use crate::{Error, Result, Route};
@@ -37,6 +37,10 @@ struct Detail {
     /// The account's tenant at the key's creation, by which `Db::delete_tenant` finds the key.
     #[serde(skip_serializing_if = "Option::is_none")]
     tenant: Option<String>,
+    /// The only tenant whose account the key may open. A tenant's handle sets it if the account
+    /// doesn't exist, because another tenant's next account could get its id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    only_tenant: Option<String>,
     /// The tag of the account's table; see `owners`.
     table: Option<String>,
     /// doudou 0.1.11 adds digests of unique values, and refuses a key if all are outdated. So the
@@ -107,6 +111,10 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// that has scopes passes only the methods that ask for one of them.
     ///
     /// The longest lifetime, as with [`Duration::MAX`], is about 1,000 years.
+    ///
+    /// # Errors
+    ///
+    /// 404 on a tenant's handle, for an account of another tenant.
     pub async fn create_key(
         &self,
         account: T::Key,
@@ -115,6 +123,9 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         lifetime: Duration,
     ) -> Result<String> {
         let key = serde_json::to_string(&account)?;
+        if self.is_foreign(&key).await? {
+            return Err(no_account());
+        }
         let row = self.owner(account).await?;
         row.iter().try_for_each(|row| self.check(row))?;
         let account = &key;
@@ -122,6 +133,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             name: name.to_owned(),
             scopes: scopes.iter().copied().map(str::to_owned).collect(),
             tenant: row.as_ref().and_then(Db::tenant_of),
+            only_tenant: if row.is_none() { self.own_tenant().map(str::to_owned) } else { None },
             table: Some(Self::own_tag()),
             digests: Digests { password: row.and_then(|row| self.password_digest(&row)) },
         };
@@ -130,9 +142,13 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         self.issue(new, content.tenant.as_deref()).await
     }
 
-    /// Returns the account with this key, of whichever tenant.
+    /// Returns the account with this key. Unless the handle has a tenant, it may be of any.
     async fn owner(&self, account: T::Key) -> Result<Option<T>> {
-        if let Some(row) = self.nearby(&serde_json::to_string(&account)?).await? {
+        let key = serde_json::to_string(&account)?;
+        if self.own_tenant().is_some() {
+            return self.read(&key, None).await;
+        }
+        if let Some(row) = self.nearby(&key).await? {
             return Ok(Some(row));
         }
         match self.table.0.all_tenants().get::<T>(account).await {
@@ -158,6 +174,10 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             tracing::info!(account = row.account, "refused an API key of another table");
             return Err(invalid());
         }
+        if detail.only_tenant.is_some() && detail.only_tenant != Db::tenant_of(account) {
+            tracing::info!(account = row.account, "refused an API key of another tenant");
+            return Err(invalid());
+        }
         if detail.table.is_some() {
             let table = Some(Self::own_tag());
             let digests = Digests { password };
@@ -172,7 +192,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     /// Returns the valid keys of an account, the newest first.
     pub async fn keys(&self, account: T::Key) -> Result<Vec<ApiKey>> {
-        let mut rows = self.list(KIND, &serde_json::to_string(&account)?).await?;
+        let mut rows = self.reachable(KIND, &serde_json::to_string(&account)?).await?;
         // The key of a sharded account can be ambiguous.
         let owner = self.owner(account).await.ok().flatten();
         let password = owner.and_then(|row| self.password_digest(&row));

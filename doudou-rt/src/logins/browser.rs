@@ -51,8 +51,11 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// 403 `CrossOrigin` if a page of another origin has sent the request.
     pub async fn end_in_browser<P>(&self, context: &Context<P>) -> Result<Vec<String>> {
         self.check_origin(context.uri(), context.headers())?;
-        if let Some(token) = received(context, REFRESH).or_else(|| received(context, ACCESS)) {
-            self.end(&token).await?;
+        // The browser loses these cookies, so their session ends in whichever tenant it is.
+        if let Some(token) = received(context, REFRESH).or_else(|| received(context, ACCESS))
+            && let Some(session) = self.session_of(&token).await?
+        {
+            self.table.delete(&session).await?;
         }
         Ok([ACCESS, REFRESH].map(|name| cookie(name, "", Duration::ZERO)).into())
     }

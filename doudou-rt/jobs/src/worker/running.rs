@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use doudou_db::__private::warn_once;
 use doudou_db::{Db, Result};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
@@ -32,6 +33,12 @@ impl Running {
 
     /// Checks the kinds, creates or requires the tables, and records the schedules.
     pub async fn prepare(worker: Worker, db: &Db) -> Result<Self> {
+        if let Some(tenant) = db.tenant_id() {
+            warn_once(format!(
+                "a worker runs the jobs of all tenants, although it has the handle of the tenant \
+                 `{tenant}`; give it the plain `Db`"
+            ));
+        }
         let mut prepared = worker.prepare(db).await?;
         prepared.register().await?;
         #[cfg(feature = "topics")]

@@ -10,6 +10,7 @@
 //! Tokens are opaque, and bound to the salt of the password. So a logout or a new password takes
 //! effect at once on all instances.
 
+mod confinement;
 mod orphans;
 mod owners;
 mod tenants;
@@ -25,6 +26,7 @@ use doudou_db::__private::warn_once;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+pub(super) use self::confinement::no_account;
 use super::hashing::stamp;
 use super::{api_keys, single_use};
 use crate::config::origin;
@@ -35,8 +37,8 @@ use crate::login_table::{New, Row, Table, digest, new_secret};
 use crate::service::admission::Admission;
 use crate::service::auth::check_grants;
 use crate::{
-    Authenticate, Caller, ConfigError, Credentials, Error, KeyPlace, Problem, Result, Scheme,
-    Settings,
+    Authenticate, Caller, ConfigError, Credentials, Error, KeyPlace, Problem, Result, Route,
+    Scheme, Settings,
 };
 
 const SESSION: &str = "session";
@@ -65,6 +67,9 @@ pub(super) struct SessionSettings {
 ///
 /// It implements [`Authenticate`]. The principal is the account's row, which is read for each
 /// request. So a logout, a deleted account and a changed role take effect at once, on all instances.
+///
+/// If `T` has tenants, create it with `db.all_tenants()`. With the handle of one tenant, as after
+/// [`within`](Self::within), the accounts of all other tenants count as missing.
 ///
 /// Clones are cheap. Each method fails if the database does.
 ///
@@ -172,6 +177,13 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
                  doudou 0.1.11 open both; rename one of them"
             ));
         }
+        if T::HAS_TENANT && !db.has_all_tenants() && db.tenant_id().is_none() {
+            warn_once(format!(
+                "the `Sessions` named `{name}` can't read the accounts of `{}`, because that table \
+                 has tenants; create it with `db.all_tenants()`",
+                Db::table_names::<T>()[0]
+            ));
+        }
         USES_SESSIONS.store(true, Ordering::Relaxed);
         let table = Table(db.clone());
         let sessions = Self {
@@ -223,24 +235,36 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// Returns a clone that runs its statements in a transaction. Don't call [`renew`](Self::renew)
     /// on it: `renew` ends a session whose token was stolen, and a rollback would undo that.
     ///
-    /// Sessions for all tenants stay so, unless `transaction` is the handle of one tenant.
+    /// If `transaction` is the handle of one tenant, the clone reaches only that tenant's accounts.
+    /// With a plain handle, it keeps its own tenant, or stays one for all tenants.
     #[must_use]
     pub fn within(&self, transaction: &Db) -> Self {
-        let db = if self.table.0.has_all_tenants() && transaction.tenant_id().is_none() {
-            (*transaction.all_tenants()).clone()
-        } else {
-            transaction.clone()
+        let has_own_reach = transaction.tenant_id().is_some() || transaction.has_all_tenants();
+        let db = match self.own_tenant() {
+            _ if has_own_reach => None,
+            Some(tenant) => transaction.all_tenants().narrowed::<T>(tenant),
+            None if self.table.0.has_all_tenants() => Some((*transaction.all_tenants()).clone()),
+            None => None,
         };
+        let db = db.unwrap_or_else(|| transaction.clone());
         Self { table: Table(db), ..self.clone() }
     }
 
     /// Starts a session for the row that [`Passwords::verify`](super::Passwords::verify) has
     /// returned. It checks no password itself.
+    ///
+    /// # Errors
+    ///
+    /// 404 on a tenant's handle, for an account of another tenant.
     pub async fn start(&self, account: &T) -> Result<Tokens> {
-        self.check(account)?;
-        let stamp = &self.stamp(account);
+        let key = serde_json::to_string(&(self.identify)(account).0)?;
         let tenant = Db::tenant_of(account);
-        let account = serde_json::to_string(&(self.identify)(account).0)?;
+        let stamp = &self.stamp(account);
+        if self.is_foreign_row(tenant.as_deref(), &key).await? {
+            return Err(no_account());
+        }
+        self.check(account)?;
+        let account = key;
         let secret = new_secret()?;
         let lifetime = self.lifetime(Duration::ZERO);
         let detail = &digest(&[&secret, stamp]);
@@ -311,22 +335,32 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     /// Ends the session of a refresh token or a valid access token. An unknown token is no error.
     pub async fn end(&self, token: &str) -> Result<()> {
-        let id = match token.split_once('.') {
-            Some((session, _)) => Some(self.id(SESSION, session)),
-            None => self.table.find(&self.id(ACCESS, token)).await?.map(|row| row.parent),
-        };
-        if let Some(id) = id {
-            self.table.delete(&id).await?;
+        let Some(id) = self.session_of(token).await? else { return Ok(()) };
+        if self.own_tenant().is_some() {
+            let Some(session) = self.table.find(&id).await? else { return Ok(()) };
+            let reachable = self.reachable(SESSION, &session.account).await?;
+            if reachable.iter().all(|row| row.id != id) {
+                return Ok(());
+            }
         }
+        self.table.delete(&id).await?;
         Ok(())
     }
 
+    /// Returns the id of the session of a refresh token or a valid access token.
+    pub(super) async fn session_of(&self, token: &str) -> Result<Option<String>> {
+        if let Some((session, _)) = token.split_once('.') {
+            return Ok(Some(self.id(SESSION, session)));
+        }
+        Ok(self.table.find(&self.id(ACCESS, token)).await?.map(|row| row.parent))
+    }
+
     /// Ends all sessions of an account, and invalidates its single-use tokens. Its API keys stay
-    /// valid.
+    /// valid. A missing account is no error.
     pub async fn end_all(&self, account: T::Key) -> Result<()> {
         let account = serde_json::to_string(&account)?;
         for kind in [SESSION, single_use::KIND] {
-            for row in self.list(kind, &account).await? {
+            for row in self.reachable(kind, &account).await? {
                 self.table.delete(&row.id).await?;
             }
         }
@@ -397,6 +431,15 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         Ok(rows)
     }
 
+    /// Like [`list`](Self::list), but an account of another tenant than the handle's has no rows.
+    pub(super) async fn reachable(&self, kind: &str, account: &str) -> Result<Vec<Row>> {
+        let rows = self.list(kind, account).await?;
+        if !rows.is_empty() && self.is_foreign(account).await? {
+            return Ok(Vec::new());
+        }
+        Ok(rows)
+    }
+
     pub(super) async fn account(&self, kind: &str, row: &Row) -> Result<T> {
         if self.is_sharded() {
             return Box::pin(self.sharded_account(row, self.longest(kind, row.remaining))).await;
@@ -405,7 +448,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     }
 
     /// Returns the account whose key has this JSON. With a `tenant`, it looks only there.
-    async fn read(&self, account: &str, tenant: Option<&str>) -> Result<Option<T>> {
+    pub(super) async fn read(&self, account: &str, tenant: Option<&str>) -> Result<Option<T>> {
         let db = match tenant {
             Some(tenant) => self.table.0.narrowed::<T>(tenant),
             None => Some(self.table.0.clone()),
@@ -421,8 +464,9 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     where
         T: Sync,
     {
-        let row = self.table.find(&self.id(kind, token)).await?;
-        let row = row.ok_or_else(|| unknown(kind, caller))?;
+        let Some(row) = self.table.find(&self.id(kind, token)).await? else {
+            return Err(self.unknown(kind, token, caller.route()).await);
+        };
         let account = self.account(kind, &row).await?;
         // Scopes restrict keys. A session acts for the user without a restriction.
         let key = match kind {
@@ -446,6 +490,19 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         caller.valid_until(SystemTime::now() + row.remaining);
         Ok(account)
     }
+
+    /// Returns the error for an unknown token. It may be an API key in the wrong place.
+    async fn unknown(&self, kind: &str, token: &str, route: &Route) -> Error {
+        let is_key = |scheme: &&Scheme| matches!(scheme, Scheme::ApiKey { place, .. } if *place != KeyPlace::Cookie);
+        if kind == ACCESS
+            && let Some(scheme) = route.security.iter().find(is_key)
+            && self.find(api_keys::KIND, token).await.is_ok()
+        {
+            let place = scheme.describe();
+            return invalid_token(format_args!("{INVALID}; an API key belongs in the {place}"));
+        }
+        invalid()
+    }
 }
 
 const INVALID: &str = "the token is unknown, used or expired";
@@ -456,18 +513,6 @@ pub(super) fn invalid() -> Error {
 
 fn invalid_token(detail: impl fmt::Display) -> Error {
     Problem::new(401).with_code("InvalidToken").with_detail(detail).into()
-}
-
-/// Returns the error for an unknown token. It may be an API key in the wrong place.
-fn unknown(kind: &str, caller: &Caller<'_>) -> Error {
-    let is_key = |scheme: &&Scheme| matches!(scheme, Scheme::ApiKey { place, .. } if *place != KeyPlace::Cookie);
-    match caller.route().security.iter().find(is_key).filter(|_| kind == ACCESS) {
-        Some(scheme) => invalid_token(format_args!(
-            "{INVALID}; an API key belongs in the {}",
-            scheme.describe()
-        )),
-        None => invalid(),
-    }
 }
 
 impl<T: Keyed<Key: Serialize + DeserializeOwned + Send> + Sync> Authenticate for Sessions<T> {

@@ -2,6 +2,7 @@
 
 mod access;
 mod as_written;
+mod confinement;
 mod lifecycle;
 mod raw_sql;
 

@@ -197,6 +197,11 @@ async fn each_token_has_one_use_and_is_stored_as_a_digest() {
             ];
             assert_eq!(found, std::array::from_fn(|at| if at == position { 200 } else { 401 }));
         }
+        for (bearer, is_key) in [(key.as_str(), true), ("of-an-ended-session", false)] {
+            let refusal = AppsClient::from(client.clone()).with_bearer(bearer).get_census().await;
+            let refusal = refusal.unwrap_err().to_string();
+            assert_eq!(refusal.contains("API key belongs in the header"), is_key, "{refusal}");
+        }
         let others = Sessions::<Account>::from_values(&db, "others", identify, []).unwrap();
         assert_eq!(statuses(&others, &access_token).await, [401; 3]);
 

@@ -1,6 +1,7 @@
 //! The body of a request, with its limit and its deadline.
 
 use std::fmt;
+use std::mem;
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use http::Method;
 use http::request::Parts;
 use http::uri::PathAndQuery;
 use http_body::{Body, Frame, SizeHint};
+use http_body_util::BodyExt as _;
 
 use super::BodyError;
 use super::pace::Pace;
@@ -42,8 +44,11 @@ pub(crate) trait ServerConnection: Send + Sync {
     #[cfg(feature = "otel")]
     fn loggable_path(&self, method: &Method, path: String) -> String;
 
-    /// Records that a request body was dropped before its end.
-    fn leave_unread(&self);
+    /// Records that a request body has been read to its end.
+    fn end_body(&self);
+
+    /// Takes a request body that was dropped before its end.
+    fn leave_unread(&self, body: hyper::body::Incoming);
 }
 
 /// The body of a request as the server hands it to the layers and the service.
@@ -130,7 +135,7 @@ impl Incoming {
         client: Option<SocketAddr>,
         tee: Option<Tee>,
     ) -> Self {
-        use http_body_util::{BodyExt as _, Full};
+        use http_body_util::Full;
         let limit = connection.config().body_limit;
         let source =
             InnerBody::Layer { body: Box::pin(Full::new(bytes).map_err(Into::into)), limit };
@@ -253,6 +258,16 @@ impl Incoming {
         Some(self.connection.as_ref()?.scheme())
     }
 
+    /// Notes that all bytes have been read. The connection hears it only once, because it may have
+    /// its next request by the time of another poll.
+    fn end(&mut self) {
+        if !mem::replace(&mut self.ended, true)
+            && let (InnerBody::Wire(_), Some(connection)) = (&self.source, &self.connection)
+        {
+            connection.end_body();
+        }
+    }
+
     fn too_large(&self) -> BodyError {
         let limit = match &self.source {
             InnerBody::Wire(_) => self
@@ -333,6 +348,9 @@ impl Body for Incoming {
                         tee.inspect();
                     }
                 }
+                if this.source.is_end_stream() {
+                    this.end();
+                }
                 match this.remaining.checked_sub(length) {
                     Some(remaining) => this.remaining = remaining,
                     None => return Poll::Ready(Some(Err(this.too_large().into()))),
@@ -347,7 +365,7 @@ impl Body for Incoming {
                 if let Some(tee) = this.extra.as_ref().and_then(|extra| extra.tee.as_ref()) {
                     tee.inspect();
                 }
-                this.ended = true;
+                this.end();
                 Poll::Ready(None)
             }
             Poll::Pending => this.poll_deadline(context).map(|error| Some(Err(error.into()))),
@@ -368,12 +386,14 @@ impl Body for Incoming {
 
 impl Drop for Incoming {
     fn drop(&mut self) {
-        if let InnerBody::Wire(body) = &self.source
-            && !self.ended
-            && !body.is_end_stream()
-            && let Some(connection) = &self.connection
-        {
-            connection.leave_unread();
+        if self.ended || self.source.is_end_stream() {
+            return;
+        }
+        let Some(connection) = &self.connection else { return };
+        let empty = http_body_util::Empty::new().map_err(Into::into);
+        let placeholder = InnerBody::Layer { body: Box::pin(empty), limit: 0 };
+        if let InnerBody::Wire(body) = mem::replace(&mut self.source, placeholder) {
+            connection.leave_unread(body);
         }
     }
 }

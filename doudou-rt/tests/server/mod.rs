@@ -25,5 +25,6 @@ mod settings;
 mod several;
 mod shutdown;
 mod slow_clients;
+mod unread_bodies;
 pub(crate) mod wire;
 mod work;

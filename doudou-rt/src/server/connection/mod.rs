@@ -11,6 +11,7 @@ pub(super) mod pieces;
 pub(super) mod ping;
 pub(super) mod port;
 mod public;
+pub(super) mod request_body;
 pub(super) mod root_path;
 pub(super) mod socket;
 #[cfg_attr(not(feature = "tls"), path = "no_tls.rs")]
@@ -32,6 +33,7 @@ use crate::{Config, Problem};
 use activity::Activity;
 use head::HeadLimit;
 use port::Shared;
+use request_body::RequestBody;
 use root_path::RootStripper;
 use upgrade::Upgrade;
 
@@ -40,6 +42,7 @@ pub(super) struct Connection {
     pub(super) shared: Arc<Shared>,
     pub(super) peer: SocketAddr,
     pub(super) activity: Activity,
+    pub(super) request_body: RequestBody,
     pub(super) root_path: RootStripper,
     /// Set once a request has used HTTP/1.0, which has no chunked responses.
     pub(super) is_http_10: AtomicBool,
@@ -76,8 +79,13 @@ impl ServerConnection for Connection {
         self.shared.pipeline.loggable_path(method, path)
     }
 
-    fn leave_unread(&self) {
+    fn end_body(&self) {
+        self.request_body.end();
+    }
+
+    fn leave_unread(&self, body: hyper::body::Incoming) {
         self.activity.leave_unread();
+        self.request_body.leave(body);
     }
 }
 
@@ -87,6 +95,7 @@ impl Connection {
             shared,
             peer,
             activity,
+            request_body: RequestBody::default(),
             root_path: RootStripper::default(),
             is_http_10: AtomicBool::new(false),
             bad_head: OnceLock::new(),

@@ -14,6 +14,7 @@ pub(crate) const PUBLIC: [&str; 2] = ["host", "content-length"];
 pub(crate) struct Present {
     pub(crate) hosts: u16,
     pub(crate) transfer_encoding: bool,
+    pub(crate) expect: bool,
     pub(crate) request_id: bool,
     pub(crate) traceparent: bool,
     pub(crate) request_timeout: bool,
@@ -35,6 +36,7 @@ impl Present {
             match name {
                 "host" => present.hosts = present.hosts.saturating_add(1),
                 "transfer-encoding" => present.transfer_encoding = true,
+                "expect" => present.expect = true,
                 "x-request-id" => present.request_id = true,
                 "traceparent" => present.traceparent = true,
                 "x-request-timeout" => present.request_timeout = true,

@@ -116,6 +116,9 @@ impl hyper::service::Service<Request> for Dispatcher {
         if present.callee {
             present.callee = !connection.shared.is_callee(request.headers_mut());
         }
+        if !request.body().is_end_stream() && !connection.activity.is_multiplexed() {
+            connection.request_body.begin(present.expect);
+        }
 
         let Some(found) = self.steps.direct_route(&request, present) else {
             #[cfg(feature = "grpc")]
@@ -302,11 +305,14 @@ impl Steps {
         endpoints: Option<&Arc<Endpoints>>,
         arrival: &Arrival,
     ) -> BoxFuture<Response> {
+        // No page reads a body. The connection gets it back, and may read it to stay open.
+        let (head, body) = request.into_parts();
+        drop(body.into_incoming(self.connection.clone(), arrival, None));
+
         let Some(endpoints) = endpoints.cloned() else {
             return Box::pin(ready(RouteError::NotFound.into_response()));
         };
         let peer = arrival.address().unwrap_or(self.connection.peer.ip());
-        let (head, _) = request.into_parts();
         Box::pin(async move { endpoints.answer(head, peer).await })
     }
 

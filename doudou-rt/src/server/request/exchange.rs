@@ -21,8 +21,8 @@ use crate::context::input::Input;
 use crate::context::{Current, X_REQUEST_ID, bookmark, no_route};
 use crate::error::ErrorFormat;
 use crate::overload::Entrance;
-use crate::server::connection::Connection;
 use crate::server::connection::port::Shared;
+use crate::server::connection::{Connection, request_body};
 use crate::server::panic::catch_panic_now;
 use crate::server::pipeline::cors::Grant;
 use crate::server::pipeline::{Arrival, Pipeline};
@@ -40,6 +40,8 @@ pub(crate) struct Exchange {
     /// `None` once the response has taken it.
     in_flight: Option<InFlight>,
     state: State,
+    /// The complete response, while the rest of the request's body is read.
+    delayed: Option<BoxFuture<http::Response<Outgoing>>>,
 }
 
 /// The facts about a request that its response needs.
@@ -66,7 +68,7 @@ pub(crate) struct Special {
 impl Exchange {
     #[inline(always)]
     pub(crate) fn new(work: BoxFuture<Response>, in_flight: InFlight, state: State) -> Self {
-        Self { work, in_flight: Some(in_flight), state }
+        Self { work, in_flight: Some(in_flight), state, delayed: None }
     }
 }
 
@@ -81,8 +83,11 @@ impl Future for Exchange {
         if super::spawner::is_paused() {
             return Poll::Pending;
         }
-        let Self { work, in_flight: slot, state } = self.get_mut();
-        let in_flight = slot.as_mut().expect("a finished future isn't polled");
+        let Self { work, in_flight: slot, state, delayed } = self.get_mut();
+        let Some(in_flight) = slot else {
+            let delayed = delayed.as_mut().expect("a finished future isn't polled");
+            return delayed.as_mut().poll(context).map(Ok);
+        };
         let pipeline = &in_flight.connection.shared.pipeline;
 
         // A readiness check must not inherit the deadline of a probe, because its result is cached.
@@ -124,8 +129,43 @@ impl Future for Exchange {
 
         let observers = state.finish(response, in_flight);
         let in_flight = slot.take().expect("checked above");
+        if in_flight.has_open_body() {
+            let response = mem::take(response).map(|body| Outgoing { body, observers, in_flight });
+            return delayed.insert(after_body(work, response)).as_mut().poll(context).map(Ok);
+        }
         poll.map(|response| Ok(response.map(|body| Outgoing { body, observers, in_flight })))
     }
+}
+
+/// Returns a response to an HTTP/1 request whose body is still open. It says that the connection
+/// closes, unless the rest of the body can be read first.
+#[cold]
+fn after_body(
+    work: &mut BoxFuture<Response>,
+    mut response: http::Response<Outgoing>,
+) -> BoxFuture<http::Response<Outgoing>> {
+    // The finished work may still own the body.
+    *work = Box::pin(std::future::pending());
+    let connection = &response.body().in_flight.connection;
+    let rest = connection.request_body.take_rest();
+    let is_upgraded = connection.upgrade.get().is_some();
+    let closes_anyway = response.headers().get(CONNECTION).is_some_and(|value| value == "close");
+
+    Box::pin(async move {
+        if is_upgraded || closes_anyway {
+            return response;
+        }
+        let is_read = match rest {
+            Some(rest) => request_body::discard(rest).await,
+            None => false,
+        };
+        if !is_read {
+            // Fails only if the header map is full.
+            let _ =
+                response.headers_mut().try_insert(CONNECTION, HeaderValue::from_static("close"));
+        }
+        response
+    })
 }
 
 impl State {

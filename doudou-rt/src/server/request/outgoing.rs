@@ -44,6 +44,12 @@ impl InFlight {
         Self { connection, offers: false, is_event_stream: false, is_counted: false }
     }
 
+    /// Whether this is an HTTP/1 request whose body hasn't been read to its end.
+    #[inline]
+    pub(crate) fn has_open_body(&self) -> bool {
+        self.connection.request_body.is_open() && self.is_counted
+    }
+
     /// Marks the request as an event stream, which must not delay a shutdown.
     pub(crate) fn mark_event_stream(&mut self) {
         if self.is_counted {

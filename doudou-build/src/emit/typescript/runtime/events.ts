@@ -20,6 +20,7 @@ async function* subscribe<T>(
     let isInterrupted = false;
     let isAtStart = true;
     let renew: ReturnType<typeof renewalFor>;
+    let wait = 0;
     try {
       if (lastId) headers.set("last-event-id", utf8Bytes(lastId));
       response ??= await send(client, { ...call, headers }, () => operation);
@@ -42,9 +43,12 @@ async function* subscribe<T>(
     } catch (error) {
       if (signal?.aborted) throw signal.reason;
       const needsCredentials = isInterrupted && error instanceof ApiErrorOf && error.status === 401;
+      const isLimited = !response && error instanceof ApiErrorOf && error.status === 429;
+      if (isLimited) wait = retryAfter(error.response);
       const isTransient =
         error instanceof ApiErrorOf
-          ? (!response || isInterrupted) && [502, 503, 504].includes(error.status)
+          ? (isLimited && wait <= maxRetryAfter) ||
+            ((!response || isInterrupted) && [502, 503, 504].includes(error.status))
           : !(error instanceof SyntaxError);
       // Without an id, a new request would repeat or skip events.
       const mayResume = needsCredentials ? lastId || !hasValues : isTransient && lastId;
@@ -53,7 +57,8 @@ async function* subscribe<T>(
       if (needsCredentials && renew && !(await unlessAborted(renew(), signal))) throw error;
     }
     response = undefined;
-    await pause(Math.min(250 * 2 ** failures, 10_000) * (1 - Math.random() / 2), signal);
+    const backoff = Math.min(250 * 2 ** failures, 10_000) * (1 - Math.random() / 2);
+    await pause(Math.max(wait, backoff), signal);
   }
 }
 

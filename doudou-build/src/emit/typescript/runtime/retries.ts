@@ -51,14 +51,21 @@ function quotedKey(key: string | undefined): string {
 function retryDelay(error: unknown, count: number): number | undefined {
   const backoff = Math.min(125 * 2 ** count, 10_000) * (1 - Math.random() / 2);
   if (!(error instanceof ApiErrorOf)) return error instanceof TypeError ? backoff : undefined;
-  const header = error.response.headers.get("retry-after") ?? "";
-  const date = header.endsWith(" GMT") ? globalThis.Date.parse(header) : Number.NaN;
-  const asked = /^\d+$/.test(header) ? Number(header) * 1000 : date - globalThis.Date.now();
+  const asked = retryAfter(error.response);
   // A service behind this one is overloaded, and its direct caller has retried already.
   const overloaded = error.response.headers.get("x-overloaded");
   if (error.status >= 500 && overloaded && !["node", "started"].includes(overloaded)) return undefined;
   if (Number.isNaN(asked)) return [502, 503, 504].includes(error.status) ? backoff : undefined;
-  // A call without a timeout must not hang for hours.
-  const mayPass = [409, 429, 502, 503, 504].includes(error.status) && asked <= 60_000;
+  const mayPass = [409, 429, 502, 503, 504].includes(error.status) && asked <= maxRetryAfter;
   return mayPass ? Math.max(asked, backoff) : undefined;
+}
+
+/** The longest `Retry-After` that is awaited, so that a call without a timeout can't hang for hours. */
+const maxRetryAfter = 60_000;
+
+/** Returns the milliseconds that `Retry-After` asks for, or `NaN` without a valid header. */
+function retryAfter(response: Response): number {
+  const header = response.headers.get("retry-after") ?? "";
+  const date = header.endsWith(" GMT") ? globalThis.Date.parse(header) : Number.NaN;
+  return /^\d+$/.test(header) ? Number(header) * 1000 : date - globalThis.Date.now();
 }

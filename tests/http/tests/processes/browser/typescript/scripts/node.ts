@@ -160,8 +160,20 @@ async function streams() {
   const { api, requests } = scripted(broken(), page(503), stream("data: 2\n\nevent: end\n\n"));
   equal(await watch(api), [1, 2]);
   equal(requests.map((it) => it.headers.get("last-event-id")), [null, "a", "a"]);
+
+  const limited = (seconds?: string) =>
+    new Response("", { status: 429, headers: seconds ? { "retry-after": seconds } : {} });
+  const start = performance.now();
+  equal(await watch(scripted(broken(), limited("2"), stream("data: 2\n\nevent: end\n\n")).api), [1, 2]);
+  // The pauses without `Retry-After` add up to 750 ms at most.
+  equal(performance.now() - start >= 2000, true);
+
   for (const [{ api, requests }, error, count] of [
     [scripted(stream("data: 1\n\n")), /broke off/, 1],
+    [scripted(limited("0")), /429/, 1],
+    [scripted(broken(), limited()), /429/, 2],
+    [scripted(broken(), limited("61")), /429/, 2],
+    [scripted(broken(), limited("0"), limited("0")), /429/, 3],
     [scripted(broken(), page(401)), /401/, 2],
     [scripted(broken()), /offline/, 3],
   ] as const) {

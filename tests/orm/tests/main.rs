@@ -87,6 +87,7 @@ mod postgres;
 mod proxies;
 mod proxy;
 mod read_back;
+mod read_only;
 mod recording;
 mod relations;
 mod running;

@@ -1,6 +1,7 @@
 //! An address that leads to a server which a test can replace or freeze.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -12,6 +13,7 @@ pub(crate) struct Proxy {
     target: Arc<std::sync::Mutex<String>>,
     /// The address whose connections pass no data.
     frozen: watch::Sender<String>,
+    connections: Arc<AtomicU64>,
 }
 
 pub(crate) fn address(url: &str) -> &str {
@@ -23,11 +25,17 @@ impl Proxy {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let own = url.replace(address(url), &listener.local_addr().unwrap().to_string());
         let target = Arc::new(std::sync::Mutex::new(address(url).to_owned()));
-        let proxy =
-            Self { url: own, target: Arc::clone(&target), frozen: watch::Sender::default() };
+        let connections = Arc::<AtomicU64>::default();
+        let proxy = Self {
+            url: own,
+            target: Arc::clone(&target),
+            frozen: watch::Sender::default(),
+            connections: Arc::clone(&connections),
+        };
         let frozen = proxy.frozen.subscribe();
         tokio::spawn(async move {
             while let Ok((mut client, _)) = listener.accept().await {
+                connections.fetch_add(1, Ordering::Relaxed);
                 let target = target.lock().unwrap().clone();
                 let mut frozen = frozen.clone();
                 tokio::spawn(async move {
@@ -42,6 +50,11 @@ impl Proxy {
             }
         });
         proxy
+    }
+
+    /// Returns the number of connections that it has accepted.
+    pub(crate) fn connections(&self) -> u64 {
+        self.connections.load(Ordering::Relaxed)
     }
 
     pub(crate) fn lead_to(&self, url: &str) {

@@ -107,6 +107,10 @@ impl<S: SetUp> topology::Host for Candidate<S> {
         }
     }
 
+    async fn server_name(connection: &mut Opened<S>) -> Option<String> {
+        Node::name(&mut connection.batcher.inner).await
+    }
+
     async fn close(connection: Opened<S>) {
         let _ = connection.batcher.inner.close().await;
     }

@@ -104,6 +104,12 @@ impl Node {
         Ok(node)
     }
 
+    /// Returns the host name and the port by which a server knows itself.
+    pub async fn name(connection: &mut MySqlConnection) -> Option<String> {
+        let query = "SELECT CONCAT(@@hostname, ':', @@port, ':', @@server_id)";
+        connection.fetch_all(query).await.ok()?.pop()?.try_get_unchecked(0).ok()
+    }
+
     /// Whether it is an active member of a group.
     #[must_use]
     pub fn is_in_group(&self) -> bool {

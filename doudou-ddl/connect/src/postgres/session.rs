@@ -123,6 +123,11 @@ impl topology::Host for Candidate {
         }
     }
 
+    async fn server_name(opened: &mut Opened) -> Option<String> {
+        let sql = "SELECT extract(epoch FROM pg_catalog.pg_postmaster_start_time())::text";
+        opened.connection.fetch_all(sql).await.ok()?.pop()?.try_get(0).ok()
+    }
+
     async fn close(opened: Opened) {
         let _ = opened.connection.close().await;
     }

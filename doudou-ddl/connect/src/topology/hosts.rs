@@ -20,6 +20,42 @@ const LOGINS: usize = 6;
 /// server that becomes writable between two logins looks the same, so this must end.
 const BALANCER_DETECTION_TTL: Duration = Duration::from_mins(1);
 
+/// The time for which an address counts as one read-only server after all logins have led there.
+const SOLE_SERVER_TTL: Duration = Duration::from_mins(1);
+
+/// The findings about the addresses that are alone in their URL, by their keys.
+static FINDINGS: Mutex<BTreeMap<String, (Finding, Instant)>> = Mutex::new(BTreeMap::new());
+
+/// What the logins to one address have shown.
+#[derive(Clone)]
+enum Finding {
+    /// It has led to both roles.
+    Balancer,
+    /// It has led only to the read-only server with this name.
+    SoleServer(String),
+}
+
+impl Finding {
+    /// Returns the finding about an address, unless it has expired.
+    fn of(key: &str) -> Option<Self> {
+        let findings = FINDINGS.lock().unwrap_or_else(PoisonError::into_inner);
+        let (finding, since) = findings.get(key)?;
+        let lifetime = match finding {
+            Self::Balancer => BALANCER_DETECTION_TTL,
+            Self::SoleServer(_) => SOLE_SERVER_TTL,
+        };
+        if since.elapsed() < lifetime { Some(finding.clone()) } else { None }
+    }
+
+    fn set(key: String, finding: Option<Self>) {
+        let mut findings = FINDINGS.lock().unwrap_or_else(PoisonError::into_inner);
+        match finding {
+            Some(finding) => findings.insert(key, (finding, Instant::now())),
+            None => findings.remove(&key),
+        };
+    }
+}
+
 /// An address with the means to log in there.
 pub trait Host: Clone + Send + Sync + 'static {
     /// An open connection.
@@ -32,6 +68,11 @@ pub trait Host: Clone + Send + Sync + 'static {
 
     /// Logs in, within a time limit. Fails also if the server's role excludes it.
     fn open(&self) -> impl Future<Output = Result<(Self::Connection, Rank), Self::Failure>> + Send;
+
+    /// Returns a text that tells the server of a connection from others behind the same address.
+    fn server_name(
+        connection: &mut Self::Connection,
+    ) -> impl Future<Output = Option<String>> + Send;
 
     /// Ends a session that was not chosen.
     fn close(connection: Self::Connection) -> impl Future<Output = ()> + Send;
@@ -97,24 +138,39 @@ async fn probe<H: Host>(host: H) {
 /// Connects to the only address. If that has lately led to both roles, its read-only servers are
 /// refused, because their reads may be stale.
 async fn open_only<H: Host>(host: &H) -> Result<(H::Connection, Rank), H::Failure> {
-    static BALANCERS: Mutex<BTreeMap<String, Instant>> = Mutex::new(BTreeMap::new());
-    let balancers = || BALANCERS.lock().unwrap_or_else(PoisonError::into_inner);
-    let mut logins = 0;
+    // The names of the read-only servers that the logins have reached.
+    let mut servers = Vec::new();
     loop {
-        let (connection, rank) = host.open().await?;
-        logins += 1;
+        let (mut connection, rank) = host.open().await?;
+        let finding = Finding::of(&host.key());
         if rank != READ_ONLY {
-            if logins > 1 {
-                balancers().insert(host.key(), Instant::now());
+            if !servers.is_empty() {
+                Finding::set(host.key(), Some(Finding::Balancer));
+            } else if matches!(finding, Some(Finding::SoleServer(_))) {
+                Finding::set(host.key(), None);
             }
             return Ok((connection, rank));
         }
-        let is_recent = |seen: &Instant| seen.elapsed() < BALANCER_DETECTION_TTL;
-        if logins == LOGINS && !balancers().get(&host.key()).is_some_and(is_recent) {
+
+        let name = H::server_name(&mut connection).await;
+        if let Some(Finding::SoleServer(known)) = &finding {
+            // Further logins would only reach this server again.
+            if name.as_ref() == Some(known) {
+                return Ok((connection, rank));
+            }
+            Finding::set(host.key(), None);
+        }
+        servers.push(name);
+
+        let is_last = servers.len() == LOGINS;
+        if is_last && !matches!(finding, Some(Finding::Balancer)) {
+            if servers.iter().all(|name| *name == servers[0]) {
+                Finding::set(host.key(), servers.swap_remove(0).map(Finding::SoleServer));
+            }
             return Ok((connection, rank));
         }
         H::close(connection).await;
-        if logins == LOGINS {
+        if is_last {
             return Err(host.unfit("the load balancer leads only to read-only servers"));
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
@@ -32,6 +32,8 @@ const MAX_LIFETIME: Duration = Duration::from_mins(30);
 /// The shortest time between two retirements, so that writes to a replica cannot empty the pool
 /// all the time.
 const MIN_RETIRE_INTERVAL: Duration = Duration::from_secs(1);
+/// The time between two logins that look for a writer, while a read-only server refuses writes.
+const WRITER_SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A database server. It is a [`ConnectionSource`] in an `Arc`.
 pub(crate) trait Server: Send + Sync + 'static {
@@ -105,6 +107,7 @@ pub(crate) struct Remote {
     /// Connections of earlier generations may lead to a former primary.
     generation: AtomicU64,
     retired_at: Mutex<Option<Instant>>,
+    writer_search: Mutex<WriterSearch>,
     /// Whether the server ever accepted writes. If not, it is taken for a replica by design.
     was_writable: AtomicBool,
     /// See [`ConnectionSource::is_down`].
@@ -114,6 +117,21 @@ pub(crate) struct Remote {
     pub(super) stopping: tokio::sync::Mutex<Option<Instant>>,
 }
 
+/// The state of the search for a writer, while new connections lead to a read-only server.
+#[derive(Default)]
+struct WriterSearch {
+    /// Whether such a connection has refused a write since the last search.
+    is_wanted: bool,
+    /// The time of the last search.
+    last: Option<Instant>,
+}
+
+impl WriterSearch {
+    fn is_due(&self) -> bool {
+        self.is_wanted && self.last.is_none_or(|last| last.elapsed() >= WRITER_SEARCH_INTERVAL)
+    }
+}
+
 /// The state of a connection that decides how long the pool keeps it.
 #[derive(Clone)]
 pub(crate) struct Tenure {
@@ -121,6 +139,8 @@ pub(crate) struct Tenure {
     opened: Instant,
     /// Whether the session has a state that its next user must not get.
     pub(crate) is_spoiled: bool,
+    /// Whether its server was read-only already at the login.
+    pub(crate) is_read_only: bool,
     /// On a read replica, the time up to which this session is known to see the primary's commits.
     pub(super) reached: Option<Instant>,
     /// `None` if a pooler or a proxy hides the session.
@@ -156,6 +176,7 @@ impl Remote {
             is_replica: false,
             generation: AtomicU64::new(0),
             retired_at: Mutex::default(),
+            writer_search: Mutex::default(),
             was_writable: is_writable.into(),
             is_down: false.into(),
             warned_at: Mutex::default(),
@@ -169,6 +190,7 @@ impl Remote {
             generation,
             opened: Instant::now(),
             is_spoiled: false,
+            is_read_only: false,
             reached: None,
             session: None,
         }
@@ -198,11 +220,27 @@ impl Remote {
 
     /// Notes an error of a connection. After a failover, the address leads to the new primary while
     /// the open connections do not, so these are retired.
+    ///
+    /// If the connection's own login has found no writer, new ones would most likely fare no better.
+    /// The pool then keeps them all, and [looks for a writer](search_writer) now and then.
     pub(crate) fn note(&self, error: &Error, tenure: &mut Tenure) {
-        if matches!(error, Error::ReadOnly | Error::Connection(_)) {
-            tenure.is_spoiled = true;
-            self.retire();
+        match error {
+            Error::ReadOnly if tenure.is_read_only => self.writer_search().is_wanted = true,
+            Error::ReadOnly | Error::Connection(_) => {
+                tenure.is_spoiled = true;
+                self.retire();
+            }
+            _ => {}
         }
+    }
+
+    fn writer_search(&self) -> MutexGuard<'_, WriterSearch> {
+        self.writer_search.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether [`search_writer`] must run before this connection is used.
+    pub(crate) fn is_search_due(&self, tenure: &Tenure) -> bool {
+        tenure.is_read_only && self.writer_search().is_due()
     }
 
     /// Notes whether the server accepts writes. Returns whether it ever did before.
@@ -218,6 +256,8 @@ impl Remote {
     ) -> Result<(), Failure> {
         if self.note_role(is_read_only) && is_read_only {
             self.note(&Error::ReadOnly, tenure);
+            // The readiness check asks again at once, and must then find a new primary.
+            self.writer_search().last = None;
             return Err(Failure::refused(Error::ReadOnly));
         }
         Ok(())
@@ -326,6 +366,35 @@ impl<S: Server> ConnectionSource for Arc<S> {
     fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {})
     }
+}
+
+/// Implements [`PhysicalConnection::test`] for a connection to a read-only server: one login shows
+/// whether the address leads to a writer by now. If so, all open connections are retired.
+pub(crate) fn search_writer<'a, S: Server>(
+    server: &'a Arc<S>,
+    connection: &'a mut impl sqlx::Connection,
+) -> BoxFuture<'a, bool> {
+    Box::pin(async move {
+        let remote = server.remote();
+        // Several connections may have been found due at once.
+        let is_first = {
+            let mut search = remote.writer_search();
+            let is_due = search.is_due();
+            if is_due {
+                *search = WriterSearch { is_wanted: false, last: Some(Instant::now()) };
+            }
+            is_due
+        };
+        if is_first && let Ok(mut other) = server.log_in(remote.tenure()).await {
+            let is_writer = other.tenure().is_some_and(|tenure| !tenure.is_read_only);
+            Box::new(other).close().await;
+            if is_writer {
+                remote.generation.fetch_add(1, Ordering::Relaxed);
+                return false;
+            }
+        }
+        matches!(timeout(PING_TIMEOUT, connection.ping()).await, Ok(Ok(())))
+    })
 }
 
 /// Completes a query that ends in `IN` with the names that a statement may call, in lower case.

@@ -91,6 +91,10 @@ impl topology::Host for Host {
         }
     }
 
+    async fn server_name((inner, _): &mut Self::Connection) -> Option<String> {
+        mysql::Node::name(inner).await
+    }
+
     async fn close((inner, _): Self::Connection) {
         remote::close(inner).await;
     }

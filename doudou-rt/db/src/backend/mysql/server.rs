@@ -53,7 +53,7 @@ impl remote::Server for Server {
         self.stamps.iter().for_each(Stamps::mark_stale);
     }
 
-    async fn log_in(self: &Arc<Self>, tenure: Tenure) -> Result<MySqlPhysical, Refusal> {
+    async fn log_in(self: &Arc<Self>, mut tenure: Tenure) -> Result<MySqlPhysical, Refusal> {
         // This only asks whether the server ever accepted writes.
         let prefers_writer =
             self.remote.note_role(true) && !self.allows_unsafe_topology && !self.remote.is_replica;
@@ -67,6 +67,7 @@ impl remote::Server for Server {
             return Err(Refusal { message: error.to_string(), is_full: false, may_pass: false });
         }
         self.remote.note_role(node.is_read_only);
+        tenure.is_read_only = node.is_read_only;
         let complete = async {
             let identity = Identity::of(&mut inner).await;
             if self.remote.is_replica {

@@ -566,7 +566,10 @@ impl PhysicalConnection for PostgresPhysical {
     }
 
     fn test(&mut self, idle: Duration) -> Option<BoxFuture<'_, bool>> {
-        let Self { inner, server, role, .. } = self;
+        let Self { inner, server, role, tenure, .. } = self;
+        if server.remote.is_search_due(tenure) {
+            return Some(remote::search_writer(server, inner));
+        }
         let Some(role) = role.as_mut().filter(|role| role.is_due()) else {
             return server.remote.test(inner, idle);
         };

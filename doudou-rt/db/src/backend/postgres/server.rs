@@ -191,6 +191,7 @@ impl remote::Server for Server {
         let request = opened.is_pooled.then(|| postgres::CancelRequest::of(&opened)).flatten();
         let Opened { mut connection, shared_socket, is_pooled, is_read_only, rank, .. } = opened;
         self.remote.note_role(is_read_only);
+        tenure.is_read_only = is_read_only;
         let failed = |error: sqlx::Error| Refusal {
             message: postgres::describe(&error),
             is_full: false,

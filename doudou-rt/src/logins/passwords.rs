@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use argon2::Params;
 use doudou_jobs::Store;
+use tokio::sync::OnceCell;
 
 use super::hashing::{Hasher, MOST_MEMORY, Stored, Verifier, enter, stamp};
 use super::throttle::{self, Client, Throttle};
@@ -61,6 +62,8 @@ pub struct Passwords<T, V = String> {
     shortest: usize,
     origins: Arc<[String]>,
     legacy: Option<Verifier>,
+    /// The connection for the limits of the logins in methods with `#[idempotency_key]`.
+    side_pool: Arc<OnceCell<Db>>,
 }
 
 impl<T: db::Table, V> Passwords<T, V>
@@ -122,6 +125,7 @@ where
             shortest,
             origins: session_origins[..].into(),
             legacy: None,
+            side_pool: Arc::default(),
         })
     }
 
@@ -221,6 +225,19 @@ where
         Err(wrong_password())
     }
 
+    /// Returns a connection outside the pool, for a method that runs in a transaction. On it, a
+    /// failure counts at once for all other attempts, and outlasts a rollback.
+    ///
+    /// Returns `None` if the server grants no further connection, or if that transaction blocks all
+    /// other writers. The failure is then one of the method's lasting writes.
+    async fn side_pool(&self) -> Option<Db> {
+        let store = Store::of(&self.db);
+        if store.has_one_writer() {
+            return None;
+        }
+        self.side_pool.get_or_try_init(|| store.side_pool(1)).await.ok().cloned()
+    }
+
     /// Fails unless the password is right. Returns a new hash if the stored one is outdated.
     async fn compare(
         &self,
@@ -237,12 +254,20 @@ where
         } else {
             digest(&[&account.to_sql(self.db.backend())?.identity()])
         };
-        let throttle = Throttle::new(Table(self.db.clone()), &identity, client);
-        throttle.check().await?;
-        let lasting = Lasting::of(&self.db).filter(|_| Store::of(&self.db).has_one_writer());
-        // The only writer must not queue behind logins, which keep their turn until they have written.
+        let mut lasting = Lasting::of(&self.db);
+        // A login keeps its turn until it has written, for which it needs a connection of the pool.
+        // So a method that holds one in its transaction must not queue behind logins.
         let queue =
             if lasting.is_some() { &self.hasher.new_passwords } else { &self.hasher.logins };
+        let mut db = self.db.clone();
+        if lasting.is_some()
+            && let Some(side_pool) = self.side_pool().await
+        {
+            db = side_pool;
+            lasting = None;
+        }
+        let throttle = Throttle::new(Table(db), &identity, client);
+        throttle.check().await?;
         let turn = enter(queue).await?;
         // The attempts that were ahead in the queue may have used up a limit.
         let allowed = throttle.check().await?;
@@ -293,6 +318,7 @@ impl<T, V> Clone for Passwords<T, V> {
             hasher: self.hasher.clone(),
             origins: self.origins.clone(),
             legacy: self.legacy.clone(),
+            side_pool: self.side_pool.clone(),
             ..*self
         }
     }

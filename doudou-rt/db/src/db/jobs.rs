@@ -52,6 +52,11 @@ impl Db {
         Ok(Self::new(backend::open(&options).await?, options))
     }
 
+    /// Makes this new pool use the state that doudou-jobs keeps for `other`.
+    pub fn share_job_state<T: Any + Default + Send + Sync>(&self, other: &Self) {
+        self.0.shared.job_state.get_or_init(|| other.job_state::<T>());
+    }
+
     /// Returns the state that doudou-jobs keeps for this pool. It must not hold a handle.
     pub fn job_state<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
         let state = self.0.shared.job_state.get_or_init(|| Arc::new(T::default()));

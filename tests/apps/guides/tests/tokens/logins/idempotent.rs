@@ -11,7 +11,11 @@ use doudou_rt::{Problem, Response, Result, Route, db::Db, http::Request};
 use super::{context, databases, new_account, status};
 
 /// Runs `method` as generated code does, and returns the status.
-async fn keyed<T>(db: &Db, key: &str, method: impl Future<Output = Result<T>> + Send) -> u16 {
+pub(super) async fn keyed<T>(
+    db: &Db,
+    key: &str,
+    method: impl Future<Output = Result<T>> + Send,
+) -> u16 {
     static ROUTE: Route = Route::new("login", "POST", "/");
     let policy = Policy {
         service: "shop",

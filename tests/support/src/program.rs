@@ -72,6 +72,17 @@ impl Program {
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
+    /// Waits until a file in the program's folder has a text, and returns that.
+    #[track_caller]
+    pub fn wait_for_file(&self, name: &str) -> String {
+        let start = Instant::now();
+        while !fs::metadata(self.home.join(name)).is_ok_and(|file| file.len() > 0) {
+            assert!(start.elapsed() < WAIT_TIMEOUT, "{name} is never written");
+            sleep(POLL_INTERVAL);
+        }
+        self.output(name)
+    }
+
     #[track_caller]
     pub fn wait_for_log(&mut self, text: &str) {
         let start = Instant::now();

@@ -1,7 +1,7 @@
 use crate::{dao::account, domain::Account};
-use doudou_rt::logins::{Passwords, Sessions};
+use doudou_rt::logins::{Passwords, Sessions, Tokens};
 use doudou_rt::{Context, Result, Schema, Service, db::Db};
-use std::time::Duration;
+use std::{path::PathBuf, time::Duration};
 
 doudou_rt::include_service!(pub mod api, "accounts");
 
@@ -34,6 +34,8 @@ pub struct App {
     pub db: Db,
     pub passwords: Passwords<Account>,
     pub sessions: Sessions<Account>,
+    /// A file that stands for the mail server.
+    pub mailbox: PathBuf,
 }
 
 impl Accounts for App {
@@ -57,16 +59,18 @@ impl Accounts for App {
     }
 
     async fn post_reset(&self, name: String) -> Result<()> {
-        let Some(account) = self.db.find(account::NAME.eq(name)).await? else { return Ok(()) };
-        let token = self.sessions.single_use(account.id, "reset", Duration::from_mins(30)).await?;
-        Ok(std::fs::write("mail.txt", token)?) // Send a mail with a link here.
+        MailsJobs::send_reset(name).later(&self.db).await?;
+        Ok(())
     }
 
     async fn post_password(&self, token: String, password: String) -> Result<()> {
         let hash = self.passwords.hash(&password).await?;
-        let account = self.sessions.redeem(&token, "reset").await?;
-        self.db.patch(account.id, account::PASSWORD_HASH.set(hash)).await?; // ends all sessions
-        Ok(())
+        let reset = async |db: Db| {
+            let account = self.sessions.within(&db).redeem(&token, "reset").await?;
+            db.patch(account.id, account::PASSWORD_HASH.set(hash)).await?; // ends all sessions
+            Ok(())
+        };
+        self.db.transaction(reset).await
     }
 
     async fn get_me(&self, call: Context<Account>) -> Result<String> {
@@ -77,9 +81,43 @@ impl Accounts for App {
 pub fn app(db: &Db) -> Result<App> {
     let passwords = Passwords::from_env(db, account::PASSWORD_HASH)?;
     let sessions = Sessions::from_env(db, "shop", |row: &Account| (row.id, &row.password_hash))?;
-    Ok(App { db: db.clone(), passwords, sessions })
+    Ok(App { db: db.clone(), passwords, sessions, mailbox: "mail.txt".into() })
 }
 
 pub fn server(app: App) -> impl Service {
     api::AccountsServer::new(app.clone(), app.sessions)
+}
+
+#[doudou_rt::jobs]
+pub trait Mails {
+    async fn send_reset(&self, name: String, db: Db) -> Result<()>;
+}
+
+impl Mails for App {
+    async fn send_reset(&self, name: String, db: Db) -> Result<()> {
+        // The lock makes simultaneous jobs take turns, so that each sees the links of the others.
+        let Some(account) = db.find(account::NAME.eq(name).for_update()).await? else {
+            return Ok(());
+        };
+        let sessions = self.sessions.within(&db);
+        match sessions.single_use(account.id, "reset", Duration::from_mins(30)).await {
+            Ok(token) => Ok(std::fs::write(&self.mailbox, token)?), // Send a mail with a link here.
+            // The account has five unused links, or is blocked. A retry would only mail it later.
+            Err(error) if error.status().is_client_error() => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+impl App {
+    /// Starts a session, and ends all others of the account.
+    pub async fn start_only_session(&self, account: &Account) -> Result<Tokens> {
+        let replace = async |db: Db| {
+            db.find(account::ID.eq(account.id).for_update()).await?;
+            let sessions = self.sessions.within(&db);
+            sessions.end_all(account.id).await?;
+            sessions.start(account).await
+        };
+        self.db.transaction(replace).await
+    }
 }

@@ -24,7 +24,7 @@ async fn serve() -> doudou_rt::Result<()> {
         (
             accounts::server(logins.clone()),
             bookshop::reports::server(&db, logins.sessions.clone()),
-            bookshop::apps::server(logins),
+            bookshop::apps::server(logins.clone()),
             orders::server(Jwt::from_env()?),
         ),
         (
@@ -39,6 +39,7 @@ async fn serve() -> doudou_rt::Result<()> {
         bookshop::store::server(),
     ));
     let server = server.jobs(delivery, db.clone());
+    let server = server.jobs(accounts::MailsWorker::new(logins), db.clone());
     let server = server.jobs(chores::ChoresWorker::new(chores::App { db: db.clone() }), db.clone());
     server.ready_check("database", db.ready()).run().await?;
     db.close().await;

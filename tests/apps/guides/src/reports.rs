@@ -4,7 +4,7 @@ use doudou_rt::layer::{Quota, Rate};
 use doudou_rt::logins::Sessions;
 use doudou_rt::{Authenticate, Context, Result, Service, db::Db};
 
-use crate::domain::Account;
+use crate::{dao::book, domain::Account};
 
 doudou_rt::include_service!(pub mod api, "reports");
 
@@ -16,13 +16,19 @@ pub trait Reports {
 }
 
 pub struct App {
+    db: Db,
     reports: Quota,
 }
 
 impl Reports for App {
     async fn post_reports(&self, call: Context<Account>) -> Result<String> {
-        self.reports.check(call.principal().id).await?;
-        Ok(format!("a report for {}", call.principal().name))
+        let user = call.principal();
+        self.reports.check(user.id).await?;
+        let books = self.db.count(book::all()).await;
+        if books.is_err() {
+            self.reports.reset(user.id).await?; // a failed report doesn't count
+        }
+        Ok(format!("a report on {} books for {}", books?, user.name))
     }
 }
 
@@ -35,5 +41,5 @@ pub fn server(db: &Db, sessions: Sessions<Account>) -> impl Service + use<> {
         users.check(account.id).await?;
         Ok(account)
     });
-    api::ReportsServer::new(App { reports }, limited)
+    api::ReportsServer::new(App { db: db.clone(), reports }, limited)
 }

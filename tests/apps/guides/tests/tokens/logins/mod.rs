@@ -5,7 +5,9 @@ mod owners;
 mod passwords;
 mod proof;
 mod quotas;
+mod recipes;
 mod sessions;
+mod small_pool;
 
 use bookshop::dao::{self, account};
 use doudou_rt::db::Db;

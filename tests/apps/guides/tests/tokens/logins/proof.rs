@@ -99,7 +99,7 @@ async fn no_token_or_password_is_logged_or_recorded() {
     read(post("/refresh", &next)).await;
     assert_eq!(post("/refresh", &renewal).send().await.unwrap().status(), 401);
     send(post("/reset", "name=ada")).await;
-    let link = replica.output("mail.txt");
+    let link = replica.wait_for_file("mail.txt");
     send(post("/password", &format!("token={link}&password=another-horse"))).await;
     secrets.push(link);
 

@@ -332,7 +332,11 @@ impl Body for Incoming {
         if this.source.size_hint().lower() > this.remaining {
             return Poll::Ready(Some(Err(this.too_large().into())));
         }
-        let poll = this.source.poll_frame(context);
+        let poll = match this.source.poll_frame(context) {
+            // hyper doesn't signal the end of a body whose response is complete already.
+            Poll::Pending if this.source.is_end_stream() => Poll::Ready(None),
+            poll => poll,
+        };
         Ticket::update(|ticket| ticket.waits_harmlessly = poll.is_pending());
         match poll {
             Poll::Ready(Some(Ok(frame))) => {

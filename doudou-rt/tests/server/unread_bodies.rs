@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
-use doudou_rt::Config;
-use tokio::time::sleep;
+use doudou_rt::http::{Method, Request};
+use doudou_rt::{Body, Config, Description, Response, Service};
+use http_body_util::BodyExt as _;
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
 
-use super::service::{Running, config};
-use super::wire::Wire;
+use super::service::{Echo, Running, config};
+use super::wire::{WAIT_TIMEOUT, Wire};
 
 /// The paths that read no body, or none above the limit, with their statuses.
 const REFUSALS: [(&str, u16); 3] = [("/nowhere", 404), ("/echo", 413), ("/go-doudou/nowhere", 404)];
@@ -86,5 +89,54 @@ async fn a_body_that_never_comes_gets_its_response_with_connection_close() {
             wire.request("POST", path, framing).await;
             assert!(!is_kept(&mut wire, status).await, "{path} {framing}");
         }
+    }
+}
+
+#[tokio::test]
+async fn a_client_of_http_1_0_is_not_told_to_keep_a_closing_connection() {
+    let server = server().await;
+    let mut wire = Wire::connect(&server.address).await;
+    let head = "POST /nowhere HTTP/1.0\r\nConnection: keep-alive\r\nContent-Length: 300000\r\n\r\n";
+    wire.send(head).await;
+    assert!(!is_kept(&mut wire, 404).await);
+}
+
+/// Accepts every upload at once, and reads it afterwards.
+#[derive(Clone)]
+struct Inbox(mpsc::UnboundedSender<usize>);
+
+impl Service for Inbox {
+    fn descriptions() -> impl Iterator<Item = Description> {
+        Echo::descriptions()
+    }
+
+    fn route(method: &Method, path: &str) -> Option<usize> {
+        Echo::route(method, path)
+    }
+
+    async fn call(self, request: Request<Body>) -> Response {
+        if request.method() == Method::GET {
+            return Echo.call(request).await;
+        }
+        tokio::spawn(async move {
+            let body = request.into_body().collect().await.unwrap();
+            self.0.send(body.to_bytes().len()).unwrap();
+        });
+        Response::default()
+    }
+}
+
+#[tokio::test]
+async fn an_accepted_body_can_be_read_after_the_response() {
+    let (sender, mut received) = mpsc::unbounded_channel();
+    let server = Running::serve(Inbox(sender), config()).await;
+    let mut wire = Wire::connect(&server.address).await;
+    for (framing, body) in bodies(300_000) {
+        wire.request("POST", "/echo", &framing).await;
+        // At this header, clients stop sending.
+        assert_eq!(wire.answer().await.unwrap().header("connection"), None);
+        wire.send(&body).await;
+        assert_eq!(timeout(WAIT_TIMEOUT, received.recv()).await, Ok(Some(300_000)));
+        assert_eq!(wire.get("/ping").await.text(), "pong");
     }
 }

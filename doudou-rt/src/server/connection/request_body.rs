@@ -2,7 +2,10 @@
 //!
 //! The next request begins where that body ends. hyper skips only the bytes that have arrived, and
 //! otherwise closes the connection without telling the client, whose next request then fails. So the
-//! server reads a small rest itself before it responds, and announces the close in every other case.
+//! server reads a small rest itself before it responds, and otherwise announces the close.
+//!
+//! Clients stop sending when they see that announcement. So a body that the service has accepted,
+//! and may still read, is left alone.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
@@ -26,8 +29,19 @@ pub(crate) struct RequestBody {
     is_open: AtomicBool,
     /// Whether the client waits for `100 Continue`, which hyper sends when the body is first read.
     awaits_continue: AtomicBool,
-    /// The body, once the service has dropped it with a rest that is worth reading.
-    rest: Mutex<Option<Box<Incoming>>>,
+    rest: Mutex<Rest>,
+}
+
+/// The part of a body that hasn't been read.
+#[derive(Default)]
+pub(crate) enum Rest {
+    /// The service still has it.
+    #[default]
+    Held,
+    /// The service has dropped it, and it is worth reading.
+    Small(Box<Incoming>),
+    /// The service has dropped it, and it won't be read.
+    Lost,
 }
 
 impl RequestBody {
@@ -55,20 +69,20 @@ impl RequestBody {
         // Reading would invite the body of a request that is refused.
         let is_worth_reading =
             body.size_hint().lower() <= MAX_REST && !self.awaits_continue.load(Relaxed);
-        if self.is_open() && is_worth_reading {
-            *rest = Some(Box::new(body));
+        if self.is_open() {
+            *rest = if is_worth_reading { Rest::Small(Box::new(body)) } else { Rest::Lost };
         }
     }
 
-    /// Notes that the response begins. Returns the rest of the body if it should be read first.
-    pub(crate) fn take_rest(&self) -> Option<Box<Incoming>> {
+    /// Notes that the response begins, and returns the rest of the body.
+    pub(crate) fn take_rest(&self) -> Rest {
         // Under the lock, because another task may drop the body at any time.
         let mut rest = self.rest();
         self.end();
-        rest.take()
+        std::mem::take(&mut rest)
     }
 
-    fn rest(&self) -> MutexGuard<'_, Option<Box<Incoming>>> {
+    fn rest(&self) -> MutexGuard<'_, Rest> {
         self.rest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -21,8 +21,9 @@ use crate::context::input::Input;
 use crate::context::{Current, X_REQUEST_ID, bookmark, no_route};
 use crate::error::ErrorFormat;
 use crate::overload::Entrance;
+use crate::server::connection::Connection;
 use crate::server::connection::port::Shared;
-use crate::server::connection::{Connection, request_body};
+use crate::server::connection::request_body::{self, Rest};
 use crate::server::panic::catch_panic_now;
 use crate::server::pipeline::cors::Grant;
 use crate::server::pipeline::{Arrival, Pipeline};
@@ -138,7 +139,7 @@ impl Future for Exchange {
 }
 
 /// Returns a response to an HTTP/1 request whose body is still open. It says that the connection
-/// closes, unless the rest of the body can be read first.
+/// closes, unless the rest of the body is read.
 #[cold]
 fn after_body(
     work: &mut BoxFuture<Response>,
@@ -149,6 +150,7 @@ fn after_body(
     let connection = &response.body().in_flight.connection;
     let rest = connection.request_body.take_rest();
     let is_upgraded = connection.upgrade.get().is_some();
+    let is_http_10 = connection.is_http_10.load(Ordering::Relaxed);
     let closes_anyway = response.headers().get(CONNECTION).is_some_and(|value| value == "close");
 
     Box::pin(async move {
@@ -156,10 +158,15 @@ fn after_body(
             return response;
         }
         let is_read = match rest {
-            Some(rest) => request_body::discard(rest).await,
-            None => false,
+            Rest::Held => response.status().is_success(),
+            Rest::Small(rest) => request_body::discard(rest).await,
+            Rest::Lost => false,
         };
         if !is_read {
+            if is_http_10 {
+                // To a response of HTTP/1.1, hyper would add `keep-alive`.
+                *response.version_mut() = Version::HTTP_10;
+            }
             // Fails only if the header map is full.
             let _ =
                 response.headers_mut().try_insert(CONNECTION, HeaderValue::from_static("close"));

@@ -29,15 +29,18 @@ async fn outlast_the_outage(db: &Db, proxy: &Proxy, writer: &str) {
     let before = proxy.connections();
     let start = Instant::now();
     refusals(200).await;
-    // One login per second looks for a writer, and each connection is replaced after ten seconds.
+    // Four logins per second look for a writer, and each connection is replaced after ten seconds.
     // The pool may also still grow, and checks once a minute that the address is no load balancer.
-    let allowed = 2 * start.elapsed().as_secs() + 12;
+    let allowed = 5 * start.elapsed().as_secs() + 16;
     let opened = proxy.connections() - before;
     assert!(opened <= allowed, "{opened} connections in {:?}", start.elapsed());
 
-    // A second after the move, no write is refused any more, on whichever connection.
-    proxy.lead_to(writer);
+    // The move comes right after a search.
     sleep(Duration::from_secs(1)).await;
+    refusals(1).await;
+    // A quarter of a second after the move, no write is refused any more, on whichever connection.
+    proxy.lead_to(writer);
+    sleep(Duration::from_millis(250)).await;
     db.insert(named("first")).await.unwrap();
     for result in join_all(["a", "b", "c", "d", "e"].map(|name| db.insert(named(name)))).await {
         result.unwrap();

@@ -33,7 +33,7 @@ const MAX_LIFETIME: Duration = Duration::from_mins(30);
 /// all the time.
 const MIN_RETIRE_INTERVAL: Duration = Duration::from_secs(1);
 /// The time between two logins that look for a writer, while a read-only server refuses writes.
-const WRITER_SEARCH_INTERVAL: Duration = Duration::from_secs(1);
+const WRITER_SEARCH_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A database server. It is a [`ConnectionSource`] in an `Arc`.
 pub(crate) trait Server: Send + Sync + 'static {

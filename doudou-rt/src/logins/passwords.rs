@@ -5,13 +5,12 @@ use std::sync::Arc;
 
 use argon2::Params;
 use doudou_jobs::Store;
-use tokio::sync::OnceCell;
 
 use super::hashing::{Hasher, MOST_MEMORY, Stored, Verifier, enter, stamp};
 use super::throttle::{self, Client, Throttle};
 use crate::config::notice;
 use crate::config::origin::is_trusted;
-use crate::db::{self, Assign, Column, Condition, Db, Field, Read};
+use crate::db::{self, Assign, Column, Condition, Db, Field, IntoQuery as _, Read};
 use crate::idempotency::lasting::Lasting;
 use crate::login_table::{Table, digest};
 use crate::{ConfigError, Context, Error, Problem, Result, Settings};
@@ -62,8 +61,6 @@ pub struct Passwords<T, V = String> {
     shortest: usize,
     origins: Arc<[String]>,
     legacy: Option<Verifier>,
-    /// The connection for the limits of the logins in methods with `#[idempotency_key]`.
-    side_pool: Arc<OnceCell<Db>>,
 }
 
 impl<T: db::Table, V> Passwords<T, V>
@@ -125,7 +122,6 @@ where
             shortest,
             origins: session_origins[..].into(),
             legacy: None,
-            side_pool: Arc::default(),
         })
     }
 
@@ -201,10 +197,16 @@ where
         }
         let is_foreign = !is_trusted(context.uri(), context.headers(), &self.origins);
         let client = Client { ip: throttle::address(context), is_foreign };
+        let db = self.db.checked_later();
+        // In a transaction, only a locking read sees the hash that has won against this call's own.
+        let mut must_lock = false;
+        let read = |rows: Condition<T>, must_lock| {
+            if must_lock { rows.for_update() } else { rows.into_query() }
+        };
         // The second round is for a hash that a concurrent login or reset has replaced.
         for _ in 0..2 {
             let mut found =
-                self.db.checked_later().list(account.clone().select(self.column).limit(2)).await?;
+                db.list(read(account.clone(), must_lock).limit(2).select(self.column)).await?;
             if found.len() > 1 {
                 let mistake = "the condition of `Passwords::verify` matches several accounts; add the tenant to it, or use a unique column";
                 return Err(db::Error::Unsupported(mistake.to_owned()).into());
@@ -212,13 +214,11 @@ where
             let mut hash = found.pop().and_then(Into::<Option<String>>::into).unwrap_or_default();
             let having = |hash: &str| account.clone().and(self.column.eq(hash));
             if let Some(new) = self.compare(&account, &hash, password, client).await? {
-                self.db
-                    .checked_later()
-                    .update_where(having(&hash), self.column.set(new.clone()))
-                    .await?;
+                db.update_where(having(&hash), self.column.set(new.clone())).await?;
                 hash = new;
+                must_lock = Lasting::of(&self.db).is_some();
             }
-            if let Some(row) = self.db.checked_later().find(having(&hash)).await? {
+            if let Some(row) = db.find(read(having(&hash), must_lock)).await? {
                 return Ok(row);
             }
         }
@@ -230,12 +230,11 @@ where
     ///
     /// Returns `None` if the server grants no further connection, or if that transaction blocks all
     /// other writers. The failure is then one of the method's lasting writes.
-    async fn side_pool(&self) -> Option<Db> {
-        let store = Store::of(&self.db);
-        if store.has_one_writer() {
+    async fn side_connection(&self) -> Option<Db> {
+        if Store::of(&self.db).has_one_writer() {
             return None;
         }
-        self.side_pool.get_or_try_init(|| store.side_pool(1)).await.ok().cloned()
+        self.db.side_connection().await
     }
 
     /// Fails unless the password is right. Returns a new hash if the stored one is outdated.
@@ -261,9 +260,9 @@ where
             if lasting.is_some() { &self.hasher.new_passwords } else { &self.hasher.logins };
         let mut db = self.db.clone();
         if lasting.is_some()
-            && let Some(side_pool) = self.side_pool().await
+            && let Some(side) = self.side_connection().await
         {
-            db = side_pool;
+            db = side;
             lasting = None;
         }
         let throttle = Throttle::new(Table(db), &identity, client);
@@ -318,7 +317,6 @@ impl<T, V> Clone for Passwords<T, V> {
             hasher: self.hasher.clone(),
             origins: self.origins.clone(),
             legacy: self.legacy.clone(),
-            side_pool: self.side_pool.clone(),
             ..*self
         }
     }

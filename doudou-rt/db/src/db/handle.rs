@@ -90,6 +90,8 @@ pub(super) struct Shared {
     pub(super) started: Mutex<Vec<Arc<Started>>>,
     /// Removes a test database when the last handle is dropped.
     pub(super) cleanup: OnceLock<Box<dyn Send + Sync>>,
+    /// See [`Db::side_connection`].
+    pub(super) side_connection: tokio::sync::OnceCell<Db>,
     /// See [`Db::job_state`].
     pub(super) job_state: OnceLock<Arc<dyn Any + Send + Sync>>,
 }
@@ -163,6 +165,7 @@ impl Db {
             accounts: Accounts::default(),
             started: Mutex::default(),
             cleanup: OnceLock::new(),
+            side_connection: tokio::sync::OnceCell::new(),
             job_state: OnceLock::new(),
         };
 
@@ -294,6 +297,9 @@ impl Db {
             replicas.close().await;
         }
         self.0.shared.pool.close().await;
+        if let Some(side) = self.0.shared.side_connection.get() {
+            side.0.shared.pool.close().await;
+        }
     }
 
     /// Identifies the handle and its clones in [`OUTSIDE`], by the address of its connection or pool.

@@ -2,6 +2,7 @@
 
 use std::any::Any;
 use std::sync::Arc;
+use std::time::Duration;
 
 use doudou_model::Kind;
 
@@ -11,6 +12,9 @@ use crate::backend;
 use crate::error::Result;
 use crate::options::Options;
 use crate::value::Bound;
+
+/// The longest wait for [`Db::side_connection`]. Its callers hold a connection of the pool meanwhile.
+const SIDE_CONNECTION_WAIT: Duration = Duration::from_secs(2);
 
 #[doc(hidden)]
 impl Db {
@@ -52,9 +56,23 @@ impl Db {
         Ok(Self::new(backend::open(&options).await?, options))
     }
 
-    /// Makes this new pool use the state that doudou-jobs keeps for `other`.
-    pub fn share_job_state<T: Any + Default + Send + Sync>(&self, other: &Self) {
-        self.0.shared.job_state.get_or_init(|| other.job_state::<T>());
+    /// Returns the pool of one connection that all handles share for short writes outside the caller's
+    /// transaction. Returns `None` if the server grants no such connection at the moment.
+    pub async fn side_connection(&self) -> Option<Self> {
+        let shared = &self.0.shared;
+        let open = || async {
+            let side = self.side_pool(1).await?;
+            // That state has the clock of a test.
+            if let Some(state) = shared.job_state.get() {
+                side.0.shared.job_state.get_or_init(|| Arc::clone(state));
+            }
+            Result::Ok(side)
+        };
+        let tested = async {
+            let side = shared.side_connection.get_or_try_init(open).await?;
+            side.ping().await.map(|()| side.clone())
+        };
+        tokio::time::timeout(SIDE_CONNECTION_WAIT, tested).await.ok()?.ok()
     }
 
     /// Returns the state that doudou-jobs keeps for this pool. It must not hold a handle.

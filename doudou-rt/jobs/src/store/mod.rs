@@ -232,13 +232,6 @@ impl Store {
         self.clone()
     }
 
-    /// Opens another pool for the same tables. It follows the clock that a test sets for this one.
-    pub async fn side_pool(&self, size: u32) -> Result<Db> {
-        let db = self.db.side_pool(size).await?;
-        db.share_job_state::<Shared>(&self.db);
-        Ok(db)
-    }
-
     /// Whether both stores use the same connection pool.
     pub fn shares_pool_with(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.shared, &other.shared)

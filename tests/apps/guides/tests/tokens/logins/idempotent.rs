@@ -7,8 +7,11 @@ use bookshop::domain::Account;
 use doudou_rt::idempotency::Policy;
 use doudou_rt::logins::{Passwords, Sessions};
 use doudou_rt::{Problem, Response, Result, Route, db::Db, http::Request};
+use doudou_test_support::{mysql_server, orm::connect};
+use futures_util::future::join_all;
 
 use super::{context, databases, new_account, status};
+use crate::tokens::until;
 
 /// Runs `method` as generated code does, and returns the status.
 pub(super) async fn keyed<T>(
@@ -41,8 +44,7 @@ pub(super) async fn keyed<T>(
 #[tokio::test]
 async fn wrong_passwords_are_refused_and_counted() {
     for db in databases().await {
-        let passwords: Passwords<Account> =
-            Passwords::from_values(&db, account::PASSWORD_HASH, [("LOGIN_HASH_KIB", "8")]).unwrap();
+        let passwords = passwords(&db, "8");
         new_account(&db, "ada", &passwords.hash("correct-horse").await.unwrap()).await;
         let call = context(Request::post("/"));
         let log_in =
@@ -52,6 +54,71 @@ async fn wrong_passwords_are_refused_and_counted() {
         for expected in [401, 401, 401, 401, 401, 429] {
             assert_eq!(keyed(&db, "b", log_in("wrong")).await, expected);
         }
+    }
+}
+
+fn passwords(db: &Db, memory: &'static str) -> Passwords<Account> {
+    Passwords::from_values(db, account::PASSWORD_HASH, [("LOGIN_HASH_KIB", memory)]).unwrap()
+}
+
+#[tokio::test]
+async fn simultaneous_logins_all_pass_while_they_replace_an_outdated_hash() {
+    for db in databases().await {
+        let outdated = passwords(&db, "8").hash("correct-horse").await.unwrap();
+        let passwords =
+            passwords(&db, "256").with_legacy_verifier(|password, hash| password == hash);
+        let call = context(Request::post("/"));
+        for (name, hash) in [("ada", outdated.as_str()), ("bo", "correct-horse")] {
+            new_account(&db, name, hash).await;
+            let logins = (0..3).map(async |number| {
+                let log_in = passwords.verify(&call, account::NAME.eq(name), "correct-horse");
+                keyed(&db, &format!("{name}{number}"), log_in).await
+            });
+            assert_eq!(join_all(logins).await, [200; 3], "{name} on {:?}", db.backend());
+        }
+    }
+}
+
+#[tokio::test]
+async fn all_logins_share_one_further_connection_and_can_do_without_it() {
+    for server in mysql_server::servers() {
+        let database = server.database("side").await;
+        let owner = Db::connect(&database.url).await.unwrap();
+        owner.sync(bookshop::dao::TABLES).await.unwrap();
+        new_account(&owner, "ada", &passwords(&owner, "8").hash("correct-horse").await.unwrap())
+            .await;
+        let account = database.account("GRANT ALL ON * TO {}").await;
+        let db = connect(&account.url, &[("DB_POOL_SIZE", "1"), ("DB_SYNC", "off")]).await;
+        let user: String = db.query("SELECT current_user()", ()).await.unwrap().remove(0);
+        let (user, host) = user.split_once('@').unwrap();
+        let sessions = async || {
+            let sql = "SELECT id FROM information_schema.processlist WHERE user = ? ORDER BY id";
+            owner.query::<u64>(sql, (user,)).await.unwrap()
+        };
+        let call = context(Request::post("/"));
+        let log_in = async |key: &str, password: &str| {
+            let passwords = passwords(&db, "8");
+            keyed(&db, key, passwords.verify(&call, account::NAME.eq("ada"), password)).await
+        };
+
+        assert_eq!(log_in("a", "correct-horse").await, 200);
+        let both = sessions().await;
+        assert_eq!(log_in("b", "correct-horse").await, 200);
+        assert_eq!((both.len(), &sessions().await), (2, &both));
+
+        let limit =
+            |count| format!("ALTER USER '{user}'@'{host}' WITH MAX_USER_CONNECTIONS {count}");
+        database.run(&format!("{}; KILL {}", limit(1), both[1])).await.unwrap();
+        until(async || sessions().await.len() == 1).await;
+        assert_eq!(log_in("c", "correct-horse").await, 200);
+        for expected in [401, 401, 401, 401, 401, 429] {
+            assert_eq!(log_in("d", "wrong").await, expected);
+        }
+
+        database.run(&limit(0)).await.unwrap();
+        assert_eq!(log_in("e", "wrong").await, 429);
+        db.close().await;
+        until(async || sessions().await.is_empty()).await;
     }
 }
 

@@ -3,14 +3,14 @@
 //! Only a stream that the server marks is resumed. Another one may have ids although its method
 //! ignores `Last-Event-ID`.
 
-use http::HeaderValue;
+use http::{HeaderValue, StatusCode};
 
 use super::call::Exchange;
 use super::exchange::{self, ReadMode};
 use super::reply::EVENTS;
-use super::{Answer, ClientError, Request};
+use super::{Answer, ClientError, Request, failure};
 use crate::body::events::X_STREAM_START;
-use crate::body::events::receiver::Resumption;
+use crate::body::events::receiver::{Refusal, Resumption};
 use crate::service::BoxFuture;
 use crate::{Body, StreamError};
 
@@ -45,9 +45,9 @@ fn start_of(answer: &Answer) -> Option<String> {
     Some(answer.headers.get(X_STREAM_START)?.to_str().ok()?.to_owned())
 }
 
-fn reopen(mut request: Request, mode: ReadMode, id: &str) -> BoxFuture<Result<Body, StreamError>> {
+fn reopen(mut request: Request, mode: ReadMode, id: &str) -> BoxFuture<Result<Body, Refusal>> {
     let id = HeaderValue::try_from(id);
-    Box::pin(async move {
+    let attempt = async move {
         let id = id.map_err(|error| StreamError::Broken(error.into()))?;
         request.headers_mut().insert("last-event-id", id);
         let answer = exchange::begin(request, mode).await.map_err(|error| match error.last() {
@@ -59,5 +59,16 @@ fn reopen(mut request: Request, mode: ReadMode, id: &str) -> BoxFuture<Result<Bo
         // Any other answer, such as a proxy's page, wouldn't continue after the id.
         let other = || StreamError::Broken("the new answer is not the stream of a topic".into());
         start_of(&answer).map(|_| answer.into_body()).ok_or_else(other)
-    })
+    };
+    Box::pin(async move { attempt.await.map_err(refusal) })
+}
+
+fn refusal(error: StreamError) -> Refusal {
+    let retry_after = match &error {
+        StreamError::Problem(problem) if problem.status == StatusCode::TOO_MANY_REQUESTS => {
+            problem.headers().and_then(failure::retry_after)
+        }
+        _ => None,
+    };
+    Refusal { error, retry_after }
 }

@@ -15,6 +15,8 @@ const ATTEMPTS: u32 = 10;
 /// The pause before the first attempt. Each later one doubles.
 const FIRST_RESUME_DELAY: Duration = Duration::from_millis(250);
 const MAX_RESUME_DELAY: Duration = Duration::from_secs(10);
+/// The longest `Retry-After` that is awaited before such a pause.
+const MAX_RETRY_AFTER: Duration = Duration::from_mins(1);
 
 /// The means to continue the stream of a topic.
 pub(crate) struct Resumption {
@@ -26,7 +28,14 @@ pub(crate) struct Resumption {
     pub(crate) renews_token: bool,
 }
 
-type Reopen = Box<dyn FnMut(&str) -> BoxFuture<Result<Body, StreamError>> + Send>;
+type Reopen = Box<dyn FnMut(&str) -> BoxFuture<Result<Body, Refusal>> + Send>;
+
+/// A failed attempt to resume.
+pub(crate) struct Refusal {
+    pub(crate) error: StreamError,
+    /// The wait that a 429 asks for.
+    pub(crate) retry_after: Option<Duration>,
+}
 
 struct Receiver {
     body: Body,
@@ -115,6 +124,7 @@ impl Receiver {
         self.body = Body::empty();
         self.parser = Parser::default();
         self.is_at_start = true;
+        let mut retry_after = Duration::ZERO;
         while let Some(Resumption { last_id, reopen, .. }) = &mut self.resumption
             && self.attempts < ATTEMPTS
         {
@@ -122,14 +132,18 @@ impl Receiver {
             self.attempts += 1;
             // The readers of a stopped replica must not all return at the same moment.
             let shortened = pause / 1000 * (doudou_context::random() % 500) as u32;
-            tokio::time::sleep(pause - shortened).await;
+            tokio::time::sleep(retry_after + pause - shortened).await;
             match reopen(last_id).await {
                 Ok(body) => {
                     self.body = body;
                     return Ok(());
                 }
-                Err(refusal) if is_transient(&refusal) => error = refusal,
-                Err(refusal) => return Err(refusal),
+                Err(refusal) if is_transient(&refusal.error) => {
+                    error = refusal.error;
+                    let asked = refusal.retry_after.filter(|asked| *asked <= MAX_RETRY_AFTER);
+                    retry_after = asked.unwrap_or_default();
+                }
+                Err(refusal) => return Err(refusal.error),
             }
         }
         Err(error)

@@ -1,15 +1,16 @@
 //! Streams over sockets.
 
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use doudou_distributed_tests::dao::TABLES;
 use doudou_distributed_tests::press::App;
 use doudou_distributed_tests::press::api::{PressClient, PressServer, ROUTES};
 use doudou_rt::db::Db;
 use doudou_rt::{Config, Context, Server};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::{TcpSocket, TcpStream};
+use futures_util::StreamExt as _;
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::oneshot;
 
 use super::{names, publish};
@@ -115,4 +116,34 @@ async fn a_client_resumes_after_the_deadline_of_its_context() {
     publish(&db, 1, &["late"]).await;
     assert_eq!(names(&mut events, 1).await, ["late"]);
     assert_eq!(proxy.responses(), 2);
+}
+
+#[tokio::test]
+async fn a_client_resumes_when_the_retry_after_of_a_429_has_passed() {
+    const STREAM: &str = "200 OK\r\ncontent-type: text/event-stream\r\nx-stream-start: 1-a";
+    const REFUSAL: &str = "429 Too Many Requests\r\nretry-after: 2";
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let press = PressClient::new(&format!("http://{}", listener.local_addr().unwrap())).unwrap();
+    let accept = async || {
+        let mut socket = BufReader::new(listener.accept().await.unwrap().0);
+        while socket.read_line(&mut String::new()).await.unwrap() > 2 {}
+        socket
+    };
+    let response = |head, body| format!("HTTP/1.1 {head}\r\nconnection: close\r\n\r\n{body}");
+    let server = async {
+        accept().await.write_all(response(STREAM, "").as_bytes()).await.unwrap();
+        let mut socket = accept().await;
+        let limited_until = Instant::now() + Duration::from_secs(2);
+        let mut refusals = 0;
+        while Instant::now() < limited_until {
+            socket.write_all(response(REFUSAL, "").as_bytes()).await.unwrap();
+            drop(socket);
+            refusals += 1;
+            socket = accept().await;
+        }
+        socket.write_all(response(STREAM, "event: end\ndata:\n\n").as_bytes()).await.unwrap();
+        refusals
+    };
+    let client = async { assert!(press.watch(1, None).await.unwrap().next().await.is_none()) };
+    assert_eq!(tokio::join!(server, client).0, 1);
 }

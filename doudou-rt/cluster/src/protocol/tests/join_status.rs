@@ -77,7 +77,8 @@ fn a_missing_seed_is_named_until_it_starts() {
 fn the_first_node_has_no_failure_before_or_after_its_peers() {
     let mut net = Net::of(1, 3);
     net.run(20 * SECOND);
-    assert_eq!(net.core(0).join_status(), JoinStatus::default());
+    let alone = JoinStatus { is_own_only_seed: true, ..JoinStatus::default() };
+    assert_eq!(net.core(0).join_status(), alone);
     let peer = net.add(settings("n1"));
     net.run(SECOND);
     assert_eq!(net.core(0).join_status().state, JoinState::Joined);

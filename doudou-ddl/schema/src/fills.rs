@@ -9,6 +9,7 @@ use std::fmt;
 use crate::Kind;
 use crate::declared::reading::{is_parsed_text, reads_zero};
 use crate::declared::{Column, Table, Type};
+use crate::naming::Naming;
 use crate::plan::{Object, Plan, Sign};
 
 /// A new required column without a default. Existing rows get the zero value of its SQL type.
@@ -24,13 +25,13 @@ pub struct Fill<'a> {
 
 /// Returns such columns among those that a plan adds to existing tables.
 #[must_use]
-pub fn fills<'a>(plan: &Plan, tables: &'a [Table]) -> Vec<Fill<'a>> {
+pub fn fills<'a>(naming: &Naming, plan: &Plan, tables: &'a [Table]) -> Vec<Fill<'a>> {
     let mut added = BTreeSet::new();
-    let by_label = plan.by_label(tables);
+
     for statement in &plan.statements {
-        let Some(table) = by_label.get(&statement.table) else { continue };
+        let table = naming.parse(&statement.table);
         let changes = statement.changes.iter().filter(|change| change.sign() == Sign::Add);
-        added.extend(changes.map(|change| (table.full_name(), change.object())));
+        added.extend(changes.map(|change| (table.clone(), change.object())));
     }
     let mut fills = Vec::new();
     for (table_at, table) in tables.iter().enumerate().filter(|_| !added.is_empty()) {
@@ -40,7 +41,7 @@ pub fn fills<'a>(plan: &Plan, tables: &'a [Table]) -> Vec<Fill<'a>> {
                 || column.fill.is_some()
                 || column.auto.is_some()
                 || column.generated.is_some();
-            if !has_value && added.contains(&(table.full_name(), Object::Column(&column.name))) {
+            if !has_value && added.contains(&(naming.of(table), Object::Column(&column.name))) {
                 fills.push(Fill { position: (table_at, at), table, column });
             }
         }

@@ -16,6 +16,7 @@ mod dialect;
 mod fills;
 pub mod matching;
 pub mod mysql;
+pub mod naming;
 #[cfg(feature = "connect")]
 pub mod own_tables;
 pub mod plan;

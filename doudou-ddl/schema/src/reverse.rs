@@ -9,9 +9,10 @@ use crate::Connection;
 use crate::connection::Mapping;
 use crate::declared::{Column, DefaultValue, Described, Table, TableName, Type};
 use crate::dialect::{Dialect, Misfit, Remedy};
-use crate::matching::{Case, Columns, Name, Tables};
+use crate::matching::{Columns, Name, Tables};
+use crate::naming::{Case, Naming, TableKey};
 use crate::plan::Error;
-use crate::release::{Version, choose_former_names, is_local_instant, records};
+use crate::release::{choose_former_names, is_local_instant, records};
 
 /// A column with more unknown values than this gets a `String` in place of new variants.
 const MOST_VARIANTS: usize = 16;
@@ -39,8 +40,9 @@ pub async fn describe(
     prefix: &str,
     stored: &Described,
 ) -> Result<Reversed, Error> {
+    let naming = connection.naming();
     let mut declared = declared.to_vec();
-    choose_former_names(&mut declared, &stored.tables);
+    choose_former_names(&naming, &mut declared, &stored.tables);
     let mut described = if declared.is_empty() {
         stored.clone()
     } else {
@@ -52,14 +54,14 @@ pub async fn describe(
             *scan.uses.entry(name.clone()).or_default() += 1;
         }
     }
-    let structs: HashMap<_, _> = declared.iter().map(|table| (table.full_name(), table)).collect();
+    let structs = naming.index(&declared);
     if !prefix.is_empty() {
-        omit_sequence_names(&mut described.tables, &structs);
+        omit_sequence_names(&naming, &mut described.tables, &structs);
     }
-    let sources = sources(&described.tables, &stored.tables);
+    let sources = Tables::pair_declared(&naming, &described.tables, &stored.tables).sources;
     for (table, source) in described.tables.iter_mut().zip(sources) {
         let Some(stored) = source.map(|at| &stored.tables[at]) else { continue };
-        let declared = structs.get(&table.full_name()).copied();
+        let declared = structs.get(&naming.of(table)).copied();
         if let Err(error) = scan.fit(table, stored, declared).await {
             let name = stored.full_name();
             scan.result
@@ -110,12 +112,11 @@ pub async fn views(
     mapping: Mapping,
 ) -> Result<Described, Error> {
     let versions = records::list(connection).await?;
-    let used: Vec<_> = versions.iter().flat_map(Version::columns).collect();
+    let naming = connection.naming();
     let mut described = connection.views(prefix, mapping).await?;
-    described.tables.retain(|view| {
-        let start = format!("{}.", view.full_name());
-        !used.iter().any(|column| column.starts_with(&start))
-    });
+    described
+        .tables
+        .retain(|view| !versions.iter().any(|version| version.tables.has(&naming.of(view))));
     for view in &mut described.tables {
         let Table { name, namespace, comment, columns, .. } = std::mem::take(view);
         *view = Table { name, namespace, comment, columns, is_view: true, ..Table::default() };
@@ -173,12 +174,12 @@ pub async fn sample(
 
 /// Leaves out the names of sequences, because each installation needs its own. A name stays if a
 /// struct states it or a default draws from it.
-fn omit_sequence_names(tables: &mut [Table], structs: &HashMap<TableName, &Table>) {
+fn omit_sequence_names(naming: &Naming, tables: &mut [Table], structs: &HashMap<TableKey, &Table>) {
     let expressions = tables.iter_mut().flat_map(Table::expressions_mut);
     let draws: String =
         expressions.filter(|sql| sql.contains("nextval")).map(|sql| &**sql).collect();
     for table in tables {
-        let declared = structs.get(&table.full_name());
+        let declared = structs.get(&naming.of(table));
         for column in &mut table.columns {
             if let Some(sql) = &column.sequence
                 && let Some((options, name)) = sql.split_once("SEQUENCE NAME ")
@@ -189,28 +190,6 @@ fn omit_sequence_names(tables: &mut [Table], structs: &HashMap<TableName, &Table
             }
         }
     }
-}
-
-/// Returns the position in `stored` of each table.
-fn sources(tables: &[Table], stored: &[Table]) -> Vec<Option<usize>> {
-    let label = |table: &Table, name: &String| {
-        TableName { name: name.clone(), ..table.full_name() }.to_string()
-    };
-    let labels: Vec<_> = (tables.iter())
-        .map(|table| {
-            (label(table, &table.name), table.renamed_from.as_ref().map(|old| label(table, old)))
-        })
-        .collect();
-    let names: Vec<_> = labels.iter().map(|(new, old)| Name::new(new, old.as_ref())).collect();
-    let existing: Vec<_> = stored.iter().map(|table| label(table, &table.name)).collect();
-    let existing: Vec<_> = existing.iter().map(String::as_str).collect();
-    Tables::pair(&names, &existing, case_of(&existing)).sources
-}
-
-/// Described names all exist, so their case matters only if two of them differ in nothing else.
-fn case_of(names: &[&str]) -> Case {
-    let keys: BTreeSet<_> = names.iter().map(|name| Case::Insensitive.key(name)).collect();
-    if keys.len() == names.len() { Case::Insensitive } else { Case::Sensitive }
 }
 
 struct Scan<'a> {
@@ -361,4 +340,10 @@ fn narrower(dialect: &dyn Dialect, field: &Column, stored: &Column) -> Option<Mi
         _ => return None,
     };
     Some(Misfit::new(condition, values, Remedy::type_of(stored)))
+}
+
+/// Described columns all exist, so their case matters only if two of them differ in nothing else.
+fn case_of(names: &[&str]) -> Case {
+    let keys: BTreeSet<_> = names.iter().map(|name| Case::Insensitive.key(name)).collect();
+    if keys.len() == names.len() { Case::Insensitive } else { Case::Sensitive }
 }

@@ -3,7 +3,7 @@
 use crate::Kind;
 use crate::capacity::Capacity;
 use crate::declared::{self, Table};
-use crate::matching::Case;
+use crate::naming::Case;
 
 /// A database's rules for stored values and names.
 pub(crate) trait Storage {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use doudou_schema::naming::TableKey;
 use doudou_schema::plan::{Attribute, Change, Edit, Object, Sign, Statement};
 use doudou_schema::release::Pass;
 
@@ -46,7 +47,7 @@ async fn report(session: &Session<'_>, mut compared: Compared<'_>) -> Result<Out
 /// The differences in the tables of another program, which an ordinary plan leaves out.
 #[derive(Default)]
 struct ExternalDrift {
-    tables: BTreeSet<String>,
+    tables: BTreeSet<TableKey>,
     /// The statements that would make these tables match their structs.
     statements: Vec<Statement>,
 }
@@ -59,7 +60,7 @@ impl ExternalDrift {
             return Ok(Self::default());
         }
         let pass = release.as_owner(&pass.survey).plan(connection, &[]).await;
-        let pass = pass.map_err(|error| failure(&error, &declared.places))?;
+        let pass = pass.map_err(|error| failure(&error, &connection.naming(), &declared.places))?;
         if pass.is_empty() && !pass.is_refused() {
             return Ok(Self::default());
         }
@@ -71,10 +72,16 @@ impl ExternalDrift {
                     && !matches!(change.edit, Edit::Attribute(Attribute::Comment(_)))
             });
         }
-        plan.statements.retain(|one| release.is_external(&one.table) && !one.changes.is_empty());
+        let naming = survey.naming();
+        plan.statements.retain(|one| {
+            release.is_external(naming, &naming.parse(&one.table)) && !one.changes.is_empty()
+        });
         let altered = plan.statements.iter().map(|statement| &statement.table);
         let all = altered.chain(survey.differences().iter().map(|difference| &difference.table));
-        let tables = all.filter(|table| release.is_external(table)).cloned().collect();
+        let tables = all
+            .map(|table| naming.parse(table))
+            .filter(|table| release.is_external(naming, table))
+            .collect();
         Ok(Self { tables, statements: plan.statements })
     }
 
@@ -89,8 +96,10 @@ impl ExternalDrift {
             }));
         }
         // A refusal has its cure already.
-        let refused: BTreeSet<_> =
-            pass.refusals().filter_map(|finding| finding.table.as_ref()).collect();
+        let refused: BTreeSet<_> = pass
+            .refusals()
+            .filter_map(|finding| Some(pass.survey.naming().parse(finding.table.as_ref()?)))
+            .collect();
         if self.tables.iter().any(|table| !refused.contains(table)) {
             if lines.is_empty() {
                 return pending::external(&pass.survey);
@@ -105,12 +114,14 @@ impl ExternalDrift {
     fn tenant_keys(&self, Compared { release, pass, .. }: &Compared<'_>) -> Vec<String> {
         let tables = release.tables().iter().filter(|_| pass.is_refused());
         let tables = tables.filter(|table| table.columns.iter().any(|column| column.is_tenant));
-        let names: BTreeSet<_> = tables.map(|table| table.full_name().to_string()).collect();
+        let naming = pass.survey.naming();
+        let with_tenants: BTreeSet<_> = tables.map(|table| naming.of(table)).collect();
         let is_key = |change: &Change| {
             matches!(change.object, Object::PrimaryKey | Object::Index(_) | Object::ForeignKey(_))
         };
         let statements = self.statements.iter().filter(|statement| {
-            names.contains(&statement.table) && statement.changes.iter().all(is_key)
+            with_tenants.contains(&naming.parse(&statement.table))
+                && statement.changes.iter().all(is_key)
         });
         statements.map(|statement| format!("{};", statement.sql)).collect()
     }

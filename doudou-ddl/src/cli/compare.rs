@@ -7,6 +7,7 @@ use std::time::Duration;
 use doudou_connect::settings::{ALLOW_UNSAFE_TOPOLOGY, BACKFILL_REPLICAS};
 use doudou_ddl::parse::{has_edition, has_jobs, has_logins, has_topics};
 use doudou_schema::connection::Connection;
+use doudou_schema::naming::Naming;
 use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
 use doudou_schema::plan::{Allow, Error};
@@ -21,7 +22,9 @@ use super::outcome::{Failure, Outcome, refused};
 use super::overview::Reader;
 use super::plan_file::{self, Binding, Content, PlanFile};
 use super::session::{CONFLICT_REFUSAL, Session};
-use super::{document, domain, markdown, output, overview, pending, script, selection, text};
+use super::{
+    document, domain, dropped_tables, markdown, output, overview, pending, script, selection, text,
+};
 
 /// The name under which the records know the structs of the command.
 pub(crate) const COMMAND_VERSION: &str = "doudou-ddl sync";
@@ -131,7 +134,13 @@ impl Compared<'_> {
             .iter()
             .filter(|difference| difference.verdict == Verdict::Next);
         let filled: Vec<_> = next.map(|difference| &*difference.table).collect();
-        text::summary(&self.pass.plan, self.for_jobs.len(), &self.forecast.changes, &filled)
+        text::summary(
+            self.pass.survey.naming(),
+            &self.pass.plan,
+            self.for_jobs.len(),
+            &self.forecast.changes,
+            &filled,
+        )
     }
 
     /// Returns the report for a sync that has nothing to run, or `None` if it has.
@@ -190,10 +199,8 @@ pub(crate) async fn compare(
     if compare.time_zone.is_some() && !target.kind().computes_in_session_zone() {
         return Err(Failure::new("`--time-zone` has no effect on this database: leave it out"));
     }
-    let dropped = compare.drop_table.iter().map(|name| selection::full_name(name, &session.prefix));
-    let dropped: Vec<_> = dropped.collect();
     let mut options = selection::options(session);
-    options.dropped_tables.clone_from(&dropped);
+
     options.ignored_tables.extend(declared.views.iter().map(|view| view.name.clone()));
     options.ignored_tables.extend(external.iter().cloned());
     options.shares_database = !external.is_empty();
@@ -207,21 +214,26 @@ pub(crate) async fn compare(
     // An online tool and `--lock` let writers in, and with the flag no proof is needed.
     options.proves_lossless = !matches!(wrapper, Some(Some(_)))
         && sync.is_none_or(|sync| sync.lock.is_none() && !sync.allow_data_loss);
-    let version =
-        Version::new("", COMMAND_VERSION, target.kind(), &declared.declared, Duration::ZERO);
-    let mut release = Release::new(declared.declared.clone(), options, Role::Command, version);
     let folder = domain::folder(session.common.domain.as_deref())?;
-    release.has_edition = has_edition(&folder);
-    release.is_review = matches!(purpose, Purpose::Document | Purpose::Review);
-    release.numbered_enums.extend(declared.numbered_enums());
-    release.ignores_versions = compare.ignore_versions;
-    release.ignores_mentions = compare.ignore_mentions;
-    release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
-    release.begins_records = sync.is_some_and(|sync| sync.records);
-    release.external_tables = external;
-    release.unused_prefix.clone_from(&session.unused_prefix);
-    release.replicas = session.variables.setting(&BACKFILL_REPLICAS)?;
+    let replicas = session.variables.setting(&BACKFILL_REPLICAS)?;
     let work = async |connection: &mut Connection| {
+        let naming = connection.naming();
+        options.dropped_tables =
+            dropped_tables::resolve(&naming, &compare.drop_table, &session.prefix, &external)?;
+        let version =
+            Version::new("", COMMAND_VERSION, target.kind(), &declared.declared, Duration::ZERO);
+        let mut release =
+            Release::new(declared.declared.clone(), options.clone(), Role::Command, version);
+        release.has_edition = has_edition(&folder);
+        release.is_review = matches!(purpose, Purpose::Document | Purpose::Review);
+        release.numbered_enums.extend(declared.numbered_enums());
+        release.ignores_versions = compare.ignore_versions;
+        release.ignores_mentions = compare.ignore_mentions;
+        release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
+        release.begins_records = sync.is_some_and(|sync| sync.records);
+        release.external_tables = external;
+        release.unused_prefix.clone_from(&session.unused_prefix);
+        release.replicas = replicas;
         if let Some(wrapper) = wrapper {
             connection.measure_costs(wrapper)?;
         }
@@ -251,7 +263,7 @@ pub(crate) async fn compare(
         if let Err(error @ Error::Outdated(_)) = &planned {
             return Ok(refused(&[output::tame(&error.to_string())]));
         }
-        let mut pass = planned.map_err(|error| failure(&error, &declared.places))?;
+        let mut pass = planned.map_err(|error| failure(&error, &naming, &declared.places))?;
         // A sync and a script give this advice with their refusal.
         if release.is_review && pass.is_refused() {
             output::warn(release.widening_advice(&pass.survey, target.kind()));
@@ -260,7 +272,7 @@ pub(crate) async fn compare(
         pass.plan.kept.retain(|kept| forecast.keeps(kept));
         // An earlier run of a saved plan may have dropped them.
         if saved.is_none() {
-            selection::require_drops(&dropped, &pass, &declared.declared)?;
+            dropped_tables::require_drops(connection, &release, &options, &pass).await?;
         }
         let mut for_jobs = if has_jobs(&folder) {
             own_tables::missing(Feature::Jobs, connection, &session.prefix).await?
@@ -306,7 +318,11 @@ pub(crate) async fn compare(
 }
 
 /// Formats a planning error with the source locations of the structs.
-pub(crate) fn failure(error: &Error, places: &BTreeMap<String, String>) -> Failure {
+pub(crate) fn failure(
+    error: &Error,
+    naming: &Naming,
+    places: &BTreeMap<String, String>,
+) -> Failure {
     let (what, tables): (&str, Vec<(&str, &str)>) = match error {
         Error::Unreadable(kept) => (
             "structs map to unsupported or unreadable tables",
@@ -327,8 +343,11 @@ pub(crate) fn failure(error: &Error, places: &BTreeMap<String, String>) -> Failu
         }
         other => return Failure::new(other.to_string()),
     };
+    let places: BTreeMap<_, _> =
+        places.iter().map(|(table, place)| (naming.parse(table), place)).collect();
     let lines = tables.into_iter().map(|(table, message)| {
-        let place = places.get(table).map(|place| format!("{place}: ")).unwrap_or_default();
+        let place =
+            places.get(&naming.parse(table)).map(|place| format!("{place}: ")).unwrap_or_default();
         format!("\n  {place}`{table}`: {message}")
     });
     Failure::new(format!("{what}:{}", lines.collect::<String>()))

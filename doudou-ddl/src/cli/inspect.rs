@@ -51,7 +51,7 @@ async fn structs(
     connection: &mut Connection,
 ) -> Result<(String, Vec<Kept>), Failure> {
     let mut described = describe(session, connection).await?;
-    selection::leave_out(session, &[], &mut described);
+    selection::leave_out(session, &connection.naming(), &[], &mut described);
     let Described { tables, omitted, .. } = described;
     let files = emit_declared(&session.prefix, &tables);
     Ok((files.iter().map(|file| format!("// {}\n\n{}\n", file.name, file.text)).collect(), omitted))
@@ -73,9 +73,9 @@ async fn draw(
 ) -> Result<(String, Vec<Kept>), Failure> {
     let mut described = describe(session, connection).await?;
     if patterns.is_empty() {
-        selection::leave_out(session, &[], &mut described);
+        selection::leave_out(session, &connection.naming(), &[], &mut described);
     }
-    selection::only(patterns, &session.prefix, &mut described)?;
+    selection::only(&connection.naming(), patterns, &session.prefix, &mut described)?;
     let Described { tables, omitted, .. } = described;
     let text = diagram::diagram(&tables, |table, column| connection.column_type(table, column));
     output::warn((text.chars().count() > diagram::LARGEST).then(|| {

@@ -7,6 +7,7 @@ mod compared;
 mod diagram;
 mod document;
 mod domain;
+mod dropped_tables;
 mod edits;
 mod inspect;
 #[cfg(test)]

@@ -10,7 +10,7 @@ use doudou_ddl::model::Mapping;
 use doudou_ddl::parse::{CRUD_PREFIX, external_tables, has_wide_columns, manifest_path};
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::{Described, Table};
-use doudou_schema::matching::is_listed;
+
 use doudou_schema::release::records::unsynced_fields;
 use doudou_schema::release::undone_declarations;
 use doudou_schema::reverse::{self, Reversed};
@@ -33,13 +33,15 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         parsed.declared.iter().flat_map(|table| table.renamed_from.iter().chain([&table.name]));
     let scope = if names.all(|name| name.starts_with(prefix)) { prefix } else { "" };
     let describe = async |connection: &mut Connection| -> Result<_, Failure> {
+        let naming = connection.naming();
         let mut stored = connection.describe(&[], scope, mapping).await?;
-        selection::leave_out(session, &parsed.declared, &mut stored);
+        selection::leave_out(session, &naming, &parsed.declared, &mut stored);
         // The other tables need no scan. A table may still have the former name of its struct.
-        let is_chosen = |table: &Table| selection::is_chosen(&arguments.tables, prefix, table);
+        let is_chosen =
+            |table: &Table| selection::is_chosen(&naming, &arguments.tables, prefix, table);
         let chosen = parsed.declared.iter().filter(|table| is_chosen(table));
-        let former: Vec<_> = chosen.filter_map(|table| table.renamed_from.as_ref()).collect();
-        stored.tables.retain(|table| is_chosen(table) || former.contains(&&table.name));
+        let former: Vec<_> = chosen.flat_map(|table| naming.former(table)).collect();
+        stored.tables.retain(|table| is_chosen(table) || former.contains(&naming.of(table)));
         if !parsed.declared.is_empty() {
             // The next description repeats those that matter.
             connection.take_warnings();
@@ -47,11 +49,8 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         let mut reversed = reverse::describe(connection, &parsed.declared, prefix, &stored).await?;
         let external = external_tables(&folder);
         for table in &mut reversed.described.tables {
-            if is_listed(&external, prefix, &table.full_name().to_string())
-                && let Some(own) = parsed
-                    .declared
-                    .iter()
-                    .find(|declared| declared.full_name() == table.full_name())
+            if naming.is_listed(&external, prefix, &table.full_name().to_string())
+                && let Some(own) = naming.find(&parsed.declared, &naming.of(table))
             {
                 reverse::keep_instants(connection, table, own);
             }
@@ -59,18 +58,16 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         if arguments.views || !folder.exists() {
             let mut views = reverse::views(connection, prefix, mapping).await?;
             // An ordinary struct with such a name may await a rename.
-            views.tables.retain(|view| {
-                parsed.declared.iter().all(|table| table.full_name() != view.full_name())
-            });
+            views.tables.retain(|view| naming.find(&parsed.declared, &naming.of(view)).is_none());
             reversed.described.tables.append(&mut views.tables);
             reversed.described.omitted.append(&mut views.omitted);
         }
         reversed
             .described
             .approximate
-            .retain(|name| parsed.views.iter().all(|view| view.name != *name));
-        selection::leave_out(session, &parsed.declared, &mut reversed.described);
-        selection::only(&arguments.tables, prefix, &mut reversed.described)?;
+            .retain(|name| naming.find(&parsed.views, &naming.parse(name)).is_none());
+        selection::leave_out(session, &naming, &parsed.declared, &mut reversed.described);
+        selection::only(&naming, &arguments.tables, prefix, &mut reversed.described)?;
         // The other structs get themselves as their tables, and so stay as they are.
         let others = parsed.declared.iter().filter(|table| !is_chosen(table));
         reversed.described.tables.extend(others.cloned());
@@ -82,9 +79,9 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         };
         let unsynced = unsynced_fields(connection, &parsed.declared, &reversed.described.tables);
         let unsynced = unsynced.await?;
-        Ok((reversed, fresh, unsynced))
+        Ok((reversed, fresh, unsynced, naming))
     };
-    let (Reversed { described, optional, warnings, .. }, fresh, unsynced) =
+    let (Reversed { described, optional, warnings, .. }, fresh, unsynced, naming) =
         session.connected(Waits::default(), describe).await?;
     output::warn(warnings);
     output::warn(unsynced.iter().map(|field| {
@@ -92,7 +89,7 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
     }));
     let may_ask = !arguments.dry_run && !arguments.yes && output::can_ask();
     let kind = session.database()?.kind();
-    let undone = undone_declarations(kind, &parsed.declared, &described.tables);
+    let undone = undone_declarations(kind, &naming, &parsed.declared, &described.tables);
     let asks = may_ask && !(unsynced.is_empty() && undone.is_empty());
     // Otherwise the list of edits shows them.
     output::warn(undone.into_iter().filter(|_| asks));
@@ -111,9 +108,13 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
         &omitted_prefix(&folder),
     );
     let mut edits = edits.map_err(|error| failed(&error))?;
-    let own =
-        parsed.declared.iter().chain(&parsed.views).map(Table::full_name).collect::<HashSet<_>>();
-    let new = tables.iter().filter(|table| !own.contains(&table.full_name()));
+    let own = parsed
+        .declared
+        .iter()
+        .chain(&parsed.views)
+        .map(|table| naming.of(table))
+        .collect::<HashSet<_>>();
+    let new = tables.iter().filter(|table| !own.contains(&naming.of(table)));
     edits.extend(list_as_external(&folder, prefix, new));
     let is_new = !folder.exists() && !edits.is_empty();
     if !arguments.dry_run {

@@ -4,9 +4,9 @@ use std::collections::HashMap;
 
 use doudou_ddl::parse::{external_tables, ignored_tables};
 use doudou_schema::declared::{Described, Table};
-use doudou_schema::matching::{Fate, Name, Scope, is_listed};
-use doudou_schema::plan::{Effect, Kept, Options};
-use doudou_schema::release::Pass;
+use doudou_schema::matching::{Fate, Name, Scope};
+use doudou_schema::naming::Naming;
+use doudou_schema::plan::{Kept, Options};
 
 use super::arguments::Compare;
 use super::domain;
@@ -35,16 +35,9 @@ pub(crate) fn require_prefix(session: &Session<'_>, compare: &Compare) -> Result
     }
 }
 
-/// Returns the patterns of the tables that another program owns. Fails if the options could drop one.
+/// Returns the patterns of the tables that another program owns. Fails if `--prune` could drop one.
 pub(crate) fn external(session: &Session<'_>, compare: &Compare) -> Result<Vec<String>, Failure> {
     let patterns = external_tables(&domain::target(session.common.domain.as_deref()));
-    let mut dropped = compare.drop_table.iter().map(|name| full_name(name, &session.prefix));
-    if let Some(name) = dropped.find(|name| is_listed(&patterns, &session.prefix, name)) {
-        return Err(Failure::new(format!(
-            "`{name}` can't be dropped: another program owns it, as `external-tables` in Cargo.toml \
-             says"
-        )));
-    }
     if compare.prune && !patterns.is_empty() {
         return Err(Failure::new(
             "`--prune` would drop the tables of the program that owns the `external-tables` of \
@@ -54,39 +47,13 @@ pub(crate) fn external(session: &Session<'_>, compare: &Compare) -> Result<Vec<S
     Ok(patterns)
 }
 
-/// Gives the argument of `--drop-table` the prefix, unless it has it.
-pub(crate) fn full_name(name: &str, prefix: &str) -> String {
-    let (schema, table) = name.split_at(name.rfind('.').map_or(0, |dot| dot + 1));
-    format!("{schema}{prefix}{}", table.strip_prefix(prefix).unwrap_or(table))
-}
-
-/// Fails unless each of the tables is dropped, now or when no version needs it.
-pub(crate) fn require_drops(
-    names: &[String],
-    pass: &Pass,
-    declared: &[Table],
-) -> Result<(), Failure> {
-    for name in names {
-        let mut drops =
-            pass.plan.statements.iter().filter(|statement| statement.effect() == Effect::Drop);
-        let mut differences = pass.survey.differences().iter();
-        let problem = if declared.iter().any(|table| table.full_name().to_string() == *name) {
-            "a struct declares it; remove the struct first"
-        } else if drops.any(|drop| drop.table == *name)
-            || differences.any(|later| later.table == *name)
-        {
-            continue;
-        } else {
-            "there is no such table, or `ignore-tables`, a `view` or a `rename_from` names it; \
-             `plan` lists the tables without a struct"
-        };
-        return Err(Failure::new(format!("`{name}` can't be dropped: {problem}")));
-    }
-    Ok(())
-}
-
 /// Removes the tables that get no struct: the ignored ones, and those of other installations.
-pub(crate) fn leave_out(session: &Session<'_>, declared: &[Table], described: &mut Described) {
+pub(crate) fn leave_out(
+    session: &Session<'_>,
+    naming: &Naming,
+    declared: &[Table],
+    described: &mut Described,
+) {
     let options = options(session);
     let names = declared.iter().flat_map(|table| {
         table.renamed_from.iter().chain([&table.name]).map(move |name| (name.to_lowercase(), table))
@@ -106,6 +73,7 @@ pub(crate) fn leave_out(session: &Session<'_>, declared: &[Table], described: &m
     };
     let copies = described.tables.iter().filter(is_copy).map(|table| &*table.name);
     let scope = Scope::new(
+        naming,
         &options,
         declared.iter().map(|table| Name::new(&table.name, table.renamed_from.as_ref())),
         copies,
@@ -128,6 +96,7 @@ pub(crate) fn leave_out(session: &Session<'_>, declared: &[Table], described: &m
 /// Keeps only the tables that the patterns of `--tables` name, or all if there are none. Fails if a
 /// pattern names no table.
 pub(crate) fn only(
+    naming: &Naming,
     patterns: &[String],
     prefix: &str,
     described: &mut Described,
@@ -136,18 +105,18 @@ pub(crate) fn only(
     let names = tables.iter().map(|table| table.full_name().to_string());
     let names: Vec<_> = names.chain(omitted.iter().map(|kept| kept.table.clone())).collect();
     for pattern in patterns.chunks(1) {
-        if !names.iter().any(|name| is_listed(pattern, prefix, name)) {
+        if !names.iter().any(|name| naming.is_listed(pattern, prefix, name)) {
             return Err(Failure::new(format!("`--tables`: no table matches `{}`", pattern[0])));
         }
     }
-    tables.retain(|table| is_chosen(patterns, prefix, table));
-    let is_in = |name: &str| patterns.is_empty() || is_listed(patterns, prefix, name);
+    tables.retain(|table| is_chosen(naming, patterns, prefix, table));
+    let is_in = |name: &str| patterns.is_empty() || naming.is_listed(patterns, prefix, name);
     omitted.retain(|kept| is_in(&kept.table));
     approximate.retain(|name| is_in(name));
     Ok(())
 }
 
 /// Whether the patterns of `--tables` name a table, or there are none.
-pub(crate) fn is_chosen(patterns: &[String], prefix: &str, table: &Table) -> bool {
-    patterns.is_empty() || is_listed(patterns, prefix, &table.full_name().to_string())
+pub(crate) fn is_chosen(naming: &Naming, patterns: &[String], prefix: &str, table: &Table) -> bool {
+    patterns.is_empty() || naming.is_listed(patterns, prefix, &table.full_name().to_string())
 }

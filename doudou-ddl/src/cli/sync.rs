@@ -263,10 +263,10 @@ async fn apply(
             Ok(refused(&changes.iter().map(again).collect::<Vec<_>>()))
         }
         Err(error @ Error::Conflicts(_)) if !has_work => {
-            let failure = failure(&error, &declared.places);
+            let failure = failure(&error, &connection.naming(), &declared.places);
             Err(Failure::new(format!("{failure}\nnothing was changed")))
         }
-        Err(error) => Err(failure(&error, &declared.places)),
+        Err(error) => Err(failure(&error, &connection.naming(), &declared.places)),
     }
 }
 

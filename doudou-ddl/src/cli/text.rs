@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use anstyle::Style;
+use doudou_schema::naming::Naming;
 use doudou_schema::plan::{
     Allow, Cause, Change, Cost, Edit, Effect, Estimate, Kept, Object, Plan, RefusedChange, Risk,
     Sign, Statement, count_drops, rendered,
@@ -167,6 +168,7 @@ pub(crate) fn with_rows(RefusedChange { table, change }: &RefusedChange) -> Stri
 /// Counts the tables to create and to change, and all objects to drop. `later` are the changes
 /// after the plan's statements, and `filled` the tables with other work.
 pub(crate) fn summary(
+    naming: &Naming,
     plan: &Plan,
     more_to_create: usize,
     later: &[(String, Change)],
@@ -174,9 +176,10 @@ pub(crate) fn summary(
 ) -> String {
     let changes =
         plan.changes_by_table().chain(later.iter().map(|(table, change)| (&**table, change)));
-    let mut signs: BTreeMap<_, _> = filled.iter().map(|table| (*table, Sign::Change)).collect();
+    let mut signs: BTreeMap<_, _> =
+        filled.iter().map(|table| (naming.parse(table), Sign::Change)).collect();
     for (table, change) in changes.clone() {
-        let known = signs.entry(table).or_insert(Sign::Change);
+        let known = signs.entry(naming.parse(table)).or_insert(Sign::Change);
         if *known == Sign::Change && change.object == Object::Table {
             *known = change.sign();
         }
@@ -184,9 +187,9 @@ pub(crate) fn summary(
     for (_, change) in changes.clone() {
         // A table that is changed before its rename counts once.
         if let (Object::Table, Edit::Rename { from }) = (&change.object, &change.edit)
-            && signs.get(&**from) == Some(&Sign::Change)
+            && signs.get(&naming.parse(from)) == Some(&Sign::Change)
         {
-            signs.remove(&**from);
+            signs.remove(&naming.parse(from));
         }
     }
     let count = |sign: Sign| signs.values().filter(|table_sign| **table_sign == sign).count();

@@ -67,13 +67,13 @@ impl Connection {
         &mut self,
         declared: &[Table],
         prefix: Option<&str>,
-    ) -> Result<Vec<Table>, Error> {
+    ) -> Result<Described, Error> {
         /// A prefix that matches no table.
         const NO_TABLES: &str = "\u{1}";
         let earlier_warnings = self.take_warnings();
         let described = self.describe_like(declared, prefix.unwrap_or(NO_TABLES)).await?;
         self.set_warnings(earlier_warnings);
-        Ok(described.tables)
+        Ok(described)
     }
 
     /// Returns a script that creates the tables with the prefix, and the tables that it omits.

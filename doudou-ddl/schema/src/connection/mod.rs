@@ -13,6 +13,7 @@ use crate::Kind;
 use crate::declared::Table;
 use crate::dialect::Dialect;
 pub(crate) use crate::mysql::model::Mapping;
+use crate::naming::Naming;
 pub use crate::plan::Waits;
 use crate::plan::{
     AdvisoryLock, ApplyOptions, Blocking, Cost, Error, Holder, Options, Plan, Progress, Report,
@@ -168,6 +169,12 @@ impl Connection {
             #[cfg(feature = "sqlite")]
             Self::Sqlite(_) => Kind::Sqlite,
         }
+    }
+
+    /// Returns the rules by which names mean the same table here.
+    #[must_use]
+    pub fn naming(&self) -> Naming {
+        each!(self, own => own.naming())
     }
 
     /// Returns the database's SQL for zero-downtime migrations.

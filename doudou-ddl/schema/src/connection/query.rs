@@ -63,7 +63,7 @@ impl Connection {
     /// # Errors
     /// The query fails.
     pub async fn table_names(&mut self) -> Result<BTreeSet<String>, Error> {
-        let rows = self.query("reading the tables", self.dialect().columns()).await?;
+        let rows = self.query("reading the tables", self.dialect().tables()).await?;
         let names = rows.into_iter().filter_map(|row| row.into_iter().next()?);
         Ok(names.filter(|name| !is_ours(name)).collect())
     }

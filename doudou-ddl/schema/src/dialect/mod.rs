@@ -155,6 +155,9 @@ pub(crate) trait Dialect: Sync {
         &[]
     }
 
+    /// Returns a query for the names of all tables, as a plan has them.
+    fn tables(&self) -> &'static str;
+
     /// Returns a query for all columns: the table's name as a plan has it, and the column's.
     fn columns(&self) -> &'static str;
 

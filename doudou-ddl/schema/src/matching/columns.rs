@@ -1,6 +1,7 @@
 //! Pairs the columns of one table.
 
-use super::names::{Case, Name, Pairing, Rename, cycles};
+use super::names::{Name, Pairing, Rename, cycles};
+use crate::naming::Case;
 use crate::plan::{Conflict, Kept};
 
 /// The declared columns of a table, paired with the existing ones.

@@ -12,6 +12,6 @@ mod tables;
 mod tests;
 
 pub use columns::Columns;
-pub use names::{Case, Name, Rename};
+pub use names::{Name, Rename};
 pub use scope::{Fate, Scope, is_listed};
 pub use tables::Tables;

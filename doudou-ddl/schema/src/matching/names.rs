@@ -1,34 +1,8 @@
 //! Pairs two lists of names.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// A database's rule for the letter case of names.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Case {
-    /// `a` and `A` are two names.
-    Sensitive,
-    /// `a` and `A` are one name, but `ä` and `Ä` are two.
-    AsciiInsensitive,
-    /// `ä` and `Ä` are one name.
-    Insensitive,
-}
-
-impl Case {
-    /// Returns the form in which a name is compared.
-    #[must_use]
-    pub fn key(self, name: &str) -> Cow<'_, str> {
-        match self {
-            Self::Insensitive if !name.is_ascii() => name.to_lowercase().into(),
-            Self::Insensitive | Self::AsciiInsensitive
-                if name.bytes().any(|byte| byte.is_ascii_uppercase()) =>
-            {
-                name.to_ascii_lowercase().into()
-            }
-            _ => name.into(),
-        }
-    }
-}
+use crate::naming::Case;
 
 /// The names of a declared table or column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::names::Name;
+use crate::naming::Naming;
 use crate::plan::Options;
 
 /// The treatment of a table that has the prefix, but no struct.
@@ -21,6 +22,7 @@ pub enum Fate<'a> {
 /// The rules for the tables without a struct in one database.
 #[derive(Debug)]
 pub struct Scope<'a> {
+    naming: &'a Naming,
     options: &'a Options,
     /// The prefixes of other installations, in lower case.
     others: Vec<String>,
@@ -32,6 +34,7 @@ impl<'a> Scope<'a> {
     /// One may be a release behind or ahead, so half of the `declared` tables are enough. A single
     /// one is not, unless it is the only one and has a prefix: `order_item` is no copy of `item`.
     pub fn new<'n>(
+        naming: &'a Naming,
         options: &'a Options,
         declared: impl IntoIterator<Item = Name<'n>>,
         undeclared: impl IntoIterator<Item = &'n str>,
@@ -55,17 +58,18 @@ impl<'a> Scope<'a> {
         let least = if prefix.is_empty() { 2 } else { tables.len().min(2) };
         let enough = tables.len().div_ceil(2).max(least);
         copies.retain(|_, count| *count >= enough);
-        Self { options, others: copies.keys().map(|extra| format!("{prefix}{extra}")).collect() }
+        let others = copies.keys().map(|extra| format!("{prefix}{extra}")).collect();
+        Self { naming, options, others }
     }
 
     /// Returns the fate of a table. On PostgreSQL, `table` may begin with its schema and a dot.
     #[must_use]
     pub fn fate(&self, table: &str) -> Fate<'_> {
         let name = local(table).to_lowercase();
-        if is_listed(&self.options.ignored_tables, &self.options.prefix, table) {
+        if self.naming.is_listed(&self.options.ignored_tables, &self.options.prefix, table) {
             return Fate::Ignored;
         }
-        if self.options.dropped_tables.iter().any(|dropped| dropped == table) {
+        if self.is_named_for_drop(table) {
             return Fate::Dropped;
         }
         match self.others.iter().find(|prefix| name.starts_with(*prefix)) {
@@ -73,6 +77,31 @@ impl<'a> Scope<'a> {
             None if self.options.prune => Fate::Dropped,
             None => Fate::Kept,
         }
+    }
+
+    /// Whether [`Options::dropped_tables`] has the table.
+    pub(crate) fn is_named_for_drop(&self, table: &str) -> bool {
+        let mut names = self.options.dropped_tables.iter();
+        names.any(|name| self.naming.parse(name) == self.naming.parse(table))
+    }
+}
+
+impl Naming {
+    /// Like [`is_listed`]. A pattern may also have any name that this connection takes for the table.
+    #[must_use]
+    pub fn is_listed(&self, patterns: &[String], prefix: &str, table: &str) -> bool {
+        let key = self.parse(table);
+        let is_at_home = !key.as_str().contains('.');
+        let is_listed_at_home = |pattern: &str| {
+            let Some((namespace, rest)) = pattern.split_once('.') else { return false };
+            is_at_home
+                && Some(namespace) == self.home()
+                && is_listed(&[rest.to_owned()], prefix, table)
+        };
+        is_listed(patterns, prefix, table)
+            || patterns
+                .iter()
+                .any(|pattern| self.is_meant(pattern, prefix, &key) || is_listed_at_home(pattern))
     }
 }
 
@@ -124,7 +153,9 @@ mod tests {
     fn half_of_the_tables_make_another_installation() {
         let options = Options { prefix: "a_".to_owned(), prune: true, ..Options::default() };
         let declared = ["a_item", "a_tag", "a_user", "a_new"].map(|name| Name::new(name, None));
-        let scope = Scope::new(&options, declared, ["a_eu_item", "a_eu_tag", "a_order_item"]);
+        let naming = Naming::flat(crate::naming::Case::Sensitive);
+        let scope =
+            Scope::new(&naming, &options, declared, ["a_eu_item", "a_eu_tag", "a_order_item"]);
         assert_eq!(scope.fate("a_eu_old"), Fate::Foreign("a_eu_"));
         assert_eq!(scope.fate("a_order_item"), Fate::Dropped);
     }

@@ -2,9 +2,13 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::names::{Case, Name, Pairing, Rename, cycles};
+use super::names::{Name, Pairing, Rename, cycles};
 use super::scope::{Fate, Scope};
+
 use crate::declared::names::is_ours;
+use crate::naming::Case;
+use crate::naming::Naming;
+
 use crate::plan::{Conflict, Kept, Options, Plan};
 
 /// The declared tables, paired with the existing ones.
@@ -57,6 +61,29 @@ impl Tables {
         }
     }
 
+    /// Pairs structs with described tables, by their keys.
+    #[cfg(feature = "connect")]
+    pub(crate) fn pair_declared(
+        naming: &Naming,
+        declared: &[crate::declared::Table],
+        existing: &[crate::declared::Table],
+    ) -> Self {
+        use crate::naming::TableKey;
+
+        let keys: Vec<_> =
+            declared.iter().map(|own| (naming.of(own), naming.former(own).next())).collect();
+        let names: Vec<_> = keys
+            .iter()
+            .map(|(key, former)| Name {
+                name: key.as_str(),
+                renamed_from: former.as_ref().map(TableKey::as_str),
+            })
+            .collect();
+        let existing: Vec<_> = existing.iter().map(|table| naming.of(table)).collect();
+        let existing: Vec<_> = existing.iter().map(TableKey::as_str).collect();
+        Self::pair(&names, &existing, Case::Sensitive)
+    }
+
     /// Returns the positions of the existing tables to drop, and adds the other tables without a
     /// struct to `kept`. `is_managed` selects the tables that count, such as those with the prefix.
     ///
@@ -64,6 +91,7 @@ impl Tables {
     pub fn prune(
         &self,
         is_managed: impl Fn(usize) -> bool,
+        naming: &Naming,
         options: &Options,
         kept: &mut Vec<Kept>,
         conflicts: &mut Vec<Conflict>,
@@ -71,15 +99,15 @@ impl Tables {
         let mut dropped = Vec::new();
         let names = self.undeclared.iter().map(|table| &*table.name);
         let scope = Scope::new(
+            naming,
             options,
             self.declared.iter().map(|(name, old)| Name::new(name, old.as_ref())),
             names,
         );
-        for undeclared in self
-            .undeclared
-            .iter()
-            .filter(|table| is_managed(table.position) && !is_ours(&table.name))
-        {
+        for undeclared in &self.undeclared {
+            if !is_managed(undeclared.position) || is_ours(&undeclared.name) {
+                continue;
+            }
             let table = undeclared.name.clone();
             let blocked = undeclared.new_name.as_ref().map(|new| {
                 format!(

@@ -1,4 +1,5 @@
 use super::*;
+use crate::naming::{Case, Naming};
 use crate::plan::{Options, Plan};
 
 /// Reads `b<a c` as `b`, renamed from `a`, and `c`.
@@ -120,7 +121,13 @@ fn pruning_spares_unmanaged_tables_and_refuses_a_blocked_rename() {
         let mut conflicts = Vec::new();
         let options = Options { prune, ..Options::default() };
         (
-            tables.prune(|at| at < 3, &options, &mut kept, &mut conflicts),
+            tables.prune(
+                |at| at < 3,
+                &Naming::flat(Case::Sensitive),
+                &options,
+                &mut kept,
+                &mut conflicts,
+            ),
             kept.len(),
             conflicts.len(),
         )

@@ -16,6 +16,7 @@ use crate::declared::names::is_of_migrations;
 use crate::declared::{Described, Table};
 use crate::dialect::{Dialect, Rows};
 use crate::matching::{Fate, Scope};
+use crate::naming::Naming;
 use crate::plan::{
     AdvisoryLock, ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report,
     Statement, Waits, Work,
@@ -48,6 +49,10 @@ impl Connection {
         self.0.database()
     }
 
+    pub(crate) fn naming(&self) -> Naming {
+        super::naming(self.0.server())
+    }
+
     pub(crate) fn dialect(&self) -> &'static dyn Dialect {
         &MySql
     }
@@ -72,7 +77,8 @@ impl Connection {
             live::typed_plan(&mut self.0, &desired, options).await?;
 
         // Report the tables that the model can't express, unless they are ignored or unmanaged.
-        let scope = Scope::new(options, [], []);
+        let naming = self.naming();
+        let scope = Scope::new(&naming, options, [], []);
         inexpressible.retain(|kept| scope.fate(&kept.table) != Fate::Ignored);
         plan.kept.extend(self.with_prefix(inexpressible, &options.prefix));
         Ok(plan)

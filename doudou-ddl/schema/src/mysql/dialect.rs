@@ -94,6 +94,10 @@ impl Dialect for MySql {
          WHERE routine_schema NOT IN ('sys', 'mysql')"
     }
 
+    fn tables(&self) -> &'static str {
+        "SELECT table_name FROM information_schema.tables WHERE table_schema = DATABASE()"
+    }
+
     fn columns(&self) -> &'static str {
         "SELECT table_name, column_name FROM information_schema.columns WHERE table_schema = DATABASE()"
     }

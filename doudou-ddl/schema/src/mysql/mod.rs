@@ -24,3 +24,11 @@ mod session;
 #[cfg(feature = "mysql")]
 pub use connection::Connection;
 pub use doudou_model::mysql::{limits, lower, model, normalise, sql};
+
+/// Returns a server's rules for the names of tables.
+#[cfg(feature = "mysql-diff")]
+fn naming(server: &model::Server) -> crate::naming::Naming {
+    use crate::naming::{Case, Naming};
+
+    Naming::flat(if server.lower_case_tables { Case::Insensitive } else { Case::Sensitive })
+}

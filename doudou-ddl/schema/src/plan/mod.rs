@@ -6,7 +6,7 @@ mod change;
 mod clauses;
 mod cost;
 mod error;
-mod labels;
+
 pub(crate) mod options;
 mod policy;
 mod refusal;
@@ -22,8 +22,7 @@ pub use change::{AtStake, Attribute, Cause, Change, Edit, IndexState, Object};
 pub use clauses::split_alter;
 pub use cost::{Cost, TableLock, Work};
 pub use error::{Error, Holder, Refusal, RefusedChange};
-#[cfg(feature = "connect")]
-pub(crate) use labels::TablesByLabel;
+
 pub use options::Options;
 pub use policy::{admit, count_drops, refused};
 #[cfg(feature = "connect")]
@@ -40,9 +39,6 @@ pub struct Plan {
     pub statements: Vec<Statement>,
     /// Differences that the plan leaves unchanged.
     pub kept: Vec<Kept>,
-    /// The connection's own namespace, which the names of tables omit. `None` if the database has
-    /// no namespaces.
-    pub home: Option<String>,
 }
 
 impl Plan {
@@ -68,7 +64,7 @@ impl Plan {
 /// One statement.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Statement {
-    /// The table's name at the time the statement runs.
+    /// The table's name at the time the statement runs, without the connection's own namespace.
     pub table: String,
     /// The SQL, without a trailing semicolon.
     pub sql: String,

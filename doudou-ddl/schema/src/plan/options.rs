@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::declared::Column;
+use crate::naming::TableKey;
 
 /// Options for comparing schemas.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -61,7 +62,7 @@ pub struct Options {
 /// An index or a foreign key whose successor includes the tenant column.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ReplacedKey {
-    pub(crate) table: String,
+    pub(crate) table: TableKey,
     pub(crate) kind: KeyKind,
     /// Each column of the table, and whether the key uses it. Names of keys differ by database.
     pub(crate) columns: Vec<(String, bool)>,
@@ -75,9 +76,14 @@ pub(crate) enum KeyKind {
 
 impl Options {
     /// Whether an undeclared key is replaced. `uses` tells whether it has a column.
-    pub(crate) fn replaces(&self, table: &str, kind: KeyKind, uses: impl Fn(&str) -> bool) -> bool {
+    pub(crate) fn replaces(
+        &self,
+        table: &TableKey,
+        kind: KeyKind,
+        uses: impl Fn(&str) -> bool,
+    ) -> bool {
         self.replaced_keys.iter().any(|key| {
-            key.table == table
+            key.table == *table
                 && key.kind == kind
                 && key.columns.iter().all(|(name, is_used)| uses(name) == *is_used)
         })

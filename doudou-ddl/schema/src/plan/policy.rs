@@ -193,18 +193,21 @@ impl Change {
 
     /// Returns the [path](Self::path) without and with the kind of the object.
     pub(crate) fn paths(&self, table: &str) -> [String; 2] {
-        if self.object == Object::Table {
-            return [table.to_owned(), table.to_owned()];
-        }
+        self.parts().map(|part| format!("{table}{part}"))
+    }
 
+    /// Returns what follows the table in each of the [paths](Self::paths): `.name` and `.index:name`.
+    pub(crate) fn parts(&self) -> [String; 2] {
+        if self.object == Object::Table {
+            return [String::new(), String::new()];
+        }
         // A path is typed on the command line, so `foreign key` becomes `foreign-key`.
         let (kind_text, name) = self.object().kind_and_name();
         let words = kind_text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
         let kind = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("-");
-
         match name {
-            Some(name) => [format!("{table}.{name}"), format!("{table}.{kind}:{name}")],
-            None => [format!("{table}.{kind}"), format!("{table}.{kind}")],
+            Some(name) => [format!(".{name}"), format!(".{kind}:{name}")],
+            None => [format!(".{kind}"), format!(".{kind}")],
         }
     }
 

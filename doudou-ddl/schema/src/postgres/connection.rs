@@ -19,6 +19,7 @@ use super::model::Oid;
 use super::session::{Fault, Row, Session};
 use crate::declared::{Described, Table};
 use crate::dialect::{Dialect, Rows};
+use crate::naming::Naming;
 use crate::plan::blocking::COUNTING;
 use crate::plan::{
     AdvisoryLock, ApplyOptions, Cost, Error, Holder, Kept, Options, Plan, Progress, Report,
@@ -40,6 +41,8 @@ pub struct Connection {
     options: postgres::Options,
     version: u32,
     is_read_only: bool,
+    /// The namespace of the tables that state none. It is empty if none of the search path exists.
+    home: String,
     /// The cost of each statement of the latest plan, by its SQL.
     costs: HashMap<String, Cost>,
     /// The table of each of those statements that scans or rewrites it while requests wait.
@@ -66,7 +69,9 @@ impl Connection {
         };
         // The role may not read the catalogue.
         session.is_citus = session.query(HAS_CITUS).await.is_ok_and(|rows| !rows.is_empty());
+        let home = session.value("SELECT current_schema()").await.map_err(reading)?;
         Ok(Self {
+            home,
             lock_wait_timeout: Duration::from_secs(30),
             session,
             options: opened.server,
@@ -136,6 +141,10 @@ impl Connection {
 
     pub(crate) fn database(&self) -> &str {
         &self.options.database
+    }
+
+    pub(crate) fn naming(&self) -> Naming {
+        Naming::in_namespace(&self.home, super::names::LONGEST)
     }
 
     pub(crate) fn dialect(&self) -> &'static dyn Dialect {
@@ -387,12 +396,15 @@ impl Connection {
                     .to_owned(),
             ));
         }
+        // A sync may have created a namespace that comes earlier in the search path.
+        self.home.clone_from(&home);
         Ok(home)
     }
 
     async fn compared(&mut self, tables: &[Table], options: &Options) -> Result<Compared, Error> {
         let home = self.home().await?;
-        let scope = compare::scope(tables, &options.prefix, &home);
+        let mut scope = compare::scope(tables, &options.prefix, &home);
+        scope.include(&options.dropped_tables);
         let mut catalog = Catalog::read(&mut self.session, &scope).await.map_err(reading)?;
         catalog.cluster.is_managed =
             self.session.is_citus && tables.iter().any(|table| table.distributes_tenants);

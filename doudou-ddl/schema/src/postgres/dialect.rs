@@ -101,6 +101,12 @@ impl Dialect for Postgres {
          WHERE p.oid >= 16384 AND lanname NOT IN ('c', 'internal')"
     }
 
+    fn tables(&self) -> &'static str {
+        "SELECT concat(nullif(nspname, current_schema()) || '.', relname) \
+         FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace \
+         WHERE c.oid >= 16384 AND relkind IN ('r', 'p')"
+    }
+
     fn columns(&self) -> &'static str {
         "SELECT concat(nullif(nspname, current_schema()) || '.', relname), attname \
          FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace JOIN pg_attribute ON attrelid = c.oid \

@@ -95,7 +95,8 @@ pub use survey::{Pass, Survey};
 use self::bridge::{Late, Obstacles};
 use doudou_connect::Replicas;
 
-use crate::declared::{Table, TableName};
+use crate::declared::Table;
+use crate::naming::TableKey;
 use crate::plan::Options;
 
 /// The settings and state of one sync, which migrates the database to one version's tables.
@@ -138,7 +139,7 @@ pub struct Release {
     /// The columns whose field is an enum with a `repr`, as pairs of full table name and column name.
     pub numbered_enums: BTreeSet<(String, String)>,
     /// The columns that stay although they have no field, as pairs of table and column name.
-    kept_columns: BTreeSet<(TableName, String)>,
+    kept_columns: BTreeSet<(TableKey, String)>,
     /// The saved plan that this sync must keep to.
     saved: Option<SavedPlan>,
     tables: Vec<Table>,
@@ -195,7 +196,7 @@ struct Learned {
     /// The changes that the latest planned pass leaves to a later one.
     late: Late,
     /// The columns that this sync has backfilled, as pairs of table and column name.
-    filled: BTreeSet<(TableName, String)>,
+    filled: BTreeSet<(TableKey, String)>,
 }
 
 impl Release {

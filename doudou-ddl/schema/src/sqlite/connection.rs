@@ -16,6 +16,7 @@ use crate::declared::{Described, Table};
 use crate::dialect::{Dialect, Rows};
 use crate::mysql::lower;
 use crate::mysql::model::{self, Mapping, Schema};
+use crate::naming::Naming;
 use crate::plan::blocking::{COUNTING, row_beyond};
 use crate::plan::{
     AdvisoryLock, ApplyOptions, Cost, Effect, Error, Holder, Kept, Options, Plan, Progress, Report,
@@ -99,6 +100,10 @@ impl Connection {
 
     pub(crate) fn database(&self) -> &str {
         "main"
+    }
+
+    pub(crate) fn naming(&self) -> Naming {
+        super::NAMING
     }
 
     pub(crate) fn dialect(&self) -> &'static dyn Dialect {

@@ -43,6 +43,10 @@ impl Dialect for Sqlite {
         "SELECT name FROM sqlite_schema WHERE type = 'view'"
     }
 
+    fn tables(&self) -> &'static str {
+        "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage > 0"
+    }
+
     fn columns(&self) -> &'static str {
         "SELECT t.name, c.name FROM sqlite_schema t, pragma_table_info(t.name) c \
          WHERE t.type = 'table' AND t.rootpage > 0"

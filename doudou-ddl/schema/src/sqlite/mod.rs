@@ -28,3 +28,7 @@ pub use describe::describe;
 use doudou_model::sqlite::{ambiguous, tokens};
 pub use error::Error;
 pub use tokens::SYNTAX;
+
+/// The rules for the names of tables.
+const NAMING: crate::naming::Naming =
+    crate::naming::Naming::flat(crate::naming::Case::AsciiInsensitive);

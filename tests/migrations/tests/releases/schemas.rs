@@ -147,10 +147,11 @@ async fn a_new_column_is_judged_by_the_field_of_its_own_table() {
         let token = "token: uuid::Uuid";
         shop.command(&(users_in("auth", "") + &users(token))).await.unwrap();
         let tables = shop.tables(&(users_in("auth", token) + &users(token)));
-        let plan = shop.connection().await.plan(&tables, &Options::default()).await.unwrap();
+        let mut connection = shop.connection().await;
+        let plan = connection.plan(&tables, &Options::default()).await.unwrap();
         assert!(plan.changes().any(|change| change.object() == Object::Column("token")));
 
-        let fills = doudou_schema::fills(&plan, &tables);
+        let fills = doudou_schema::fills(&connection.naming(), &plan, &tables);
         let schemas: Vec<_> =
             fills.iter().map(|fill| tables[fill.position.0].namespace.as_deref()).collect();
         assert_eq!(schemas, [Some("auth")]);

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use crate::matching::{Case, Columns, Name, Tables};
+use crate::matching::{Columns, Name, Tables};
 use crate::mysql::model::{Column, DefaultValue, ForeignKey, IndexKey, Table, same_name};
 use crate::mysql::sql::{identifier, replace_names};
+use crate::naming::Case;
 
 /// The new name of a table, and those of its columns by their old names in lower case.
 struct Renames<'a> {

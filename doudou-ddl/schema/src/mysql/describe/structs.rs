@@ -6,10 +6,10 @@ use std::collections::HashMap;
 use super::spelling::{self, Comparison};
 use super::{case, fresh, renames};
 use crate::declared;
-use crate::matching::Case;
 use crate::mysql::diff::{Changing, complete, diff_completed};
 use crate::mysql::model::{Mapping, Schema, Server, Table, by_name};
 use crate::mysql::normalise::canonical;
+use crate::naming::Case;
 use crate::plan::Options;
 
 /// The structs that exist already.

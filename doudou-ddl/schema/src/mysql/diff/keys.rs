@@ -121,7 +121,7 @@ pub(super) fn indexes(
         };
         if let Some(kept) = &mut kept
             && !pair.desired.indexes.iter().any(takes_words)
-            && !pair.options.replaces(&pair.declared.name, kind, uses)
+            && !pair.is_replaced(kind, uses)
             && old.columns().all(|name| pair.desired.column(name).is_some())
         {
             kept.push(Kept::undeclared("index", &old.name));

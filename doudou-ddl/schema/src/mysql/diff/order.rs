@@ -12,6 +12,7 @@ use super::table::{self, Clause, Delta, Group, Pair};
 use super::{Conflict, Options, renames, undeclared};
 use crate::matching::Rename;
 use crate::mysql::model::{ForeignKey, Index, Server, Table, same_name};
+use crate::mysql::naming;
 use crate::parallel;
 use crate::plan::{Change, Edit, Kept, Plan, Risk};
 
@@ -129,7 +130,7 @@ pub(super) fn plan(
     // The remaining tables have no struct.
     let outside: Vec<&Table> = actual.values().map(|(current, _)| &**current).collect();
     let is_managed = |at: usize| server.has_prefix(&existing[at].name, &options.prefix);
-    let pruned = paired.prune(is_managed, options, &mut plan.kept, conflicts);
+    let pruned = paired.prune(is_managed, &naming(server), options, &mut plan.kept, conflicts);
     let pruned: BTreeSet<&str> = pruned.into_iter().map(|at| &*existing[at].name).collect();
     let dropped = Dropped::new(
         outside.iter().copied().filter(|table| pruned.contains(&*table.name)).collect(),

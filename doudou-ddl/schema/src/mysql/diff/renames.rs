@@ -1,8 +1,9 @@
 //! Finds pending renames and applies them to the model.
 
-use crate::matching::{Case, Columns, Name, Rename, Tables};
+use crate::matching::{Columns, Name, Rename, Tables};
 use crate::mysql::model::{Column, IndexKey, Table, same_name};
 use crate::mysql::sql::{identifier, replace_names};
+use crate::naming::Case;
 use crate::plan::{Conflict, Kept};
 
 /// Pairs the tables. Canonical names are in lower case if the server ignores case.

@@ -13,7 +13,9 @@ use crate::matching::Rename;
 use crate::mysql::model::{
     Action, Column, ColumnType, ForeignKey, IndexKind, Server, Table, same_name,
 };
+use crate::mysql::naming;
 use crate::mysql::sql::{self, identifier};
+use crate::plan::options::KeyKind;
 use crate::plan::wording::ARROW;
 use crate::plan::{AtStake, Cause, Change, Edit, Object, Risk, Statement};
 
@@ -101,6 +103,11 @@ impl Pair<'_> {
     pub(super) fn old_name<'n>(&'n self, name: &'n str) -> &'n str {
         let rename = self.renames.iter().find(|rename| same_name(&rename.to, name));
         rename.map_or(name, |rename| &rename.from)
+    }
+
+    /// Whether an undeclared key of this table has a successor. `uses` tells whether it has a column.
+    pub(super) fn is_replaced(&self, kind: KeyKind, uses: impl Fn(&str) -> bool) -> bool {
+        self.options.replaces(&naming(self.server).parse(&self.declared.name), kind, uses)
     }
 
     /// Builds the query that counts `rows`.

@@ -52,7 +52,7 @@ pub(super) fn keep_foreign_keys(pair: &mut Pair<'_>, kept: &mut Vec<Kept>) {
     let stays = |old: &&ForeignKey| {
         let uses = |name: &str| old.columns.iter().any(|own| same_name(own, name));
         old.columns.iter().all(|name| desired.column(name).is_some())
-            && !pair.options.replaces(&pair.declared.name, KeyKind::Foreign, uses)
+            && !pair.is_replaced(KeyKind::Foreign, uses)
             && !desired.foreign_keys.iter().any(|new| replaces(new, old))
     };
     let keys: Vec<ForeignKey> = actual.foreign_keys.iter().filter(stays).cloned().collect();

@@ -189,7 +189,7 @@ impl Diff<'_> {
                 reference.columns.iter().any(|name| self.states[at].dropped.contains(name));
             let uses = |name: &str| reference.columns.iter().any(|own| own == name);
             let is_replaced = successor.is_some()
-                || self.options.replaces(&self.label(&new.name), KeyKind::Foreign, uses);
+                || self.options.replaces(&self.key(&new.name), KeyKind::Foreign, uses);
             if self.options.keep_undeclared && !loses_column && !is_wanted && !is_replaced {
                 self.keep(&new.name, Kept::undeclared("foreign key", &key.name));
                 continue;

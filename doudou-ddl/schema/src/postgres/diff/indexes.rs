@@ -137,9 +137,7 @@ impl Diff<'_> {
         let kind = KeyKind::Index { is_unique: index.role.is_unique() };
         let is_replaced = new.indexes.iter().any(succeeds)
             || index.role != Role::Exclusion
-                && self
-                    .options
-                    .replaces(&self.label(&new.name), kind, |name| index.shape.uses(name))
+                && self.options.replaces(&self.key(&new.name), kind, |name| index.shape.uses(name))
             || index.name.starts_with(LEFTOVER);
         if self.options.keep_undeclared && !loses_column && !is_replaced {
             if is_wanted {

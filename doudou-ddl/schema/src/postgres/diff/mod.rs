@@ -22,6 +22,7 @@ use compare::Compared;
 
 use super::model::{Column, Name, Oid, Table};
 use super::session::Session;
+use crate::naming::TableKey;
 use crate::plan::{Conflict, Error, Kept, Options, Plan, Refusal, Risk, Work};
 use facts::Facts;
 use step::Slot;
@@ -166,8 +167,7 @@ impl<'a> Diff<'a> {
         step::arrange(&mut self.steps, max_statements);
 
         let statements = self.steps.iter().map(|step| step.statement.clone()).collect();
-        let home = Some(self.compared.home.clone());
-        let mut plan = Plan { statements, kept: self.kept, home };
+        let mut plan = Plan { statements, kept: self.kept };
         self.compared.matched.report_swaps(&mut plan, &mut self.conflicts);
 
         if !self.conflicts.is_empty() {
@@ -243,6 +243,10 @@ impl<'a> Diff<'a> {
     /// Returns a name as plans and messages show it: without the connection's own namespace.
     fn label(&self, name: &Name) -> String {
         name.label(&self.compared.home)
+    }
+
+    fn key(&self, name: &Name) -> TableKey {
+        self.compared.naming.key_in(Some(&name.namespace), &name.name)
     }
 
     /// Reports a difference in a table or a type that the plan leaves unchanged.

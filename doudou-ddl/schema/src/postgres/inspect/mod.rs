@@ -10,7 +10,7 @@ use super::model::{
     Check, Column, Counter, ForeignKey, Generated, Index, Name, Oid, Reference, Role, Sequence,
     Sql, Table, Type, read,
 };
-use super::names::string;
+use super::names::{clip, string};
 use super::session::{Fault, Row, Session};
 use crate::declared::{Action, Auto, Deferral};
 use crate::plan::Estimate;
@@ -36,6 +36,22 @@ pub(super) struct Scope<'a> {
     pub(super) prefix: &'a str,
     /// Tables that are read although they lack the prefix.
     pub(super) names: BTreeSet<&'a str>,
+}
+
+impl<'a> Scope<'a> {
+    /// Adds tables, each as `name` or `namespace.name`.
+    pub(super) fn include(&mut self, tables: &'a [String]) {
+        for table in tables {
+            let Some((namespace, name)) = table.split_once('.') else {
+                self.names.insert(clip(table));
+                continue;
+            };
+            self.names.insert(clip(name));
+            if let Some(namespaces) = &mut self.namespaces {
+                namespaces.insert(clip(namespace));
+            }
+        }
+    }
 }
 
 /// Returns a list for `IN`.

@@ -29,7 +29,8 @@ impl Survey {
             let Some(tenant) = own.tenant() else { continue };
             let Some(actual) = self.facts.table_of(own) else { continue };
             has_fill |= tenant.fill.is_some();
-            let name = own.full_name().to_string();
+            let name = own.full_name();
+            let key = self.naming().of(own);
             let unique = actual.keys().filter(|key| key.kind <= IndexKind::Unique).map(Rule::Index);
             let old_keys: Vec<_> = unique
                 .filter(|key| {
@@ -51,10 +52,8 @@ impl Survey {
             if !is_adopting {
                 continue;
             }
-            open.extend(self.differences().iter().filter(|found| {
-                found.table == name
-                    && (mentions(&found.change, &tenant.name)
-                        || found.change.starts_with("drop the unique"))
+            open.extend(self.differences_in(&key).filter(|found| {
+                mentions(&found.change, &tenant.name) || found.change.starts_with("drop the unique")
             }));
             spanning =
                 spanning.or(old_keys.first().map(|key| format!("the {} of `{name}`", key.text())));
@@ -109,22 +108,22 @@ impl Release {
         progress: &mut dyn Progress,
     ) -> Result<(), Error> {
         const DOING: &str = "looking for the tenants of existing rows";
-        let Survey { facts, bridge, has_started, .. } = survey;
+        let Survey { facts, has_started, .. } = survey;
+        let naming = survey.naming();
         let dialect = connection.dialect();
         let mut missing = BTreeMap::new();
         let mut constants = Vec::new();
         for own in facts.wanted.iter().filter(|_| self.mode == Mode::Apply) {
-            let (Some(tenant), Some((tenants, id))) =
-                (own.tenant(), table_of_tenants(&facts.wanted, own))
+            let (Some(tenant), Some((tenants, id))) = (own.tenant(), table_of_tenants(facts, own))
             else {
                 continue;
             };
             let (Some(actual), Some(planned)) =
-                (facts.table_of(own), bridge.table(&own.full_name()))
+                (facts.table_of(own), survey.planned(&naming.of(own)))
             else {
                 continue;
             };
-            let Some(tenants) = bridge.table(&tenants.full_name()) else { continue };
+            let Some(tenants) = survey.planned(&naming.of(tenants)) else { continue };
             let refers =
                 |table: &Table| table.foreign_keys.iter().any(|key| key.columns == [&*tenant.name]);
             let is_unfinished = planned.column(&tenant.name).is_some_and(|column| column.nullable)
@@ -164,7 +163,7 @@ impl Release {
             );
             let found = connection.query(DOING, &query).await?;
             let (.., ids) =
-                missing.entry(tenants.full_name()).or_insert((tenants, id, BTreeSet::new()));
+                missing.entry(naming.of(tenants)).or_insert((tenants, id, BTreeSet::new()));
             ids.extend(found.into_iter().flatten().flatten());
         }
         for (tenants, id, ids) in missing.into_values() {

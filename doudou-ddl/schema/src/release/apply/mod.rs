@@ -353,10 +353,12 @@ impl Release {
             // Ask the next plan to leave out the changes of this table's columns and rules. If none
             // of them may be left out, that plan would be the same.
             let obstacles_before = self.learned.obstacles.len();
-            let planned = pass.plan.by_label(&pass.survey.bridge.tables).get(&table);
+            let naming = pass.survey.naming();
+            let key = naming.parse(&table);
+            let planned = pass.survey.planned(&key);
             for (changed_table, change) in pass.plan.changes_by_table() {
                 let is_whole_table = matches!(change.object(), Object::Rows | Object::Table);
-                if changed_table == table
+                if naming.parse(changed_table) == key
                     && !is_whole_table
                     && let Some(planned) = planned
                 {
@@ -470,7 +472,7 @@ impl Release {
         pass: &Pass,
         progress: &mut dyn Progress,
     ) -> Result<bool, Error> {
-        let tasks = pass.survey.bridge.due_tasks();
+        let tasks = pass.survey.bridge.due_tasks(pass.survey.naming());
         // A write during one backfill may outdate an earlier one too, so they are confirmed
         // together, before their table is renamed. Only such a rename begins a new group.
         for group in tasks.chunk_by(|_, (next, _)| !matches!(next.action, Action::ReplaceAlias)) {
@@ -501,7 +503,7 @@ impl Release {
                     Box::pin(self.confirm_backfill(connection, task, table, &pass.allow, progress))
                         .await;
                 if matches!(confirmed, Ok(true)) && matches!(task.action, Action::Fill(_)) {
-                    let column = (task.table.clone(), task.transition.target.clone());
+                    let column = (task.key.clone(), task.transition.target.clone());
                     self.learned.filled.insert(column);
                 }
                 // The earliest error is the one to report.

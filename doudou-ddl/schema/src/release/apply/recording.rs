@@ -133,14 +133,14 @@ impl Release {
         let stored = facts.records.version(&self.version.id).unwrap_or(&self.version);
         let mut version = stored.clone();
         for own in &facts.wanted {
-            if let Some(used) = version.tables.get_mut(&own.full_name().to_string())
+            if let Some(used) = version.tables.of_mut(own)
                 && let Some(now) = unsettled(facts, own)
             {
                 used.unsettled =
                     Some(used.unsettled.as_ref().map(|before| before & &now).unwrap_or(now));
             }
         }
-        if version.tables == stored.tables {
+        if version.tables.all() == stored.tables.all() {
             return Ok(());
         }
         store::update_version(connection, &version).await

@@ -26,9 +26,10 @@ impl Release {
         progress: &mut dyn Progress,
     ) -> Result<bool, Error> {
         let Action::Fill(Filling { value, removed, .. }) = &task.action else { return Ok(true) };
+        let naming = connection.naming();
         let dropped = removed.iter().find(|name| {
             let change = Change::new(Object::Column(name), Edit::Drop(String::new()));
-            allow.contains(&Allow::Drop) || self.allows_drop(&task.table.to_string(), &change)
+            allow.contains(&Allow::Drop) || self.allows_drop(&naming, &task.key, &change)
         });
         let Some(source) =
             dropped.filter(|_| self.role == Role::Command && !task.transition.has_trigger)

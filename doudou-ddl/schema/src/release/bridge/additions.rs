@@ -30,7 +30,7 @@ impl<'a> TableDiff<'a> {
             // ones that include it can be built only then.
             self.bridge.keeps_undeclared |= own.fill.is_some();
             if let Some(fill) = own.fill.as_ref().filter(|sql| is_constant(sql, self.actual))
-                && let Some((tenants, _)) = table_of_tenants(&self.situation.facts.wanted, self.own)
+                && let Some((tenants, _)) = table_of_tenants(self.situation.facts, self.own)
             {
                 self.note(
                     format!("insert the tenant {fill} into `{}`, unless it exists", tenants.name),

@@ -3,8 +3,8 @@
 
 use super::others::held_by;
 use super::state::TableDiff;
-use crate::declared::{Table, TableName};
-use crate::release::facts::Facts;
+use crate::declared::Table;
+use crate::naming::TableKey;
 use crate::release::model::difference::Verdict;
 use crate::release::model::transition::{Action, Purpose, Stage, Transition};
 use crate::release::model::usage::former_name;
@@ -16,13 +16,13 @@ impl<'a> TableDiff<'a> {
     pub(super) fn rename_table(&mut self) -> Option<Transition> {
         let transition =
             self.transitions.iter().copied().find(|transition| transition.is_alias()).cloned();
-        if self.own.name == self.actual.name {
+        if !self.has_former_name() {
             self.refuse_late_table_rename();
             self.remove_alias(transition?);
             return None;
         }
         let old = &self.actual.name;
-        let needing = self.table_readers(&self.actual.full_name());
+        let needing = self.table_readers(&self.key(self.actual));
         let change = format!("rename the table from `{old}`");
         if self.keeps_old_table_name() {
             // The indexes that the new ones replace stay too.
@@ -83,27 +83,27 @@ impl<'a> TableDiff<'a> {
     }
 
     fn passes_name_on(&self) -> bool {
-        self.situation.facts.wanted.iter().any(|other| other.full_name() == self.actual.full_name())
+        self.situation.facts.struct_of(&self.key(self.actual)).is_some()
     }
 
     /// Whether the view for a table rename exists now or after this pass. No column can be dropped
     /// then, because the view selects all of them.
     pub(super) fn has_view(&self) -> bool {
-        self.table.name != self.own.name
+        self.key(&self.table) != self.key(self.own)
             || self.transitions.iter().any(|transition| transition.is_alias())
     }
 
-    fn table_readers(&self, name: &TableName) -> Vec<&'a Version> {
+    fn table_readers(&self, table: &TableKey) -> Vec<&'a Version> {
         let mut readers = self.situation.readers.clone();
-        readers.retain(|version| version.tables.contains_key(&name.to_string()));
+        readers.retain(|version| version.tables.has(table));
         readers
     }
 
     /// Plans the removal of a table rename's view and record, if the rename has finished, or was
     /// rolled back and no version uses the new name any more.
     fn remove_alias(&mut self, transition: Transition) {
-        let view = TableName { name: transition.target.clone(), ..self.own.full_name() };
-        if transition.target == self.own.name {
+        let view = transition.view_key(&self.situation.facts.naming);
+        if view == self.key(self.own) {
             self.plan(transition, Action::Forget);
         } else if self.situation.finishes_renames && self.table_readers(&view).is_empty() {
             self.plan(transition, Action::DropAlias);
@@ -112,7 +112,7 @@ impl<'a> TableDiff<'a> {
 
     /// Returns the reason why a view can't provide the table's new name, or `None` if it can.
     fn alias_problem(&self, transition: Option<&Transition>) -> Option<&'static str> {
-        let Table { name, partition_by, partition_of, inherits, .. } = self.own;
+        let Table { partition_by, partition_of, inherits, .. } = self.own;
         if !self.kind().has_writable_views() {
             Some("this database can't write through a view")
         } else if self.passes_name_on() {
@@ -121,7 +121,9 @@ impl<'a> TableDiff<'a> {
             Some("the table is partitioned or inherits")
         } else {
             transition
-                .filter(|transition| transition.target != *name)
+                .filter(|transition| {
+                    transition.view_key(&self.situation.facts.naming) != self.key(self.own)
+                })
                 .map(|_| "an earlier rename still waits")
         }
     }
@@ -130,12 +132,15 @@ impl<'a> TableDiff<'a> {
     /// was created before the attribute was added.
     fn refuse_late_table_rename(&mut self) {
         let Some(old) = former_name(self.own) else { return };
-        let has_old = |tables: &[Table]| tables.iter().any(|table| table.full_name() == old);
-        let Facts { wanted, actual, .. } = self.situation.facts;
-        let new = self.own.full_name().to_string();
-        let was_renamed =
-            self.applied().any(|(_, used)| used.name == new && used.renamed_from.is_some());
-        if has_old(actual) && !has_old(wanted) && !was_renamed {
+        let facts = self.situation.facts;
+        let old_key = facts.naming.key(&old);
+        let is_left_behind =
+            facts.existing(&old_key).is_some() && facts.struct_of(&old_key).is_none();
+        let was_renamed = self.applied().any(|(_, used)| {
+            facts.naming.parse(&used.name) == self.key(self.own) && used.renamed_from.is_some()
+        });
+        if is_left_behind && !was_renamed {
+            let new = self.own.full_name().to_string();
             let verdict = self.both_exist(&old.name, &new);
             self.need(format!("rename the table from `{old}`"), verdict);
         }

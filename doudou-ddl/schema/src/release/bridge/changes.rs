@@ -247,7 +247,7 @@ impl<'a> TableDiff<'a> {
             && !is_reopened_by_later_version
             && own.fill.as_ref().is_some_and(|sql| !self.reads_dropped_column(sql));
 
-        let is_filled = self.situation.filled.contains(&(self.table.full_name(), name.clone()));
+        let is_filled = self.situation.filled.contains(&(self.key(&self.table), name.clone()));
         if has_fill && (!is_filled || !writers.is_empty()) {
             self.fill(own);
             *column = blank(column);

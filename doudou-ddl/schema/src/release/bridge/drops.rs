@@ -61,8 +61,7 @@ impl TableDiff<'_> {
     }
 
     fn is_external_for_command(&self) -> bool {
-        self.situation.role == Role::Command
-            && (self.situation.is_external)(&self.own.full_name().to_string())
+        self.situation.role == Role::Command && (self.situation.is_external)(&self.key(self.own))
     }
 
     /// Adjusts a column that stays, so that this version's inserts can omit it.

@@ -72,6 +72,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Role;
 use crate::declared::{ForeignKey, Table, TableName};
+use crate::naming::{Naming, TableKey};
 use crate::plan::options::ReplacedKey;
 use crate::release::facts::Facts;
 use crate::release::model::difference::{Difference, Verdict, sentence};
@@ -116,13 +117,13 @@ pub(crate) struct Situation<'a> {
     pub(crate) obstacles: &'a Obstacles,
     pub(crate) late: &'a Late,
     /// The columns that this sync has already backfilled, as pairs of table and column name.
-    pub(crate) filled: &'a BTreeSet<(TableName, String)>,
+    pub(crate) filled: &'a BTreeSet<(TableKey, String)>,
     /// The columns that have no field, and stay as they are, in the same form.
-    pub(crate) kept: &'a BTreeSet<(TableName, String)>,
+    pub(crate) kept: &'a BTreeSet<(TableKey, String)>,
     /// Whether the package of the structs has the edition.
     pub(crate) has_edition: bool,
-    /// Tells whether another program owns the table with this full name.
-    pub(crate) is_external: &'a (dyn Fn(&str) -> bool + Sync),
+    /// Tells whether another program owns the table with this key.
+    pub(crate) is_external: &'a (dyn Fn(&TableKey) -> bool + Sync),
 }
 
 impl Situation<'_> {
@@ -134,7 +135,7 @@ impl Situation<'_> {
             return None;
         }
 
-        let parent = self.facts.wanted.iter().find(|table| table.full_name() == key.parent)?;
+        let parent = self.facts.parent_of(key)?;
         let mut users = self.running.clone();
         users.retain(|version| version.table(parent).is_some());
         sentence(&users, &format!("fails to delete a row of `{}` that it refers to", key.parent))
@@ -148,14 +149,14 @@ pub(crate) type Obstacles = BTreeMap<ObstacleKey, String>;
 /// plan may spell it so.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ObstacleKey {
-    table: TableName,
+    table: TableKey,
     /// `None` stands for the table's indexes and constraints.
     column: Option<String>,
 }
 
 impl ObstacleKey {
-    pub(crate) fn new(table: &Table, column: Option<&str>) -> Self {
-        Self { table: table.full_name(), column: column.map(str::to_lowercase) }
+    pub(crate) fn new(table: TableKey, column: Option<&str>) -> Self {
+        Self { table, column: column.map(str::to_lowercase) }
     }
 }
 
@@ -169,10 +170,10 @@ pub(crate) struct Bridge {
     pub(crate) tasks: Vec<Task>,
     /// The old columns of finished renames, as pairs of table and column name, the latter in lower
     /// case. Dropping them loses no data.
-    pub(crate) stale: BTreeSet<(TableName, String)>,
+    pub(crate) stale: BTreeSet<(TableKey, String)>,
     /// The tables that get a unique index although a running version doesn't declare it. If
     /// existing rows violate the index, the sync continues without it.
-    pub(crate) early_constraints: BTreeSet<TableName>,
+    pub(crate) early_constraints: BTreeSet<TableKey>,
     /// Whether the plan must keep the existing indexes and constraints that `tables` doesn't
     /// declare.
     pub(crate) keeps_undeclared: bool,
@@ -182,7 +183,7 @@ pub(crate) struct Bridge {
     /// with the tenant column has replaced them.
     pub(crate) replaced_keys: Vec<ReplacedKey>,
     /// The tables without a struct that a later pass of this sync drops.
-    pub(crate) late_drops: BTreeSet<String>,
+    pub(crate) late_drops: BTreeSet<TableKey>,
     /// The keys and columns that a new foreign key can't refer to yet.
     pub(crate) unready: Vec<Unready>,
     /// The existing tables, or columns of them, that this sync drops in any pass.
@@ -204,22 +205,17 @@ impl Bridge {
         self.keeps_tables |= part.keeps_tables;
     }
 
-    /// Returns the definition that the table with this name gets in this pass.
-    pub(crate) fn table(&self, name: &TableName) -> Option<&Table> {
-        self.tables.iter().find(|table| table.full_name() == *name)
-    }
-
     /// Whether `column` is the old column of a finished rename in `table`.
-    pub(crate) fn is_stale(&self, table: &Table, column: &str) -> bool {
-        self.stale.contains(&(table.full_name(), column.to_lowercase()))
+    pub(crate) fn is_stale(&self, table: &TableKey, column: &str) -> bool {
+        self.stale.contains(&(table.clone(), column.to_lowercase()))
     }
 
     /// Returns the tasks to run in this pass, each with its table. The list ends after the first
     /// task that renames a table, because later tasks still refer to the old name.
-    pub(crate) fn due_tasks(&self) -> Vec<(&Task, &Table)> {
+    pub(crate) fn due_tasks(&self, naming: &Naming) -> Vec<(&Task, &Table)> {
         let mut due = Vec::new();
         for task in &self.tasks {
-            if let Some(table) = self.table(&task.table) {
+            if let Some(table) = naming.find(&self.tables, &task.key) {
                 due.push((task, table));
             }
             if matches!(task.action, Action::ReplaceAlias) {

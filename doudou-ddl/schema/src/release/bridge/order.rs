@@ -7,15 +7,16 @@ use std::collections::BTreeSet;
 
 use super::Bridge;
 use super::state::TableDiff;
-use crate::declared::{Column, IndexKey, Table, TableName};
+use crate::declared::{Column, IndexKey, Table};
+use crate::naming::TableKey;
 use crate::release::facts::Facts;
 use crate::release::model::difference::Verdict;
 use crate::release::model::expression::mentions;
 use crate::release::model::rule::Rule;
 use crate::release::model::transition::{Action, Task};
 
-/// A field, as the full name of its struct's table and its own name.
-pub(crate) type Field = (TableName, String);
+/// A field, as the key of its struct's table and its own name.
+pub(crate) type Field = (TableKey, String);
 
 /// The changes that a pass leaves to a later one, because a `fill` still reads what they destroy.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -25,13 +26,13 @@ pub(crate) struct Late {
     /// The columns without a field that stay, each with the name of its struct's table.
     pub(crate) columns: BTreeSet<Field>,
     /// The structs whose tables keep their partitions.
-    pub(crate) partitions: BTreeSet<TableName>,
+    pub(crate) partitions: BTreeSet<TableKey>,
     /// The fields whose columns keep their definitions.
     pub(crate) values: BTreeSet<Field>,
     /// The fields whose columns keep their names too.
     pub(crate) names: BTreeSet<Field>,
     /// The structs whose tables keep their names.
-    pub(crate) tables: BTreeSet<TableName>,
+    pub(crate) tables: BTreeSet<TableKey>,
 }
 
 impl Late {
@@ -44,14 +45,14 @@ impl Late {
 #[derive(Debug)]
 pub(crate) enum Unready {
     /// A primary key or a unique index that is postponed.
-    Key(TableName, Vec<String>, Verdict),
+    Key(TableKey, Vec<String>, Verdict),
     /// A column that lacks its values or its name.
     Column(Field),
 }
 
 impl<'a> TableDiff<'a> {
     fn field(&self, name: &str) -> Field {
-        (self.own.full_name(), name.to_owned())
+        (self.key(self.own), name.to_owned())
     }
 
     /// Returns `changed`, or else the present definition `old` if a `fill` must read that first.
@@ -80,7 +81,7 @@ impl<'a> TableDiff<'a> {
     }
 
     pub(super) fn keeps_old_table_name(&self) -> bool {
-        self.situation.late.tables.contains(&self.own.full_name())
+        self.situation.late.tables.contains(&self.key(self.own))
     }
 
     /// Whether a new index or constraint must wait for one of its columns, or for the table's new
@@ -126,7 +127,7 @@ impl<'a> TableDiff<'a> {
             });
             self.table.columns = columns.collect();
         }
-        if self.situation.late.partitions.contains(&self.own.full_name()) {
+        if self.situation.late.partitions.contains(&self.key(self.own)) {
             self.table.partition_by.clone_from(&self.actual.partition_by);
         }
     }
@@ -204,7 +205,7 @@ impl<'a> TableDiff<'a> {
 fn reads(task: &Task, other: &Task) -> bool {
     let column = &other.transition.target;
     match &task.action {
-        _ if task.table != other.table => task.reads(&other.table, column),
+        _ if task.key != other.key => task.reads(&other.key, &other.table.name, column),
         _ if task.transition.target == *column => false,
         Action::Fill(filling) | Action::RepairFill { filling, .. } => {
             filling.value.inputs.contains(column)
@@ -236,12 +237,11 @@ pub(super) fn order_tables(tasks: &mut Vec<Task>) {
     }
     let mut rest = std::mem::take(tasks);
     while !rest.is_empty() {
-        let waits = |task: &Task| {
-            rest.iter().any(|other| other.table != task.table && follows(task, other))
-        };
-        let mut tables = rest.chunk_by(|one, next| one.table == next.table);
-        match tables.find(|own| !own.iter().any(waits)).map(|own| own[0].table.clone()) {
-            Some(table) => tasks.extend(rest.extract_if(.., |task| task.table == table)),
+        let waits =
+            |task: &Task| rest.iter().any(|other| other.key != task.key && follows(task, other));
+        let mut tables = rest.chunk_by(|one, next| one.key == next.key);
+        match tables.find(|own| !own.iter().any(waits)).map(|own| own[0].key.clone()) {
+            Some(table) => tasks.extend(rest.extract_if(.., |task| task.key == table)),
             None => tasks.push(rest.remove(next_task(&rest))),
         }
     }
@@ -257,11 +257,11 @@ pub(super) fn await_parents(facts: &Facts, bridge: &mut Bridge) {
             let existing = facts.table_of(table).map_or(&[][..], |actual| &actual.foreign_keys);
             let keys = table.foreign_keys.extract_if(.., |key| match &unready {
                 Unready::Key(parent, columns, _) => {
-                    key.parent == *parent && key.references == *columns
+                    facts.naming.key(&key.parent) == *parent && key.references == *columns
                 }
                 Unready::Column((parent, column)) => {
                     let mut same = existing.iter().filter(|old| old.columns == key.columns);
-                    key.parent == *parent
+                    facts.naming.key(&key.parent) == *parent
                         && key.references.contains(column)
                         && !same.any(|old| old.references == key.references)
                 }
@@ -273,7 +273,8 @@ pub(super) fn await_parents(facts: &Facts, bridge: &mut Bridge) {
             for key in keys.collect::<Vec<_>>() {
                 let change = format!("add the {}", Rule::Foreign(&key).text());
                 bridge.differences.retain(|other| {
-                    other.change != change || other.table != table.full_name().to_string()
+                    other.change != change
+                        || facts.naming.parse(&other.table) != facts.naming.of(table)
                 });
                 bridge.note(table, change, verdict.clone());
             }

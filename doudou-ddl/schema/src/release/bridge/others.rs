@@ -21,7 +21,7 @@ impl<'a> TableDiff<'a> {
         self.situation
             .facts
             .unmanaged_objects
-            .get(&self.actual.full_name())
+            .get(&self.key(self.actual))
             .map_or(&[], Vec::as_slice)
     }
 

@@ -150,7 +150,9 @@ impl<'a> TableDiff<'a> {
     /// Whether a foreign key of any struct refers to this field.
     fn is_referenced_field(&self, field: &Column) -> bool {
         let mut keys = self.situation.facts.wanted.iter().flat_map(|table| &table.foreign_keys);
-        keys.any(|key| key.parent == self.own.full_name() && key.references.contains(&field.name))
+        keys.any(|key| {
+            key.references.contains(&field.name) && self.situation.facts.refers_to(key, self.own)
+        })
     }
 
     /// Whether a generated column or the partitioning of the existing table reads `column`.
@@ -238,7 +240,7 @@ impl<'a> TableDiff<'a> {
             }
             // The old column is left out of the planned table, and may be dropped without a flag.
             Stage::Closed => {
-                self.bridge.stale.insert((self.table.full_name(), old.name.to_lowercase()));
+                self.bridge.stale.insert((self.key(&self.table), old.name.to_lowercase()));
                 self.forget_rename(own, new, transition);
             }
         }

@@ -68,7 +68,7 @@ impl<'a> TableDiff<'a> {
             && (difference.verdict == Verdict::Next || difference.is_pending())
         {
             let columns = key.columns().map(str::to_owned).collect();
-            let key = Unready::Key(self.own.full_name(), columns, difference.verdict.clone());
+            let key = Unready::Key(self.key(self.own), columns, difference.verdict.clone());
             self.bridge.unready.push(key);
         }
     }
@@ -82,12 +82,8 @@ impl<'a> TableDiff<'a> {
             twin.or(former).unwrap_or(name).to_owned()
         };
         let table = |name: &str| {
-            let parent = self
-                .situation
-                .facts
-                .wanted
-                .iter()
-                .find(|table| table.full_name().to_string() == name);
+            let facts = self.situation.facts;
+            let parent = facts.struct_of(&facts.naming.parse(name));
             parent.and_then(former_name).map_or(name.to_owned(), |former| former.to_string())
         };
         [rule.text(), rule.text_with(&column, &table)]
@@ -271,7 +267,9 @@ impl<'a> TableDiff<'a> {
             ),
             _ => sentence(&violating, "fails to write a duplicate"),
         };
-        self.bridge.early_constraints.extend(is_early.then(|| self.table.full_name()));
+        if is_early {
+            self.bridge.early_constraints.insert(self.key(&self.table));
+        }
         let cost = if let Rule::Index(_) = rule { cost::SCANS } else { self.validation_cost() };
         let difference = self.note(change, verdict.clone()).costs(cost);
         difference.states(format!("only the struct has the {}", texts[0]));

@@ -5,6 +5,7 @@ use crate::Kind;
 use crate::capacity::Capacity;
 use crate::declared::{Column, Table};
 use crate::dialect::Health;
+use crate::naming::TableKey;
 use crate::release::model::difference::{Difference, Verdict, cost};
 use crate::release::model::reads::Reads;
 use crate::release::model::transition::{Action, Stage, Task, Transition};
@@ -101,6 +102,17 @@ impl<'a> TableDiff<'a> {
             .any(|field| field.name == name || field.renamed_from.as_deref() == Some(name))
     }
 
+    /// Returns the key of the struct, of its existing table or of the planned one. They differ during
+    /// a rename.
+    pub(super) fn key(&self, table: &Table) -> TableKey {
+        self.situation.facts.naming.of(table)
+    }
+
+    /// Whether the existing table still has a former name of the struct.
+    pub(super) fn has_former_name(&self) -> bool {
+        self.key(self.actual) != self.key(self.own)
+    }
+
     pub(super) fn kind(&self) -> Kind {
         self.situation.facts.kind
     }
@@ -167,7 +179,8 @@ impl<'a> TableDiff<'a> {
         if self.situation.has_steps {
             return Some(Verdict::Next);
         }
-        let reason = self.situation.obstacles.get(&ObstacleKey::new(&self.table, column))?;
+        let reason =
+            self.situation.obstacles.get(&ObstacleKey::new(self.key(&self.table), column))?;
         Some(Verdict::Left(reason.clone()))
     }
 
@@ -219,6 +232,7 @@ impl<'a> TableDiff<'a> {
 
         self.bridge.tasks.push(Task {
             table: self.table.full_name(),
+            key: self.key(&self.table),
             transition,
             action,
             precedes,

@@ -113,7 +113,7 @@ impl<'a> TableDiff<'a> {
         }
         if matches!(action, Action::Forget) {
             remove_column(table, dropped);
-            self.bridge.stale.insert((table.full_name(), dropped.to_lowercase()));
+            self.bridge.stale.insert((self.key(table), dropped.to_lowercase()));
         }
         Some(action)
     }

@@ -164,7 +164,7 @@ impl TableDiff<'_> {
         if is_known
             || field.fill.is_some()
             || field.renamed_from.is_some()
-            || self.own.name != self.actual.name
+            || self.has_former_name()
         {
             return None;
         }

@@ -7,27 +7,19 @@ use super::state::TableDiff;
 use super::superseded::superseded;
 use super::{Bridge, Role, Situation};
 use crate::declared::{Column, ForeignKey, Table, TableName, Type};
-use crate::matching::{self, Case, Name};
+use crate::matching;
 use crate::release::facts::Facts;
 use crate::release::model::difference::{Verdict, cost};
 use crate::release::model::meaning;
 use crate::release::model::transition::{Action, Purpose, Stage, Transition};
-use crate::release::model::usage::former_name;
+
 use crate::storage::Storage as _;
 
 /// Returns the table definitions that all running versions can use now, and the verdict on each
 /// difference between the structs and the existing tables.
 pub(crate) fn bridge(situation: &Situation<'_>) -> Bridge {
-    let Facts { kind, wanted, actual, .. } = situation.facts;
-    let text = |name: TableName| name.to_string();
-    let names: Vec<_> =
-        wanted.iter().map(|own| (text(own.full_name()), former_name(own).map(text))).collect();
-    let names: Vec<_> =
-        names.iter().map(|(name, former)| Name::new(name, former.as_ref())).collect();
-    let existing: Vec<_> = actual.iter().map(|table| text(table.full_name())).collect();
-    let existing: Vec<_> = existing.iter().map(String::as_str).collect();
-    let sources = matching::Tables::pair(&names, &existing, Case::Sensitive).sources;
-
+    let Facts { kind, naming, wanted, actual, .. } = situation.facts;
+    let sources = matching::Tables::pair_declared(naming, wanted, actual).sources;
     let mut bridge = Bridge::default();
     let mut former_names = HashMap::new();
     for ((own, source), successor) in wanted.iter().zip(&sources).zip(&situation.successors) {
@@ -37,31 +29,21 @@ pub(crate) fn bridge(situation: &Situation<'_>) -> Bridge {
             (Some(actual), None) => TableDiff::new(situation, own, actual).compare(),
             (None, None) => create(situation, own),
         };
-        if let Some(table) = part.tables.first().or(source).filter(|table| table.name != own.name) {
-            former_names.insert(own.full_name(), table.name.clone());
+        if let Some(table) = part.tables.first().or(source)
+            && !situation.facts.is_same(table, own)
+        {
+            former_names.insert(naming.of(own), table.name.clone());
         }
         bridge.append(part);
     }
     let paired: BTreeSet<_> = sources.into_iter().flatten().collect();
-    for (_, table) in
-        actual.iter().enumerate().filter(|(at, _)| situation.prunes && !paired.contains(at))
-    {
-        let mut readers = situation.readers.clone();
-        readers.retain(|version| version.tables.contains_key(&text(table.full_name())));
-        let mut verdict = Verdict::waits(&readers).unwrap_or(Verdict::Now);
-        if verdict == Verdict::Now {
-            bridge.drops.push((table.full_name(), None));
-        }
-        if verdict == Verdict::Now && situation.late.table_drops {
-            verdict = Verdict::Next;
-            bridge.late_drops.insert(text(table.full_name()));
-        }
-        bridge.keeps_tables |= verdict != Verdict::Now;
-        bridge.note(table, "drop the table".to_owned(), verdict);
+    if situation.prunes {
+        let unpaired = (0..actual.len()).filter(|at| !paired.contains(at));
+        drop_tables(situation, &unpaired.map(|at| &actual[at]).collect::<Vec<_>>(), &mut bridge);
     }
     super::order::await_parents(situation.facts, &mut bridge);
     for key in bridge.tables.iter_mut().flat_map(|table| &mut table.foreign_keys) {
-        if let Some(name) = former_names.get(&key.parent) {
+        if let Some(name) = former_names.get(&naming.key(&key.parent)) {
             key.parent.name.clone_from(name);
         }
     }
@@ -76,6 +58,38 @@ pub(crate) fn bridge(situation: &Situation<'_>) -> Bridge {
         share_labels(&mut bridge.tables);
     }
     bridge
+}
+
+/// Decides on dropping the tables without a struct. They may refer to each other, so all of them
+/// stay while one is in use.
+fn drop_tables(situation: &Situation<'_>, tables: &[&Table], bridge: &mut Bridge) {
+    let naming = &situation.facts.naming;
+    let readers_of = |tables: &[&Table]| {
+        let mut readers = situation.readers.clone();
+        readers.retain(|version| tables.iter().any(|table| version.tables.has(&naming.of(table))));
+        readers
+    };
+    let waits_for_any = Verdict::waits(&readers_of(tables));
+
+    for table in tables {
+        let mut caution = None;
+        let verdict = if let Some(waits) = Verdict::waits(&readers_of(&[table])) {
+            waits
+        } else if let Some(waits) = &waits_for_any {
+            caution = Some("it is unused, but tables are dropped together; to drop it now, name only it with `--drop-table`".to_owned());
+            waits.clone()
+        } else if situation.late.table_drops {
+            bridge.late_drops.insert(naming.of(table));
+            Verdict::Next
+        } else {
+            Verdict::Now
+        };
+        if waits_for_any.is_none() {
+            bridge.drops.push((table.full_name(), None));
+        }
+        bridge.keeps_tables |= verdict != Verdict::Now;
+        bridge.note(table, "drop the table".to_owned(), verdict).caution = caution;
+    }
 }
 
 impl TableDiff<'_> {
@@ -160,7 +174,8 @@ impl TableDiff<'_> {
 fn declare_retyped_keys(facts: &Facts, bridge: &mut Bridge) {
     let holds = |table: &Table, name: &str| Some(facts.kind.capacity(table, table.column(name)?));
     let is_retyped = |key: &&ForeignKey| {
-        let forms = bridge.table(&key.parent).and_then(|new| Some((facts.table_of(new)?, new)));
+        let parent = facts.naming.find(&bridge.tables, &facts.naming.key(&key.parent));
+        let forms = parent.and_then(|new| Some((facts.table_of(new)?, new)));
         forms.is_some_and(|(old, new)| {
             let mut types =
                 key.references.iter().filter_map(|name| holds(old, name).zip(holds(new, name)));

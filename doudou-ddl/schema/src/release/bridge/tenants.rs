@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 use super::state::TableDiff;
 use super::{Bridge, Situation};
 use crate::declared::{Column, IndexKind, Table};
+use crate::naming::Naming;
 use crate::plan::options::{KeyKind, ReplacedKey};
+use crate::release::facts::Facts;
 use crate::release::model::difference::{Verdict, cost};
 use crate::release::model::rule::Rule;
 use crate::release::model::version::Version;
@@ -16,13 +18,13 @@ use crate::release::model::version::Version;
 /// That is the table which the tenant column references or, without such a foreign key, the table
 /// whose own tenant column is auto-incremented.
 pub(crate) fn table_of_tenants<'a>(
-    tables: &'a [Table],
+    facts: &'a Facts,
     own: &Table,
 ) -> Option<(&'a Table, &'a Column)> {
     let tenant = own.tenant()?;
-    let mut others = tables.iter().filter(|table| table.full_name() != own.full_name());
+    let mut others = facts.wanted.iter().filter(|table| !facts.is_same(table, own));
     if let Some(key) = own.foreign_keys.iter().find(|key| key.columns == [&*tenant.name]) {
-        let parent = others.find(|table| table.full_name() == key.parent)?;
+        let parent = others.find(|table| facts.refers_to(key, table))?;
         return Some((parent, parent.column(&key.references[0])?));
     }
     others.find_map(|table| {
@@ -74,10 +76,11 @@ impl TableDiff<'_> {
 /// A service otherwise keeps undeclared indexes, and an old unique index would enforce uniqueness
 /// across all tenants.
 pub(super) fn replace_keys(situation: &Situation<'_>, bridge: &mut Bridge) {
+    let naming = &situation.facts.naming;
     for own in &situation.facts.wanted {
         let Some(tenant) = own.tenant() else { continue };
         let (Some(actual), Some(planned)) =
-            (situation.facts.table_of(own), bridge.table(&own.full_name()))
+            (situation.facts.table_of(own), naming.find(&bridge.tables, &naming.of(own)))
         else {
             continue;
         };
@@ -98,24 +101,27 @@ pub(super) fn replace_keys(situation: &Situation<'_>, bridge: &mut Bridge) {
             (is_adopting || old.restricts() && situation.facts.records.versions.iter().any(has_it))
                 && !situation.running.iter().any(needs_it)
                 && Rule::all(planned)
-                    .any(|new| adds_tenant(own, *old, new) && succeeds(own, *old, new))
+                    .any(|new| adds_tenant(own, *old, new) && succeeds(naming, own, *old, new))
         };
         let (replaced, kept): (Vec<_>, Vec<_>) =
             Rule::all(actual).filter(|old| !declared.contains(&old.text())).partition(is_replaced);
         // The migration drops every undeclared index or foreign key that has the same kind and
         // columns as an entry of `replaced_keys`; names aren't compared. So leave out an entry that
         // would also match a key that must stay.
-        let kept: Vec<_> = kept.into_iter().filter_map(|rule| identify(actual, rule)).collect();
-        let replaced = replaced.into_iter().filter_map(|rule| identify(actual, rule));
+        let kept: Vec<_> =
+            kept.into_iter().filter_map(|rule| identify(naming, actual, rule)).collect();
+        let replaced = replaced.into_iter().filter_map(|rule| identify(naming, actual, rule));
         bridge.replaced_keys.extend(replaced.filter(|key| !kept.contains(key)));
     }
 }
 
 /// Whether the index or foreign key `new`, which includes the tenant column, can replace `old`
 /// within each tenant.
-fn succeeds(table: &Table, old: Rule<'_>, new: Rule<'_>) -> bool {
+fn succeeds(naming: &Naming, table: &Table, old: Rule<'_>, new: Rule<'_>) -> bool {
     match (old, new) {
-        (Rule::Foreign(old), Rule::Foreign(new)) => old.parent == new.parent,
+        (Rule::Foreign(old), Rule::Foreign(new)) => {
+            naming.key(&old.parent) == naming.key(&new.parent)
+        }
         (Rule::Index(old), Rule::Index(new)) if old.kind == IndexKind::Unique => {
             new.kind <= old.kind
         }
@@ -136,7 +142,7 @@ fn succeeds(table: &Table, old: Rule<'_>, new: Rule<'_>) -> bool {
     }
 }
 
-fn identify(table: &Table, rule: Rule<'_>) -> Option<ReplacedKey> {
+fn identify(naming: &Naming, table: &Table, rule: Rule<'_>) -> Option<ReplacedKey> {
     let kind = match rule {
         Rule::Index(index) if index.kind != IndexKind::Primary => {
             KeyKind::Index { is_unique: rule.restricts() }
@@ -145,5 +151,5 @@ fn identify(table: &Table, rule: Rule<'_>) -> Option<ReplacedKey> {
         _ => return None,
     };
     let columns = table.columns.iter().map(|column| (column.name.clone(), rule.uses(&column.name)));
-    Some(ReplacedKey { table: table.full_name().to_string(), kind, columns: columns.collect() })
+    Some(ReplacedKey { table: naming.of(table), kind, columns: columns.collect() })
 }

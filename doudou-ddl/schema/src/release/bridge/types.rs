@@ -157,10 +157,10 @@ impl TableDiff<'_> {
 
     fn is_fixed_by_view(&self) -> bool {
         self.kind().views_fix_types()
-            && self
-                .transitions
-                .iter()
-                .any(|transition| transition.is_alias() && transition.target != self.actual.name)
+            && self.transitions.iter().any(|transition| {
+                transition.is_alias()
+                    && transition.view_key(&self.situation.facts.naming) != self.key(self.actual)
+            })
     }
 
     /// Adds the change that widens a column's type, with a warning about running versions that
@@ -194,8 +194,9 @@ impl TableDiff<'_> {
 
     fn is_in_foreign_key(&self, column: &str) -> bool {
         let all = self.situation.facts.actual.iter().flat_map(|table| &table.foreign_keys);
-        let referenced =
-            all.filter(|key| key.parent == self.actual.full_name()).flat_map(|key| &key.references);
+        let referenced = all
+            .filter(|key| self.situation.facts.refers_to(key, self.actual))
+            .flat_map(|key| &key.references);
         self.actual
             .foreign_keys
             .iter()

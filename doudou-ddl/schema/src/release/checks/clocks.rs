@@ -34,7 +34,7 @@ pub(super) async fn double_shift(Review { connection, pass, .. }: Review<'_>) ->
 pub(super) async fn writers_zone(Review { connection, pass, .. }: Review<'_>) -> Findings {
     let mut findings = Vec::new();
     for (task, Formula { column, sql, .. }) in formulas(&pass.survey) {
-        let field = pass.survey.bridge.table(&task.table).and_then(|table| table.column(column));
+        let field = pass.survey.planned(&task.key).and_then(|table| table.column(column));
         let is_instant = field.is_some_and(|field| field.ty == Type::Instant);
         if task.transition.has_trigger
             && connection.wrong_conversion(sql).is_none()

@@ -8,10 +8,15 @@ use crate::release::model::removal::Removal;
 
 /// Finds the drops that are allowed only by a name that allows a column's drop too.
 pub(super) async fn ambiguous(Review { release, pass, .. }: Review<'_>) -> Findings {
+    let naming = pass.survey.naming();
     let mut findings = Vec::new();
     for (table, change) in pass.plan.changes_by_table() {
         let [short, full] = change.paths(table);
-        if change.has_namesake && change.is_permitted && !release.names_drop(&full) {
+        let [_, part_with_kind] = change.parts();
+        if change.has_namesake
+            && change.is_permitted
+            && !release.names_drop(naming, &naming.parse(table), &part_with_kind)
+        {
             findings.push(Finding::of_sync(format!(
                 "`--allow-drop={short}` names both a column and the {}; write `{full}` for that",
                 change.object()

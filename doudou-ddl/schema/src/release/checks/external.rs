@@ -4,7 +4,7 @@ use super::{Findings, Review};
 use crate::declared::TableName;
 use crate::declared::names::same_name;
 use crate::is_required;
-use crate::matching::is_listed;
+
 use crate::plan::Object;
 use crate::release::Mode;
 use crate::release::model::finding::Finding;
@@ -28,14 +28,16 @@ pub(super) async fn reached(Review { release, connection, pass, .. }: Review<'_>
     }
     let text = "another program owns it, but this sync would change its foreign key or the type of \
                 its column";
-    let table = reached.into_iter().find(|table| release.is_external(table));
+    let naming = pass.survey.naming();
+    let table = reached.into_iter().find(|table| release.is_external(naming, &naming.parse(table)));
     Ok(table.into_iter().map(|table| Finding::of_table(table, text)).collect())
 }
 
 /// Finds the entries that name nothing. The table that was meant would be migrated.
 pub(super) async fn unknown(Review { release, connection, .. }: Review<'_>) -> Findings {
+    let naming = connection.naming();
     let names = |pattern: &String, table: &str| {
-        is_listed(std::slice::from_ref(pattern), &release.options.prefix, table)
+        naming.is_listed(std::slice::from_ref(pattern), &release.options.prefix, table)
     };
     let mut entries: Vec<_> =
         release.external_tables.iter().filter(|entry| !entry.contains('*')).collect();
@@ -68,8 +70,7 @@ pub(super) async fn omitted(Review { release, pass, .. }: Review<'_>) -> Finding
     let facts = &pass.survey.facts;
     let mut findings = Vec::new();
     for own in &facts.wanted {
-        let table = own.full_name().to_string();
-        if !release.is_external(&table) {
+        if !release.is_external(&facts.naming, &facts.naming.of(own)) {
             continue;
         }
         let Some(actual) = facts.table_of(own) else { continue };
@@ -84,7 +85,7 @@ pub(super) async fn omitted(Review { release, pass, .. }: Review<'_>) -> Finding
                  with DB_SYNC=off; add the field, or `#[dd(view)]` if the service only reads",
                 column.name
             );
-            findings.push(Finding::of_table(table.clone(), text));
+            findings.push(Finding::of_table(own.full_name(), text));
         }
     }
     Ok(findings)

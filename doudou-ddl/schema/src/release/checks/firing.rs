@@ -14,8 +14,7 @@ pub(super) async fn by_backfills(Review { release, connection, pass, .. }: Revie
     let dialect = connection.dialect();
     for task in &survey.bridge.tasks {
         let planned = survey
-            .bridge
-            .table(&task.table)
+            .planned(&task.key)
             .filter(|_| matches!(task.action, Action::Copy | Action::Fill(_)));
         let Some(actual) = planned.and_then(|table| survey.facts.table_of(table)) else {
             continue;

@@ -8,6 +8,7 @@ mod drops;
 mod external;
 mod firing;
 mod hidden_code;
+mod letter_case;
 mod logins;
 mod lookalikes;
 mod planner;

@@ -8,10 +8,12 @@ use crate::release::model::finding::Finding;
 
 pub(super) async fn forgotten(Review { release, pass, .. }: Review<'_>) -> Findings {
     let Some(prefix) = &release.unused_prefix else { return Ok(Vec::new()) };
-    let kept = pass.plan.kept.iter().filter_map(|kept| kept.table.strip_prefix(prefix));
-    let kept: HashSet<_> = kept.collect();
+    let naming = pass.survey.naming();
+    let kept: HashSet<_> = pass.plan.kept.iter().map(|kept| naming.parse(&kept.table)).collect();
     let created = pass.plan.statements.iter().filter(|one| one.effect() == Effect::Create);
-    let twins = created.map(|statement| &*statement.table).filter(|table| kept.contains(table));
+    let twins = created
+        .map(|statement| &*statement.table)
+        .filter(|table| kept.contains(&naming.parse(&format!("{prefix}{table}"))));
     let describe = |table| {
         let text = format!(
             "this creates a second set of tables: `{table}` beside `{prefix}{table}`; add `--pre` \

@@ -10,10 +10,12 @@ pub(super) fn retargeted(_: &Release, Survey { facts, .. }: &Survey) -> Vec<Find
         let Some(actual) = facts.table_of(own) else { continue };
         for key in &own.foreign_keys {
             let mut existing = actual.foreign_keys.iter().filter(|old| old.columns == key.columns);
-            let Some(old) = existing.find(|old| old.parent == key.parent) else { continue };
-            let parent = || facts.wanted.iter().find(|parent| parent.full_name() == key.parent);
+            let parent = facts.naming.key(&key.parent);
+            let Some(old) = existing.find(|old| facts.naming.key(&old.parent) == parent) else {
+                continue;
+            };
             if old.references != key.references
-                && parent().is_some_and(|parent| !is_renamed(parent, old, key))
+                && facts.struct_of(&parent).is_some_and(|parent| !is_renamed(parent, old, key))
             {
                 let [columns, from, to] = [&key.columns, &old.references, &key.references]
                     .map(|names| names.join("`, `"));

@@ -4,8 +4,8 @@
 //! give a wrong result.
 
 use super::{
-    Check, Levels, Phase, Test, clocks, drops, external, firing, hidden_code, logins, lookalikes,
-    planner, prefix, references, sources, unreadable, values, variants, verdicts,
+    Check, Levels, Phase, Test, clocks, drops, external, firing, hidden_code, letter_case, logins,
+    lookalikes, planner, prefix, references, sources, unreadable, values, variants, verdicts,
 };
 use crate::release::model::finding::Level;
 
@@ -69,6 +69,13 @@ pub(super) const CHECKS: &[Check] = &[
         command: WARNING,
         service: WARNING,
         test: Test::Database(Phase::Survey, |review| Box::pin(external::unknown(review))),
+    },
+    Check {
+        name: "letter-case",
+        finds: "A table whose name differs from that of a struct's table only in letter case.",
+        command: WARNING,
+        service: WARNING,
+        test: Test::Database(Phase::Survey, |review| Box::pin(letter_case::twins(review))),
     },
     Check {
         name: "omitted-external-column",

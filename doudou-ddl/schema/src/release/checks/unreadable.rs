@@ -31,7 +31,7 @@ pub(super) async fn in_rows(Review { release, connection, pass, .. }: Review<'_>
         };
         let query = format!("SELECT count(*) FROM {} WHERE {condition}", dialect.table(table));
         if let Some(rows @ 1..) = connection.count(&query).await? {
-            let advice = if release.is_external(&difference.table) {
+            let advice = if difference.is_external {
                 release.external_advice()
             } else {
                 format!("run the version that wrote them, change those rows, or {field_advice}")

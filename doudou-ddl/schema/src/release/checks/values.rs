@@ -7,7 +7,7 @@ use crate::is_required;
 use crate::plan::{Change, Edit, Object};
 use crate::release::Survey;
 use crate::release::model::finding::Finding;
-use crate::release::model::usage::{default_text, former_name};
+use crate::release::model::usage::default_text;
 
 pub(super) async fn invented(Review { pass, changed_tables, .. }: Review<'_>) -> Findings {
     let mut findings = Vec::new();
@@ -30,7 +30,7 @@ pub(super) async fn invented(Review { pass, changed_tables, .. }: Review<'_>) ->
 /// Finds the new columns whose zero the field may not read. An empty table isn't refused, but the
 /// next database may have rows.
 pub(super) async fn unreadable(Review { release, connection, pass, .. }: Review<'_>) -> Findings {
-    let mut added = fills(&pass.plan, release.tables());
+    let mut added = fills(pass.survey.naming(), &pass.plan, release.tables());
     added.retain(|fill| !fill.is_readable(connection.kind(), &release.options.reads_zero));
     Ok(added.iter().map(|fill| Finding::of_sync(fill.to_string())).collect())
 }
@@ -45,8 +45,10 @@ pub(super) fn without_value<'a>(
     let (Object::Column(column), Edit::Add(_)) = (change.object(), &change.edit) else {
         return None;
     };
-    let name = planned.full_name();
-    let is_own = |own: &&Table| own.full_name() == name || former_name(own).as_ref() == Some(&name);
+    let naming = survey.naming();
+    let key = naming.of(planned);
+    let is_own =
+        |own: &&Table| naming.of(own) == key || naming.former(own).next().as_ref() == Some(&key);
     let own = survey.facts.wanted.iter().find(is_own)?;
     let field = own.column(column)?;
     let lacks_value =

@@ -1,6 +1,7 @@
 //! Resolves `rename_from`: chooses which former names of tables and columns apply to this database.
 
 use crate::declared::Table;
+use crate::naming::Naming;
 use crate::release::model::version::Version;
 use crate::release::records::store::Records;
 
@@ -16,15 +17,15 @@ pub(crate) fn has_history(table: &Table) -> bool {
 
 /// Where a `rename_from` lists several former names, selects the most recent one that exists in the
 /// database.
-pub(crate) fn choose_former_names(tables: &mut [Table], actual: &[Table]) {
+pub(crate) fn choose_former_names(naming: &Naming, tables: &mut [Table], actual: &[Table]) {
     fn choose(former: &mut Option<String>, earlier: &[String], exists: impl Fn(&str) -> bool) {
         let found = former.iter().chain(earlier).find(|name| exists(name)).cloned();
         *former = found.or(former.take());
     }
+    let actual = naming.index(actual);
     for table in tables.iter_mut().filter(|table| has_history(table)) {
-        let find = |name: &str| {
-            actual.iter().find(|other| other.name == name && other.namespace == table.namespace)
-        };
+        let namespace = table.namespace.as_deref();
+        let find = |name: &str| actual.get(&naming.key_in(namespace, name));
         choose(&mut table.renamed_from, &table.earlier_names, |name| find(name).is_some());
         let Some(existing) = find(&table.name).or_else(|| find(table.renamed_from.as_ref()?))
         else {
@@ -40,39 +41,33 @@ pub(crate) fn choose_former_names(tables: &mut [Table], actual: &[Table]) {
 
 /// Restores the former name of each table whose rename is unfinished, both in `tables` and in the
 /// recorded versions. Their structs may no longer have the `rename_from`.
-pub(crate) fn recall_renames(tables: &mut [Table], records: &mut Records) {
-    for table in tables {
-        let namespace =
-            table.namespace.as_ref().map_or(String::new(), |namespace| format!("{namespace}."));
-        let aliases = records.transitions.iter().filter(|transition| transition.is_alias());
-        let mut former = aliases
-            .filter(|transition| transition.target == table.name)
-            .filter_map(|transition| transition.table.strip_prefix(&namespace));
-        if let Some(former) = former.next() {
+pub(crate) fn recall_renames(naming: &Naming, tables: &mut [Table], records: &mut Records) {
+    for alias in records.transitions.iter().filter(|transition| transition.is_alias()) {
+        let view = alias.view_key(naming);
+        if let Some(table) = tables.iter_mut().find(|table| naming.of(table) == view) {
+            let former = alias.table.rsplit_once('.').map_or(&*alias.table, |(_, name)| name);
             table.renamed_from = Some(former.to_owned());
         }
-    }
-    for transition in records.transitions.iter().filter(|transition| transition.is_alias()) {
-        let namespace = transition.table.trim_end_matches(|letter| letter != '.');
-        let view = format!("{namespace}{}", transition.target);
-        for used in records.versions.iter_mut().filter_map(|version| version.tables.get_mut(&view))
-        {
-            used.earlier_names.push(transition.table.clone());
+        for version in &mut records.versions {
+            version.tables.add_former_name(&view, &alias.table);
         }
     }
 }
 
 /// Adds a `rename_from` that reverses each rename made by a version from another branch, so that a
 /// development database follows the checked-out branch.
-pub(crate) fn undo_renames(tables: &mut [Table], versions: &[Version]) {
-    let names: Vec<_> = tables.iter().map(|table| table.name.clone()).collect();
+pub(crate) fn undo_renames(naming: &Naming, tables: &mut [Table], versions: &[Version]) {
+    let declared: Vec<_> = tables.iter().map(|table| naming.of(table)).collect();
     for table in tables {
         let columns: Vec<_> = table.columns.iter().map(|column| column.name.clone()).collect();
         for used in
             versions.iter().rev().filter_map(|version| version.table(table)).collect::<Vec<_>>()
         {
-            if table.namespace.is_none() && !names.contains(&used.name) {
-                table.renamed_from.get_or_insert_with(|| used.name.clone());
+            let key = naming.parse(&used.name);
+            // A `rename_from` stays within the table's namespace.
+            let name = used.name.rsplit_once('.').map_or(&*used.name, |(_, name)| name);
+            if !declared.contains(&key) && naming.beside(table, name) == key {
+                table.renamed_from.get_or_insert_with(|| name.to_owned());
             }
             for other in used.columns.iter().filter(|other| !columns.contains(&other.name)) {
                 let former = table

@@ -23,14 +23,9 @@ pub(crate) fn is_local_instant(connection: &Connection, field: &Column, table: &
 impl Release {
     /// Gives each such field the type of its column.
     pub(super) fn fit_local_times(&self, connection: &Connection, facts: &mut Facts) {
-        let Facts { kind, wanted, actual, .. } = facts;
-        for own in
-            wanted.iter_mut().filter(|table| self.is_external(&table.full_name().to_string()))
-        {
-            let Some(table) = actual.iter().find(|table| table.full_name() == own.full_name())
-            else {
-                continue;
-            };
+        let Facts { kind, naming, wanted, actual, .. } = facts;
+        for own in wanted.iter_mut().filter(|table| self.is_external(naming, &naming.of(table))) {
+            let Some(table) = naming.find(actual, &naming.of(own)) else { continue };
             for field in
                 own.columns.iter_mut().filter(|field| is_local_instant(connection, field, table))
             {

@@ -6,23 +6,25 @@
 
 pub(crate) mod former;
 pub(crate) mod local_times;
+mod parents;
 mod triggers;
 pub(crate) mod unmanaged_objects;
 pub(crate) mod visibility;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::mem::discriminant;
 
 use self::unmanaged_objects::UnmanagedObject;
 use crate::capacity::Capacity;
-use crate::declared::{Column, IndexKind, Table, TableName};
+use crate::declared::{Column, Described, ForeignKey, IndexKind, Table, TableName};
 use crate::dialect::Health;
 use crate::matching::{Fate, Name, Scope};
+use crate::naming::{Naming, TableKey, parse_name};
 use crate::plan::Error;
 use crate::release::model::expression::mentions;
 use crate::release::model::meaning::{self, Aspect};
 use crate::release::model::transition::{Stage, Transition};
-use crate::release::model::usage::{former_name, former_names, without_history};
+use crate::release::model::usage::without_history;
 use crate::release::records::store::{self, Records};
 use crate::release::{Mode, Release, Role};
 use crate::storage::Storage as _;
@@ -32,12 +34,16 @@ use crate::{Connection, Kind};
 #[derive(Debug, Clone)]
 pub(crate) struct Facts {
     pub(crate) kind: Kind,
+    pub(crate) naming: Naming,
     pub(crate) records: Records,
     /// The tables that the structs declare. Where `rename_from` lists several names, the one that
     /// applies to this database has been chosen.
     pub(crate) wanted: Vec<Table>,
-    /// The existing tables that match a struct, and those that are to be dropped.
+    /// The existing tables that match a struct, and those that are to be dropped. Set them with
+    /// [`set_actual`](Self::set_actual).
     pub(crate) actual: Vec<Table>,
+    /// The position of each table in `actual`.
+    positions: HashMap<TableKey, usize>,
     /// The numbers of the transitions whose stored record still has a former name of their table. The
     /// copies in `records` already have the current name.
     pub(crate) moved: BTreeSet<u32>,
@@ -45,7 +51,7 @@ pub(crate) struct Facts {
     pub(crate) faults: HashMap<u32, Health>,
     /// The unmanaged triggers, views and other objects of each table that may be renamed, lose or
     /// gain a column, or get a doudou trigger.
-    pub(crate) unmanaged_objects: HashMap<TableName, Vec<UnmanagedObject>>,
+    pub(crate) unmanaged_objects: HashMap<TableKey, Vec<UnmanagedObject>>,
     /// The names of the views and stored routines in lower case, if a backfill may be due.
     pub(crate) code: BTreeSet<String>,
     /// Whether reading the tables was skipped because there is nothing to decide. Only the records
@@ -55,12 +61,14 @@ pub(crate) struct Facts {
 
 impl Facts {
     /// Creates the facts with only the records and the structs, and nothing from the tables yet.
-    pub(crate) fn new(kind: Kind, records: Records, wanted: Vec<Table>) -> Self {
+    pub(crate) fn new(kind: Kind, naming: Naming, records: Records, wanted: Vec<Table>) -> Self {
         Self {
             kind,
+            naming,
             records,
             wanted,
             actual: Vec::new(),
+            positions: HashMap::new(),
             moved: BTreeSet::new(),
             faults: HashMap::new(),
             unmanaged_objects: HashMap::new(),
@@ -69,14 +77,44 @@ impl Facts {
         }
     }
 
+    pub(crate) fn set_actual(&mut self, tables: Vec<Table>) {
+        self.positions = tables.iter().map(|table| self.naming.of(table)).zip(0..).collect();
+        self.actual = tables;
+    }
+
+    /// Returns the existing table with this key.
+    pub(crate) fn existing(&self, key: &TableKey) -> Option<&Table> {
+        self.positions.get(key).map(|at| &self.actual[*at])
+    }
+
     /// Returns the existing table of a struct, under its present or its former name.
     pub(crate) fn table_of(&self, own: &Table) -> Option<&Table> {
-        let find = |name: TableName| {
-            self.actual
-                .iter()
-                .find(|table| table.name == name.name && table.namespace == name.namespace)
-        };
-        find(own.full_name()).or_else(|| find(former_name(own)?))
+        self.position_of(own).map(|at| &self.actual[at])
+    }
+
+    fn position_of(&self, own: &Table) -> Option<usize> {
+        let present = self.positions.get(&self.naming.of(own));
+        present.or_else(|| self.positions.get(&self.naming.former(own).next()?)).copied()
+    }
+
+    /// Returns the struct whose table has this key.
+    pub(crate) fn struct_of(&self, key: &TableKey) -> Option<&Table> {
+        self.naming.find(&self.wanted, key)
+    }
+
+    /// Returns the struct of the table that a foreign key refers to.
+    pub(crate) fn parent_of(&self, key: &ForeignKey) -> Option<&Table> {
+        self.struct_of(&self.naming.key(&key.parent))
+    }
+
+    /// Whether a foreign key refers to `table`.
+    pub(crate) fn refers_to(&self, key: &ForeignKey, table: &Table) -> bool {
+        self.naming.key(&key.parent) == self.naming.of(table)
+    }
+
+    /// Whether two definitions have names of the same table.
+    pub(crate) fn is_same(&self, one: &Table, other: &Table) -> bool {
+        self.naming.of(one) == self.naming.of(other)
     }
 
     /// Whether the text column `name` of `actual` has a charset or a collation that neither its
@@ -132,7 +170,7 @@ impl Facts {
 
         let mut all_keys = self.wanted.iter().flat_map(|table| &table.foreign_keys);
         let is_referenced =
-            all_keys.any(|key| key.parent == own.full_name() && key.references.contains(name));
+            all_keys.any(|key| key.references.contains(name) && self.refers_to(key, own));
 
         let is_searched_with_others = own.indexes.iter().any(|index| {
             index.kind == IndexKind::Fulltext
@@ -149,18 +187,12 @@ impl Facts {
     /// That includes transitions recorded under a former name of the table, unless another table now has
     /// that name.
     pub(crate) fn transitions_of(&self, own: &Table, actual: &Table) -> Vec<&Transition> {
-        let full_name = |table: &Table| table.full_name().to_string();
-
-        let mut names: Vec<_> = former_names(own).chain([full_name(own)]).collect();
+        let mut keys: Vec<_> = self.naming.former(own).chain([self.naming.of(own)]).collect();
         // Remove the names that any table has now, and then add that of this table itself.
-        names.retain(|name| self.actual.iter().all(|table| full_name(table) != *name));
-        names.push(full_name(actual));
-
-        self.records
-            .transitions
-            .iter()
-            .filter(|transition| names.contains(&transition.table))
-            .collect()
+        keys.retain(|key| self.existing(key).is_none());
+        keys.push(self.naming.of(actual));
+        let all = self.records.transitions.iter();
+        all.filter(|transition| keys.contains(&transition.table_key(&self.naming))).collect()
     }
 
     /// Whether any existing table has a column whose `fill` may still have to run.
@@ -172,8 +204,9 @@ impl Facts {
 impl Release {
     /// Reads the facts for one pass from the database.
     pub(crate) async fn read(&self, connection: &mut Connection) -> Result<Facts, Error> {
-        let mut facts =
-            Facts::new(connection.kind(), store::read(connection).await?, self.tables.clone());
+        let naming = connection.naming();
+        let records = store::read(connection).await?;
+        let mut facts = Facts::new(connection.kind(), naming.clone(), records, self.tables.clone());
 
         // Without records, external tables and attributes that the planner ignores, the command
         // has nothing to decide. It passes the structs to the planner as they are.
@@ -185,13 +218,24 @@ impl Release {
             return Ok(Facts { is_shallow: true, ..facts });
         }
 
-        former::recall_renames(&mut facts.wanted, &mut facts.records);
+        former::recall_renames(&naming, &mut facts.wanted, &mut facts.records);
         if self.role == Role::Development {
             // The database follows the checked-out branch, so other branches' renames are reversed.
-            former::undo_renames(&mut facts.wanted, &facts.records.versions);
+            former::undo_renames(&naming, &mut facts.wanted, &facts.records.versions);
         }
-        facts.actual = self.describe(connection, &facts.wanted).await?;
-        former::choose_former_names(&mut facts.wanted, &facts.actual);
+        let Described { mut tables, omitted, .. } =
+            self.describe(connection, &facts.wanted).await?;
+        // A planner may drop a table that can't be described, so its versions must be found too.
+        for kept in omitted {
+            let key = naming.parse(&kept.table);
+            if facts.records.versions.iter().any(|version| version.tables.has(&key)) {
+                let TableName { namespace, name } = parse_name(&kept.table);
+                tables.push(Table { namespace, name, ..Table::default() });
+            }
+        }
+        facts.set_actual(tables);
+        former::choose_former_names(&naming, &mut facts.wanted, &facts.actual);
+        facts.respell_parents();
         self.fit_local_times(connection, &mut facts);
 
         // A `fill` that uses a view or a routine may read columns that it doesn't name.
@@ -204,10 +248,11 @@ impl Release {
         for own in &facts.wanted {
             let Some(actual) = facts.table_of(own) else { continue };
             let name = actual.full_name();
+            let key = naming.of(actual);
             let transitions: Vec<_> =
                 facts.transitions_of(own, actual).into_iter().cloned().collect();
 
-            if may_affect_unmanaged_objects(own, actual) {
+            if naming.of(own) != key || may_affect_unmanaged_objects(own, actual) {
                 // During a table's rename, the view with its next name is doudou's own.
                 let alias = transitions.iter().find(|transition| transition.is_alias());
                 let next_name = alias.map_or(&own.name, |transition| &transition.target);
@@ -215,7 +260,7 @@ impl Release {
                 if self.ignores_mentions {
                     found.retain(|object| !object.is_code());
                 }
-                facts.unmanaged_objects.insert(name.clone(), found);
+                facts.unmanaged_objects.insert(key.clone(), found);
             }
 
             // Only an open transition is expected to have its trigger or view.
@@ -233,7 +278,7 @@ impl Release {
             // itself keeps the old name.
             for recorded in &mut facts.records.transitions {
                 let is_of_column = transitions.contains(recorded) && !recorded.is_alias();
-                if is_of_column && recorded.table != name.to_string() {
+                if is_of_column && recorded.table_key(&naming) != key {
                     recorded.table = name.to_string();
                     facts.moved.insert(recorded.number);
                 }
@@ -249,54 +294,45 @@ impl Release {
 
     /// Reads the definitions of the existing tables that match a struct or are to be dropped. Where
     /// a definition is equivalent to the struct's, it is expressed in the same way as the struct.
+    ///
+    /// Of the omitted tables, it lists only those that are to be dropped.
     pub(crate) async fn describe(
         &self,
         connection: &mut Connection,
         wanted: &[Table],
-    ) -> Result<Vec<Table>, Error> {
-        let named = under_all_names(wanted);
+    ) -> Result<Described, Error> {
+        let naming = connection.naming();
+        let named = under_all_names(&naming, wanted);
         // The tables with this prefix are read too, although they have no struct.
         let prefix = if self.drops_tables() { Some(&*self.options.prefix) } else { None };
-        let mut tables = connection.describe_quietly(&named, prefix).await?;
+        let mut described = connection.describe_quietly(&named, prefix).await?;
 
-        if self.drops_tables() {
-            self.retain_named_or_dropped(&mut tables, &named, wanted);
-        }
-        Ok(tables)
-    }
-
-    /// Removes from `existing` the tables that this sync leaves alone: those that have none of the
-    /// names in `named`, and aren't to be dropped. `wanted` has the structs.
-    fn retain_named_or_dropped(
-        &self,
-        existing: &mut Vec<Table>,
-        named: &[Table],
-        wanted: &[Table],
-    ) {
-        let lower_name = |table: &Table| table.full_name().to_string().to_lowercase();
-        let names: BTreeSet<_> = named.iter().map(lower_name).collect();
-        let is_named = |table: &Table| names.contains(&lower_name(table));
-
+        let named = naming.index(&named);
+        let is_named = |table: &Table| named.contains_key(&naming.of(table));
         let declared =
             wanted.iter().map(|table| Name::new(&table.name, table.renamed_from.as_ref()));
-        let undeclared = existing.iter().filter(|table| !is_named(table)).map(|table| &*table.name);
-        let scope = Scope::new(&self.options, declared, undeclared);
-        let is_dropped =
-            |table: &Table| scope.fate(&table.full_name().to_string()) == Fate::Dropped;
-
-        existing.retain(|table| is_named(table) || is_dropped(table));
+        let undeclared = described.tables.iter().filter(|table| !is_named(table));
+        let scope =
+            Scope::new(&naming, &self.options, declared, undeclared.map(|table| &*table.name));
+        let is_dropped = |table: &str| {
+            !named.contains_key(&naming.parse(table)) && scope.fate(table) == Fate::Dropped
+        };
+        described
+            .tables
+            .retain(|table| is_named(table) || is_dropped(&table.full_name().to_string()));
+        described.omitted.retain(|kept| is_dropped(&kept.table));
+        Ok(described)
     }
 }
 
 /// Returns the structs without their migration attributes, and a copy for each former name that no
 /// other struct has. The existing table may have any of these names.
-fn under_all_names(wanted: &[Table]) -> Vec<Table> {
+fn under_all_names(naming: &Naming, wanted: &[Table]) -> Vec<Table> {
     let mut named: Vec<_> = wanted.iter().map(without_history).collect();
+    let mut taken: HashSet<_> = wanted.iter().map(|table| naming.of(table)).collect();
     for table in wanted {
         for name in table.renamed_from.iter().chain(&table.earlier_names) {
-            let is_taken =
-                named.iter().any(|other| other.name == *name && other.namespace == table.namespace);
-            if !is_taken {
+            if taken.insert(naming.beside(table, name)) {
                 named.push(Table { name: name.clone(), ..without_history(table) });
             }
         }
@@ -314,11 +350,10 @@ fn states_collation(column: &Column) -> bool {
     raw_sql.any(|sql| mentions(sql, "collate") || mentions(sql, "charset") || mentions(sql, "set"))
 }
 
-/// Whether the migration of this table could affect unmanaged objects: the table may be renamed, or
-/// a column may be renamed, dropped, added or backfilled by a trigger.
+/// Whether the migration of this table could affect unmanaged objects, because a column may be
+/// renamed, dropped, added or backfilled by a trigger.
 fn may_affect_unmanaged_objects(own: &Table, actual: &Table) -> bool {
-    own.name != actual.name
-        || own.columns.len() > actual.columns.len()
+    own.columns.len() > actual.columns.len()
         || actual.columns.iter().any(|column| own.column(&column.name).is_none())
         || may_fill(own, actual)
 }

@@ -52,6 +52,7 @@ pub(crate) async fn read(
     next_name: &str,
 ) -> Result<Vec<UnmanagedObject>, Error> {
     let query = connection.dialect().unmanaged_objects(table, next_name);
+    let naming = connection.naming();
     let mut unmanaged_objects = Vec::new();
     for row in connection.query(&format!("reading the objects that use `{table}`"), &query).await? {
         let [kind, name, tie, text] = std::array::from_fn(|at| row[at].clone().unwrap_or_default());
@@ -69,7 +70,8 @@ pub(crate) async fn read(
             "unordered" => Tie::Unordered,
             _ => Tie::Code,
         };
-        let is_own_view = kind == "view" && name == next_name;
+        let is_own_view =
+            kind == "view" && naming.key_in(None, &name) == naming.key_in(None, next_name);
         if !is_own_view && (tie != Tie::Code || names(&text, &table.name)) {
             let text = if tie == Tie::Code {
                 without_other_columns(&kind, &text, &table.name)

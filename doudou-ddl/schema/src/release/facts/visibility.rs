@@ -2,6 +2,7 @@
 
 use crate::Connection;
 use crate::declared::names::same_name;
+use crate::naming::Naming;
 use crate::plan::Error;
 
 /// The most objects that a warning names.
@@ -62,14 +63,18 @@ pub(crate) async fn hides_triggers(connection: &mut Connection, table: &str) -> 
 }
 
 /// The account's `GRANT` statements.
-struct Grants(Vec<String>);
+struct Grants {
+    lines: Vec<String>,
+    naming: Naming,
+}
 
 impl Grants {
     /// Returns `None` if the catalogue needs no grants, or if they can't be read.
     async fn read(connection: &mut Connection) -> Option<Self> {
         let query = connection.dialect().grants()?;
         let rows = connection.query("reading the grants", query).await.ok()?;
-        Some(Self(rows.into_iter().flatten().flatten().collect()))
+        let lines = rows.into_iter().flatten().flatten().collect();
+        Some(Self { lines, naming: connection.naming() })
     }
 
     /// Whether they give a privilege with the words `right` on a table, or with `*` on all.
@@ -84,10 +89,10 @@ impl Grants {
             };
             Some(
                 is_its
-                    && ["*", table].contains(&name)
+                    && (name == "*" || self.naming.parse(name) == self.naming.parse(table))
                     && (rights.contains(right) || rights.contains("ALL PRIVILEGES")),
             )
         };
-        self.0.iter().any(|line| gives(line) == Some(true))
+        self.lines.iter().any(|line| gives(line) == Some(true))
     }
 }

@@ -11,4 +11,5 @@ pub(crate) mod rule;
 pub(crate) mod rule_text;
 pub(crate) mod transition;
 pub(crate) mod usage;
+pub(crate) mod used_tables;
 pub(crate) mod version;

@@ -96,6 +96,16 @@ impl RuleText {
         self.tail.as_deref().filter(|_| self.kind != RuleKind::Foreign)
     }
 
+    /// Returns the table that a foreign key refers to.
+    pub(crate) fn parent(&self) -> Option<&str> {
+        self.tail.as_deref().filter(|_| self.kind == RuleKind::Foreign)
+    }
+
+    /// Returns the text of this foreign key with another name for its parent.
+    pub(crate) fn with_parent(&self, parent: &str) -> Self {
+        Self::new(RuleKind::Foreign, &self.body, Some(parent))
+    }
+
     /// Whether it uses a column of its own table.
     pub(crate) fn uses(&self, column: &str) -> bool {
         mentions(&self.body, column) || self.condition().is_some_and(|sql| mentions(sql, column))

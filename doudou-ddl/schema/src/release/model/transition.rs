@@ -10,6 +10,7 @@ use super::expression::mentions;
 use crate::declared::{Table, TableName};
 use crate::dialect::Health;
 use crate::dialect::trigger::Filling;
+use crate::naming::{Naming, TableKey};
 
 /// The record of a temporary trigger, view or backfill of a migration. It is stored before the
 /// trigger or view is created, and deleted only after that is removed.
@@ -82,6 +83,16 @@ impl Transition {
         }
     }
 
+    pub(crate) fn table_key(&self, naming: &Naming) -> TableKey {
+        naming.parse(&self.table)
+    }
+
+    /// Returns the key of the view of a table's rename.
+    pub(crate) fn view_key(&self, naming: &Naming) -> TableKey {
+        let namespace = self.table.rsplit_once('.').map(|(namespace, _)| namespace);
+        naming.key_in(namespace, &self.target)
+    }
+
     pub(crate) fn is_alias(&self) -> bool {
         matches!(self.purpose, Purpose::Alias { .. })
     }
@@ -129,6 +140,7 @@ impl Transition {
 pub(crate) struct Task {
     /// The table's name in the database.
     pub(crate) table: TableName,
+    pub(crate) key: TableKey,
     pub(crate) transition: Transition,
     pub(crate) action: Action,
     /// The name of a later transition whose trigger reads this transition's column. When this transition's trigger is
@@ -179,13 +191,11 @@ impl Task {
         Some(&*filling.value.sql).filter(|sql| mentions(sql, "select"))
     }
 
-    /// Whether a subquery in the task's `fill` may read `column` of `table`. It is always false for
-    /// the task's own table.
-    pub(crate) fn reads(&self, table: &TableName, column: &str) -> bool {
-        *table != self.table
-            && self
-                .subquery()
-                .is_some_and(|sql| mentions(sql, &table.name) && mentions(sql, column))
+    /// Whether a subquery in the task's `fill` may read `column` of the table with this key and
+    /// name. It is always false for the task's own table.
+    pub(crate) fn reads(&self, key: &TableKey, name: &str, column: &str) -> bool {
+        *key != self.key
+            && self.subquery().is_some_and(|sql| mentions(sql, name) && mentions(sql, column))
     }
 
     /// Describes the task for a plan or a log. Returns `None` for internal steps that aren't shown.

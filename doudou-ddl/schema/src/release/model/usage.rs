@@ -147,9 +147,18 @@ impl TableUse {
         Self { earlier_names: Vec::new(), unsettled: None, ..self.clone() }
     }
 
-    /// Whether `name` is one of the table's former names.
-    pub(crate) fn was_called(&self, name: &str) -> bool {
-        self.renamed_from.iter().chain(&self.earlier_names).any(|former| former == name)
+    /// Gives the parent of each foreign key the name that `spelling` returns for it, if any.
+    pub(crate) fn respell_parents<'a>(&mut self, spelling: impl Fn(&str) -> Option<&'a TableName>) {
+        for rule in &mut self.rules {
+            let Some(parent) = rule.parent().and_then(&spelling) else { continue };
+            let respelled = rule.with_parent(&parent.to_string());
+            if let Some(meanings) = &mut self.meanings
+                && let Some(meaning) = meanings.remove(rule.as_str())
+            {
+                meanings.insert(respelled.to_string(), meaning);
+            }
+            *rule = respelled;
+        }
     }
 
     /// Whether the record has the value `text` for the property `key`. It is always false for an

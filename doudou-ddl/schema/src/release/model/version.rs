@@ -1,12 +1,13 @@
 //! A version of a program, as recorded in the database.
 
-use std::collections::BTreeMap;
 use std::hash::Hasher as _;
 use std::time::Duration;
 
-use super::usage::{TableUse, former_names};
+use super::usage::TableUse;
+use super::used_tables::UsedTables;
 use crate::Kind;
 use crate::declared::Table;
+use crate::naming::{Case, Naming};
 
 /// The suffix of the name of a version that runs in development.
 pub const DEVELOPMENT: &str = " in development";
@@ -38,13 +39,26 @@ pub struct Version {
     pub(crate) has_started: bool,
     /// A sequence number that orders versions by when they were first recorded.
     pub(crate) position: u64,
-    pub(crate) tables: BTreeMap<String, TableUse>,
+    pub(crate) tables: UsedTables,
 }
 
 impl Version {
     /// Creates a version that counts as running for the rollback window `window`.
     #[must_use]
     pub fn new(service: &str, name: &str, kind: Kind, tables: &[Table], window: Duration) -> Self {
+        // A sync looks up only its own structs here, so all names are spelled alike.
+        Self::with_naming(&Naming::flat(Case::Sensitive), service, name, kind, tables, window)
+    }
+
+    /// Like [`new`](Self::new), for a version whose tables are compared with other structs.
+    pub(crate) fn with_naming(
+        naming: &Naming,
+        service: &str,
+        name: &str,
+        kind: Kind,
+        tables: &[Table],
+        window: Duration,
+    ) -> Self {
         let tables = tables.iter().map(|table| TableUse::of(kind, table));
         let mut version = Self {
             service: service.to_owned(),
@@ -54,9 +68,9 @@ impl Version {
             needed_for: Some(window),
             has_started: true,
             position: u64::MAX,
-            tables: tables.map(|table| (table.name.clone(), table)).collect(),
+            tables: UsedTables::new(naming, tables),
         };
-        let identities: Vec<_> = version.tables.values().map(TableUse::identity).collect();
+        let identities: Vec<_> = version.tables.all().iter().map(TableUse::identity).collect();
         version.id =
             fingerprint(&[service, name, &serde_json::to_string(&identities).unwrap_or_default()]);
         version
@@ -84,7 +98,7 @@ impl Version {
 
     /// Returns the columns that this version uses, as `table.column`.
     pub fn columns(&self) -> impl Iterator<Item = String> {
-        self.tables.values().flat_map(|table| {
+        self.tables.all().iter().flat_map(|table| {
             table.columns.iter().map(|column| format!("{}.{}", table.name, column.name))
         })
     }
@@ -103,24 +117,21 @@ impl Version {
 
     pub(crate) fn has_structs_of(&self, other: &Self) -> bool {
         !self.is_reader()
-            && self
+            && self.tables.all().iter().map(TableUse::form).eq(other
                 .tables
-                .values()
-                .map(TableUse::form)
-                .eq(other.tables.values().map(TableUse::form))
+                .all()
+                .iter()
+                .map(TableUse::form))
     }
 
     pub(crate) fn json(&self) -> String {
-        serde_json::to_string(&self.tables.values().collect::<Vec<_>>()).unwrap_or_default()
+        serde_json::to_string(self.tables.all()).unwrap_or_default()
     }
 
     /// Returns this version's declaration of `table`, which it may know under the same, a former or
     /// a later name.
     pub(crate) fn table(&self, table: &Table) -> Option<&TableUse> {
-        let name = table.full_name().to_string();
-        (self.tables.get(&name))
-            .or_else(|| former_names(table).find_map(|former| self.tables.get(&former)))
-            .or_else(|| self.tables.values().find(|used| used.was_called(&name)))
+        self.tables.of(table)
     }
 
     /// Whether this version is later than `other`. Dotted version numbers decide if both have one

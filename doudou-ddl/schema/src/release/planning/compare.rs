@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::Kind;
 use crate::declared::Table;
+use crate::naming::{Case, Naming};
 use crate::plan::Options;
 use crate::release::bridge::{self, Late, Obstacles, Situation};
 use crate::release::facts::Facts;
@@ -43,13 +44,16 @@ pub fn compare_with(
     new: &[Table],
     edition: Option<&BTreeSet<(String, String)>>,
 ) -> Comparison {
+    // Without a server, only equal names are known to mean the same table.
+    let naming = Naming::flat(Case::Sensitive);
     let actual: Vec<_> = old.iter().map(without_history).collect();
     let version =
         Version { needed_for: None, ..Version::new("", old_name, kind, old, Duration::ZERO) };
     let mut new = new.to_vec();
-    choose_former_names(&mut new, &actual);
+    choose_former_names(&naming, &mut new, &actual);
     let records = Records { versions: vec![version.clone()], ..Records::default() };
-    let facts = Facts { actual, ..Facts::new(kind, records, new) };
+    let mut facts = Facts::new(kind, naming, records, new);
+    facts.set_actual(actual);
     let mut bridge = bridge::bridge(&Situation {
         facts: &facts,
         role: Role::Recorded,

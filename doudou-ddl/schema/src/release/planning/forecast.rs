@@ -1,14 +1,15 @@
 //! Predicts the SQL that a sync will run after its first plan, without changing the database.
 
 use crate::Connection;
-use crate::declared::{Table, TableName};
+use crate::declared::Table;
+use crate::naming::{Naming, TableKey};
 use crate::plan::{
     Allow, Change, Edit, Effect, Error, Kept, Object, Plan, Statement, Work, refused, split_alter,
 };
 use crate::release::bridge::{Bridge, Late};
 use crate::release::model::expression::mentions;
 use crate::release::model::transition::Action;
-use crate::release::model::usage::{former_name, without_history};
+use crate::release::model::usage::without_history;
 use crate::release::tasks::operations::Operation;
 use crate::release::{Pass, Release, Survey};
 
@@ -68,15 +69,16 @@ impl Release {
             return Ok(Forecast::default());
         }
         let dialect = connection.dialect();
+        let naming = pass.survey.naming();
         let mut release = self.clone();
         let mut facts = pass.survey.facts.clone();
         let mut bridge = release.decide(&facts);
         let mut stale = bridge.stale.clone();
         let late = std::mem::take(&mut release.learned.late);
         for _ in 0..HORIZON {
-            facts.actual = bridge.tables.iter().map(without_history).collect();
+            let mut actual: Vec<_> = bridge.tables.iter().map(without_history).collect();
             facts.faults.clear();
-            for (task, table) in bridge.due_tasks() {
+            for (task, table) in bridge.due_tasks(naming) {
                 statements.extend(task.statements(dialect, table));
                 facts
                     .records
@@ -88,16 +90,17 @@ impl Release {
                 let target = task.transition.target.clone();
                 match task.action {
                     Action::Fill(_) => {
-                        _ = release.learned.filled.insert((table.full_name(), target));
+                        _ = release.learned.filled.insert((task.key.clone(), target));
                     }
                     Action::ReplaceAlias => {
                         let renamed =
-                            facts.actual.iter_mut().filter(|table| table.full_name() == task.table);
+                            actual.iter_mut().filter(|table| naming.of(table) == task.key);
                         renamed.for_each(|table| table.name.clone_from(&target));
                     }
                     _ => {}
                 }
             }
+            facts.set_actual(actual);
             bridge = release.decide(&facts);
             stale.extend(bridge.stale.clone());
             if bridge.tasks.is_empty() {
@@ -106,7 +109,7 @@ impl Release {
         }
         let present = &pass.survey.bridge.tables;
         let under_present_name = |(last, first): (&Table, &Table)| {
-            let named = if late.tables.contains(&last.full_name()) { last } else { first };
+            let named = if late.tables.contains(&naming.of(last)) { last } else { first };
             Table {
                 name: named.name.clone(),
                 renamed_from: named.renamed_from.clone(),
@@ -116,9 +119,9 @@ impl Release {
         let tables: Vec<_> = bridge.tables.iter().zip(present).map(under_present_name).collect();
         match connection.plan(&tables, &release.options(&bridge, &facts)).await {
             Ok(plan) => {
-                let planned = plan.by_label(&tables);
+                let planned = naming.index(&tables);
                 for later in &plan.statements {
-                    let table = planned.get(&later.table);
+                    let table = planned.get(&naming.parse(&later.table)).copied();
                     let Some(rest) = remainder(connection, later, &pass.plan, table) else {
                         continue;
                     };
@@ -141,8 +144,8 @@ impl Release {
                 Box::pin(self.review_drops(connection, &mut last)).await?;
                 changes = later_changes(&pass.plan, &last);
                 losses.clone_from(&changes);
-                let planned = last.plan.by_label(&last.survey.bridge.tables);
-                losses.retain(|(label, change)| is_loss(&last, &late, planned.get(label), change));
+                losses
+                    .retain(|(table, change)| is_loss(&last, &late, &naming.parse(table), change));
                 whole = last.plan;
             }
             Err(error) => {
@@ -159,12 +162,13 @@ impl Release {
 
 /// Returns the changes that `last` has and `first` lacks.
 fn later_changes(first: &Plan, last: &Pass) -> Vec<(String, Change)> {
-    let planned = last.plan.by_label(&last.survey.bridge.tables);
+    let naming = last.survey.naming();
+    let planned = naming.index(&last.survey.bridge.tables);
     let is_later = |(table, change): &(&str, &Change)| {
-        let own = planned.get(table);
+        let own = planned.get(&naming.parse(table)).copied();
         // The first plan adds a column in a provisional form.
         let is_same = |(name, other): (&str, &Change)| {
-            is_one_table(first, name, table, own)
+            is_one_table(naming, name, table, own)
                 && other.object == change.object
                 && (other.edit == change.edit
                     || matches!((&other.edit, &change.edit), (Edit::Add(_), Edit::Add(_))))
@@ -175,17 +179,17 @@ fn later_changes(first: &Plan, last: &Pass) -> Vec<(String, Change)> {
     changes.map(|(table, change)| (table.to_owned(), change.clone())).collect()
 }
 
-/// Whether the table `earlier` of the plan `first` is the table `later`, whose definition is `own`.
-fn is_one_table(first: &Plan, earlier: &str, later: &str, own: Option<&Table>) -> bool {
-    earlier == later || own.and_then(former_name).is_some_and(|name| first.label(&name) == earlier)
+/// Whether the table `earlier` of the first plan is the table `later`, whose definition is `own`.
+fn is_one_table(naming: &Naming, earlier: &str, later: &str, own: Option<&Table>) -> bool {
+    let earlier = naming.parse(earlier);
+    earlier == naming.parse(later) || own.and_then(|own| naming.former(own).next()) == Some(earlier)
 }
 
 /// Whether a later change is a loss. The old column of a rename has a copy, and the `NULL`s of a
 /// backfilled column will be gone.
-fn is_loss(last: &Pass, late: &Late, table: Option<&Table>, change: &Change) -> bool {
-    if let (Some(table), Object::Column(name)) = (table, change.object()) {
-        let is_late =
-            |(own, field): &(TableName, String)| *own == table.full_name() && field == name;
+fn is_loss(last: &Pass, late: &Late, table: &TableKey, change: &Change) -> bool {
+    if let Object::Column(name) = change.object() {
+        let is_late = |(own, field): &(TableKey, String)| own == table && field == name;
         if last.survey.bridge.is_stale(table, name) {
             return false;
         }
@@ -213,8 +217,11 @@ fn remainder(
     table: Option<&Table>,
 ) -> Option<Remainder> {
     let dialect = connection.dialect();
-    let earlier =
-        first.statements.iter().filter(|one| is_one_table(first, &one.table, &later.table, table));
+    let naming = connection.naming();
+    let earlier = first
+        .statements
+        .iter()
+        .filter(|one| is_one_table(&naming, &one.table, &later.table, table));
     if earlier.clone().any(|first| first.sql == later.sql) {
         return None;
     }

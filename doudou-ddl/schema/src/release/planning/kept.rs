@@ -4,7 +4,6 @@ use crate::Connection;
 use crate::plan::Error;
 use crate::release::Release;
 use crate::release::model::rule::Rule;
-use crate::release::model::usage::former_name;
 
 impl Release {
     /// Leaves these columns as they are, with their indexes and constraints. Each is `table.column`.
@@ -19,14 +18,16 @@ impl Release {
         if paths.is_empty() {
             return Ok(());
         }
-        let existing = self.describe(connection, &self.tables).await?;
+        let existing = self.describe(connection, &self.tables).await?.tables;
+        let naming = connection.naming();
+        let existing = naming.index(&existing);
         for path in paths {
             let found = self.tables.iter().enumerate().find_map(|(position, own)| {
-                let mut names = [own.full_name()].into_iter().chain(former_name(own));
-                let actual = names
-                    .find_map(|name| existing.iter().find(|table| table.full_name() == name))?;
+                let key = naming.of(own);
+                let actual =
+                    *existing.get(&key).or_else(|| existing.get(&naming.former(own).next()?))?;
                 let at = actual.columns.iter().position(|column| {
-                    self.is_path(path, &format!("{}.{}", own.full_name(), column.name))
+                    self.is_path(&naming, path, &key, &format!(".{}", column.name))
                 })?;
                 Some((position, actual, at))
             });
@@ -44,7 +45,7 @@ impl Release {
                 .iter()
                 .rev()
                 .find_map(|old| own.columns.iter().position(|field| field.name == old.name));
-            self.kept_columns.insert((own.full_name(), column.name.clone()));
+            self.kept_columns.insert((naming.of(own), column.name.clone()));
             own.columns.insert(before.map_or(0, |at| at + 1), column.clone());
             for rule in Rule::all(actual).filter(|rule| rule.uses(&column.name)) {
                 if actual

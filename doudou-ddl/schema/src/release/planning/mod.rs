@@ -12,15 +12,13 @@ mod unmanaged;
 mod unmanaged_drops;
 mod widening;
 
-use std::collections::BTreeSet;
-
 use crate::Connection;
 use crate::Program;
 use crate::declared::Table;
 use crate::fills::{Fill, fills};
+use crate::naming::{Naming, TableKey};
 use crate::plan::{
     Allow, AtStake, Cause, Change, Edit, Error, Object, Options, Plan, Risk, Sign, Statement,
-    TablesByLabel,
 };
 use crate::release::bridge::{Bridge, Late, ObstacleKey};
 use crate::release::checks::{self, Phase};
@@ -96,10 +94,9 @@ impl Release {
             Box::pin(self.refuse_breakage(connection, &mut pass, &changed_tables)).await?;
 
             let obstacles_before = self.learned.obstacles.len();
-            let planned = pass.plan.by_label(&pass.survey.bridge.tables);
-            for (label, change) in pass.plan.changes_by_table() {
+            for (table, change) in pass.plan.changes_by_table() {
                 if change.is_refused(allow)
-                    && let Some(table) = planned.get(label)
+                    && let Some(table) = pass.survey.planned(&pass.survey.naming().parse(table))
                 {
                     self.postpone_if_possible(&pass.survey, table, change, refusal_reason(change));
                 }
@@ -115,14 +112,15 @@ impl Release {
     /// pass leaves them out.
     fn correct_kept_tables(&self, pass: &mut Pass) {
         let bridge = &pass.survey.bridge;
-        let label = |table: &Table| pass.plan.label(&table.full_name());
-        let planned: BTreeSet<_> = bridge.tables.iter().map(label).collect();
-        let declared: BTreeSet<_> = self.tables.iter().map(label).collect();
+        let naming = pass.survey.naming();
+        let planned = naming.index(&bridge.tables);
+        let declared = naming.index(&self.tables);
         pass.plan.kept.retain(|kept| {
+            let table = naming.parse(&kept.table);
             // Don't report a table as having no struct if it has one, and was only left out of the
             // plan because a later version defines it.
-            let is_left_out = declared.contains(&kept.table) && !planned.contains(&kept.table);
-            let is_dropped_later = bridge.late_drops.contains(&kept.table);
+            let is_left_out = declared.contains_key(&table) && !planned.contains_key(&table);
+            let is_dropped_later = bridge.late_drops.contains(&table);
             !is_left_out && !is_dropped_later
         });
     }
@@ -141,39 +139,37 @@ impl Release {
 
     /// Permits the drops in `allowed_drops`, and those of the old columns of finished renames.
     fn permit_drops(&self, Pass { plan, survey, .. }: &mut Pass) {
-        let planned = plan.by_label(&survey.bridge.tables);
+        let naming = survey.naming();
         for Statement { table, changes, .. } in &mut plan.statements {
+            let table = naming.parse(table);
             for change in changes {
                 if change.allow != Some(Allow::Drop) {
                     continue;
                 }
                 let is_old_column = match (change.object(), &change.edit) {
-                    (Object::Column(name), Edit::Drop(_)) => {
-                        planned.get(table).is_some_and(|table| survey.bridge.is_stale(table, name))
-                    }
+                    (Object::Column(name), Edit::Drop(_)) => survey.bridge.is_stale(&table, name),
                     _ => false,
                 };
-                change.is_permitted = is_old_column || self.allows_drop(table, change);
+                change.is_permitted = is_old_column || self.allows_drop(naming, &table, change);
             }
         }
     }
 
     /// Whether `allowed_drops` names the object that a change of `table` drops.
-    pub(crate) fn allows_drop(&self, table: &str, change: &Change) -> bool {
-        let [path_without_kind, path_with_kind] = change.paths(table);
-        if self.names_drop(&path_with_kind) {
+    pub(crate) fn allows_drop(&self, naming: &Naming, table: &TableKey, change: &Change) -> bool {
+        let [part_without_kind, part_with_kind] = change.parts();
+        if self.names_drop(naming, table, &part_with_kind) {
             return true;
         }
-
         // If an index has the name of a column, then with the edition `book.isbn` means only the
         // column. The index must be named as `book.index:isbn`.
         let needs_kind = change.has_namesake && self.has_edition;
-        !needs_kind && self.names_drop(&path_without_kind)
+        !needs_kind && self.names_drop(naming, table, &part_without_kind)
     }
 
-    /// Whether `allowed_drops` has `path`, with or without the table prefix.
-    pub(crate) fn names_drop(&self, path: &str) -> bool {
-        self.allowed_drops.iter().any(|given| self.is_path(given, path))
+    /// Whether `allowed_drops` has a [path](Self::is_path).
+    pub(crate) fn names_drop(&self, naming: &Naming, table: &TableKey, part: &str) -> bool {
+        self.allowed_drops.iter().any(|given| self.is_path(naming, given, table, part))
     }
 
     /// Returns the names in [`Self::allowed_drops`] that concern nothing in this pass or after it.
@@ -184,17 +180,17 @@ impl Release {
             return Vec::new();
         }
 
-        let mut changed_paths: Vec<String> = Vec::new();
-        for (table, change) in pass.plan.changes_by_table() {
-            changed_paths.extend(change.paths(table));
-        }
-        for (table, change) in later {
-            changed_paths.extend(change.paths(table));
+        let naming = pass.survey.naming();
+        let later = later.iter().map(|(table, change)| (&**table, change));
+        let mut changed = Vec::new();
+        for (table, change) in pass.plan.changes_by_table().chain(later) {
+            changed.extend(change.parts().map(|part| (naming.parse(table), part)));
         }
 
         let mut idle = Vec::new();
         for given in &self.allowed_drops {
-            let is_changed = changed_paths.iter().any(|path| self.is_path(given, path));
+            let is_changed =
+                changed.iter().any(|(table, part)| self.is_path(naming, given, table, part));
             if !is_changed && !self.concerns_waiting_table(&pass.survey, given) {
                 idle.push(given.as_str());
             }
@@ -207,20 +203,27 @@ impl Release {
     fn concerns_waiting_table(&self, survey: &Survey, given: &str) -> bool {
         // `a.b` may be the part `b` of the table `a`, or the table `b` in the namespace `a`.
         let before_last_dot = given.rsplit_once('.').map_or(given, |(table, _)| table);
+        let naming = survey.naming();
         survey.differences().iter().any(|difference| {
-            let is_named = self.is_path(given, &difference.table)
-                || self.is_path(before_last_dot, &difference.table);
+            let table = naming.parse(&difference.table);
+            let is_named =
+                [given, before_last_dot].iter().any(|name| self.is_path(naming, name, &table, ""));
             is_named && difference.verdict != Verdict::Now
         })
     }
 
-    /// Whether a user's name for a table or for a part of it, with or without the prefix, is `path`.
-    pub(crate) fn is_path(&self, given: &str, path: &str) -> bool {
-        if given == path {
-            return true;
-        }
-        let prefix = &self.options.prefix;
-        !given.starts_with(prefix) && path.strip_prefix(prefix) == Some(given)
+    /// Whether a user's text names `table`, with or without the prefix, followed by `part`, such as
+    /// `.price`. An empty part stands for the whole table.
+    pub(crate) fn is_path(
+        &self,
+        naming: &Naming,
+        given: &str,
+        table: &TableKey,
+        part: &str,
+    ) -> bool {
+        given
+            .strip_suffix(part)
+            .is_some_and(|name| naming.is_meant(name, &self.options.prefix, table))
     }
 
     /// Remembers why a change was refused, so that the next plan leaves it out. Does nothing if the
@@ -237,28 +240,27 @@ impl Release {
             _ => None,
         };
 
+        let key = survey.naming().of(table);
         let is_early_constraint =
-            column.is_none() && survey.bridge.early_constraints.contains(&table.full_name());
+            column.is_none() && survey.bridge.early_constraints.contains(&key);
         let can_wait = if self.role == Role::Command {
             // A refusal in the command's first pass stops it before it has changed anything.
             self.learned.has_changed
         } else {
             // A service may go without a constraint only if it, or its previous version, has
             // already run without it.
-            column.is_some() || survey.has_started || self.inherits_constraints(survey, table)
+            column.is_some() || survey.has_started || self.inherits_constraints(survey, &key)
         };
 
         if is_early_constraint || can_wait {
-            self.learned.obstacles.entry(ObstacleKey::new(table, column)).or_insert(reason);
+            self.learned.obstacles.entry(ObstacleKey::new(key, column)).or_insert(reason);
         }
     }
 
     /// Whether the service's previous version already declared all constraints that this version
     /// declares on `table`. If one is missing, that version has run without it too.
-    fn inherits_constraints(&self, survey: &Survey, table: &Table) -> bool {
-        let Some(own) = self.tables.iter().find(|own| own.full_name() == table.full_name()) else {
-            return false;
-        };
+    fn inherits_constraints(&self, survey: &Survey, table: &TableKey) -> bool {
+        let Some(own) = survey.naming().find(&self.tables, table) else { return false };
         let Some(previous) = self.previous(&survey.facts.records) else { return false };
         let Some(used) = previous.table(own) else { return false };
 
@@ -275,8 +277,8 @@ async fn refuse_zeros(
     pass: &mut Pass,
     options: &Options,
 ) -> Result<(), Error> {
-    let planned = pass.plan.by_label(&pass.survey.bridge.tables);
-    for fill @ Fill { table, column, .. } in fills(&pass.plan, &pass.survey.bridge.tables) {
+    let naming = pass.survey.naming();
+    for fill @ Fill { table, column, .. } in fills(naming, &pass.plan, &pass.survey.bridge.tables) {
         if fill.is_readable(connection.kind(), &options.reads_zero) {
             continue;
         }
@@ -291,7 +293,7 @@ async fn refuse_zeros(
         let query = format!("SELECT count(*) FROM {}", connection.dialect().table(&name));
         let rows = connection.count(&query).await?;
 
-        let Some(change) = column_addition(&mut pass.plan, &planned, table, &column.name) else {
+        let Some(change) = column_addition(&mut pass.plan, naming, table, &column.name) else {
             continue;
         };
         if rows != Some(0) && change.at_stake.is_none() {
@@ -305,13 +307,13 @@ async fn refuse_zeros(
 /// Returns the change with which a plan adds `column` to `table`.
 fn column_addition<'a>(
     plan: &'a mut Plan,
-    planned: &TablesByLabel<'_>,
+    naming: &Naming,
     table: &Table,
     column: &str,
 ) -> Option<&'a mut Change> {
-    let is_its =
-        |label: &str| planned.get(label).is_some_and(|own| own.full_name() == table.full_name());
-    let statements = plan.statements.iter_mut().filter(|statement| is_its(&statement.table));
+    let key = naming.of(table);
+    let statements =
+        plan.statements.iter_mut().filter(|statement| naming.parse(&statement.table) == key);
     let mut changes = statements.flat_map(|statement| &mut statement.changes);
     changes.find(|change| change.sign() == Sign::Add && change.object() == Object::Column(column))
 }

@@ -7,7 +7,7 @@
 //! statements may need others to finish. These are held to the saved *changes* instead: no other
 //! table or column, no other drop, and no loss in more rows.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde::{Deserialize, Serialize};
 
@@ -17,11 +17,10 @@ use super::unmanaged_drops::is_helper;
 use crate::Connection;
 use crate::declared::{Table, TableName, Type};
 use crate::lexer::{self, Syntax};
+use crate::naming::{Naming, TableKey};
 use crate::plan::blocking::row_beyond;
-use crate::plan::{
-    Allow, Change, Edit, Error, Kept, Object, Plan, Risk, Statement, TableLock, Work,
-};
-use crate::release::model::usage::former_names;
+use crate::plan::{Allow, Change, Edit, Error, Kept, Object, Risk, Statement, TableLock, Work};
+
 use crate::release::records::history;
 use crate::release::{Forecast, Pass, Release, fingerprint};
 
@@ -133,16 +132,16 @@ impl Release {
         pass: &Pass,
         forecast: &Forecast,
     ) -> Result<SavedPlan, Error> {
-        let keys = Keys::new(&pass.plan, &self.tables);
+        let names = SavedNames::new(pass.survey.naming(), &self.tables, None);
         let tasks = pass.survey.bridge.tasks.iter();
         let mut changes: BTreeMap<_, _> =
-            tasks.map(|task| (keys.of(&task.table.to_string()), Vec::new())).collect();
+            tasks.map(|task| (names.of(&task.table.to_string()), Vec::new())).collect();
         changes.extend(
-            pass.survey.differences().iter().map(|change| (keys.of(&change.table), Vec::new())),
+            pass.survey.differences().iter().map(|change| (names.of(&change.table), Vec::new())),
         );
         for (table, change) in pass.plan.changes_by_table().chain(forecast.whole.changes_by_table())
         {
-            changes.entry(keys.of(table)).or_default().push(SavedChange::of(change));
+            changes.entry(names.of(table)).or_default().push(SavedChange::of(change));
         }
         let mut saved = SavedPlan {
             statements: saved_statements(connection, pass).await,
@@ -191,7 +190,8 @@ impl Release {
             differences = compare("table", &saved.tables, &tables);
         } else if is_continued {
             let done = &saved.statements[..before.len() - after.len()];
-            differences = self.compare_untouched(&pass, done, &saved.tables, &tables);
+            differences =
+                self.compare_untouched(pass.survey.naming(), done, &saved.tables, &tables);
         }
         if !is_rest && !saved.is_begun {
             differences.extend(lines(
@@ -215,8 +215,8 @@ impl Release {
             };
             differences.push(format!("+ {problem}: {}", statement.sql));
         }
-        let keys = Keys::new(&pass.plan, &self.tables);
-        let reviewed = |table: &str| saved.changes.get(&keys.of(table)).into_iter().flatten();
+        let names = SavedNames::new(pass.survey.naming(), &self.tables, Some(saved));
+        let reviewed = |table: &str| saved.changes.get(&names.of(table)).into_iter().flatten();
         let drops = forecast
             .losses
             .iter()
@@ -251,15 +251,20 @@ impl Release {
     /// Compares the tables that the statements which are `done` can't have changed.
     fn compare_untouched(
         &self,
-        pass: &Pass,
+        naming: &Naming,
         done: &[SavedStatement],
         saved: &Snapshot,
         now: &Snapshot,
     ) -> Vec<String> {
-        let keys = Keys::new(&pass.plan, &self.tables);
-        let touched = done.iter().map(|one| Some(keys.of(&one.details.as_ref()?.table)));
+        let touched = done.iter().map(|one| Some(naming.parse(&one.details.as_ref()?.table)));
         let Some(touched) = touched.collect::<Option<BTreeSet<_>>>() else { return Vec::new() };
-        let is_touched = |name: &TableName| touched.contains(&name.to_string());
+        // A statement may have had the former name of its table.
+        let is_touched = |name: &TableName| {
+            let key = naming.key(name);
+            let own = naming.find(&self.tables, &key);
+            touched.contains(&key)
+                || own.is_some_and(|own| naming.former(own).any(|former| touched.contains(&former)))
+        };
         // A table also changes with those that it names, and with a type that it shares.
         let is_untouched = |own: &&Table| {
             !is_touched(&own.full_name())
@@ -283,17 +288,18 @@ impl Release {
         allow: &[Allow],
     ) -> Result<Pass, Error> {
         let pass = self.plan(connection, allow).await?;
-        let keys = Keys::new(&pass.plan, &self.tables);
+        let naming = connection.naming();
+        let names = SavedNames::new(&naming, &self.tables, Some(saved));
         let mut drifted: BTreeSet<_> =
-            pass.plan.statements.iter().map(|one| keys.of(&one.table)).collect();
+            pass.plan.statements.iter().map(|one| names.of(&one.table)).collect();
         drifted.retain(|table| !saved.changes.contains_key(table));
         if drifted.is_empty() {
             return Ok(pass);
         }
-        for actual in self.describe(connection, &self.tables).await? {
-            let name = actual.full_name();
-            if drifted.contains(&name.to_string())
-                && let Some(own) = self.tables.iter_mut().find(|own| own.full_name() == name)
+        for actual in self.describe(connection, &self.tables).await?.tables {
+            let key = naming.of(&actual);
+            if drifted.iter().any(|name| naming.parse(name) == key)
+                && let Some(own) = self.tables.iter_mut().find(|own| naming.of(own) == key)
             {
                 *own = actual;
             }
@@ -310,7 +316,7 @@ impl Release {
     /// Fails if a pass goes beyond the saved plan.
     pub(crate) fn keep_to_saved(&self, pass: &Pass) -> Result<(), Error> {
         let Some(saved) = self.saved.as_ref().filter(|_| !pass.is_empty()) else { return Ok(()) };
-        let keys = Keys::new(&pass.plan, &self.tables);
+        let names = SavedNames::new(pass.survey.naming(), &self.tables, Some(saved));
         let mut differences = Vec::new();
         let reviewed: BTreeSet<_> = saved.statements.iter().map(|one| &one.sql).collect();
         let statements = pass.plan.statements.iter().filter(|_| !self.learned.has_changed);
@@ -320,7 +326,7 @@ impl Release {
                 .map(|one| format!("+ {}", one.sql)),
         );
         for (table, change) in pass.plan.changes_by_table() {
-            let is_covered = saved.changes.get(&keys.of(table)).is_some_and(|reviewed| {
+            let is_covered = saved.changes.get(&names.of(table)).is_some_and(|reviewed| {
                 reviewed.iter().any(|one| one.covers(change)) || is_incidental(change, reviewed)
             });
             differences.extend((!is_covered).then(|| difference(table, change)));
@@ -337,12 +343,11 @@ impl Release {
         connection: &mut Connection,
         saved: &SavedPlan,
     ) -> Result<Snapshot, Error> {
-        // Described tables have full names, which an empty plan leaves as they are.
-        let keys = Keys::new(&Plan::default(), &self.tables);
+        let names = SavedNames::new(&connection.naming(), &self.tables, Some(saved));
         let mut tables =
             saved.changes.keys().map(|name| (name.clone(), Vec::new())).collect::<Snapshot>();
-        for table in self.describe(connection, &self.tables).await? {
-            if let Some(lines) = tables.get_mut(&keys.of(&table.full_name().to_string())) {
+        for table in self.describe(connection, &self.tables).await?.tables {
+            if let Some(lines) = tables.get_mut(&names.of(&table.full_name().to_string())) {
                 lines.extend(definition(&table));
             }
         }
@@ -409,22 +414,33 @@ fn is_incidental(change: &Change, reviewed: &[SavedChange]) -> bool {
             || is_copy && !change.is_destructive())
 }
 
-/// The name of each struct's table, by the names under which a plan may show that table.
-struct Keys(BTreeMap<String, String>);
+/// Finds the name under which a saved plan lists a table: that of its struct, also during a rename.
+struct SavedNames {
+    naming: Naming,
+    of_structs: HashMap<TableKey, String>,
+    /// The names in an existing plan. An earlier release may have listed one table under two.
+    listed: BTreeSet<String>,
+}
 
-impl Keys {
-    fn new(plan: &Plan, tables: &[Table]) -> Self {
-        let own = |table: &Table| table.full_name().to_string();
-        let others = tables.iter().flat_map(|table| {
-            let label = plan.label(&table.full_name());
-            let names = former_names(table).chain([label.to_lowercase(), label]);
-            names.map(|name| (name, own(table)))
-        });
-        Self(others.chain(tables.iter().map(|table| (own(table), own(table)))).collect())
+impl SavedNames {
+    fn new(naming: &Naming, tables: &[Table], saved: Option<&SavedPlan>) -> Self {
+        let mut of_structs = HashMap::new();
+        for table in tables {
+            let name = table.full_name().to_string();
+            for former in naming.former(table) {
+                of_structs.entry(former).or_insert_with(|| name.clone());
+            }
+            of_structs.insert(naming.of(table), name);
+        }
+        let listed = saved.into_iter().flat_map(|saved| saved.changes.keys().cloned()).collect();
+        Self { naming: naming.clone(), of_structs, listed }
     }
 
     fn of(&self, table: &str) -> String {
-        self.0.get(table).map_or(table, String::as_str).to_owned()
+        match self.of_structs.get(&self.naming.parse(table)) {
+            Some(name) if !self.listed.contains(table) => name.clone(),
+            _ => table.to_owned(),
+        }
     }
 }
 

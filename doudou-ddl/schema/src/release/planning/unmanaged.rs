@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use crate::Connection;
 use crate::capacity::Capacity;
 use crate::declared::Table;
-use crate::declared::names::same_name;
+
 use crate::plan::{Cause, Change, Error, Object, Sign};
 use crate::release::facts::unmanaged_objects::{self, Tie, UnmanagedObject};
 use crate::release::survey::{TableStatements, describe};
@@ -92,13 +92,13 @@ impl Release {
         Survey { facts, .. }: &Survey,
         changed_table: &TableStatements,
     ) -> Result<Vec<UnmanagedObject>, Error> {
-        if let Some(known) = facts.unmanaged_objects.get(&changed_table.stored) {
+        if let Some(known) = facts.unmanaged_objects.get(&changed_table.key) {
             return Ok(known.clone());
         }
         let mut aliases =
             facts.records.transitions.iter().filter(|transition| transition.is_alias());
         let alias = aliases
-            .find(|transition| transition.table == changed_table.stored.to_string())
+            .find(|transition| transition.table_key(&facts.naming) == changed_table.key)
             .map(|transition| &transition.target);
         let next_name = alias.or(changed_table.planned.as_ref().map(|table| &table.name));
         let mut found = unmanaged_objects::read(
@@ -137,9 +137,7 @@ impl Release {
                 _ => continue,
             }
             let described = describe(connection, &[(changed_table, planned)]).await?;
-            let Some(actual) =
-                described.iter().find(|table| same_name(&table.name, &changed_table.stored.name))
-            else {
+            let Some(actual) = survey.naming().find(&described, &changed_table.key) else {
                 continue;
             };
             let stored = actual

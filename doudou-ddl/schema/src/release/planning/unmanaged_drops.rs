@@ -7,8 +7,8 @@
 use std::collections::HashMap;
 
 use crate::Connection;
+use crate::declared::Table;
 use crate::declared::names::{foreign_key_name, hashed, qualified, same_name};
-use crate::declared::{Table, TableName};
 use crate::plan::{Allow, Change, Edit, Error, Object, Risk, Sign, Statement};
 use crate::release::model::expression::mentions;
 use crate::release::model::likeness::Renames;
@@ -29,6 +29,7 @@ pub(crate) async fn review(
 ) -> Result<(), Error> {
     let Pass { survey, plan, allow, .. } = pass;
     let kind = connection.kind();
+    let naming = survey.naming();
     let mut dropping: Vec<_> = changed_tables
         .iter_mut()
         .filter(|changed_table| {
@@ -49,26 +50,18 @@ pub(crate) async fn review(
     let existing: HashMap<_, _> = described
         .iter()
         .chain(&survey.facts.actual)
-        .map(|table| (table.full_name(), table))
+        .map(|table| (naming.of(table), table))
         .collect();
     let has_records = survey.facts.records.has_versions || release.begins_records;
     for changed_table in dropping {
         let all: Vec<_> = changed_table.changes(plan).cloned().collect();
         let Some(planned) = &changed_table.planned else { continue };
-        let actual = existing.get(&changed_table.stored).copied().cloned().unwrap_or_default();
+        let actual = existing.get(&changed_table.key).copied().cloned().unwrap_or_default();
         let actual = &*changed_table.actual.insert(actual);
         let renames = Renames::among(kind, [actual, planned], &all);
         let has_edition = release.has_edition;
-        let qualified_name = plan.qualify(actual.full_name());
-        let origins = Origins {
-            survey,
-            actual,
-            qualified_name,
-            planned,
-            all: &all,
-            has_records,
-            has_edition,
-        };
+
+        let origins = Origins { survey, actual, planned, all: &all, has_records, has_edition };
         for &at in &changed_table.statement_indexes {
             let Statement { table, changes, .. } = &mut plan.statements[at];
             for change in changes {
@@ -84,7 +77,7 @@ pub(crate) async fn review(
                 {
                     change.risk = Risk::LosesData;
                     change.allow = Some(Allow::Drop);
-                    change.is_permitted = release.allows_drop(table, change);
+                    change.is_permitted = release.allows_drop(naming, &naming.parse(table), change);
                     if change.is_refused(allow) {
                         change.hint = format!(
                             "; no struct is known to have made {what}: to keep that, declare it as \
@@ -107,8 +100,7 @@ pub(crate) async fn review(
 struct Origins<'a> {
     survey: &'a Survey,
     actual: &'a Table,
-    /// The name of `actual` with its namespace, if the database has namespaces.
-    qualified_name: TableName,
+
     planned: &'a Table,
     /// All changes of the table.
     all: &'a [Change],
@@ -132,9 +124,8 @@ impl Origins<'_> {
     /// Whether an index or a constraint has the name of a column that the struct lacks.
     fn has_namesake(&self, change: &Change) -> bool {
         let Some(Removal::Rule(Some(name))) = Removal::of(change) else { return false };
-        let is_field =
-            |own: &Table| own.full_name() == self.planned.full_name() && own.column(name).is_some();
-        self.actual.column(name).is_some() && !self.survey.facts.wanted.iter().any(is_field)
+        let own = self.survey.facts.struct_of(&self.survey.naming().of(self.planned));
+        self.actual.column(name).is_some() && own.is_none_or(|own| own.column(name).is_none())
     }
 
     /// Returns the existing index or constraint with this name. A description may omit a default name.
@@ -234,9 +225,9 @@ impl Origins<'_> {
             }
             Removal::Rule(Some(name)) => {
                 let is_unique = matches!(&change.edit, Edit::Index { from: Some(old), .. } if old.is_constraint);
+                let table = self.survey.naming().of(actual);
                 !self.is_own_rule(change, name)
-                    && !history::has_created(connection, &self.qualified_name, name, is_unique)
-                        .await?
+                    && !history::has_created(connection, &table, name, is_unique).await?
             }
             Removal::Rule(None) | Removal::Constraints(_) => false,
         };
@@ -244,9 +235,9 @@ impl Origins<'_> {
     }
 
     fn is_declared(&self, rule: Rule<'_>) -> bool {
-        let name = self.planned.full_name();
+        let key = self.survey.naming().of(self.planned);
         let mut stale = self.survey.bridge.stale.iter();
-        stale.any(|(table, column)| *table == name && rule.uses(column))
+        stale.any(|(table, column)| *table == key && rule.uses(column))
             || is_known(rule, self.planned, &self.survey.facts.records)
     }
 

@@ -16,10 +16,7 @@ impl Release {
     pub fn widening_advice(&self, survey: &Survey, kind: Kind) -> Option<String> {
         let mut names = Vec::new();
         for wide in self.tables().iter().filter(|table| table.has_wide_columns) {
-            let mut existing = survey.facts.actual.iter();
-            let Some(actual) = existing.find(|table| table.full_name() == wide.full_name()) else {
-                continue;
-            };
+            let Some(actual) = survey.facts.existing(&survey.naming().of(wide)) else { continue };
             let narrow = Table { has_wide_columns: false, ..wide.clone() };
             for field in &wide.columns {
                 let Some(column) = actual.column(&field.name) else { continue };

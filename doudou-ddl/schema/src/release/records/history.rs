@@ -6,9 +6,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::store;
 use crate::Connection;
-use crate::declared::TableName;
 use crate::declared::names::HISTORY;
 use crate::lexer::{self, Syntax, Token};
+use crate::naming::{Naming, TableKey};
 use crate::plan::Error;
 
 /// An entry of the migration history.
@@ -51,11 +51,9 @@ pub async fn read(connection: &mut Connection, limit: u32) -> Result<Vec<Event>,
 
 /// Whether the migration history shows that a sync created the index or constraint `name` on
 /// `table`. A plain index is no evidence for a unique one of the same name.
-///
-/// If the database has namespaces, `table` must state its own, as the statements do.
 pub(crate) async fn has_created(
     connection: &mut Connection,
-    table: &TableName,
+    table: &TableKey,
     name: &str,
     is_unique: bool,
 ) -> Result<bool, Error> {
@@ -63,7 +61,7 @@ pub(crate) async fn has_created(
         return Ok(false);
     }
     let dialect = connection.dialect();
-    let table = dialect.table(table);
+    let naming = connection.naming();
     let name = dialect.identifier(name);
     let query = format!(
         "SELECT statements FROM {HISTORY} WHERE outcome = 'done' AND position({} IN statements) > 0 ORDER BY id",
@@ -77,15 +75,10 @@ pub(crate) async fn has_created(
         .flatten()
         .map(|sql| lexer::code(sql, syntax).collect::<Vec<_>>())
         .collect();
-    let table: Vec<_> = lexer::code(&table, syntax).map(|token| token.text).collect();
-    let names_table = |statement: &[Token<'_>]| {
-        let mut windows = statement.windows(table.len());
-        windows.any(|window| window.iter().map(|token| &token.text).eq(&table))
-    };
     let clauses = entries
         .iter()
         .flat_map(|tokens| tokens.split(|token| token.is(";")))
-        .filter(|statement| names_table(statement))
+        .filter(|statement| names_table(&naming, statement, table))
         .flat_map(|statement| statement.split(|token| token.is(",")));
     // Only the first clause with this name counts. If that is a drop, the object was unmanaged,
     // and a sync has merely dropped and recreated it.
@@ -98,6 +91,30 @@ pub(crate) async fn has_created(
         let has = |words| clause.iter().any(|token| token.is(words));
         !has("DROP") && (!is_unique || has("UNIQUE EXCLUDE"))
     }))
+}
+
+/// Whether a statement has a name of `table`. A plan quotes each name, and states the namespace if
+/// the database has any.
+fn names_table(naming: &Naming, statement: &[Token<'_>], table: &TableKey) -> bool {
+    if naming.home().is_none() {
+        return statement
+            .iter()
+            .filter_map(unquoted)
+            .any(|name| naming.key_in(None, &name) == *table);
+    }
+    statement.windows(3).any(|tokens| match (unquoted(&tokens[0]), unquoted(&tokens[2])) {
+        (Some(namespace), Some(name)) => {
+            tokens[1].is(".") && naming.key_in(Some(&namespace), &name) == *table
+        }
+        _ => false,
+    })
+}
+
+/// Returns the name that a token has in quotes.
+fn unquoted(token: &Token<'_>) -> Option<String> {
+    let quote = token.text.get(..1).filter(|first| matches!(*first, "`" | "\""))?;
+    let name = token.text.strip_prefix(quote)?.strip_suffix(quote)?;
+    Some(name.replace(&quote.repeat(2), quote))
 }
 
 pub(crate) async fn prepare(connection: &mut Connection) -> Result<(), Error> {

@@ -20,10 +20,12 @@ impl<'a> LocalTimes<'a> {
     ) -> Result<Self, Error> {
         let kind = connection.kind();
         let named: Vec<_> = structs.iter().map(without_history).collect();
-        let existing = connection.describe_quietly(&named, None).await?;
+        let existing = connection.describe_quietly(&named, None).await?.tables;
+        let naming = connection.naming();
+        let existing = naming.index(&existing);
         let mut fields = Vec::new();
         for own in structs {
-            let table = existing.iter().find(|table| table.full_name() == own.full_name());
+            let table = existing.get(&naming.of(own)).copied();
             for field in &own.columns {
                 let stored = table.and_then(|table| Some((table, table.column(&field.name)?)));
                 let (table, column) = stored.unwrap_or((own, field));
@@ -45,7 +47,7 @@ impl<'a> LocalTimes<'a> {
             let Some(used) = version.table(table) else { return false };
             field.renamed_from.iter().chain([&field.name]).any(|name| used.column(name).is_some())
         };
-        let mut columns = version.tables.values().flat_map(|table| &table.columns);
+        let mut columns = version.tables.all().iter().flat_map(|table| &table.columns);
         self.0.iter().any(is_used) || columns.any(|column| is_local_time(&column.holds))
     }
 }

@@ -7,7 +7,7 @@ pub mod protection;
 pub(crate) mod store;
 pub mod zones;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::Connection;
@@ -63,10 +63,11 @@ pub async fn unsynced_fields(
     declared: &[Table],
     existing: &[Table],
 ) -> Result<Vec<String>, Error> {
-    let existing: HashMap<_, _> = existing.iter().map(|table| (table.full_name(), table)).collect();
+    let naming = connection.naming();
+    let existing = naming.index(existing);
     let mut missing = Vec::new();
     for own in declared {
-        let Some(actual) = existing.get(&own.full_name()) else { continue };
+        let Some(actual) = existing.get(&naming.of(own)) else { continue };
         let exists =
             |name: &String| actual.columns.iter().any(|column| same_name(&column.name, name));
         let fields = own.columns.iter().filter(|field| {
@@ -112,13 +113,20 @@ pub async fn add_reader(
     let _guard = connection.lock(ApplyOptions::default().wait).await?;
     let mut tables = connection.describe_like(&[], "").await?.tables;
     connection.take_warnings();
+    let naming = connection.naming();
     let mut unknown: BTreeSet<_> = uses.iter().collect();
     for table in &mut tables {
-        let whole = table.full_name().to_string();
+        let key = naming.of(table);
         table.columns.retain(|column| {
-            let names = [whole.clone(), format!("{whole}.{}", column.name)];
-            unknown.retain(|name| !names.contains(name));
-            uses.iter().any(|name| names.contains(name))
+            let names_it = |given: &str| {
+                let without_column = given.strip_suffix(&format!(".{}", column.name));
+                [Some(given), without_column]
+                    .into_iter()
+                    .flatten()
+                    .any(|table| naming.parse(table) == key)
+            };
+            unknown.retain(|given| !names_it(given));
+            uses.iter().any(|given| names_it(given))
         });
     }
     if let Some(name) = unknown.first() {

@@ -14,7 +14,8 @@ use crate::plan::Error;
 use crate::release::model::expression::mentions;
 use crate::release::model::meaning;
 use crate::release::model::transition::Transition;
-use crate::release::model::usage::{TableUse, former_names};
+use crate::release::model::usage::TableUse;
+use crate::release::model::used_tables::UsedTables;
 use crate::release::model::version::{READER, UNRECORDED, Version};
 
 /// The number of records that are kept per service for versions that no longer run.
@@ -51,8 +52,8 @@ pub(crate) struct Records {
     /// The names of the programs' own data migration steps that have finished, each with the
     /// service that ran it. Earlier versions of doudou left the service empty.
     pub(crate) steps: BTreeMap<String, String>,
-    /// The tables that the structs declared at a `sync --records`.
-    pub(crate) baseline: Vec<TableUse>,
+    /// The tables that the structs declared at each `sync --records`.
+    pub(crate) baselines: Vec<UsedTables>,
 }
 
 impl Records {
@@ -71,9 +72,8 @@ impl Records {
             .versions
             .iter()
             .filter(|version| version.name != UNRECORDED && !version.is_reader());
-        let names: Vec<_> = former_names(table).chain([table.full_name().to_string()]).collect();
-        let baseline = self.baseline.iter().filter(move |used| names.contains(&used.name));
-        programs.filter_map(|version| version.table(table)).chain(baseline)
+        let all = programs.map(|version| &version.tables).chain(&self.baselines);
+        all.filter_map(|tables| tables.of(table))
     }
 
     /// Lists the partitions of the existing table `actual` that neither the struct `own` nor any
@@ -133,6 +133,7 @@ pub(crate) async fn exists(connection: &mut Connection, name: &str) -> Result<bo
 }
 
 pub(crate) async fn read(connection: &mut Connection) -> Result<Records, Error> {
+    let naming = connection.naming();
     let mut records = Records::default();
     if exists(connection, VERSIONS).await? {
         records.has_versions = true;
@@ -154,11 +155,7 @@ pub(crate) async fn read(connection: &mut Connection) -> Result<Records, Error> 
                 has_started: number(4) == Some(1),
                 absent_for: Duration::from_millis(number(5).unwrap_or_default()),
                 needed_for: number(6).filter(|_| text(3) != READER).map(Duration::from_millis),
-                tables: tables
-                    .into_iter()
-                    .flatten()
-                    .map(|table| (table.name.clone(), table))
-                    .collect(),
+                tables: UsedTables::new(&naming, tables.into_iter().flatten()),
             });
         }
         records.unreadable.retain(|version| version.needed_for.is_some());
@@ -177,9 +174,10 @@ pub(crate) async fn read(connection: &mut Connection) -> Result<Records, Error> 
                         ))
                     })?);
                 }
-                BASELINE => records
-                    .baseline
-                    .extend(serde_json::from_str::<Vec<_>>(state).unwrap_or_default()),
+                BASELINE => {
+                    let tables = serde_json::from_str::<Vec<_>>(state).unwrap_or_default();
+                    records.baselines.push(UsedTables::new(&naming, tables));
+                }
                 "done" => {
                     records.steps.insert(name.to_owned(), state.to_owned());
                 }

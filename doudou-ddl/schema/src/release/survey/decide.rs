@@ -94,7 +94,7 @@ impl Release {
             filled: &self.learned.filled,
             kept: &self.kept_columns,
             has_edition: self.has_edition,
-            is_external: &|table| self.is_external(table),
+            is_external: &|table| self.is_external(&facts.naming, table),
         });
         self.leave_external(facts, &mut bridge);
 
@@ -121,7 +121,14 @@ impl Release {
         for unreadable in &facts.records.unreadable {
             let Version { id, service, name, needed_for, .. } = unreadable;
             let window = needed_for.unwrap_or_default();
-            let mut version = Version::new(service, name, facts.kind, &facts.actual, window);
+            let mut version = Version::with_naming(
+                &facts.naming,
+                service,
+                name,
+                facts.kind,
+                &facts.actual,
+                window,
+            );
             version.id.clone_from(id);
             assumed.push(version);
         }
@@ -193,7 +200,15 @@ impl Release {
         if tables.is_empty() {
             return None;
         }
-        Some(Version::new(&self.version.service, UNRECORDED, facts.kind, &tables, self.window()))
+        let service = &self.version.service;
+        Some(Version::with_naming(
+            &facts.naming,
+            service,
+            UNRECORDED,
+            facts.kind,
+            &tables,
+            self.window(),
+        ))
     }
 
     /// Returns the newest recorded version that is later than this one, if it declares `table`

@@ -4,7 +4,7 @@
 //! are left out of the plan, and each difference is resolved by changing the struct.
 
 use crate::Program;
-use crate::matching::is_listed;
+use crate::naming::{Naming, TableKey};
 use crate::release::bridge::Bridge;
 use crate::release::facts::Facts;
 use crate::release::model::difference::Verdict;
@@ -17,12 +17,15 @@ const MISSING: &str = "another program owns the table, so run that program's mig
 impl Release {
     /// Whether another program owns a table, also one that its struct would rename.
     #[must_use]
-    pub fn is_external(&self, table: &str) -> bool {
-        let is_listed = |name: &str| is_listed(&self.external_tables, &self.options.prefix, name);
-        let renamed = self.tables.iter().filter(|own| own.renamed_from.is_some());
-        let mut own = renamed.filter(|own| own.full_name().to_string() == table);
-        !self.external_tables.is_empty()
-            && (is_listed(table) || own.any(|own| former_names(own).any(|name| is_listed(&name))))
+    pub fn is_external(&self, naming: &Naming, table: &TableKey) -> bool {
+        if self.external_tables.is_empty() {
+            return false;
+        }
+        let mut names = vec![table.as_str().to_owned()];
+        if let Some(own) = naming.find(&self.tables, table) {
+            names.extend(former_names(own).chain([own.full_name().to_string()]));
+        }
+        names.iter().any(|name| naming.is_listed(&self.external_tables, &self.options.prefix, name))
     }
 
     /// Returns this sync as if it owned the external tables, to find all their differences.
@@ -55,14 +58,16 @@ impl Release {
         if self.external_tables.is_empty() {
             return;
         }
-        bridge.tables.retain(|table| !self.is_external(&table.full_name().to_string()));
-        bridge.tasks.retain(|task| !self.is_external(&task.table.to_string()));
-        for difference in
-            bridge.differences.iter_mut().filter(|difference| self.is_external(&difference.table))
-        {
+        let naming = &facts.naming;
+        bridge.tables.retain(|table| !self.is_external(naming, &naming.of(table)));
+        bridge.tasks.retain(|task| !self.is_external(naming, &task.key));
+        for difference in &mut bridge.differences {
+            let key = naming.parse(&difference.table);
+            if !self.is_external(naming, &key) {
+                continue;
+            }
             let verdict = if difference.is_needed { Verdict::refused } else { Verdict::Left };
-            let own =
-                facts.wanted.iter().find(|table| table.full_name().to_string() == difference.table);
+            let own = facts.struct_of(&key);
             let mut advice = self.external_advice();
             if own.is_some_and(|own| facts.table_of(own).is_none()) {
                 advice = MISSING.to_owned();

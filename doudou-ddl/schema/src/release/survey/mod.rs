@@ -11,7 +11,8 @@ use std::time::Duration;
 
 pub use self::pass::Pass;
 pub(crate) use self::statements::{TableStatements, describe};
-use crate::declared::Column;
+use crate::declared::{Column, Table};
+use crate::naming::{Naming, TableKey};
 use crate::release::bridge::Bridge;
 use crate::release::facts::Facts;
 use crate::release::model::difference::{Difference, Verdict};
@@ -31,6 +32,24 @@ pub struct Survey {
 }
 
 impl Survey {
+    /// Returns the database's rules for the names of tables.
+    #[must_use]
+    pub fn naming(&self) -> &Naming {
+        &self.facts.naming
+    }
+
+    /// Returns the definition that the table with this key gets in this pass.
+    pub(crate) fn planned(&self, key: &TableKey) -> Option<&Table> {
+        self.naming().find(&self.bridge.tables, key)
+    }
+
+    /// Returns the differences between one table and its struct.
+    pub fn differences_in(&self, table: &TableKey) -> impl Iterator<Item = &Difference> + Clone {
+        self.differences()
+            .iter()
+            .filter(move |difference| self.naming().parse(&difference.table) == *table)
+    }
+
     /// Returns the differences between the structs and the tables.
     #[must_use]
     pub fn differences(&self) -> &[Difference] {
@@ -93,7 +112,7 @@ impl Survey {
         let actual = self.facts.table_of(own)?;
 
         let is_ready = |field: &Column| {
-            let is_renamed = actual.name != own.name || field.renamed_from.is_some();
+            let is_renamed = !self.facts.is_same(own, actual) || field.renamed_from.is_some();
             if is_renamed || field.fill.is_some() {
                 return false;
             }
@@ -153,11 +172,10 @@ impl Survey {
     #[must_use]
     pub fn foreign_defaults(&self, position: usize) -> Vec<usize> {
         let own = &self.facts.wanted[position];
-        let name = own.full_name().to_string();
 
         // A default can be another version's only if there are records, and the table still differs
         // from its struct.
-        if !self.has_records() || !self.differences().iter().any(|change| change.table == name) {
+        if !self.has_records() || self.differences_in(&self.naming().of(own)).next().is_none() {
             return Vec::new();
         }
         let Some(actual) = self.facts.table_of(own) else { return Vec::new() };

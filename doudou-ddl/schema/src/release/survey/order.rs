@@ -4,7 +4,8 @@
 //! What `bridge` has left out already, such as an input of the table's own trigger, doesn't get here.
 
 use super::{Pass, Survey, TableStatements};
-use crate::declared::names::same_name;
+use crate::naming::TableKey;
+
 use crate::declared::{Column, Table};
 use crate::plan::{Allow, Change, Edit, Object, Risk};
 use crate::release::Release;
@@ -138,8 +139,8 @@ impl Release {
         actual: &Table,
         field: &Column,
     ) -> Option<Need> {
-        let names = [own.full_name(), actual.full_name()];
-        let mut tasks = survey.bridge.tasks.iter().filter(|task| names.contains(&task.table));
+        let keys = [own, actual].map(|table| survey.naming().of(table));
+        let mut tasks = survey.bridge.tasks.iter().filter(|task| keys.contains(&task.key));
         let has_tasks = tasks.clone().next().is_some();
         if tasks.any(|task| {
             matches!(task.action, Action::Fill(_)) && task.transition.target == field.name
@@ -147,15 +148,15 @@ impl Release {
             return Some(Need::Backfill);
         }
         let is_filled =
-            |table: &Table| self.learned.filled.contains(&(table.full_name(), field.name.clone()));
-        let planned = names.iter().find_map(|name| survey.bridge.table(name))?.column(&field.name);
+            |key: &TableKey| self.learned.filled.contains(&(key.clone(), field.name.clone()));
+        let planned = keys.iter().find_map(|key| survey.planned(key))?.column(&field.name);
         let stored =
             actual.column(&field.name).or_else(|| actual.column(field.renamed_from.as_ref()?));
         match (stored, planned) {
             // The table first ends an earlier transition.
             (None, None) if has_tasks => Some(Need::Backfill),
             (Some(old), Some(new)) if old.nullable && !field.nullable => {
-                let has_run = is_filled(own) || is_filled(actual);
+                let has_run = keys.iter().any(is_filled);
                 (has_run && !new.nullable || has_tasks).then_some(Need::Repeat)
             }
             _ => None,
@@ -172,7 +173,8 @@ impl Release {
         let before = self.learned.late.clone();
         let Late { table_drops, columns, partitions, values, names, tables } =
             &mut self.learned.late;
-        let own_name = |actual: &Table| Some(struct_of(&pass.survey, actual)?.full_name());
+        let own_name =
+            |actual: &Table| Some(pass.survey.naming().of(struct_of(&pass.survey, actual)?));
         let mut loses_values = false;
         for Clash { reader, actual, destroyed, .. } in clashes(pass, &changed_tables, &readers) {
             let field = |name: &str| Some((own_name(actual)?, name.to_owned()));
@@ -194,7 +196,7 @@ impl Release {
         }
         // All lossy conversions wait together, because a foreign key may join their columns.
         for changed_table in changed_tables.iter().filter(|_| loses_values) {
-            let table = existing(&pass.survey, changed_table).and_then(own_name);
+            let table = pass.survey.facts.existing(&changed_table.key).and_then(own_name);
             for destroyed in changed_table.changes(&pass.plan).filter_map(Destroyed::by) {
                 if let (Some(table), Destroyed::Values(name)) = (&table, destroyed) {
                     values.insert((table.clone(), name.to_owned()));
@@ -218,13 +220,6 @@ fn renamed_inputs<'a>(survey: &'a Survey, actual: &Table, name: &str) -> Vec<&'a
     fields.filter(is_input).map(|field| &*field.name).collect()
 }
 
-fn existing<'a>(survey: &'a Survey, changed_table: &TableStatements) -> Option<&'a Table> {
-    let tables = || survey.facts.actual.iter();
-    // A server may spell the name in lower case.
-    let exact = tables().find(|table| table.full_name() == changed_table.stored);
-    exact.or_else(|| tables().find(|table| same_name(&table.name, &changed_table.stored.name)))
-}
-
 fn struct_of<'a>(survey: &'a Survey, actual: &Table) -> Option<&'a Table> {
     let is_its =
         |own: &&Table| survey.facts.table_of(own).is_some_and(|its| std::ptr::eq(its, actual));
@@ -239,7 +234,7 @@ pub(crate) fn clashes<'a>(
 ) -> Vec<Clash<'a>> {
     let mut found = Vec::new();
     for changed_table in changed_tables.iter().filter(|_| !readers.is_empty()) {
-        let Some(actual) = existing(&pass.survey, changed_table) else { continue };
+        let Some(actual) = pass.survey.facts.existing(&changed_table.key) else { continue };
         let table = TableWithReaders { actual, planned: changed_table.planned.as_ref(), readers };
         let is_atomic = pass.survey.facts.kind.alters_by_copy();
         for change in changed_table.changes(&pass.plan) {

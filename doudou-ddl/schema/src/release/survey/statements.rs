@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::Pass;
 use crate::Connection;
 use crate::declared::{Table, TableName};
+use crate::naming::{TableKey, parse_name};
 use crate::plan::{Change, Effect, Error, Plan};
 use crate::release::model::usage::{former_name, without_history};
 
@@ -12,6 +13,8 @@ use crate::release::model::usage::{former_name, without_history};
 pub(crate) struct TableStatements {
     /// The table's name before the plan runs.
     pub(crate) stored: TableName,
+    /// The key of that name.
+    pub(crate) key: TableKey,
     /// The table's definition after the plan has run, or `None` if the plan drops it.
     pub(crate) planned: Option<Table>,
     /// The table's present definition, if the review of drops has needed it.
@@ -22,35 +25,36 @@ pub(crate) struct TableStatements {
 
 impl TableStatements {
     pub(crate) fn all(Pass { plan, survey, .. }: &Pass) -> Vec<Self> {
+        let naming = survey.naming();
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for (at, statement) in plan.statements.iter().enumerate() {
-            groups.entry(&*statement.table).or_default().push(at);
+            groups.entry(naming.parse(&statement.table)).or_default().push(at);
         }
-        let planned = plan.by_label(&survey.bridge.tables);
-        let of_group = |(label, statement_indexes): (&str, Vec<usize>)| {
+
+        let planned = naming.index(&survey.bridge.tables);
+        let mut all = Vec::new();
+        for (key, statement_indexes) in groups {
             let has =
                 |effect| statement_indexes.iter().any(|at| plan.statements[*at].effect() == effect);
-            if has(Effect::Drop) {
-                let (namespace, name) = label
-                    .split_once('.')
-                    .map_or((None, label), |(namespace, name)| (Some(namespace.to_owned()), name));
-                return Some(Self {
-                    stored: TableName { namespace, name: name.to_owned() },
-                    planned: None,
-                    actual: None,
-                    statement_indexes,
-                });
-            }
-            let table = planned.get(label).filter(|_| !has(Effect::Create))?;
-            let former = former_name(table).filter(|_| has(Effect::Rename));
-            Some(Self {
-                stored: former.unwrap_or_else(|| table.full_name()),
-                planned: Some(table.clone()),
+            let (stored, planned) = match planned.get(&key) {
+                _ if has(Effect::Drop) => {
+                    (parse_name(&plan.statements[statement_indexes[0]].table), None)
+                }
+                Some(&table) if !has(Effect::Create) => {
+                    let former = former_name(table).filter(|_| has(Effect::Rename));
+                    (former.unwrap_or_else(|| table.full_name()), Some(table.clone()))
+                }
+                _ => continue,
+            };
+            all.push(Self {
+                key: naming.key(&stored),
+                stored,
+                planned,
                 actual: None,
                 statement_indexes,
-            })
-        };
-        groups.into_iter().filter_map(of_group).collect()
+            });
+        }
+        all
     }
 
     /// Returns the changes of this table in `plan`.
@@ -72,5 +76,5 @@ pub(crate) async fn describe(
             ..without_history(planned)
         })
         .collect();
-    connection.describe_quietly(&named, None).await
+    Ok(connection.describe_quietly(&named, None).await?.tables)
 }

@@ -33,7 +33,7 @@ impl Task {
         connection: &mut Connection,
         survey: &Survey,
     ) -> Result<(), Error> {
-        let Some(planned) = survey.bridge.table(&self.table) else { return Ok(()) };
+        let Some(planned) = survey.planned(&self.key) else { return Ok(()) };
         let Some(actual) = survey.facts.table_of(planned) else { return Ok(()) };
         let name = actual.full_name();
         self.check_rights(connection, &name).await?;

@@ -70,13 +70,15 @@ impl Rehearsal<'_> {
     fn reads_unfinished_table(&self) -> bool {
         let Survey { bridge, facts, .. } = self.survey;
         let reads_new_name = |table: &Table| {
-            let old = facts.table_of(table).filter(|old| old.name == table.name);
+            let old = facts.table_of(table).filter(|old| facts.is_same(old, table));
+            let key = facts.naming.of(table);
             table.columns.iter().any(|column| {
-                self.task.reads(&table.full_name(), &column.name)
+                self.task.reads(&key, &table.name, &column.name)
                     && old.is_none_or(|old| old.column(&column.name).is_none())
             })
         };
-        let is_read = |other: &Task| self.task.reads(&other.table, &other.transition.target);
+        let is_read =
+            |other: &Task| self.task.reads(&other.key, &other.table.name, &other.transition.target);
         self.task.reads_unnamed && bridge.tasks.len() > 1
             || self.task.subquery().is_some()
                 && (bridge.tables.iter().any(reads_new_name) || bridge.tasks.iter().any(is_read))
@@ -85,8 +87,8 @@ impl Rehearsal<'_> {
     /// Whether the column `input`, which the `fill` reads, already exists and isn't waiting for
     /// another task to backfill it.
     fn has_values(&self, input: &str) -> bool {
-        let Task { table, transition, .. } = self.task;
-        let mut tasks = self.survey.bridge.tasks.iter().filter(|task| task.table == *table);
+        let Task { key, transition, .. } = self.task;
+        let mut tasks = self.survey.bridge.tasks.iter().filter(|task| task.key == *key);
         self.actual.column(input).is_some()
             && (input == transition.target || !tasks.any(|task| task.transition.writes(input)))
     }

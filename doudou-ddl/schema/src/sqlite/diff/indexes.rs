@@ -9,6 +9,7 @@ use super::write;
 use crate::mysql::model::IndexKind;
 use crate::plan::options::KeyKind;
 use crate::plan::{Change, Edit, IndexState, Kept, Object, Risk};
+use crate::sqlite::NAMING;
 use crate::sqlite::error::Error;
 use crate::sqlite::inspect::Actual;
 use crate::sqlite::tokens::{code, column_at, has, identifier, is, key, list, tokens};
@@ -59,7 +60,7 @@ pub(super) fn compare(
         };
         let uses = |name: &str| used.iter().any(|own| own.eq_ignore_ascii_case(name));
         let stays = if is_replaced
-            || comparison.options.replaces(&table.name, kind, uses)
+            || comparison.options.replaces(&NAMING.parse(&table.name), kind, uses)
             || is_own && (dropped.is_some() || !comparison.options.keep_undeclared)
         {
             let old = IndexState { is_constraint: content.0, summary: "not in the struct".into() };

@@ -21,10 +21,10 @@ use dependents::Dependents;
 use renames::Paired;
 use violations::Parents;
 
-use super::ambiguous;
 use super::error::{Error, conflict, first};
 use super::inspect::Catalog;
 use super::tokens::identifier;
+use super::{NAMING, ambiguous};
 use crate::mysql::model::{IndexKind, Schema, Table};
 use crate::plan::{Change, Edit, Kept, Object, Options, Plan, Risk, Statement};
 
@@ -90,6 +90,7 @@ pub(super) fn diff(
     let mut conflicts = Vec::new();
     for at in paired.tables.prune(
         is_managed,
+        &NAMING,
         &options.ignoring(&desired.views),
         &mut plan.kept,
         &mut conflicts,

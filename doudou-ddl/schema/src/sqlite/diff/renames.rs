@@ -3,8 +3,9 @@
 use super::changes::{change, statement};
 use super::dependents::Dependents;
 use super::write;
-use crate::matching::{Case, Columns, Name, Rename, Tables};
+use crate::matching::{Columns, Name, Rename, Tables};
 use crate::mysql::model::{Schema, Table};
+use crate::naming::Case;
 use crate::plan::{Change, Edit, Kept, Object, Risk, Statement};
 use crate::sqlite::error::Error;
 use crate::sqlite::inspect::definition::{Definition, StoredColumn};

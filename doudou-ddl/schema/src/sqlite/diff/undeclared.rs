@@ -7,6 +7,7 @@ use crate::Program;
 use crate::mysql::model::{IndexKind, Table};
 use crate::plan::options::KeyKind;
 use crate::plan::{AtStake, Change, Edit, Kept, Object, Options, Risk};
+use crate::sqlite::NAMING;
 use crate::sqlite::inspect::definition::{Definition, KEPT, Kind, Rule};
 use crate::sqlite::tokens::{default_string, has, identifier, string};
 
@@ -56,7 +57,11 @@ impl Comparison<'_> {
                 let uses =
                     |name: &str| rule.columns.iter().any(|own| own.eq_ignore_ascii_case(name));
                 let is_replaced = rule.kind == Kind::ForeignKey
-                    && self.options.replaces(&self.table.name, KeyKind::Foreign, uses);
+                    && self.options.replaces(
+                        &NAMING.parse(&self.table.name),
+                        KeyKind::Foreign,
+                        uses,
+                    );
                 // A struct once declared this rule.
                 if self.options.keep_undeclared
                     && !is_replaced

@@ -224,10 +224,9 @@ pub(super) fn review(
     }
     for Kept { table, reason } in &pass.plan.kept {
         // The indexes of a postponed change are logged with that.
-        let is_pending = differences
-            .iter()
-            .any(|difference| difference.table == *table && difference.is_pending());
-        if !is_pending && release.tables().iter().any(|declared| declared.name == *table) {
+        let key = pass.survey.naming().parse(table);
+        let is_pending = pass.survey.differences_in(&key).any(Difference::is_pending);
+        if !is_pending && pass.survey.naming().find(release.tables(), &key).is_some() {
             doudou_text::log!(target: TARGET, WARN, table, "{reason}");
         }
     }

@@ -85,7 +85,7 @@ impl Sync {
     fn conclude(&mut self, survey: &Survey, has_failed: bool, window: Duration) {
         let mut unfinished = Unfinished { postponed: 0, left: 0, has_failed };
         for difference in survey.differences() {
-            if self.release.is_external(&difference.table) {
+            if difference.is_external {
                 continue;
             }
             if matches!(difference.verdict, Verdict::Waits { .. }) {
@@ -321,7 +321,8 @@ impl Db {
 
             let mut foreign =
                 connection.foreign_tables(sync.release.tables()).await.map_err(failed)?;
-            foreign.retain(|table| !sync.release.is_external(table));
+            let naming = connection.naming();
+            foreign.retain(|table| !sync.release.is_external(&naming, &naming.parse(table)));
             messages::refuse_foreign(&foreign, options)?;
         }
 
@@ -369,7 +370,8 @@ impl Db {
 
         let all_tables = sync.release.tables();
         let mut owned_tables = all_tables.to_vec();
-        owned_tables.retain(|table| !sync.release.is_external(&table.full_name().to_string()));
+        let naming = connection.naming();
+        owned_tables.retain(|table| !sync.release.is_external(&naming, &naming.of(table)));
         let creates_policies = sync.release.mode == Mode::Apply;
         admin.limit_role(connection, &owned_tables, role, creates_policies).await?;
         if owned_tables.len() == all_tables.len() {
@@ -416,7 +418,8 @@ impl Db {
                 is_first_round = false;
             }
             // Existing rows get a value in a new column only if the plan runs.
-            let mut fills = doudou_schema::fills(&pass.plan, sync.release.tables());
+            let mut fills =
+                doudou_schema::fills(pass.survey.naming(), &pass.plan, sync.release.tables());
             fills.retain(|fill| applies && self.is_unreadable(sync.tables, fill));
             if !fills.is_empty() || !validate_now.is_empty() {
                 connection = self.validate_values(sync, connection, &fills, &validate_now).await?;

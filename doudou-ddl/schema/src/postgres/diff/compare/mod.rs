@@ -11,7 +11,9 @@ mod types;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use crate::declared;
-use crate::matching::{self, Case, Rename};
+use crate::matching::{self, Rename};
+use crate::naming::Case;
+use crate::naming::Naming;
 use crate::plan::{Conflict, Kept, Options, Refusal};
 use crate::postgres::inspect::{Catalog, Scope, queries};
 use crate::postgres::model::lower::{Custom, lower};
@@ -38,6 +40,7 @@ pub(crate) struct Pair {
 pub(crate) struct Compared {
     /// The connection's namespace.
     pub(crate) home: String,
+    pub(crate) naming: Naming,
     /// The server's major version.
     pub(crate) version: u32,
     /// The wanted tables, each after its parents.
@@ -93,11 +96,19 @@ pub(crate) async fn compare(
     let mut conflicts = Vec::new();
 
     // Decide which existing tables belong to a struct, which are dropped, and which stay.
+    let naming = Naming::in_namespace(&home, names::LONGEST);
     let matched = pair_tables(declared, &catalog.tables, &home);
     let is_managed = managed(declared, &catalog.tables, &matched, options, &home);
-    let to_drop = matched.prune(is_managed, options, &mut kept, &mut conflicts);
+    // This only has to tell whether the options name a table, so it needs no lists of tables.
+    let named = matching::Scope::new(&naming, options, [], []);
+    let counts = |at: usize| {
+        is_managed(at) || named.is_named_for_drop(&catalog.tables[at].name.label(&home))
+    };
+    let to_drop = matched.prune(counts, &naming, options, &mut kept, &mut conflicts);
+    drop(is_managed);
     let own = OwnTables::take_from(&mut catalog, &matched, &to_drop);
-    conflicts.extend(conflicts_with_kept_children(&catalog.tables, &own.dropped, options, &home));
+
+    conflicts.extend(conflicts_with_kept_children(&catalog.tables, &own.dropped, &named, &home));
 
     // Convert the structs.
     let key_names = choose_key_names(declared, &catalog, &own, &home);
@@ -120,6 +131,7 @@ pub(crate) async fn compare(
 
     let mut compared = Compared {
         home,
+        naming,
         version: session.version,
         pairs,
         dropped: own.dropped,
@@ -197,11 +209,9 @@ fn choose_key_names(
 fn conflicts_with_kept_children(
     kept: &[Table],
     dropped: &[Table],
-    options: &Options,
+    scope: &matching::Scope<'_>,
     home: &str,
 ) -> Vec<Conflict> {
-    // This only has to tell whether `ignore-tables` names a table, so it needs no lists of tables.
-    let scope = matching::Scope::new(options, [], []);
     let dropped_names: HashSet<_> = dropped.iter().map(|table| &table.name).collect();
     let parents: HashMap<_, _> = kept.iter().map(|table| (&table.name, &table.parents)).collect();
 

@@ -3,7 +3,8 @@
 use std::collections::HashMap;
 
 use super::Compared;
-use crate::matching::{self, Case};
+use crate::matching::{self};
+use crate::naming::Case;
 use crate::plan::Conflict;
 use crate::postgres::expression;
 use crate::postgres::model::{Name, PartKey, Shape, Sql, Table};

@@ -80,7 +80,7 @@ impl<'a> TableDiff<'a> {
 
         // A kept column has no field in this struct. The struct that has one continues its
         // backfill.
-        if self.situation.kept.contains(&(self.own.full_name(), own.name.clone())) {
+        if self.situation.kept.contains(&(self.key(self.own), own.name.clone())) {
             return true;
         }
         if lacks_values && own.fill.is_some() && !would_overwrite_none {

@@ -1,0 +1,66 @@
+//! Finds the tables that differ from a struct's only in letter case, on a server that tells them
+//! apart. A dump from a server with `lower_case_table_names=1` has such names.
+
+use std::collections::{HashMap, HashSet};
+
+use super::lookalikes::is_of_other_service;
+use super::{Findings, Review};
+use crate::declared::Table;
+use crate::naming::{Naming, TableKey};
+use crate::release::Mode;
+use crate::release::model::finding::Finding;
+
+pub(super) async fn twins(Review { release, connection, pass, .. }: Review<'_>) -> Findings {
+    let naming = pass.survey.naming();
+    if release.mode == Mode::Off || naming.ignores_case() {
+        return Ok(Vec::new());
+    }
+    let options = &release.options;
+    let existing = connection.table_names().await?;
+    let existing_keys: HashSet<_> = existing.iter().map(|name| naming.parse(name)).collect();
+    let structs: HashMap<_, _> =
+        release.tables.iter().map(|own| (without_case(&naming.of(own)), own)).collect();
+    let declared: HashSet<_> =
+        release.tables.iter().flat_map(|own| naming.former(own).chain([naming.of(own)])).collect();
+
+    let mut findings = Vec::new();
+    for name in &existing {
+        let key = naming.parse(name);
+        let Some(own) = structs.get(&without_case(&key)) else { continue };
+        if declared.contains(&key) || is_of_other_service(release, &pass.survey, &key) {
+            continue;
+        }
+        let mut own_keys = naming.former(own).chain([naming.of(own)]);
+        let text = if !own_keys.any(|own| existing_keys.contains(&own)) {
+            format!(
+                "the new table is empty, because this server tells it from `{name}` by letter case; to keep the rows, {}",
+                cure(naming, own, name, &options.prefix)
+            )
+        } else if !naming.is_listed(&options.ignored_tables, &options.prefix, name) {
+            format!(
+                "`{name}` differs from it only in letter case, and the struct doesn't see those rows; move them, or rename that table"
+            )
+        } else {
+            continue;
+        };
+        findings.push(Finding::of_table(own.full_name(), text));
+    }
+    Ok(findings)
+}
+
+/// Returns the text that is equal for a table and its twins.
+pub(super) fn without_case(table: &TableKey) -> String {
+    table.as_str().to_lowercase()
+}
+
+/// Says how the struct `own` gets the table `twin`.
+fn cure(naming: &Naming, own: &Table, twin: &str, prefix: &str) -> String {
+    let name = twin.rsplit('.').next().unwrap_or(twin);
+    // A `rename_from` gets the prefix and the namespace of its struct.
+    match naming.without_prefix(name, prefix) {
+        Some(bare) if naming.beside(own, name) == naming.parse(twin) => {
+            format!("write `#[dd(rename_from = \"{bare}\")]` on its struct")
+        }
+        _ => "rename that table with SQL, or spell the prefix and the schema as it does".to_owned(),
+    }
+}

@@ -217,6 +217,7 @@ pub(crate) async fn compare(
     let folder = domain::folder(session.common.domain.as_deref())?;
     let replicas = session.variables.setting(&BACKFILL_REPLICAS)?;
     let work = async |connection: &mut Connection| {
+        connection.remember_tables();
         let naming = connection.naming();
         options.dropped_tables =
             dropped_tables::resolve(&naming, &compare.drop_table, &session.prefix, &external)?;

@@ -1,7 +1,7 @@
 //! One connection over all databases: the place that selects one.
 //!
-//! This file opens it, and plans and applies changes. `describe` reads the existing tables, `query`
-//! runs other SQL, and `zone` deals with time zones.
+//! This file opens it, and plans and applies changes. `describe` reads the existing tables, `memory`
+//! spares it repeated reads, `query` runs other SQL, and `zone` deals with time zones.
 
 use std::fmt;
 use std::hash::{BuildHasher as _, RandomState};
@@ -50,6 +50,7 @@ macro_rules! each {
 
 // A macro is visible only in the modules that are declared after it.
 mod describe;
+mod memory;
 mod query;
 mod server;
 mod zone;
@@ -214,6 +215,7 @@ impl Connection {
     /// # Errors
     /// Another run still holds it after `wait`, or the server has no such lock.
     pub async fn lock(&mut self, wait: Duration) -> Result<Guard, Error> {
+        self.forget_tables();
         Ok(Guard { _holder: each!(self, own => own.lock(wait).await)? })
     }
 

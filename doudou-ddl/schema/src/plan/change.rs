@@ -26,6 +26,9 @@ pub struct Change {
     pub is_permitted: bool,
     /// The constraints that end with this change, as the review of the whole plan has found.
     pub lost_constraints: Vec<String>,
+    /// Whether it renames a constraint or a sequence, or drops or adds a foreign key only because a
+    /// name changes. Such a key has held for all rows, and goes on doing so.
+    pub follows_rename: bool,
 }
 
 impl Change {
@@ -44,6 +47,7 @@ impl Change {
             has_namesake: false,
             is_permitted: false,
             lost_constraints: Vec::new(),
+            follows_rename: false,
         }
     }
 

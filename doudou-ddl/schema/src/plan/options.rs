@@ -57,6 +57,11 @@ pub struct Options {
     /// The tables that a saved plan leaves alone. They are declared as they exist, but a planner may
     /// still want to convert their unmanaged columns.
     pub(crate) untouched_tables: BTreeSet<String>,
+    /// MySQL and MariaDB: whether to write the statements of the first revision of saved plans. They
+    /// spell a table as the server does, and drop a renamed foreign key before its parent changes.
+    pub(crate) has_former_statements: bool,
+    /// The views that are gone before the plan runs. Each stands in for a table that gets its name.
+    pub(crate) replaced_views: BTreeSet<TableKey>,
 }
 
 /// An index or a foreign key whose successor includes the tenant column.

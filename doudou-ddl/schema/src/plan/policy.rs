@@ -35,7 +35,7 @@ pub fn count_drops<'a>(
     let mut seen = HashSet::new();
     let mut counts = BTreeMap::new();
     for (table, change) in changes {
-        if dropped_tables.contains(table) && !drops_table(change) {
+        if change.follows_rename || dropped_tables.contains(table) && !drops_table(change) {
             continue;
         }
         for object in additions.dropped_by(table, change) {

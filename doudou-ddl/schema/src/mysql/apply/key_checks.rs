@@ -50,7 +50,9 @@ impl KeyChecks {
         }
         // Without its checks, the server also accepts a missing parent. A count has read the parent.
         let is_counted = statement.changes.iter().all(|change| match change.object() {
-            Object::ForeignKey(_) => change.sign() == Sign::Remove || change.at_stake.is_some(),
+            Object::ForeignKey(_) => {
+                change.sign() == Sign::Remove || change.at_stake.is_some() || change.follows_rename
+            }
             _ => true,
         });
         let is_null = |name: &String| {
@@ -59,9 +61,10 @@ impl KeyChecks {
                     column.nullable && column.default.is_none() && column.generated.is_none()
                 })
         };
+        // A renamed key is dropped by the same statement, or else under the lock.
         let has_held = |key: &ForeignKey| {
             let mut former = old.foreign_keys.iter();
-            is_locked && former.any(|old| old.has_same_columns(key))
+            is_renamed(statement, key) || is_locked && former.any(|old| old.has_same_columns(key))
         };
         keys.retain(|key| {
             !(has_held(key) || key.database.is_none() && key.columns.iter().any(is_null))
@@ -74,6 +77,12 @@ impl KeyChecks {
             Self::Afterwards(keys)
         }
     }
+}
+
+/// Whether a statement adds a key only because of a rename.
+pub(super) fn is_renamed(statement: &Statement, key: &ForeignKey) -> bool {
+    let mut changes = statement.changes.iter();
+    changes.any(|change| change.follows_rename && change.object() == Object::ForeignKey(&*key.name))
 }
 
 /// Whether a key sets a column to `NULL` that an index of the old table has as required. Without a

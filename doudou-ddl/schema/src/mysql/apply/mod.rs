@@ -9,7 +9,7 @@ pub(super) mod statement;
 pub(super) mod steps;
 pub(super) mod wrapper;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 use cluster_lock::Lease;
@@ -46,6 +46,7 @@ pub async fn apply(
     progress: &mut dyn Progress,
 ) -> Result<Report, Error> {
     let lease = Box::pin(lock::lock(connection, apply.wait)).await?;
+    connection.forget_tables();
     connection.lease = lease.as_ref().map(Lease::watch).unwrap_or_default();
     let report = apply_without_lock(connection, desired, options, apply, progress).await;
     drop(lease);
@@ -81,13 +82,13 @@ pub async fn apply_without_lock(
                 Object::ForeignKey(_) | Object::Index(_) | Object::PrimaryKey
             )
     });
-    let mut report = run(connection, &plan, desired, apply, progress).await;
+    let mut report = run(connection, &plan, apply, progress).await;
     if adds_keys
         && report.failed.is_none()
         && !report.interrupted
         && let Some(repairs) = index_repairs(connection, desired, options).await
     {
-        let mut rest = run(connection, &repairs, desired, apply, progress).await;
+        let mut rest = run(connection, &repairs, apply, progress).await;
         report.done.append(&mut rest.done);
         report = Report { done: report.done, ..rest };
     }
@@ -98,7 +99,6 @@ pub async fn apply_without_lock(
 async fn run(
     connection: &mut Connection,
     plan: &Plan,
-    desired: &Schema,
     apply: &ApplyOptions,
     progress: &mut dyn Progress,
 ) -> Report {
@@ -107,11 +107,7 @@ async fn run(
     let mut report = Report::default();
     let mut monitor = Monitor::new(connection);
     let canceller = Box::pin(Canceller::new(connection, progress.abort_flag().is_some())).await;
-    let mut unconverted: HashMap<_, _> = desired
-        .tables
-        .iter()
-        .map(|table| (connection.server().table_key(&table.name), table))
-        .collect();
+    let mut unconverted = connection.steps.altered.clone();
     let mut statements = plan.statements.iter().enumerate().peekable();
     let mut is_locked = false;
     while let Some((number, statement)) = statements.next() {
@@ -126,7 +122,12 @@ async fn run(
         }
         progress.started(number, &shown);
         let start = Instant::now();
-        let table = statement::is_lossy(statement).then(|| unconverted.remove(&statement.table));
+        // The counts of the plan hold only until the first conversion of a table.
+        let altered = if statement::is_lossy(statement) {
+            unconverted.remove(&statement.table)
+        } else {
+            None
+        };
         // A wrapper prints its own progress.
         let is_wrapped = connection.steps.of(statement).is_some_and(|step| step.cost.is_wrapped);
         let interval = progress.poll_interval().filter(|_| !is_wrapped);
@@ -141,7 +142,8 @@ async fn run(
                 let sql = connection.steps.lock.clone();
                 is_locked = statement::lock(connection, &sql, UNGUARDED).await?;
             }
-            statement::run(connection, statement, table.flatten(), apply, is_locked).await
+            let table = altered.as_ref().map(|altered| &altered.new);
+            statement::run(connection, statement, table, apply, is_locked).await
         };
         let result = tokio::select! {
             result = work => result,

@@ -98,7 +98,7 @@ fn with_counted_loss(connection: &Connection, statement: &Statement, shown: &str
     let Some(table) = connection.steps.altered.get(&statement.table) else {
         return shown.to_owned();
     };
-    let counts = recounts(connection.server(), statement, &table.new);
+    let counts = recounts(statement, &table.new);
     // A statement can read a locked table only once.
     let conditions = counts.iter().map(|(_, stake, query)| {
         format!(

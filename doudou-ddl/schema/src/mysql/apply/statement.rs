@@ -8,7 +8,7 @@ use super::steps::{added_keys, lock_tables};
 use super::wrapper;
 use crate::Program;
 use crate::mysql::diff::Method;
-use crate::mysql::model::{Server, Table};
+use crate::mysql::model::Table;
 use crate::mysql::session::Connection;
 use crate::mysql::sql::identifier;
 use crate::plan::blocking::row_beyond;
@@ -147,13 +147,12 @@ pub(super) fn lock_for_loss(statement: &Statement, table: &Table) -> String {
 
 /// Returns the counted changes of columns, each with the query that counts just before the statement.
 pub(super) fn recounts<'a>(
-    server: &Server,
     statement: &'a Statement,
     table: &Table,
 ) -> Vec<(&'a Change, &'a AtStake, String)> {
     let from = |name: &str| format!(" FROM {} WHERE ", identifier(name));
     // The table has its new name by then.
-    let former = from(&server.table_key(table.renamed_from.as_ref().unwrap_or(&table.name)));
+    let former = from(table.renamed_from.as_ref().unwrap_or(&table.name));
     let recount = |change: &'a Change| match (change.object(), change.sign(), &change.at_stake) {
         (Object::Column(_), Sign::Change, Some(stake)) => {
             Some((change, stake, stake.query.replacen(&former, &from(&statement.table), 1)))
@@ -170,7 +169,7 @@ async fn count_again(
     table: &Table,
 ) -> Result<(), String> {
     let set_zone = statement.setting.clone().unwrap_or_else(|| connection.restore_zone());
-    for (change, stake, query) in recounts(connection.server(), statement, table) {
+    for (change, stake, query) in recounts(statement, table) {
         let answer = connection
             .query(format!("{set_zone}; {query}"))
             .await

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use super::key_checks::{self, KeyChecks};
 use super::statement::is_lossy;
-use crate::mysql::diff::Method;
+use crate::mysql::diff::{Method, Spellings};
 use crate::mysql::model::{ColumnType, ForeignKey, Schema, Server, Table, same_name};
-use crate::mysql::normalise::canonical;
+
 use crate::mysql::sql::identifier;
 use crate::plan::{Change, Cost, Edit, Effect, Object, Plan, Statement, TableLock, Work};
 
@@ -57,13 +57,20 @@ type Tables = BTreeMap<String, (Option<Table>, Table)>;
 
 impl Steps {
     /// `changed` are the declared tables that the plan creates or changes.
-    pub(crate) fn new(plan: &Plan, changed: &[Table], actual: &Schema, server: &Server) -> Self {
+    pub(crate) fn new(
+        plan: &Plan,
+        changed: &[Table],
+        actual: &Schema,
+        server: &Server,
+        spellings: &Spellings<'_>,
+    ) -> Self {
         let existing = actual.matcher(server);
         let tables = changed
             .iter()
             .map(|table| {
-                let old = existing(table).map(|old| canonical(old, server));
-                (server.table_key(&table.name), (old, canonical(table, server)))
+                let old = existing(table).map(|old| spellings.canonical(old));
+                let new = spellings.canonical(table);
+                (new.name.clone(), (old, new))
             })
             .collect::<Tables>();
         let gap = gap(plan, &tables);
@@ -161,7 +168,10 @@ impl Step {
             Method::of(&statement.changes, [old, new], server)
         };
         let adds_keys = added_keys(statement, new).next().is_some();
-        if !adds_keys || method != Method::Copy && !(self.is_locked && has_copied) {
+        let may_have_other_values = self.is_locked
+            && has_copied
+            && !added_keys(statement, new).all(|key| key_checks::is_renamed(statement, key));
+        if !adds_keys || method != Method::Copy && !may_have_other_values {
             self.key_checks = KeyChecks::choose(statement, [old, new], self.is_locked);
         }
         self.must_copy =

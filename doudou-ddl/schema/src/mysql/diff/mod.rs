@@ -9,6 +9,7 @@ mod computed;
 mod conversion;
 mod counts;
 mod drops;
+mod key_moves;
 mod keys;
 mod labels;
 #[cfg(feature = "mysql")]
@@ -18,8 +19,10 @@ mod options;
 mod order;
 mod partitions;
 mod renames;
+mod spellings;
 mod statements;
 mod table;
+mod table_plan;
 #[cfg(test)]
 mod tests;
 mod undeclared;
@@ -29,6 +32,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 
 pub use complete::{Changing, complete};
+pub(crate) use spellings::Spellings;
 #[cfg(feature = "mysql")]
 pub(crate) use {
     conversion::{differ, rounded},
@@ -38,7 +42,7 @@ pub(crate) use {
 };
 
 use crate::mysql::model::{Schema, Server, Table, by_name};
-use crate::mysql::normalise::{canonical, unsupported};
+use crate::mysql::normalise::unsupported;
 use crate::parallel;
 use crate::plan::{Conflict, Options, Plan, rendered};
 
@@ -85,16 +89,17 @@ pub fn diff_completed(
 ) -> Result<Plan, Vec<Conflict>> {
     let mut conflicts = conflicts(declared, actual, server);
     let understood = by_name(understood);
+    let spellings = Spellings::new(declared.iter().map(|table| &**table), server, options);
     let to_canonical = |declared: &Cow<'_, Table>| {
         let Some(&respelled) = understood.get(&*declared.name) else {
-            return canonical(declared, server);
+            return spellings.canonical(declared);
         };
         let mut table = respelled.clone();
         keep_renames(&mut table, declared);
-        canonical(&table, server)
+        spellings.canonical(&table)
     };
     let desired = parallel::map(declared, to_canonical);
-    let actual = parallel::map(&actual.tables, |table| canonical(table, server));
+    let actual = parallel::map(&actual.tables, |table| spellings.canonical(table));
     let plan = order::plan(declared, desired, &actual, server, options, &mut conflicts);
     parallel::discard(actual);
     if conflicts.is_empty() { Ok(plan) } else { Err(conflicts) }

@@ -4,67 +4,17 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::counts::{Parent, orphans};
 use super::drops::Dropped;
-use super::keys::{describe, same_foreign_key};
-use super::statements::{add_key, create, drop_key, object, rename_table};
-use super::table::{self, Clause, Delta, Group, Pair};
+use super::key_moves::{KeyMoves, key_moves, touched, uses_any};
+use super::statements::{add_key, create, rename_table};
+use super::table::{self, Delta, Pair};
+use super::table_plan::TablePlan;
 use super::{Conflict, Options, renames, undeclared};
 use crate::matching::Rename;
 use crate::mysql::model::{ForeignKey, Index, Server, Table, same_name};
 use crate::mysql::naming;
 use crate::parallel;
-use crate::plan::{Change, Edit, Kept, Plan, Risk};
-
-/// The planned work for one declared table.
-enum TablePlan<'a> {
-    /// A table to create, in declared and canonical form.
-    New(&'a Table, Box<Table>),
-    /// An existing table and its changes.
-    Existing(Box<Pair<'a>>, Delta),
-}
-
-impl TablePlan<'_> {
-    fn declared(&self) -> &Table {
-        match self {
-            Self::New(declared, _) => declared,
-            Self::Existing(pair, _) => pair.declared,
-        }
-    }
-
-    fn desired(&self) -> &Table {
-        match self {
-            Self::New(_, desired) => desired,
-            Self::Existing(pair, _) => &pair.desired,
-        }
-    }
-
-    fn into_desired(self) -> Table {
-        match self {
-            Self::New(_, desired) => *desired,
-            Self::Existing(pair, _) => pair.desired,
-        }
-    }
-}
-
-/// The foreign key changes of a table, by phase.
-#[derive(Default)]
-struct KeyMoves {
-    /// Dropped before any other change.
-    early: Vec<Clause>,
-    /// Dropped together with the table's other changes.
-    inline: Vec<Clause>,
-    /// Added with the table, or as soon as the referenced table is ready.
-    add: Vec<(ForeignKey, Option<Change>)>,
-    /// Added after all other changes.
-    late: Vec<Clause>,
-}
-
-impl KeyMoves {
-    fn drops_and_adds(&self) -> bool {
-        self.early.len() + self.inline.len() > 0 && self.add.len() + self.late.len() > 0
-    }
-}
+use crate::plan::{Kept, Plan};
 
 pub(super) fn plan(
     declared: &[Cow<'_, Table>],
@@ -240,8 +190,8 @@ fn under_new_names<'a>(
         current.name = new_name(&table.name);
         // Server-generated constraint names follow the table name.
         let follow = |name: &mut String, kind: &str| {
-            if let Some(number) = name.strip_prefix(&format!("{}{kind}", table.name)) {
-                *name = format!("{}{kind}{number}", new_name(&table.name));
+            if let Some(number) = name.strip_prefix(&(server.table_key(&table.name) + kind)) {
+                *name = format!("{}{kind}{number}", server.table_key(&new_name(&table.name)));
             }
         };
         current.foreign_keys.iter_mut().for_each(|key| follow(&mut key.name, "_ibfk_"));
@@ -284,146 +234,6 @@ fn follow_column_renames(tables: &mut [TablePlan<'_>]) {
             }
         }
     }
-}
-
-/// Returns the (table, column) pairs whose foreign keys must be dropped during the change.
-fn touched<'a>(tables: &'a [TablePlan<'_>]) -> BTreeSet<(&'a str, String)> {
-    let mut touched = BTreeSet::new();
-    for entry in tables {
-        if let TablePlan::Existing(pair, delta) = entry {
-            let name = &*pair.desired.name;
-            touched.extend(delta.touched.iter().map(|column| (name, column.clone())));
-            if !renames_alone(pair, delta) {
-                let renamed = pair.renames.iter().map(|rename| (name, rename.to.to_lowercase()));
-                touched.extend(renamed);
-            }
-        }
-    }
-    touched
-}
-
-/// Whether the only changes are renames to unused names. Only then can the server rename foreign
-/// key columns.
-fn renames_alone(pair: &Pair<'_>, delta: &Delta) -> bool {
-    let trade =
-        |rename: &Rename| pair.renames.iter().any(|other| same_name(&other.from, &rename.to));
-    let keys = &pair.desired.foreign_keys;
-    // MySQL copies a table that has checks in order to rename a column.
-    let copies = !pair.server.is_mariadb() && !pair.actual.checks.is_empty();
-    !copies
-        && delta.clauses.len() <= pair.renames.len()
-        && !pair.renames.iter().any(trade)
-        && keys.iter().all(|key| pair.actual.foreign_key(&key.name).is_some())
-}
-
-/// Whether a foreign key of `table` uses a column in `touched`.
-fn uses_any(touched: &BTreeSet<(&str, String)>, table: &str, key: &ForeignKey) -> bool {
-    let hit = |table: &str, column: &String| touched.contains(&(table, column.to_lowercase()));
-    key.columns.iter().any(|column| hit(table, column))
-        || (key.database.is_none() && key.references.iter().any(|column| hit(&key.table, column)))
-}
-
-fn key_moves(tables: &[TablePlan<'_>]) -> BTreeMap<String, KeyMoves> {
-    let touched = touched(tables);
-    let parents: HashMap<&str, Parent<'_>> = tables
-        .iter()
-        .map(|entry| match entry {
-            TablePlan::Existing(pair, _) => (&*pair.desired.name, Parent::Existing(pair)),
-            TablePlan::New(_, desired) => (&*desired.name, Parent::New),
-        })
-        .collect();
-    // These tables may lose an index that a foreign key references.
-    let changing: BTreeSet<&str> = tables
-        .iter()
-        .filter_map(|entry| match entry {
-            TablePlan::Existing(pair, delta) if !delta.clauses.is_empty() => {
-                Some(&*pair.desired.name)
-            }
-            _ => None,
-        })
-        .collect();
-    let keys = tables.iter().flat_map(|entry| &entry.desired().foreign_keys);
-    let declared_names: BTreeSet<_> = keys.map(|key| key.name.to_lowercase()).collect();
-    let mut all = BTreeMap::new();
-    for entry in tables {
-        let desired = entry.desired();
-        let mut moves = KeyMoves::default();
-        let as_declared = |key: &ForeignKey| {
-            let declared = entry.declared().foreign_key(&key.name);
-            let mut written = declared.unwrap_or(key).clone();
-            written.table.clone_from(&key.table);
-            written
-        };
-        let (pair, delta) = match entry {
-            TablePlan::New(..) => {
-                moves.add = desired
-                    .foreign_keys
-                    .iter()
-                    .map(|key| (as_declared(key), Some(added(key))))
-                    .collect();
-                all.insert(desired.name.clone(), moves);
-                continue;
-            }
-            TablePlan::Existing(pair, delta) => (pair, delta),
-        };
-        let counted = |key: &ForeignKey| {
-            let parent = parents.get(&*key.table).filter(|_| key.database.is_none());
-            Change {
-                at_stake: orphans(pair, key, parent.copied().unwrap_or(Parent::External)),
-                ..added(key)
-            }
-        };
-        for old in &pair.actual.foreign_keys {
-            let drop = drop_key(old);
-            let is_affected = uses_any(&touched, &desired.name, old);
-            match desired.foreign_key(&old.name) {
-                Some(new) if same_foreign_key(new, old) => {
-                    if is_affected {
-                        let change = Change::new(object(old), Edit::Suspend(None));
-                        moves.early.push(drop.with(change));
-                        let restored = Change { edit: Edit::Restore(None), ..counted(new) };
-                        moves.late.push(add_key(&as_declared(new), Some(restored)));
-                    }
-                }
-                Some(new) => {
-                    let edit = Edit::Suspend(Some([old, new].map(describe)));
-                    moves.early.push(drop.with(Change::new(object(old), edit)));
-                    let change =
-                        Change { edit: Edit::Restore(Some(describe(new))), ..counted(new) };
-                    moves.add.push((as_declared(new), Some(change)));
-                }
-                None => {
-                    let drop = drop.with(Change::new(object(old), Edit::Drop(describe(old))));
-                    let engine = pair.desired.options.engine != pair.actual.options.engine;
-                    let drops = |clause: &Clause| clause.group == Group::DropIndex;
-                    let is_early = if old.table == desired.name {
-                        is_affected || engine || delta.clauses.iter().any(drops)
-                    } else {
-                        is_affected || engine || changing.contains(&*old.table)
-                    };
-                    let is_reused = declared_names.contains(&old.name.to_lowercase());
-                    if is_early || is_reused {
-                        moves.early.push(drop);
-                    } else {
-                        moves.inline.push(drop);
-                    }
-                }
-            }
-        }
-        for new in &desired.foreign_keys {
-            if pair.actual.foreign_key(&new.name).is_none() {
-                let change = counted(new);
-                moves.add.push((as_declared(new), Some(change)));
-            }
-        }
-        all.insert(desired.name.clone(), moves);
-    }
-    all
-}
-
-fn added(key: &ForeignKey) -> Change {
-    let change = Change::new(object(key), Edit::Add(describe(key)));
-    Change { risk: Risk::MayFail, ..change }
 }
 
 /// Sorts the tables topologically, referenced tables first. Cycles are broken arbitrarily.

@@ -4,16 +4,18 @@
 //! `information_schema`. Separate queries add views, triggers, charsets and sizes.
 
 pub(super) mod literals;
+pub(crate) mod remembered;
 pub(super) mod reverse;
 pub(super) mod unicode;
 
 use doudou_connect::mysql::batch::Row;
 use doudou_connect::mysql::error;
 
+use self::remembered::Remembered;
 use super::diff::live::scratch::SCRATCH;
 use super::session::Connection;
 use crate::mysql::model::{Schema, Table};
-use crate::mysql::sql;
+use crate::mysql::{naming, sql};
 use crate::plan::{Error, Kept};
 
 /// The schema of a database.
@@ -82,22 +84,55 @@ async fn inspect_once(connection: &mut Connection) -> Result<Option<Inspected>, 
             _ => {}
         }
     }
-    let show: Vec<String> =
-        tables.iter().map(|name| format!("SHOW CREATE TABLE {}", sql::identifier(name))).collect();
-    let answers = unicode::show_each(connection, DOING, show).await?;
-    for (name, answer) in tables.into_iter().zip(answers) {
-        let table = match answer {
-            Ok(rows) => read_table(&rows),
-            Err(error) if error::code(&error) == Some(NO_SUCH_TABLE) => return Ok(None),
-            Err(error) => Err(format!("it can't be read: {}", error::describe(&error))),
-        };
-        match table {
-            Ok(table) => inspected.schema.tables.push(table),
-            Err(reason) => inspected.inexpressible.push(Kept { table: name, reason }),
-        }
+
+    // A connection that remembers nothing starts from an empty memory each time.
+    let remembers = connection.remembered.is_some();
+    let mut remembered = connection.remembered.take().unwrap_or_default();
+    remembered.forget_outdated(connection, &tables).await;
+    let are_read = read_tables(connection, &mut remembered, tables, &mut inspected).await;
+    if remembers {
+        connection.remembered = Some(remembered);
+    }
+    if !are_read? {
+        return Ok(None);
     }
     add_triggers(&mut inspected.schema, triggers);
     Ok(Some(inspected))
+}
+
+/// Adds the tables with these names to `inspected`. Returns `false` if one was dropped meanwhile.
+async fn read_tables(
+    connection: &mut Connection,
+    remembered: &mut Remembered,
+    names: Vec<String>,
+    inspected: &mut Inspected,
+) -> Result<bool, Error> {
+    let naming = naming(connection.server());
+    let unread = names.iter().filter(|name| remembered.get(&naming.key_in(None, name)).is_none());
+    let show = unread.map(|name| format!("SHOW CREATE TABLE {}", sql::identifier(name))).collect();
+    let mut answers = unicode::show_each(connection, DOING, show).await?.into_iter();
+    for name in names {
+        let key = naming.key_in(None, &name);
+        if let Some(table) = remembered.get(&key) {
+            inspected.schema.tables.push(table.clone());
+            continue;
+        }
+        let table = match answers.next() {
+            Some(Ok(rows)) => read_table(&rows),
+            Some(Err(error)) if error::code(&error) != Some(NO_SUCH_TABLE) => {
+                Err(format!("it can't be read: {}", error::describe(&error)))
+            }
+            Some(Err(_)) | None => return Ok(false),
+        };
+        match table {
+            Ok(table) => {
+                remembered.insert(key, &table);
+                inspected.schema.tables.push(table);
+            }
+            Err(reason) => inspected.inexpressible.push(Kept { table: name, reason }),
+        }
+    }
+    Ok(true)
 }
 
 fn add_triggers(schema: &mut Schema, triggers: &[Row]) {

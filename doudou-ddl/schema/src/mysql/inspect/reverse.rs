@@ -1,7 +1,7 @@
 //! Reads a database in order to write structs from it.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use super::{Inspected, read};
 use crate::declared::{self, Described};
@@ -12,7 +12,7 @@ use crate::mysql::diff::{Changing, complete};
 use crate::mysql::model::{Column, ColumnType, GENERATED_KEY, Mapping, Schema, Table};
 use crate::mysql::normalise::canonical;
 use crate::mysql::session::Connection;
-use crate::mysql::{lower, sql};
+use crate::mysql::{lower, naming, sql};
 use crate::plan::{Error, Kept};
 
 /// Describes the tables that have a struct or whose names begin with `prefix`.
@@ -35,13 +35,17 @@ pub async fn describe_declared(
         describe::describe(&structs, &actual, prefix, server, mapping)
     };
     let mut tables = describe(&[]);
-    let structs: HashMap<_, _> = declared.iter().map(|table| (&table.name, table)).collect();
-    if tables
-        .iter()
-        .any(|table| structs.get(&table.name).is_some_and(|declared| *declared != table))
-    {
-        // The differences may be in spelling only.
-        tables = describe(&server_spelling(connection, lowered, &actual).await?);
+    // The differences may be in spelling only.
+    let naming = naming(server);
+    let structs = naming.index(declared);
+    let differs = |table: &&declared::Table| {
+        structs.get(&naming.of(table)).is_some_and(|declared| declared != table)
+    };
+    let differing: HashSet<_> =
+        tables.iter().filter(differs).map(|table| naming.of(table)).collect();
+    if !differing.is_empty() {
+        let is_differing = |table: &Table| differing.contains(&naming.key_in(None, &table.name));
+        tables = describe(&respell_existing(connection, lowered, &actual, is_differing).await?);
     }
     Ok(Described { tables, omitted, approximate: Vec::new() })
 }
@@ -110,12 +114,24 @@ pub async fn server_spelling(
     declared: &Schema,
     actual: &Schema,
 ) -> Result<Vec<Table>, Error> {
+    respell_existing(connection, declared, actual, |_| true).await
+}
+
+/// Like [`server_spelling`], for the tables that `is_wanted` accepts. Each costs three statements.
+async fn respell_existing(
+    connection: &mut Connection,
+    declared: &Schema,
+    actual: &Schema,
+    is_wanted: impl Fn(&Table) -> bool,
+) -> Result<Vec<Table>, Error> {
     let server = connection.server();
     let actual = &describe::after_renames(actual, declared, "", server);
     let existing = actual.matcher(server);
     let tables = complete(declared, actual, server, Changing::Structs).tables.into_iter();
-    let tables: Vec<_> =
-        tables.filter(|table| existing(table).is_some()).map(Cow::into_owned).collect();
+    let tables: Vec<_> = tables
+        .filter(|table| is_wanted(table) && existing(table).is_some())
+        .map(Cow::into_owned)
+        .collect();
     drop(existing);
     Ok(trial::respell(connection, &tables, actual).await?.0)
 }

@@ -15,6 +15,7 @@ use doudou_connect::mysql::session::Session;
 use super::apply::steps::Steps;
 use super::database::ConnectOptions;
 use super::diff::live::online::Trials;
+use super::inspect::remembered::Remembered;
 use crate::mysql::model::Server;
 use crate::plan::Error;
 
@@ -34,6 +35,8 @@ pub struct Connection {
     /// The steps of the latest plan that had statements.
     pub(crate) steps: Steps,
     pub(super) trials: Trials,
+    /// The tables that needn't be read again. `None` unless the connection serves one sync.
+    pub(crate) remembered: Option<Remembered>,
     /// The options that name the chosen host, and their released form.
     pub(super) target: mysql::ConnectOptions,
     options: ConnectOptions,
@@ -75,6 +78,7 @@ impl Connection {
             session,
             steps: Steps::default(),
             trials: Trials::default(),
+            remembered: None,
             options: (&options).into(),
             target: options,
             warnings,
@@ -120,6 +124,12 @@ impl Connection {
     #[must_use]
     pub fn into_driver(self) -> (sqlx::MySqlConnection, sqlx::mysql::MySqlConnectOptions) {
         (self.batcher.inner, self.batcher.driver)
+    }
+
+    pub(crate) fn forget_tables(&mut self) {
+        if let Some(remembered) = &mut self.remembered {
+            remembered.forget();
+        }
     }
 
     pub(super) fn warn(&mut self, warning: String) {

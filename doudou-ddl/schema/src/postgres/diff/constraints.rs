@@ -59,15 +59,9 @@ impl Diff<'_> {
         };
         for (slot, from, to) in renames {
             let clause = format!("RENAME CONSTRAINT {} TO {}", identifier(from), identifier(to));
-            self.add(
-                at,
-                alter(
-                    table,
-                    slot,
-                    &clause,
-                    Change::new(object, Edit::replace(format!("`{from}`"), format!("`{to}`"))),
-                ),
-            );
+            let edit = Edit::replace(format!("`{from}`"), format!("`{to}`"));
+            let renamed = Change { follows_rename: true, ..Change::new(object, edit) };
+            self.add(at, alter(table, slot, &clause, renamed));
         }
     }
 

@@ -177,14 +177,9 @@ impl Diff<'_> {
                 self.sequence_name(&table.name, &new.name, is.sequence.name.as_ref(), Some(&name));
             if wanted != name {
                 let sql = format!("ALTER SEQUENCE {name} RENAME TO {}", identifier(&wanted.name));
-                self.add(
-                    at,
-                    on_sequence(
-                        Slot::RenameKeys,
-                        sql,
-                        changed(&wanted, format!("renamed from `{}`", name.name)),
-                    ),
-                );
+                let renamed = changed(&wanted, format!("renamed from `{}`", name.name));
+                let renamed = Change { follows_rename: true, ..renamed };
+                self.add(at, on_sequence(Slot::RenameKeys, sql, renamed));
                 name = wanted;
             }
         }

@@ -81,11 +81,17 @@ impl Diff<'_> {
         let is_child =
             |table: &&Table| table.parents.iter().any(|parent| self.positions.contains_key(parent));
         let children = || compared.catalog.tables.iter().filter(is_child);
+        let replaced_views: Vec<Oid> = (compared.catalog.views.iter())
+            .filter(|view| self.options.replaced_views.contains(&self.key(view)))
+            .filter_map(|view| compared.catalog.relations.get(view).copied())
+            .collect();
         let rows = self.facts.ask(&query)?.as_ref().ok()?.iter().filter(|row| {
             let owner: Oid = row.number("owner");
             let is_owner = |table: &Table| table.oid == owner;
             let is_planned = row.flag("is_declarable") && paired().chain(children()).any(is_owner);
-            !is_planned && !compared.dropped.iter().any(is_owner)
+            !is_planned
+                && !replaced_views.contains(&owner)
+                && !compared.dropped.iter().any(is_owner)
         });
         let names: Vec<_> = rows.map(|row| row.text("what").to_owned()).collect();
         (!names.is_empty())

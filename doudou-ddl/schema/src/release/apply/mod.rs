@@ -198,6 +198,8 @@ impl Release {
             return Ok(pass);
         }
         connection.require_own_session().await?;
+        // A person may have taken long to review the pass.
+        connection.forget_tables();
 
         // If there are no records and the work is a single plan, applying that plan takes the lock
         // on its own connection. Taking it here would need a second connection.

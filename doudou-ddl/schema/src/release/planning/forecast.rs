@@ -1,12 +1,16 @@
 //! Predicts the SQL that a sync will run after its first plan, without changing the database.
 
+use std::collections::BTreeSet;
+
 use crate::Connection;
 use crate::declared::Table;
 use crate::naming::{Naming, TableKey};
 use crate::plan::{
-    Allow, Change, Edit, Effect, Error, Kept, Object, Plan, Statement, Work, refused, split_alter,
+    Allow, Change, Edit, Effect, Error, Kept, Object, Options, Plan, Statement, Work, refused,
+    split_alter,
 };
 use crate::release::bridge::{Bridge, Late};
+use crate::release::facts::Facts;
 use crate::release::model::expression::mentions;
 use crate::release::model::transition::Action;
 use crate::release::model::usage::without_history;
@@ -21,6 +25,8 @@ const HORIZON: usize = 24;
 pub struct Forecast {
     /// The SQL, in order. A statement may begin with its cost in a comment.
     pub statements: Vec<String>,
+    /// The number of the first statements that work on triggers, views and rows.
+    pub(crate) task_statements: usize,
     /// The changes from the present tables to the final ones.
     pub(crate) whole: Plan,
     /// The changes that the first plan lacks, with their tables.
@@ -58,44 +64,73 @@ impl Release {
         connection: &mut Connection,
         pass: &Pass,
     ) -> Result<Forecast, Error> {
-        let mut statements = Vec::new();
-        let mut whole = Plan::default();
-        let mut changes = Vec::new();
-        let mut losses = Vec::new();
-        let mut heavy = Vec::new();
         // A plan that only lacks a flag is reviewed, and then applied with it.
         let is_hopeless = pass.has_refusals() || !refused(&pass.plan, Allow::ALL).is_empty();
         if pass.survey.has_only_statements() || is_hopeless {
             return Ok(Forecast::default());
         }
+
+        let Simulation { statements, end, facts, replaced_views } =
+            self.simulate(connection, &pass.survey);
+        let mut forecast =
+            Forecast { task_statements: statements.len(), statements, ..Forecast::default() };
+        let options = Options { replaced_views, ..self.options(&end, &facts) };
+        match connection.plan(&end.tables, &options).await {
+            Ok(plan) => {
+                let bridge = Bridge { tables: end.tables, stale: end.stale, ..Bridge::default() };
+                let survey =
+                    Survey { facts: pass.survey.facts.clone(), bridge, has_started: false };
+                let mut last = Pass { plan, ..Pass::new(survey, &pass.allow) };
+                forecast.add_statements(connection, &pass.plan, &last, &options.replaced_views);
+                Box::pin(self.review_drops(connection, &mut last)).await?;
+                forecast.add_changes(&pass.plan, last, &self.learned.late);
+            }
+            Err(error) => {
+                forecast
+                    .statements
+                    .push(format!("-- the later changes can't be planned yet: {error}"));
+            }
+        }
+
+        // Plan the first pass again: the connection remembers statement costs only for its latest
+        // plan, and the caller needs those of the first pass.
+        let Survey { bridge, facts, .. } = &pass.survey;
+        connection.plan(&bridge.tables, &self.options(bridge, facts)).await?;
+        connection.take_warnings();
+        Ok(forecast)
+    }
+
+    /// Takes the passes after the survey `first` without a database, until one has no tasks.
+    fn simulate(&self, connection: &Connection, first: &Survey) -> Simulation {
         let dialect = connection.dialect();
-        let naming = pass.survey.naming();
+        let naming = first.naming();
         let mut release = self.clone();
-        let mut facts = pass.survey.facts.clone();
+        let mut facts = first.facts.clone();
         let mut bridge = release.decide(&facts);
+        release.learned.late = Late::default();
+
+        let mut statements = Vec::new();
         let mut stale = bridge.stale.clone();
-        let late = std::mem::take(&mut release.learned.late);
+        let mut replaced_views = BTreeSet::new();
         for _ in 0..HORIZON {
             let mut actual: Vec<_> = bridge.tables.iter().map(without_history).collect();
             facts.faults.clear();
             for (task, table) in bridge.due_tasks(naming) {
                 statements.extend(task.statements(dialect, table));
-                facts
-                    .records
-                    .transitions
-                    .retain(|transition| transition.number != task.transition.number);
+                let transitions = &mut facts.records.transitions;
+                transitions.retain(|transition| transition.number != task.transition.number);
                 if let Some(Operation::Store(transition)) = task.operations(dialect, table).pop() {
-                    facts.records.transitions.push(transition);
+                    transitions.push(transition);
                 }
-                let target = task.transition.target.clone();
+
+                let target = &task.transition.target;
                 match task.action {
                     Action::Fill(_) => {
-                        _ = release.learned.filled.insert((task.key.clone(), target));
+                        release.learned.filled.insert((task.key.clone(), target.clone()));
                     }
                     Action::ReplaceAlias => {
-                        let renamed =
-                            actual.iter_mut().filter(|table| naming.of(table) == task.key);
-                        renamed.for_each(|table| table.name.clone_from(&target));
+                        rename_table(naming, &mut actual, &task.key, target);
+                        replaced_views.insert(task.transition.view_key(naming));
                     }
                     _ => {}
                 }
@@ -107,56 +142,86 @@ impl Release {
                 break;
             }
         }
-        let present = &pass.survey.bridge.tables;
-        let under_present_name = |(last, first): (&Table, &Table)| {
-            let named = if late.tables.contains(&naming.of(last)) { last } else { first };
-            Table {
-                name: named.name.clone(),
-                renamed_from: named.renamed_from.clone(),
-                ..last.clone()
+
+        // The planner starts from the database as it is, so it must be told the present names.
+        for (last, present) in bridge.tables.iter_mut().zip(&first.bridge.tables) {
+            if facts.is_same(last, present) {
+                last.renamed_from.clone_from(&present.renamed_from);
+                continue;
             }
-        };
-        let tables: Vec<_> = bridge.tables.iter().zip(present).map(under_present_name).collect();
-        match connection.plan(&tables, &release.options(&bridge, &facts)).await {
-            Ok(plan) => {
-                let planned = naming.index(&tables);
-                for later in &plan.statements {
-                    let table = planned.get(&naming.parse(&later.table)).copied();
-                    let Some(rest) = remainder(connection, later, &pass.plan, table) else {
-                        continue;
-                    };
-                    let comment = rest.cost.as_ref().map(|cost| format!("/* {cost} */ "));
-                    statements.push(comment.unwrap_or_default() + &rest.sql);
-                    if let Some(cost) = rest.cost.filter(|_| rest.is_heavy) {
-                        let mut statement = later.clone();
-                        statement.changes.retain(|change| {
-                            let name = change.object().kind_and_name().1;
-                            name.is_none_or(|name| mentions(&rest.sql, name))
-                        });
-                        let is_named = !statement.changes.is_empty();
-                        heavy.push((if is_named { statement } else { later.clone() }, cost));
-                    }
-                }
-                let bridge = Bridge { tables, stale, ..Bridge::default() };
-                let survey =
-                    Survey { facts: pass.survey.facts.clone(), bridge, has_started: false };
-                let mut last = Pass { plan, ..Pass::new(survey, &pass.allow) };
-                Box::pin(self.review_drops(connection, &mut last)).await?;
-                changes = later_changes(&pass.plan, &last);
-                losses.clone_from(&changes);
-                losses
-                    .retain(|(table, change)| is_loss(&last, &late, &naming.parse(table), change));
-                whole = last.plan;
+            last.renamed_from = Some(present.name.clone());
+            let former = naming.of(present);
+            let moved: Vec<_> = stale.extract_if(.., |(table, _)| *table == former).collect();
+            stale.extend(moved.into_iter().map(|(_, column)| (naming.of(last), column)));
+        }
+        Simulation { statements, end: Bridge { stale, ..bridge }, facts, replaced_views }
+    }
+}
+
+/// The result of [`Release::simulate`].
+struct Simulation {
+    /// The SQL of all tasks.
+    statements: Vec<String>,
+    /// The final tables, and the old columns of all finished renames.
+    end: Bridge,
+    /// The facts of the last pass.
+    facts: Facts,
+    /// The views whose tables have taken their names.
+    replaced_views: BTreeSet<TableKey>,
+}
+
+/// Renames a table as the server does, also in the foreign keys that refer to it.
+fn rename_table(naming: &Naming, tables: &mut [Table], old: &TableKey, new: &str) {
+    for table in tables {
+        if naming.of(table) == *old {
+            new.clone_into(&mut table.name);
+        }
+        for key in table.foreign_keys.iter_mut().filter(|key| naming.key(&key.parent) == *old) {
+            new.clone_into(&mut key.parent.name);
+        }
+    }
+}
+
+impl Forecast {
+    /// Adds the statements of `last` that neither the plan `first` nor a task makes.
+    fn add_statements(
+        &mut self,
+        connection: &Connection,
+        first: &Plan,
+        last: &Pass,
+        replaced_views: &BTreeSet<TableKey>,
+    ) {
+        let naming = last.survey.naming();
+        for later in &last.plan.statements {
+            let key = naming.parse(&later.table);
+            if later.effect() == Effect::Rename && replaced_views.contains(&key) {
+                continue;
             }
-            Err(error) => {
-                statements.push(format!("-- the later changes can't be planned yet: {error}"));
+            let Some(rest) = remainder(connection, later, first, last.survey.planned(&key)) else {
+                continue;
+            };
+            let comment = rest.cost.as_ref().map(|cost| format!("/* {cost} */ "));
+            self.statements.push(comment.unwrap_or_default() + &rest.sql);
+
+            if let Some(cost) = rest.cost.filter(|_| rest.is_heavy) {
+                let mut statement = later.clone();
+                statement.changes.retain(|change| {
+                    let name = change.object().kind_and_name().1;
+                    name.is_none_or(|name| mentions(&rest.sql, name))
+                });
+                let is_named = !statement.changes.is_empty();
+                self.heavy.push((if is_named { statement } else { later.clone() }, cost));
             }
         }
-        // Plan the first pass again: the connection remembers statement costs only for its latest
-        // plan, and the caller needs those of the first pass.
-        connection.plan(present, &self.options(&pass.survey.bridge, &pass.survey.facts)).await?;
-        connection.take_warnings();
-        Ok(Forecast { statements, whole, changes, losses, heavy })
+    }
+
+    /// Adds the reviewed changes of `last` that the plan `first` lacks.
+    fn add_changes(&mut self, first: &Plan, last: Pass, late: &Late) {
+        let naming = last.survey.naming();
+        self.changes = later_changes(first, &last);
+        self.losses.clone_from(&self.changes);
+        self.losses.retain(|(table, change)| is_loss(&last, late, &naming.parse(table), change));
+        self.whole = last.plan;
     }
 }
 

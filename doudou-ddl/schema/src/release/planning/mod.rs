@@ -77,7 +77,13 @@ impl Release {
             }
 
             let Survey { bridge, facts, .. } = &pass.survey;
+            let watched_before = connection.watched_tables();
             pass.plan = connection.plan(&bridge.tables, &self.options(bridge, facts)).await?;
+
+            // A backfill may have taken hours, so a table that changes for the first time is read again.
+            if self.learned.has_changed && connection.watched_tables() > watched_before {
+                continue;
+            }
             // A change that destroys what a `fill` has yet to read must wait for a later pass.
             let has_new_late_changes = self.learn_order(&pass);
             if has_new_late_changes {

@@ -27,12 +27,22 @@ use crate::release::{Forecast, Pass, Release, fingerprint};
 /// The most rows for which a statement may cost more than the plan has estimated.
 const SMALL: u64 = 10_000;
 
+/// The revision of the statements that are planned today. A plan without one has revision 0.
+///
+/// A saved plan is planned again before it runs, so each revision must keep its first statements:
+/// see [`Options::has_former_statements`](crate::plan::Options). Revision 0 forecast the changes
+/// after a table's rename under the old name, so only the tasks of its forecast are compared.
+const REVISION: u32 = 1;
+
 /// The definitions of tables by their names, with a line for each column, index and constraint.
 pub type Snapshot = BTreeMap<String, Vec<String>>;
 
 /// A reviewed plan, with the state that it was made for.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SavedPlan {
+    /// See [`REVISION`].
+    #[serde(default)]
+    revision: u32,
     statements: Vec<SavedStatement>,
     /// The forecast statements.
     later: Vec<String>,
@@ -114,6 +124,13 @@ impl SavedChange {
 }
 
 impl SavedPlan {
+    /// Whether a forecast, whose first `tasks` statements are those of tasks, is the saved one.
+    fn has_forecast(&self, later: &[String], tasks: usize) -> bool {
+        if self.revision > 0 || later.is_empty() {
+            return later == self.later;
+        }
+        self.later.starts_with(&later[..tasks])
+    }
     /// Notes that an earlier run has stopped, and left these tables. `None` if it was killed.
     pub fn resume(&mut self, tables: Option<Snapshot>) {
         self.is_begun = true;
@@ -144,6 +161,7 @@ impl Release {
             changes.entry(names.of(table)).or_default().push(SavedChange::of(change));
         }
         let mut saved = SavedPlan {
+            revision: REVISION,
             statements: saved_statements(connection, pass).await,
             later: without_costs(forecast),
             changes,
@@ -166,6 +184,7 @@ impl Release {
         saved: &SavedPlan,
         allow: &[Allow],
     ) -> Result<Pass, Error> {
+        self.options.has_former_statements = saved.revision == 0;
         Error::unless_saved(self.changed_structs(saved))?;
         let mut tables = self.tables_of(connection, saved).await?;
         tables.retain(|name, _| saved.tables.contains_key(name));
@@ -178,7 +197,7 @@ impl Release {
         let later = without_costs(&forecast);
         // A run that stopped between two statements can be recognised on any machine.
         let is_rest = (before == after || before.ends_with(&after) && tables != saved.tables)
-            && (later == saved.later || pass.is_empty());
+            && (saved.has_forecast(&later, forecast.task_statements) || pass.is_empty());
         let has_advanced = if saved.is_begun {
             pass.is_empty()
         } else {
@@ -408,8 +427,12 @@ fn is_incidental(change: &Change, reviewed: &[SavedChange]) -> bool {
     let is_copy = matches!(object, Object::Rows | Object::Columns | Object::Constraints);
     let is_harmless =
         change.allow.is_none() || change.risk == Risk::MayFail && !change.is_refused(&[]);
+    // The passes after a table's rename may also rename what a later one drops.
+    let only_renames = change.follows_rename
+        || matches!((object, &change.edit), (Object::Index(_), Edit::Rename { .. }));
     is_harmless
         && (is_listed
+            || only_renames
             || object.kind_and_name().1.is_some_and(is_helper)
             || is_copy && !change.is_destructive())
 }

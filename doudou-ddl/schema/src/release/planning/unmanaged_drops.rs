@@ -64,7 +64,7 @@ pub(crate) async fn review(
         let origins = Origins { survey, actual, planned, all: &all, has_records, has_edition };
         for &at in &changed_table.statement_indexes {
             let Statement { table, changes, .. } = &mut plan.statements[at];
-            for change in changes {
+            for change in changes.iter_mut().filter(|change| !change.follows_rename) {
                 change.lost_constraints = origins.lost_constraints(change);
                 change.has_namesake = origins.has_namesake(change);
                 if release.role != Role::Command && !origins.concerns_service(release, change) {

@@ -294,6 +294,7 @@ impl Db {
             None => backend::admin(&options.target)?.connect(&self.0.shared.pool).await?,
         };
         connection.allow_unsafe_topology(options.allow_unsafe_topology);
+        connection.remember_tables();
         Ok(connection)
     }
 

@@ -104,8 +104,10 @@ pub(crate) async fn assign(connection: &mut Connection, table: &Altered) -> Resu
 /// # Errors
 /// Returns the cause and a suggested fix.
 pub(crate) async fn run(connection: &mut Connection, statement: &Statement) -> Result<(), String> {
-    let table = &statement.table;
-    let mut command = command(connection, statement).ok_or("the statement is no ALTER TABLE")?;
+    // A tool finds a table only by the name that the server shows.
+    let table = &connection.server().table_key(&statement.table);
+    let mut command =
+        command(connection, statement, table).ok_or("the statement is no ALTER TABLE")?;
     let program = command.get_program().display().to_string();
     let before = definition(connection, table).await?;
     let triggers = leftovers::triggers(connection, table).await;
@@ -135,12 +137,12 @@ pub(crate) async fn run(connection: &mut Connection, statement: &Statement) -> R
     }
 }
 
-fn command(connection: &Connection, statement: &Statement) -> Option<Command> {
+fn command(connection: &Connection, statement: &Statement, table: &str) -> Option<Command> {
     let options = &connection.target;
     let (head, _) = split_alter(&statement.sql)?;
     let words = connection.trials.wrapper.as_ref()?.arguments([
         connection.database(),
-        &statement.table,
+        table,
         statement.sql[head.len()..].trim_start(),
         // For MySQL's client library, this name means the default socket, whatever the port.
         if options.host == "localhost" { "127.0.0.1" } else { &options.host },

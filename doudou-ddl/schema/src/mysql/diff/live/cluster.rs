@@ -3,6 +3,7 @@
 use doudou_connect::topology::refuse_or_warn;
 
 use crate::mysql::apply::statement::is_lossy;
+use crate::mysql::model::Server;
 use crate::mysql::model::{IndexKind, Schema, Table};
 use crate::mysql::normalise::canonical;
 use crate::mysql::session::Connection;
@@ -48,9 +49,7 @@ pub(crate) fn admit_tables(
     if node.galera.is_some() || node.is_in_group() {
         let cluster = if node.galera.is_some() { "Galera" } else { "Group Replication" };
         let server = connection.server();
-        for table in
-            desired.tables.iter().filter(|table| is_reshaped(&server.table_key(&table.name), plan))
-        {
+        for table in desired.tables.iter().filter(|table| is_reshaped(server, &table.name, plan)) {
             let name = &table.name;
             let table = canonical(table, server);
             if table.options.engine.as_deref() != Some("InnoDB") {
@@ -86,8 +85,10 @@ pub(crate) fn admit_lock(connection: &mut Connection, work: &str) -> Result<(), 
 }
 
 /// Whether a plan creates a table, changes its engine, or may take a key away from it.
-fn is_reshaped(table: &str, plan: &Plan) -> bool {
-    let statements = plan.statements.iter().filter(|statement| statement.table == table);
+fn is_reshaped(server: &Server, table: &str, plan: &Plan) -> bool {
+    let key = server.table_key(table);
+    let statements =
+        plan.statements.iter().filter(|statement| server.table_key(&statement.table) == key);
     statements.flat_map(|statement| &statement.changes).any(|change| match change.object() {
         Object::Table | Object::Engine => true,
         Object::Index(_) | Object::PrimaryKey => change.sign() == Sign::Remove,

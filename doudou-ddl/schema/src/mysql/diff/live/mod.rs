@@ -20,11 +20,11 @@ use doudou_connect::mysql::error;
 use timestamps::keep_implicit;
 
 use crate::mysql::apply::steps::Steps;
-use crate::mysql::diff::{Changing, complete, diff_completed};
+use crate::mysql::diff::{Changing, Spellings, complete, diff_completed};
 use crate::mysql::model::by_name;
 use crate::mysql::model::{Schema, Server, Table};
 use crate::mysql::session::Connection;
-use crate::mysql::{inspect, sql};
+use crate::mysql::{inspect, naming, sql};
 use crate::plan::wording::example;
 use crate::plan::{
     Allow, AtStake, Cause, Change, Effect, Error, Estimate, Kept, Options, Plan, Risk, rendered,
@@ -64,8 +64,13 @@ pub(crate) async fn typed_plan(
     desired: &Schema,
     options: &Options,
 ) -> Result<(Plan, Vec<Kept>), Error> {
-    let inspected = inspect::read(connection, desired).await?;
+    let mut inspected = inspect::read(connection, desired).await?;
     let server = connection.server().clone();
+    let naming = naming(&server);
+    inspected
+        .schema
+        .views
+        .retain(|view| !options.replaced_views.contains(&naming.key_in(None, view)));
     let unreadable = declared_among(&inspected.inexpressible, desired, &server);
     if !unreadable.is_empty() {
         return Err(Error::Unreadable(unreadable));
@@ -89,6 +94,9 @@ pub(crate) async fn typed_plan(
     let tables = changed(&plan, &declared, &server);
     let (respelled, mut refusals) = trial::respell(connection, &tables, &inspected.schema).await?;
     plan = compare(&respelled)?;
+    if let Some(remembered) = &mut connection.remembered {
+        remembered.watch(&naming, &plan);
+    }
 
     let conflicts =
         preflight::check(&plan, &declared, &inspected, &server, connection.session.policy);
@@ -116,7 +124,8 @@ pub(crate) async fn typed_plan(
     if options.proves_lossless && connection.session.node.galera.is_none() {
         lossless::permit(&mut plan, &tables, &inspected.schema, &server);
     }
-    connection.steps = Steps::new(&plan, &tables, &inspected.schema, &server);
+    let spellings = Spellings::new(declared.tables.iter(), &server, options);
+    connection.steps = Steps::new(&plan, &tables, &inspected.schema, &server, &spellings);
     if connection.session.node.galera.is_some() {
         connection.steps.block_cluster();
     }
@@ -186,7 +195,7 @@ async fn count_rows(
         .statements
         .iter()
         .filter(|statement| statement.effect() != Effect::Create)
-        .map(|statement| sql::string(&statement.table))
+        .map(|statement| sql::string(&connection.server().table_key(&statement.table)))
         .collect();
     if !existing.is_empty() {
         if connection.server().mysql(8, 0, 0) {
@@ -215,7 +224,7 @@ async fn count_rows(
         .collect();
     let mut counts = answers.iter();
     for statement in &mut plan.statements {
-        statement.estimate = sizes.get(&statement.table).copied();
+        statement.estimate = sizes.get(&connection.server().table_key(&statement.table)).copied();
         for change in statement.changes.iter_mut().filter(|change| is_counted(change)) {
             let Some(stake) = &mut change.at_stake else { continue };
             let has_warnings = heeds_warnings(stake);

@@ -295,7 +295,7 @@ fn resulting_tables(
     let by_name = |table: &Table| (server.table_key(&table.name), canonical(table, server));
     let mut tables: BTreeMap<_, _> = actual.tables.iter().map(by_name).collect();
     for statement in plan.statements.iter().filter(|statement| statement.effect() == Effect::Drop) {
-        tables.remove(&statement.table);
+        tables.remove(&server.table_key(&statement.table));
     }
 
     // Each declared table takes the place of its existing one. They are inserted only at the end,

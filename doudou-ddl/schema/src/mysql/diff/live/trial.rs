@@ -1,5 +1,6 @@
 //! Tries definitions as temporary tables, to validate them and to learn the server's spelling.
 
+use doudou_connect::mysql::batch::Row;
 use doudou_connect::mysql::error;
 
 use super::expressions;
@@ -113,11 +114,43 @@ async fn try_each(
         return Ok(tables.iter().map(|_| Ok(None)).collect());
     }
     let server = connection.server().clone();
-    let show = format!("SHOW CREATE TABLE {TRIAL}");
-    let trial = |table| [drop_trial(), create(as_temporary(table, &server), &server), show.clone()];
-    let statements: Vec<_> = tables.iter().flat_map(trial).chain([drop_trial()]).collect();
+    let creates: Vec<_> =
+        tables.iter().map(|table| create(as_temporary(table, &server), &server)).collect();
+    let remembered: Vec<_> = creates
+        .iter()
+        .map(|create| connection.remembered.as_ref()?.trial(create).cloned())
+        .collect();
+
+    let mut statements = Vec::new();
+    for (create, _) in creates.iter().zip(&remembered).filter(|(_, shown)| shown.is_none()) {
+        statements.extend([drop_trial(), create.clone(), format!("SHOW CREATE TABLE {TRIAL}")]);
+    }
+    statements.push(drop_trial());
     let answers = unicode::show_each(connection, DOING, statements).await?;
-    let results = tables.iter().zip(answers.chunks(3)).map(|(table, answers)| match answers {
+    let mut answers = answers.chunks(3);
+
+    let mut results = Vec::new();
+    for ((table, create), remembered) in tables.iter().zip(creates).zip(remembered) {
+        let shown = match remembered {
+            Some(shown) => Ok(Some(shown)),
+            None => read_trial(connection, table, answers.next().unwrap_or_default()),
+        };
+        if let (Ok(Some(shown)), Some(remembered)) = (&shown, &mut connection.remembered) {
+            remembered.insert_trial(create, shown);
+        }
+        results.push(shown.map(|shown| Some(merge(table, shown?, &server))));
+    }
+    Ok(results)
+}
+
+/// Returns the temporary table as the server shows it, from the answers to the three statements of
+/// its trial. Returns `None` if it couldn't be tried.
+fn read_trial(
+    connection: &mut Connection,
+    table: &Table,
+    answers: &[sqlx::Result<Vec<Row>>],
+) -> Result<Option<Table>, Refusal> {
+    match answers {
         [_, Err(error), _] if is_about_temporary(error) => {
             connection.warn(format!(
                 "definitions are not validated in advance, which needs the privilege CREATE \
@@ -127,10 +160,9 @@ async fn try_each(
             Ok(None)
         }
         [_, Err(error), _] => Err(refusal(table, &error::describe(error))),
-        [_, _, Ok(rows)] => Ok(read_table(rows).ok().map(|shown| merge(table, shown, &server))),
+        [_, _, Ok(rows)] => Ok(read_table(rows).ok()),
         _ => Ok(None),
-    });
-    Ok(results.collect())
+    }
 }
 
 fn refusal(table: &Table, message: &str) -> Refusal {

@@ -85,7 +85,9 @@ pub(crate) async fn choose(
         old.columns.iter().filter(|column| is_stored_again(column, old, new)).collect();
     let hidden = hidden_expressions(old, new);
     let alters = |statement: &&mut Statement| {
-        statement.table == new.name && statement.effect() == Effect::Alter && !statement.is_update()
+        connection.server().table_key(&statement.table) == new.name
+            && statement.effect() == Effect::Alter
+            && !statement.is_update()
     };
     let mut statements: Vec<_> = plan.statements.iter_mut().filter(alters).collect();
     let has_generated = !stored.is_empty() || !hidden.is_empty();

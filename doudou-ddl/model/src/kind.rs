@@ -169,6 +169,12 @@ impl Kind {
         self == Self::Sqlite
     }
 
+    /// Whether all foreign keys of a database need different names, each of a limited length.
+    #[must_use]
+    pub fn limits_key_names(self) -> bool {
+        self == Self::MySql
+    }
+
     /// Whether a trigger can give a required column its value.
     pub fn triggers_precede_checks(self) -> bool {
         self != Self::Sqlite

@@ -270,7 +270,7 @@ pub(crate) async fn compare(
             output::warn(release.widening_advice(&pass.survey, target.kind()));
         }
         let forecast = release.forecast(connection, &pass).await?;
-        pass.plan.kept.retain(|kept| forecast.keeps(kept));
+        pass.plan.kept.retain(|kept| forecast.keeps(&naming, kept));
         // An earlier run of a saved plan may have dropped them.
         if saved.is_none() {
             dropped_tables::require_drops(connection, &release, &options, &pass).await?;

@@ -26,8 +26,8 @@ pub struct Change {
     pub is_permitted: bool,
     /// The constraints that end with this change, as the review of the whole plan has found.
     pub lost_constraints: Vec<String>,
-    /// Whether it renames a constraint or a sequence, or drops or adds a foreign key only because a
-    /// name changes. Such a key has held for all rows, and goes on doing so.
+    /// Whether an index, a constraint or a sequence is renamed, dropped or added only because a name
+    /// changes. What it has enforced goes on holding.
     pub follows_rename: bool,
 }
 

@@ -1,10 +1,14 @@
 //! Renames tables without downtime. While the old name is still needed, the table keeps it, and a
 //! view provides the new name.
 
+use std::collections::HashMap;
+
 use super::others::held_by;
 use super::state::TableDiff;
 use crate::declared::Table;
+use crate::declared::names::{fits, foreign_key_name};
 use crate::naming::TableKey;
+use crate::release::facts::Facts;
 use crate::release::model::difference::Verdict;
 use crate::release::model::transition::{Action, Purpose, Stage, Transition};
 use crate::release::model::usage::former_name;
@@ -143,6 +147,33 @@ impl<'a> TableDiff<'a> {
             let new = self.own.full_name().to_string();
             let verdict = self.both_exist(&old.name, &new);
             self.need(format!("rename the table from `{old}`"), verdict);
+        }
+    }
+}
+
+/// Points the foreign keys at the names that their parents keep in this pass. `former_names` has
+/// those by the keys of the structs.
+pub(super) fn refer_to_former_names(
+    facts: &Facts,
+    tables: &mut [Table],
+    former_names: &HashMap<TableKey, String>,
+) {
+    if former_names.is_empty() {
+        return;
+    }
+    let mut claims = HashMap::<_, usize>::new();
+    for key in tables.iter().flat_map(|table| &table.foreign_keys) {
+        *claims.entry(key.name.to_lowercase()).or_default() += 1;
+    }
+
+    for key in tables.iter_mut().flat_map(|table| &mut table.foreign_keys) {
+        let Some(former) = former_names.get(&facts.naming.key(&key.parent)) else { continue };
+        key.parent.name.clone_from(former);
+
+        // A planner shortens or qualifies only a default name, which has the key's parent in it.
+        let is_usable = fits(&key.name) && claims[&key.name.to_lowercase()] == 1;
+        if facts.kind.limits_key_names() && !key.is_named && !is_usable {
+            key.name = foreign_key_name(&key.columns, former, &key.references);
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use super::aliases::refer_to_former_names;
 use super::creation::create;
 use super::state::TableDiff;
 use super::superseded::superseded;
@@ -42,11 +43,7 @@ pub(crate) fn bridge(situation: &Situation<'_>) -> Bridge {
         drop_tables(situation, &unpaired.map(|at| &actual[at]).collect::<Vec<_>>(), &mut bridge);
     }
     super::order::await_parents(situation.facts, &mut bridge);
-    for key in bridge.tables.iter_mut().flat_map(|table| &mut table.foreign_keys) {
-        if let Some(name) = former_names.get(&naming.key(&key.parent)) {
-            key.parent.name.clone_from(name);
-        }
-    }
+    refer_to_former_names(situation.facts, &mut bridge.tables, &former_names);
     super::tenants::replace_keys(situation, &mut bridge);
     super::order::order_tables(&mut bridge.tasks);
     if kind.retypes_under_foreign_keys()
@@ -152,7 +149,7 @@ impl TableDiff<'_> {
             self.table.partition_by.clone_from(&self.actual.partition_by);
             self.note(
                 format!("drop the partitions {names}"),
-                Verdict::Left("needs `doudou ddl sync --allow-drop`".into()),
+                Verdict::Left("needs `doudou ddl sync --allow-drop`; if a job maintains them, remove `partition_by`".into()),
             );
         }
         let text = meaning::of_table(self.own);

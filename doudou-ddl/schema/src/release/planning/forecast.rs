@@ -1,6 +1,6 @@
 //! Predicts the SQL that a sync will run after its first plan, without changing the database.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::Connection;
 use crate::declared::Table;
@@ -29,6 +29,8 @@ pub struct Forecast {
     pub(crate) task_statements: usize,
     /// The changes from the present tables to the final ones.
     pub(crate) whole: Plan,
+    /// The final key of each table that a later pass renames, by its present one.
+    renamed: BTreeMap<TableKey, TableKey>,
     /// The changes that the first plan lacks, with their tables.
     pub changes: Vec<(String, Change)>,
     /// Those among them that lose values, need a permission or end a constraint.
@@ -40,8 +42,12 @@ pub struct Forecast {
 impl Forecast {
     /// Whether a difference that the first plan keeps is still there at the end.
     #[must_use]
-    pub fn keeps(&self, kept: &Kept) -> bool {
-        self.whole.kept.contains(kept) || self.changes.iter().all(|(table, _)| *table != kept.table)
+    pub fn keeps(&self, naming: &Naming, kept: &Kept) -> bool {
+        let present = naming.parse(&kept.table);
+        let last = self.renamed.get(&present).unwrap_or(&present);
+        let is_its = |table: &str| naming.parse(table) == *last;
+        self.whole.kept.iter().any(|other| is_its(&other.table) && other.reason == kept.reason)
+            || !self.changes.iter().any(|(table, _)| is_its(table))
     }
 
     /// Whether a later change drops or renames anything.
@@ -70,10 +76,14 @@ impl Release {
             return Ok(Forecast::default());
         }
 
-        let Simulation { statements, end, facts, replaced_views } =
+        let Simulation { statements, end, facts, renamed, replaced_views } =
             self.simulate(connection, &pass.survey);
-        let mut forecast =
-            Forecast { task_statements: statements.len(), statements, ..Forecast::default() };
+        let mut forecast = Forecast {
+            task_statements: statements.len(),
+            statements,
+            renamed,
+            ..Forecast::default()
+        };
         let options = Options { replaced_views, ..self.options(&end, &facts) };
         match connection.plan(&end.tables, &options).await {
             Ok(plan) => {
@@ -144,17 +154,19 @@ impl Release {
         }
 
         // The planner starts from the database as it is, so it must be told the present names.
+        let mut renamed = BTreeMap::new();
         for (last, present) in bridge.tables.iter_mut().zip(&first.bridge.tables) {
             if facts.is_same(last, present) {
                 last.renamed_from.clone_from(&present.renamed_from);
                 continue;
             }
             last.renamed_from = Some(present.name.clone());
-            let former = naming.of(present);
-            let moved: Vec<_> = stale.extract_if(.., |(table, _)| *table == former).collect();
-            stale.extend(moved.into_iter().map(|(_, column)| (naming.of(last), column)));
+            renamed.insert(naming.of(present), naming.of(last));
         }
-        Simulation { statements, end: Bridge { stale, ..bridge }, facts, replaced_views }
+        let under_final_name =
+            |(table, column)| (renamed.get(&table).cloned().unwrap_or(table), column);
+        let end = Bridge { stale: stale.into_iter().map(under_final_name).collect(), ..bridge };
+        Simulation { statements, end, facts, renamed, replaced_views }
     }
 }
 
@@ -166,6 +178,8 @@ struct Simulation {
     end: Bridge,
     /// The facts of the last pass.
     facts: Facts,
+    /// See [`Forecast::renamed`].
+    renamed: BTreeMap<TableKey, TableKey>,
     /// The views whose tables have taken their names.
     replaced_views: BTreeSet<TableKey>,
 }

@@ -7,6 +7,7 @@ mod edit_text;
 pub(crate) mod forecast;
 mod kept;
 pub(crate) mod saved;
+mod successors;
 pub(crate) mod undone;
 mod unmanaged;
 mod unmanaged_drops;

@@ -6,6 +6,7 @@
 
 use std::collections::HashMap;
 
+use super::successors::only_ends_renames;
 use crate::Connection;
 use crate::declared::Table;
 use crate::declared::names::{foreign_key_name, hashed, qualified, same_name};
@@ -62,9 +63,16 @@ pub(crate) async fn review(
         let has_edition = release.has_edition;
 
         let origins = Origins { survey, actual, planned, all: &all, has_records, has_edition };
+        let keeps_all_rules = only_ends_renames(survey, actual, planned);
         for &at in &changed_table.statement_indexes {
             let Statement { table, changes, .. } = &mut plan.statements[at];
-            for change in changes.iter_mut().filter(|change| !change.follows_rename) {
+            for change in changes {
+                let removes_rule =
+                    matches!(Removal::of(change), Some(Removal::Rule(_) | Removal::Constraints(_)));
+                change.follows_rename |= keeps_all_rules && removes_rule;
+                if change.follows_rename {
+                    continue;
+                }
                 change.lost_constraints = origins.lost_constraints(change);
                 change.has_namesake = origins.has_namesake(change);
                 if release.role != Role::Command && !origins.concerns_service(release, change) {
@@ -79,10 +87,12 @@ pub(crate) async fn review(
                     change.allow = Some(Allow::Drop);
                     change.is_permitted = release.allows_drop(naming, &naming.parse(table), change);
                     if change.is_refused(allow) {
-                        change.hint = format!(
-                            "; no struct is known to have made {what}: to keep that, declare it as \
-                             `inspect --format rust` shows"
-                        );
+                        let cure = if change.object == Object::Partitions {
+                            "if a job maintains them, remove `partition_by`, which leaves all as they are"
+                        } else {
+                            "to keep that, declare it as `inspect --format rust` shows"
+                        };
+                        change.hint = format!("; no struct is known to have made {what}: {cure}");
                     }
                 } else if let (Object::Column(old), Edit::Drop(_)) = (change.object(), &change.edit)
                     && change.is_refused(allow)
@@ -140,9 +150,14 @@ impl Origins<'_> {
             let mut rules = Rule::all(self.planned).filter(|_| change.sign() == Sign::Remove);
             // An index and a foreign key may have the same name.
             matches!(old, Rule::Foreign(_)) == matches!(object, Object::ForeignKey(_))
-                && rules.any(|new| new.text().bare() == old.text().bare())
+                && rules.any(|new| {
+                    [old.text().bare(), future_text(old, self.planned)].contains(&new.text().bare())
+                })
         };
-        let mut named = Rule::all(self.actual).filter(|rule| name.is_some() && rule.name() == name);
+        // SQLite stores the name of an index behind that of its table.
+        let short_name = name.and_then(|name| name.rsplit('.').next());
+        let mut named = Rule::all(self.actual)
+            .filter(|rule| name.is_some() && [name, short_name].contains(&rule.name()));
         let stays = name.is_some_and(is_helper)
             || !matches!(object, Object::Column(_)) && named.any(is_renamed);
         let is_lost = match Removal::of(change).filter(|_| !stays) {
@@ -371,17 +386,22 @@ fn is_key_name(name: &str, columns: &[&str], table: &str, end: &str) -> bool {
 /// Whether an existing index or constraint is known to come from a struct: a recorded version
 /// declared it, or the current struct declares an equal one, possibly under another name.
 fn is_known(rule: Rule<'_>, planned: &Table, records: &Records) -> bool {
-    let renamed = |name: &str| {
-        let field =
-            planned.columns.iter().find(|field| field.renamed_from.as_deref() == Some(name));
-        field.map_or(name, |field| &field.name).to_owned()
-    };
     let text = rule.text();
-    let future = rule.text_with(&renamed, &str::to_owned).bare();
+    let future = future_text(rule, planned);
     Rule::all(planned).any(|own| own.text().bare() == future && of_rule(own) == of_rule(rule))
         || records.declarations(planned).flat_map(|used| &used.rules).any(|known| {
             // A plain index also counts as declared if it is the temporary substitute for a
             // postponed unique index.
             text.may_be(known) || known.bare() == text.bare() || known.without_uniqueness() == text
         })
+}
+
+/// Returns the bare text of an existing rule after the renames of columns in `planned`.
+fn future_text(rule: Rule<'_>, planned: &Table) -> String {
+    let renamed = |name: &str| {
+        let field =
+            planned.columns.iter().find(|field| field.renamed_from.as_deref() == Some(name));
+        field.map_or(name, |field| &field.name).to_owned()
+    };
+    rule.text_with(&renamed, &str::to_owned).bare()
 }

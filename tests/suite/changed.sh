@@ -14,13 +14,13 @@ doudou-rt/src/grpc/* doudou-build/src/proto/* tests/grpc/*: grpc runtime command
 doudou-rt/src/* doudou-rt/context/src/*: runtime contract processes distributed orm apps tokens grpc command typescript clients schemathesis defaults doc timed
 doudou-rt/registries/src/*: runtime apps doc
 doudou-rt/tests/*: runtime timed
-doudou-ddl/connect/src/* doudou-ddl/schema/src/* doudou-ddl/src/*: migrations releases growth orm orm-sqlx distributed contract processes command doc timed
+doudou-ddl/connect/src/* doudou-ddl/schema/src/* doudou-ddl/src/*: migrations releases lower-case growth orm orm-sqlx distributed contract processes command doc timed
 doudou-build/src/emit/typescript/*: typescript
 doudou-build/src/*: contract processes distributed packages command growth typescript documents clients schemathesis import grpc apps doc
 doudou-build/cli/src/production/* tests/tools/deploy/*: command deploy
 doudou-build/cli/src/* doudou-build/cli/tests/*: command runtime typescript deploy import
 tests/apps/upgrade/* tests/tools/upgrade/*: upgrade
-tests/migrations/*: migrations releases
+tests/migrations/*: migrations releases lower-case
 tests/orm/* tests/distributed/*: orm orm-sqlx distributed timed
 tests/http/* example-svc/*: contract processes command typescript documents clients schemathesis import doc timed
 tests/apps/*: apps tokens typescript runtime timed

@@ -10,7 +10,7 @@ COMPILING=(readme "${PROJECTS[@]}")
 # `doc` needs the target folder before the projects lock it, and `migrations` once they are built.
 # The tests of timeouts and overload come after those, because the compilers would starve them.
 # `site` waits for the API pages of `doc`, so it must come later.
-QUEUED=(doc orm releases simulator migrations growth distributed processes runtime contract orm-sqlx import apps
+QUEUED=(doc orm releases simulator migrations lower-case growth distributed processes runtime contract orm-sqlx import apps
     schemathesis clients tokens grpc documents site repository deny workflows)
 # This one runs last, when the machine is idle.
 ALONE=timed
@@ -34,7 +34,7 @@ programs_of() {
     clients | http | import | packages | readme | repository | schemathesis) echo "$build $basic" ;;
     grpc) echo "$build $basic nginx" ;;
     runtime) echo "$build $basic etcd" ;;
-    migrations) echo "$servers pt-online-schema-change" ;;
+    lower-case | migrations) echo "$servers pt-online-schema-change" ;;
     mysql-* | orm | orm-sqlx | random-sample | releases) echo "$servers" ;;
     postgres-sample) echo "$servers pg_createcluster" ;;
     upgrade) echo "$build $basic faketime mariadb-install-db nginx pg_createcluster pgbouncer pt-online-schema-change" ;;
@@ -54,7 +54,7 @@ programs_of() {
 # download PART: fetches what a part needs besides system packages.
 download() {
     case $1 in
-    apps | command | distributed | migrations | mysql-* | orm | orm-sqlx | processes | random-sample | releases | timed | tokens | soak-*)
+    apps | command | distributed | lower-case | migrations | mysql-* | orm | orm-sqlx | processes | random-sample | releases | timed | tokens | soak-*)
         install_servers
         ;;&
     command) install_command_tools ;;
@@ -134,6 +134,15 @@ RELEASES=(conversions:: releases::)
 part_migrations() { on_servers migrations "${RELEASES[@]/#/--skip=}"; }
 
 part_releases() { DOUDOU_PRODUCTION=1 on_servers migrations "${RELEASES[@]}"; }
+
+# Both of these parts again, on a MySQL that ignores the letter case of table names, as on Windows.
+part_lower-case() {
+    if selects mysql; then
+        DOUDOU_LOWER_CASE=1 DOUDOU_DATABASES=mysql on_servers migrations --skip={conversions::,sqlite::,on_sqlite}
+    else
+        skip lower-case 'DOUDOU_DATABASES omits MySql'
+    fi
+}
 
 part_orm() {
     # shellcheck disable=SC2046 # a list of words

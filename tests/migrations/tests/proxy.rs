@@ -17,8 +17,14 @@ pub(crate) struct Proxy {
 impl Proxy {
     /// Starts a proxy that passes each query packet through `rewrite`.
     pub(crate) fn start(database: &Database, rewrite: fn(&str) -> String) -> Self {
-        let (account, rest) = database.url.rsplit_once('@').unwrap();
-        let upstream = rest.split_once('/').unwrap().0.to_owned();
+        Self::at(&database.url, rewrite)
+    }
+
+    /// Like [`start`](Self::start), for the database at `url`.
+    pub(crate) fn at(url: &str, rewrite: fn(&str) -> String) -> Self {
+        let (account, rest) = url.rsplit_once('@').unwrap();
+        let (upstream, database) = rest.split_once('/').unwrap();
+        let upstream = upstream.to_owned();
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let queries = Arc::<Mutex<String>>::default();
@@ -37,7 +43,7 @@ impl Proxy {
                 });
             }
         });
-        Self { url: format!("{account}@{address}/{}?tls=disabled", database.name), queries }
+        Self { url: format!("{account}@{address}/{database}?tls=disabled"), queries }
     }
 
     /// Returns the queries received so far, before rewriting.

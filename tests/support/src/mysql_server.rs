@@ -64,6 +64,26 @@ pub fn mysql() -> &'static TestServer {
     ROUTED.as_ref().unwrap_or(&SERVER)
 }
 
+/// The option with which a server stores the names of tables in lower case, as on Windows.
+const LOWER_CASE: &str = "--lower-case-table-names=1";
+
+/// Whether `DOUDOU_LOWER_CASE` gives all private servers `lower_case_table_names=1`.
+pub fn all_ignore_case() -> bool {
+    std::env::var_os("DOUDOU_LOWER_CASE").is_some_and(|value| !value.is_empty())
+}
+
+/// Like [`private_servers`], with `lower_case_table_names=1`.
+pub fn servers_ignoring_case() -> Vec<&'static TestServer> {
+    static MARIADB: LazyLock<TestServer> = LazyLock::new(|| private("-lower", &[LOWER_CASE], &[]));
+    static MYSQL: LazyLock<TestServer> =
+        LazyLock::new(|| private_mysql("-mysql-lower", &[LOWER_CASE]));
+    if all_ignore_case() {
+        return private_servers().collect();
+    }
+    let both = [(Server::MariaDb, &MARIADB), (Server::MySql, &MYSQL)];
+    both.into_iter().filter(|(kind, _)| kind.is_selected()).map(|(_, server)| &**server).collect()
+}
+
 /// Returns the URLs in `DOUDOU_TEST_URLS`, each without a database and with a final `/`.
 pub fn other_urls() -> impl Iterator<Item = String> {
     let urls = std::env::var("DOUDOU_TEST_URLS").unwrap_or_default();
@@ -184,14 +204,16 @@ fn start(
     for (option, content) in files {
         std::fs::write(home.join(option), content).unwrap();
     }
+    // The installer needs this option too.
+    let case = if all_ignore_case() || options.contains(&LOWER_CASE) { LOWER_CASE } else { "" };
     let port = free_port();
     let path = |option: &str, file: &str| format!("--{option}={}", home.join(file).display());
     let mut guard = Command::new("sh")
         .args(["-c", GUARD, "guard"])
         .arg(&home)
-        .args([product.installer.0, &format!("{} {user}", product.installer.1)])
+        .args([product.installer.0, &format!("{} {user} {case}", product.installer.1)])
         .args([product.server, "--no-defaults", "--bind-address=127.0.0.1"])
-        .args((!user.is_empty()).then_some(user))
+        .args([user, case].into_iter().filter(|option| !option.is_empty()))
         .arg(path("datadir", "data"))
         .arg(path("socket", "data/sock"))
         .arg(path("pid-file", "data/pid"))

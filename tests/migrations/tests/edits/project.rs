@@ -17,6 +17,10 @@ use crate::cli::{Run, executable};
 
 pub(super) const PREFIX: &str = "north_";
 
+/// The same prefix for the program, if all servers ignore letter case. SQL and the expected
+/// messages keep theirs.
+const CAPITAL_PREFIX: &str = "North_";
+
 /// The values of each table's columns in the order of `id`, by their names in lower case.
 pub(super) type Values = BTreeMap<(String, String), Vec<Option<String>>>;
 
@@ -29,6 +33,8 @@ enum Client {
 pub(super) struct Project {
     pub(super) engine: Engine,
     pub(super) url: String,
+    /// Whether the database takes `Item` and `item` for one table.
+    pub(super) ignores_case: bool,
     /// The statements and commands so far, for the message of a failure.
     pub(super) log: String,
     client: Client,
@@ -58,6 +64,15 @@ impl Project {
         all
     }
 
+    /// Returns an empty project on each server with `lower_case_table_names=1`.
+    pub(super) async fn ignoring_case() -> Vec<Self> {
+        let mut all = Vec::new();
+        for server in mysql_server::servers_ignoring_case() {
+            all.push(Self::on_mysql(server).await);
+        }
+        all
+    }
+
     pub(super) async fn on_mysql(server: &'static mysql_server::TestServer) -> Self {
         let database = server.database("edits").await;
         let client = Client::MySql(database.connect().await);
@@ -65,6 +80,7 @@ impl Project {
         let mut project =
             Self::new(engine, database.url.clone(), client, tempfile::tempdir().unwrap(), database);
         project.sql("SET sql_mode = 'ANSI_QUOTES'").await.unwrap();
+        project.ignores_case = project.value("SELECT @@lower_case_table_names").await != "0";
         project
     }
 
@@ -89,7 +105,16 @@ impl Project {
     ) -> Self {
         fs::create_dir_all(folder.path().join("src/domain")).unwrap();
         fs::write(folder.path().join("Cargo.toml"), super::package::manifest()).unwrap();
-        Self { engine, url, log: String::new(), client, folder, _database: Box::new(database) }
+        let ignores_case = engine == Engine::Sqlite;
+        Self {
+            engine,
+            url,
+            ignores_case,
+            log: String::new(),
+            client,
+            folder,
+            _database: Box::new(database),
+        }
     }
 
     pub(super) fn root(&self) -> &Path {
@@ -126,10 +151,17 @@ impl Project {
         doudou_ddl::parse::declare(&self.domain(), PREFIX, Kind::Postgres).unwrap().declared
     }
 
+    fn has_capital_prefix(&self) -> bool {
+        mysql_server::all_ignore_case() && self.engine.is_mysql_family()
+    }
+
     /// Returns the program, with [`PREFIX`] unless the arguments have another.
     pub(super) fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(executable());
-        command.args((!arguments.contains("--pre=")).then(|| format!("--pre={PREFIX}")));
+        if !arguments.contains("--pre=") {
+            let prefix = if self.has_capital_prefix() { CAPITAL_PREFIX } else { PREFIX };
+            command.arg(format!("--pre={prefix}"));
+        }
         command.args(arguments.split(' ')).current_dir(self.root());
         command.env_clear().env("DATABASE_URL", &self.url).stdin(Stdio::null());
         command
@@ -159,7 +191,11 @@ impl Project {
     }
 
     pub(super) fn run(&mut self, arguments: &str) -> Run {
-        let run = Run::from(self.command(arguments).output().unwrap());
+        let mut run = Run::from(self.command(arguments).output().unwrap());
+        if self.has_capital_prefix() && !arguments.contains("--pre=") {
+            run.out = run.out.replace(CAPITAL_PREFIX, PREFIX);
+            run.err = run.err.replace(CAPITAL_PREFIX, PREFIX);
+        }
         self.log += &format!("$ {arguments}\n{}{}", run.out, run.err);
         run
     }

@@ -174,7 +174,7 @@ async fn an_unmanaged_partition_does_not_go_unasked() {
             .sql("ALTER TABLE north_item ADD PARTITION (PARTITION high VALUES LESS THAN (20))")
             .await
             .unwrap();
-        expect_refusal(&mut project, "sync", "`high`").await;
+        expect_refusal(&mut project, "sync", "`high`: if a job maintains them, remove").await;
         project.run("sync --allow-drop").ended(0);
         project.run("sync --records").ended(0);
         project.write("mod.rs", &project.text().replace("low", "small"));

@@ -9,6 +9,7 @@ use doudou_schema::declared::Table;
 use doudou_schema::plan::{ApplyOptions, Options};
 use doudou_schema::release::{Locking, MigrationLock, Release, Role, Version};
 use doudou_schema::{Connection, Kind};
+use doudou_test_support::mysql_server::all_ignore_case;
 
 /// The result of a sync: the changes that remain, or the reason for its refusal.
 pub(super) type Outcome = Result<String, String>;
@@ -32,18 +33,34 @@ pub(super) fn item(fields: &str) -> String {
     format!("#[derive(Table)] pub struct Item {{ #[dd(pk)] id: i32, {fields} }}")
 }
 
+/// Gives the names of tables a capital, as a prefix such as `BIZ_` does. The tests' SQL still reaches
+/// them on a server that ignores letter case.
+fn capitalise(table: &mut Table) {
+    let parents = table.foreign_keys.iter_mut().map(|key| &mut key.parent.name);
+    let former = table.renamed_from.iter_mut().chain(&mut table.earlier_names);
+    for name in parents.chain(former).chain([&mut table.name]) {
+        name[..1].make_ascii_uppercase();
+    }
+}
+
+/// Whether a message has this text, in any letter case if the tables were [capitalised](capitalise).
+fn says(message: &str, text: &str) -> bool {
+    message.contains(text)
+        || all_ignore_case() && message.to_lowercase().contains(&text.to_lowercase())
+}
+
 /// Asserts that a sync was refused with this text.
 #[track_caller]
 pub(super) fn refused(outcome: Outcome, text: &str) {
     let error = outcome.expect_err(text);
-    assert!(error.contains(text), "{error}");
+    assert!(says(&error, text), "{error}");
 }
 
 /// Asserts that a sync has left a change with this text.
 #[track_caller]
 pub(super) fn remains(outcome: Outcome, text: &str) {
     let rest = outcome.expect(text);
-    assert!(rest.contains(text), "`{text}` is not in: {rest}");
+    assert!(says(&rest, text), "`{text}` is not in: {rest}");
 }
 
 impl Shop {
@@ -65,7 +82,11 @@ impl Shop {
         std::fs::write(&path, structs).unwrap();
         let parsed = doudou_ddl::parse::declare(&path, "", self.kind).unwrap();
         assert!(!parsed.diagnostics.has_errors(), "{:?}", parsed.diagnostics);
-        parsed.declared
+        let mut tables = parsed.declared;
+        if self.kind == Kind::MySql && all_ignore_case() {
+            tables.iter_mut().for_each(capitalise);
+        }
+        tables
     }
 
     /// Prepares the sync of a service's version, or of the command if `service` is empty.
@@ -88,6 +109,7 @@ impl Shop {
 
     pub(super) async fn sync(&self, mut release: Release) -> Outcome {
         let connection = &mut self.connection().await;
+        connection.remember_tables();
         let mut migration_lock = MigrationLock::new(Locking::Patient);
         let run = async {
             release.enrol(connection, &mut migration_lock, &mut ()).await?;

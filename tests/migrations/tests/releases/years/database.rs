@@ -86,7 +86,7 @@ impl Database {
         }
         .concat();
         triggers.retain(|name| name.starts_with(trigger_prefix));
-        views.retain(|name| name.starts_with(view_prefix));
+        views.retain(|name| name.to_lowercase().starts_with(view_prefix));
         let triggers = triggers.iter().map(|name| format!("DROP TRIGGER {name}"));
         triggers.chain(views.iter().map(|name| format!("DROP VIEW {name}"))).collect()
     }

@@ -7,10 +7,16 @@ use super::structs::{Field, Fill, SHIFT, Structs, Type};
 
 const ACTIONS: [Option<&str>; 4] = [None, Some("restrict"), Some("cascade"), Some("set null")];
 
+/// Returns a new name for the table of items. A long one has a byte more than PostgreSQL keeps.
+fn table_name(dice: &mut Dice) -> String {
+    let name = format!("{}{}", dice.pick(&["item", "Item"]), dice.serial());
+    if dice.one_in(3) { format!("{name:_<64}") } else { name }
+}
+
 impl Structs {
     pub(super) fn random(dice: &mut Dice) -> Self {
         let fields = (0..3).map(|_| Field { fill: None, ..Field::random(dice) }).collect();
-        Self { table: "item".to_owned(), fields, ..Self::default() }
+        Self { table: table_name(dice), fields, ..Self::default() }
     }
 
     /// Makes one edit.
@@ -22,7 +28,7 @@ impl Structs {
                 0..3 if self.fields.len() < 5 => self.fields.push(Field::random(dice)),
                 3..5 if self.fields.len() > 2 => drop(self.fields.remove(at)),
                 5 => {
-                    let name = format!("item{}", dice.serial());
+                    let name = table_name(dice);
                     self.former_names.insert(0, replace(&mut self.table, name));
                 }
                 6 if dice.one_in(2) => self.has_wide_owners ^= true,
@@ -30,6 +36,7 @@ impl Structs {
                 _ => self.fields[at].edit(dice),
             }
         }
+        self.is_respelled ^= dice.one_in(3);
     }
 
     /// Adds a table, an index or a plain column, as a hotfix may.

@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use doudou_schema::Kind;
 use doudou_schema::declared::Table;
+use doudou_test_support::mysql_server::all_ignore_case;
 
 /// A value as text. `None` is `NULL`.
 pub(super) type Value = Option<String>;
@@ -188,6 +189,9 @@ pub(super) struct Structs {
     /// The name of the table of items.
     pub(super) table: String,
     pub(super) former_names: Vec<String>,
+    /// Whether the struct names that table in another way that means the same, where there is one:
+    /// with its schema, or in capitals.
+    pub(super) is_respelled: bool,
     pub(super) fields: Vec<Field>,
     pub(super) has_wide_owners: bool,
     /// The number in the name of the table of notes.
@@ -206,8 +210,18 @@ impl Structs {
 
     pub(super) fn source(&self, kind: Kind) -> String {
         let key = integer(self.has_wide_owners);
-        let mut names = vec![format!("name = {:?}", self.table)];
-        names.extend(rename_from(&self.former_names));
+        let ignores_case = kind == Kind::Sqlite || all_ignore_case();
+        let spell = |name: &String| match kind {
+            // The year's own SQL has no quotes.
+            Kind::Postgres => name.to_lowercase(),
+            _ if self.is_respelled && ignores_case => name.to_uppercase(),
+            _ => name.clone(),
+        };
+        let mut names = vec![format!("name = {:?}", spell(&self.table))];
+        names.extend(rename_from(&self.former_names.iter().map(spell).collect::<Vec<_>>()));
+        if self.is_respelled && kind == Kind::Postgres {
+            names.push("schema = \"public\"".to_owned());
+        }
         let mut source = format!(
             "#[derive(Table)] pub struct Owner {{ #[dd(pk)] pub id: {key} }}\n\
              #[derive(Table)] #[dd({})] pub struct Item {{ #[dd(pk)] pub id: i64,\n",

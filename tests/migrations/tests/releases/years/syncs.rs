@@ -116,7 +116,9 @@ impl Year {
 
     fn connect(&self) -> Connection {
         let target = Target::parse(&self.database.url).unwrap().0;
-        wait(Connection::open(&target, Waits::default())).unwrap()
+        let mut connection = wait(Connection::open(&target, Waits::default())).unwrap();
+        connection.remember_tables();
+        connection
     }
 
     fn sync_of(&self, build: &Build, role: Role) -> Release {

@@ -28,7 +28,7 @@ part_readme() { DOUDOU_EXACT_FEATURES=1 run_tests projects packages::pages::the_
 
 part_mysql-orm() { on_servers orm --skip={batches::history,sqlite::,search_scripts::,tenants::service::,unprepared::,zones::}; }
 
-part_mysql-sync() { sample migrations apply:: cases:: cli:: names:: spelling:: edits::{consent,order,saved}:: releases::third::; }
+part_mysql-sync() { sample migrations apply:: cases:: cli:: names:: spelling:: edits::{consent,key_names,order,saved,spellings}:: releases::third::; }
 
 part_http() {
     local slow=(etcd:: registries::real:: decompression_bomb schema::deserialisation compat::{no_document,pathological} endless:: fuzzing::)

@@ -3,7 +3,7 @@
 # half an hour on two cores.
 
 SOAK_PARTS=(benches server simulator growth features layouts sqlx systems manual packaging protocols gateway tokens large-table edits
-    edits-{1..4} routes tools killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers cancels
+    edits-{1..4} renames routes tools killed properties repeated conversions-{mariadb,mysql,postgres,sqlite} differential tenants plans topics drivers cancels
     history zones citus clusters failover replicas direct pooler{,-sqlx} router mysql-{8.0,9.6} postgres-{14,18} years-{mariadb,mysql,postgres,sqlite}-{1..4})
 # The duration of the tests that run until they are stopped, in seconds.
 SOAK=300
@@ -55,11 +55,11 @@ soak() {
         PATH=$kubernetes/bin:$PATH DOUDOU_SOAK=1 run_tests guides --include-ignored logins:: kubernetes::
         ;;
     edits | killed | properties | repeated)
-        DOUDOU_SOAK=500 run_tests migrations "$1::" --skip={releases::,routes::,tools::} "${RANDOM_EDITS[@]/#/--skip=}"
+        DOUDOU_SOAK=500 run_tests migrations "$1::" --skip={releases::,renames::,routes::,tools::} "${RANDOM_EDITS[@]/#/--skip=}"
         ;;
     # A quarter of 500 edits is 13 seeds.
     edits-*) DOUDOU_SEED=$((${1#edits-} * 13 - 13)) DOUDOU_SOAK=125 run_tests migrations "${RANDOM_EDITS[@]}" ;;
-    routes | tools) DOUDOU_SOAK=200 run_tests migrations "edits::$1::" ;;
+    renames | routes | tools) DOUDOU_SOAK=200 run_tests migrations "edits::$1::" ;;
     conversions-*) DOUDOU_SOAK=1 run_tests migrations "conversions::on_$database" ;;
     large-table) DOUDOU_ROWS=5000000 run_tests migrations --nocapture a_killed_copy ;;
     differential)

@@ -796,6 +796,16 @@ function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | null): Promise
   });
 }
 
+/** The longest `Retry-After` that is awaited, so that a call without a timeout can't hang for hours. */
+const maxRetryAfter = 60_000;
+
+/** Returns the milliseconds that `Retry-After` asks for, or `NaN` without a valid header. */
+function retryAfter(response: Response): number {
+  const header = response.headers.get("retry-after") ?? "";
+  const date = header.endsWith(" GMT") ? globalThis.Date.parse(header) : Number.NaN;
+  return /^\d+$/.test(header) ? Number(header) * 1000 : date - globalThis.Date.now();
+}
+
 /** Problem details (RFC 9457). */
 export interface Problem {
   type?: string;
@@ -1220,6 +1230,7 @@ async function* subscribe<T>(
     let isInterrupted = false;
     let isAtStart = true;
     let renew: ReturnType<typeof renewalFor>;
+    let wait = 0;
     try {
       if (lastId) headers.set("last-event-id", utf8Bytes(lastId));
       response ??= await send(client, { ...call, headers }, () => operation);
@@ -1242,9 +1253,12 @@ async function* subscribe<T>(
     } catch (error) {
       if (signal?.aborted) throw signal.reason;
       const needsCredentials = isInterrupted && error instanceof ApiErrorOf && error.status === 401;
+      const isLimited = !response && error instanceof ApiErrorOf && error.status === 429;
+      if (isLimited) wait = retryAfter(error.response);
       const isTransient =
         error instanceof ApiErrorOf
-          ? (!response || isInterrupted) && [502, 503, 504].includes(error.status)
+          ? (isLimited && wait <= maxRetryAfter) ||
+            ((!response || isInterrupted) && [502, 503, 504].includes(error.status))
           : !(error instanceof SyntaxError);
       // Without an id, a new request would repeat or skip events.
       const mayResume = needsCredentials ? lastId || !hasValues : isTransient && lastId;
@@ -1253,7 +1267,8 @@ async function* subscribe<T>(
       if (needsCredentials && renew && !(await unlessAborted(renew(), signal))) throw error;
     }
     response = undefined;
-    await pause(Math.min(250 * 2 ** failures, 10_000) * (1 - Math.random() / 2), signal);
+    const backoff = Math.min(250 * 2 ** failures, 10_000) * (1 - Math.random() / 2);
+    await pause(Math.max(wait, backoff), signal);
   }
 }
 

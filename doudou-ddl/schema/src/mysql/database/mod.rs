@@ -31,7 +31,8 @@
 //! A new foreign key first holds for new writes. The existing rows are then checked again, and the
 //! key is dropped if one has lost its parent since the plan's count. A sync that is killed during
 //! this check leaves the key, and such a row stays. A script from `plan --format sql` copies the
-//! table instead. A key on a new column that is `NULL` in every row needs neither.
+//! table instead. A key on a new column that is `NULL` in every row needs neither. Nor does one
+//! that only gets a new default name, because its column or a table is renamed.
 //!
 //! A foreign key is dropped while its action or the type of its columns changes. All tables that
 //! the plan changes meanwhile stay locked until the key is back. After a failure it is added again

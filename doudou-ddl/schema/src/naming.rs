@@ -6,7 +6,7 @@
 //! and messages.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use crate::declared::{Table, TableName};
 
@@ -103,14 +103,22 @@ impl Naming {
         }
     }
 
-    /// Gives a user's name for a table the prefix, unless it has it.
-    #[must_use]
-    pub fn with_prefix(&self, given: &str, prefix: &str) -> String {
+    /// Gives a user's name for a table the prefix, unless it has it in the same letter case.
+    fn with_prefix(given: &str, prefix: &str) -> String {
         let (namespace, name) = given.split_at(given.rfind('.').map_or(0, |dot| dot + 1));
-        if self.has_prefix(name, prefix) {
-            return given.to_owned();
-        }
-        format!("{namespace}{prefix}{name}")
+        format!("{namespace}{prefix}{}", name.strip_prefix(prefix).unwrap_or(name))
+    }
+
+    /// Returns the full name of the one table that a user means.
+    ///
+    /// The name may also have the prefix as the server stores it, unless that is ambiguous: with the
+    /// prefix `App`, `apple` means `Appapple` if that is among the `existing` tables.
+    #[must_use]
+    pub fn resolve(&self, given: &str, prefix: &str, existing: &BTreeSet<String>) -> String {
+        let full = Self::with_prefix(given, prefix);
+        let key = self.parse(&full);
+        let exists = existing.iter().any(|table| self.parse(table) == key);
+        if !exists && given.starts_with(&*self.case.key(prefix)) { given.to_owned() } else { full }
     }
 
     /// Whether a name without a namespace begins with `prefix`.
@@ -127,7 +135,7 @@ impl Naming {
 
     /// Whether a user's name, which may omit the prefix, means `table`.
     pub(crate) fn is_meant(&self, given: &str, prefix: &str, table: &TableKey) -> bool {
-        self.parse(given) == *table || self.parse(&self.with_prefix(given, prefix)) == *table
+        self.parse(given) == *table || self.parse(&Self::with_prefix(given, prefix)) == *table
     }
 
     /// Returns the table with this key.

@@ -220,7 +220,8 @@ pub(crate) async fn compare(
         connection.remember_tables();
         let naming = connection.naming();
         options.dropped_tables =
-            dropped_tables::resolve(&naming, &compare.drop_table, &session.prefix, &external)?;
+            dropped_tables::resolve(connection, &compare.drop_table, &session.prefix, &external)
+                .await?;
         let version =
             Version::new("", COMMAND_VERSION, target.kind(), &declared.declared, Duration::ZERO);
         let mut release =

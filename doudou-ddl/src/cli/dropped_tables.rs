@@ -2,20 +2,25 @@
 
 use doudou_schema::connection::Connection;
 use doudou_schema::declared::names::is_ours;
-use doudou_schema::naming::Naming;
+
 use doudou_schema::plan::{Effect, Options};
 use doudou_schema::release::{Pass, Release, Verdict};
 
 use super::outcome::Failure;
 
 /// Gives each name the prefix, unless it has it. Fails if one matches the `external` patterns.
-pub(crate) fn resolve(
-    naming: &Naming,
+pub(crate) async fn resolve(
+    connection: &mut Connection,
     given: &[String],
     prefix: &str,
     external: &[String],
 ) -> Result<Vec<String>, Failure> {
-    let names: Vec<_> = given.iter().map(|name| naming.with_prefix(name, prefix)).collect();
+    if given.is_empty() {
+        return Ok(Vec::new());
+    }
+    let naming = connection.naming();
+    let existing = connection.table_names().await?;
+    let names: Vec<_> = given.iter().map(|name| naming.resolve(name, prefix, &existing)).collect();
     match names.iter().find(|name| naming.is_listed(external, prefix, name)) {
         Some(name) => {
             Err(failure(name, "another program owns it, as `external-tables` in Cargo.toml says"))
@@ -65,6 +70,10 @@ async fn obstacle(
     let mut structs = release.tables().iter();
     if let Some(own) = structs.find(|own| naming.former(own).any(|former| former == key)) {
         return Ok(format!("the `rename_from` of `{}` names it", own.full_name()));
+    }
+
+    if let Some(table) = pass.survey.table_behind(&key) {
+        return Ok(format!("its rename is unfinished, so the table is still called `{table}`"));
     }
 
     let reason = if is_ours(name) {

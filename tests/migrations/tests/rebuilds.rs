@@ -50,7 +50,7 @@ async fn values_from_another_time_zone_need_that_zone() {
 #[tokio::test]
 async fn an_index_on_a_local_day_is_built_only_in_a_named_zone() {
     needs!(MariaDb);
-    let server = Box::leak(Box::new(private("-east", &["--default-time-zone=+08:00"], &[])));
+    let server = Box::leak(Box::new(private("-rebuilds", &["--default-time-zone=+08:00"], &[])));
     let project = adopt(server, &SALE.replace("STORED", "VIRTUAL")).await;
     edit(&project, "pub day", "#[dd(index)] pub day");
     project.run("sync").ended(2).prints("--time-zone");

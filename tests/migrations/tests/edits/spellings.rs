@@ -23,8 +23,8 @@ async fn a_table_is_dropped_only_when_no_spelling_of_it_is_in_use() {
 
         project.declare(OTHER);
         for option in ["--prune", "--drop-table order", "--drop-table biz_ORDER"] {
-            let run = project.run(&format!("--pre=BIZ_ sync --allow-drop {option}"));
-            run.ended(0).prints("waits for the reader reports");
+            let run = project.run(&format!("--pre=BIZ_ sync --allow-drop {option}")).ended(0);
+            assert!(!run.prints("waits for the reader reports").out.contains("would drop it"));
             project.query("SELECT note FROM biz_order").await.unwrap();
         }
         project.run("--pre=BIZ_ forget reports").ended(0);
@@ -71,7 +71,7 @@ async fn a_twin_in_another_letter_case_gets_a_warning() {
         project.sql("INSERT INTO north_order VALUES (1, 7)").await.unwrap();
         project.declare(ORDER);
         project.run("plan").ended(0).prints("letter case").prints(r#"rename_from = "order""#);
-        project.run("--pre=NORTH_ plan").ended(0).prints("letter case").prints("with SQL");
+        project.run("--pre=NORTH_ plan").ended(0).prints("letter case").prints(r#""=north_order""#);
 
         // The warning stays while both exist.
         project.run("sync").ended(0);
@@ -162,6 +162,41 @@ async fn a_pattern_protects_a_table_with_and_without_its_home_schema() {
                 let run = project.run("sync").ended(0).prints("another program owns the table");
                 assert!(!run.err.contains("names no struct"), "{}", run.err);
             }
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_new_name_of_an_unfinished_rename_is_explained() {
+    for mut project in Project::on(SERVERS).await {
+        project.declare(ORDER);
+        project.run("sync").ended(0);
+        project.run("reader old north_Order").ended(0);
+        project.declare(&ORDER.replace(r#""Order""#, r#""sale", rename_from = "Order""#));
+        project.run("sync").ended(0);
+        project.run("reader new north_sale.note").ended(2).prints("is unfinished");
+        project.run("forget old").ended(0);
+
+        project.declare(OTHER);
+        project.run("plan --drop-table sale").ended(2).prints("is still called");
+        project.run("plan --drop-table Order").prints("of its unfinished rename");
+    }
+}
+
+#[tokio::test]
+async fn a_name_that_begins_like_the_prefix_still_gets_it() {
+    let mut projects = Project::on(ALL_ENGINES).await;
+    projects.extend(Project::ignoring_case().await);
+    for mut project in projects {
+        project.declare(&format!("{ORDER}\n{OTHER}"));
+        project.run("--pre=or sync").ended(0);
+        project.sql(r#"CREATE TABLE "order" (id int)"#).await.unwrap();
+
+        project.declare(OTHER);
+        for code in [0, 2] {
+            project.run("--pre=or sync --allow-drop --drop-table Order").ended(code);
+            project.query(r#"SELECT * FROM "orOrder""#).await.unwrap_err();
+            project.query(r#"SELECT * FROM "order""#).await.unwrap();
         }
     }
 }

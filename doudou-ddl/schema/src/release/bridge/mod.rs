@@ -182,8 +182,7 @@ pub(crate) struct Bridge {
     /// The indexes and foreign keys to drop even if undeclared ones are kept, because an equivalent
     /// with the tenant column has replaced them.
     pub(crate) replaced_keys: Vec<ReplacedKey>,
-    /// The tables without a struct that a later pass of this sync drops.
-    pub(crate) late_drops: BTreeSet<TableKey>,
+
     /// The keys and columns that a new foreign key can't refer to yet.
     pub(crate) unready: Vec<Unready>,
     /// The existing tables, or columns of them, that this sync drops in any pass.
@@ -191,8 +190,8 @@ pub(crate) struct Bridge {
 }
 
 impl Bridge {
-    /// Adds the result for one table. `replaced_keys` and `late_drops` aren't copied, because they
-    /// are decided for all tables together.
+    /// Adds the result for one table. `replaced_keys` isn't copied, because it is decided for all
+    /// tables together.
     fn append(&mut self, mut part: Self) {
         self.tables.append(&mut part.tables);
         self.differences.append(&mut part.differences);

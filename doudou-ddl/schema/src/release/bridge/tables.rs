@@ -69,14 +69,16 @@ fn drop_tables(situation: &Situation<'_>, tables: &[&Table], bridge: &mut Bridge
     let waits_for_any = Verdict::waits(&readers_of(tables));
 
     for table in tables {
-        let mut caution = None;
+        let mut renames = situation.facts.records.table_renames();
+        let mut caution = renames.find(|rename| rename.table_key(naming) == naming.of(table)).map(|rename| {
+format!("the view `{}` of its unfinished rename isn't dropped with it; drop that with SQL", rename.target)
+});
         let verdict = if let Some(waits) = Verdict::waits(&readers_of(&[table])) {
             waits
         } else if let Some(waits) = &waits_for_any {
             caution = Some("it is unused, but tables are dropped together; to drop it now, name only it with `--drop-table`".to_owned());
             waits.clone()
         } else if situation.late.table_drops {
-            bridge.late_drops.insert(naming.of(table));
             Verdict::Next
         } else {
             Verdict::Now

@@ -56,11 +56,11 @@ pub(super) fn without_case(table: &TableKey) -> String {
 /// Says how the struct `own` gets the table `twin`.
 fn cure(naming: &Naming, own: &Table, twin: &str, prefix: &str) -> String {
     let name = twin.rsplit('.').next().unwrap_or(twin);
-    // A `rename_from` gets the prefix and the namespace of its struct.
-    match naming.without_prefix(name, prefix) {
-        Some(bare) if naming.beside(own, name) == naming.parse(twin) => {
-            format!("write `#[dd(rename_from = \"{bare}\")]` on its struct")
-        }
-        _ => "rename that table with SQL, or spell the prefix and the schema as it does".to_owned(),
+    // A `rename_from` gets the namespace of its struct, and the prefix unless it begins with `=`.
+    if naming.beside(own, name) != naming.parse(twin) {
+        return "spell the struct's `schema` as that table does".to_owned();
     }
+    let former =
+        naming.without_prefix(name, prefix).map_or_else(|| format!("={name}"), str::to_owned);
+    format!("write `#[dd(rename_from = \"{former}\")]` on its struct")
 }

@@ -118,16 +118,17 @@ impl Release {
     /// Removes from the plan's `kept` list the tables that the planner reports only because this
     /// pass leaves them out.
     fn correct_kept_tables(&self, pass: &mut Pass) {
-        let bridge = &pass.survey.bridge;
         let naming = pass.survey.naming();
-        let planned = naming.index(&bridge.tables);
+        let planned = naming.index(&pass.survey.bridge.tables);
         let declared = naming.index(&self.tables);
         pass.plan.kept.retain(|kept| {
             let table = naming.parse(&kept.table);
             // Don't report a table as having no struct if it has one, and was only left out of the
             // plan because a later version defines it.
             let is_left_out = declared.contains_key(&table) && !planned.contains_key(&table);
-            let is_dropped_later = bridge.late_drops.contains(&table);
+            let mut differences = pass.survey.differences_in(&table);
+            let is_dropped_later = !declared.contains_key(&table)
+                && differences.any(|drop| drop.verdict != Verdict::Now);
             !is_left_out && !is_dropped_later
         });
     }

@@ -130,6 +130,17 @@ pub async fn add_reader(
         });
     }
     if let Some(name) = unknown.first() {
+        let without_column = name.rsplit_once('.').map_or(name.as_str(), |(table, _)| table);
+        let keys = [name, without_column].map(|table| naming.parse(table));
+        let records = store::read(connection).await?;
+        if let Some(rename) =
+            records.table_renames().find(|rename| keys.contains(&rename.view_key(&naming)))
+        {
+            return Err(Error::Options(format!(
+                "the rename of `{}` to `{}` is unfinished; run `{Program} sync` once nothing needs the old name, and then register the reader",
+                rename.table, rename.target
+            )));
+        }
         return Err(Error::Options(format!(
             "the database has no `{name}`; write `table` or `table.column`, with the table's prefix"
         )));

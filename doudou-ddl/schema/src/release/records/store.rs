@@ -100,6 +100,11 @@ impl Records {
         (!unknown.is_empty()).then(|| format!("`{}`", unknown.join("`, `")))
     }
 
+    /// Returns the unfinished renames of tables, whose new names are views.
+    pub(crate) fn table_renames(&self) -> impl Iterator<Item = &Transition> {
+        self.transitions.iter().filter(|transition| transition.is_alias())
+    }
+
     pub(crate) fn has_transition(&self, transition: &Transition) -> bool {
         self.transitions.iter().any(|stored| stored.number == transition.number)
     }

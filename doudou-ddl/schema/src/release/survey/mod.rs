@@ -50,6 +50,13 @@ impl Survey {
             .filter(move |difference| self.naming().parse(&difference.table) == *table)
     }
 
+    /// Returns the present name of the table whose unfinished rename has this view.
+    #[must_use]
+    pub fn table_behind(&self, view: &TableKey) -> Option<&str> {
+        let mut renames = self.facts.records.table_renames();
+        renames.find(|rename| rename.view_key(self.naming()) == *view).map(|rename| &*rename.table)
+    }
+
     /// Returns the differences between the structs and the tables.
     #[must_use]
     pub fn differences(&self) -> &[Difference] {

@@ -151,6 +151,10 @@ impl Year {
                 Probe::Null => form.filled(id).map(|value| Effect::Became(Some(value))),
                 _ => None,
             });
+            // Just before its trigger ends, the old column gets the default 0, which fills a `NULL`.
+            if probe == Probe::Null && form.is_converted() {
+                allowed.push(Effect::Became(Some("0".to_owned())));
+            }
         }
         let result = self.try_probe(build, field, probe, id);
         self.database.run(&format!("{} OR id = -{id}", build.delete(id)));

@@ -25,6 +25,8 @@ pub(crate) struct Case {
     spelling: Option<String>,
     /// The servers that it is for: `mysql`, `mariadb>=10.6`; all when `None`.
     servers: Option<String>,
+    /// Whether it needs a server that tells `a` from `A` in the name of a table.
+    is_case_sensitive: bool,
 }
 
 /// Returns the cases sorted by name, filtered by `DOUDOU_CASE` if it is set.
@@ -51,10 +53,12 @@ impl Case {
         let mut database = None;
         let mut spelling = None;
         let mut servers = None;
+        let mut is_case_sensitive = false;
         for word in said.split_whitespace() {
             match word.split_once('=') {
                 None if word == "allow-drop" => allowed.push(Allow::Drop),
                 None if word == "allow-data-loss" => allowed.push(Allow::DataLoss),
+                None if word == "case-sensitive" => is_case_sensitive = true,
                 None if word == "prune" => options.prune = true,
                 None if word == "ignore-order" => options.ignore_order = true,
                 None if word == "spelling" => spelling = Some(String::new()),
@@ -65,7 +69,17 @@ impl Case {
                 _ => panic!("{name}: there is no option `{word}`"),
             }
         }
-        Self { name, dir, allowed, options, database, spelling, servers, structs: OnceLock::new() }
+        Self {
+            name,
+            dir,
+            allowed,
+            options,
+            database,
+            spelling,
+            servers,
+            is_case_sensitive,
+            structs: OnceLock::new(),
+        }
     }
 
     /// Creates an empty database. Its default collation is one that new tables inherit, so that
@@ -77,6 +91,9 @@ impl Case {
 
     /// Whether the case is for this server.
     pub(crate) fn is_for(&self, server: &TestServer) -> bool {
+        if self.is_case_sensitive && doudou_test_support::mysql_server::all_ignore_case() {
+            return false;
+        }
         let Some(which) = &self.servers else {
             return true;
         };

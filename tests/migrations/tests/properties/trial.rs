@@ -194,8 +194,22 @@ fn back_from_structs(schema: &Schema, server: &Server) -> Result<(), String> {
     same(&parsed.schema.tables, &schema.tables, server).map_err(|error| format!("structs: {error}"))
 }
 
+/// Puts the names of tables in lower case if the server does.
+fn as_stored(tables: &[Table]) -> Vec<Table> {
+    let mut tables = tables.to_vec();
+    for table in tables.iter_mut().filter(|_| doudou_test_support::mysql_server::all_ignore_case())
+    {
+        table.name = table.name.to_lowercase();
+        for key in &mut table.foreign_keys {
+            key.table = key.table.to_lowercase();
+        }
+    }
+    tables
+}
+
 /// Compares canonical tables, ignoring index order and generated names.
 fn same(wanted: &[Table], found: &[Table], server: &Server) -> Result<(), String> {
+    let [wanted, found] = [wanted, found].map(as_stored);
     let mut names: Vec<_> = wanted.iter().map(|table| &table.name).collect();
     let mut there: Vec<_> = found.iter().map(|table| &table.name).collect();
     names.sort();
@@ -203,7 +217,7 @@ fn same(wanted: &[Table], found: &[Table], server: &Server) -> Result<(), String
     if names != there {
         return Err(format!("tables {names:?} are {there:?}"));
     }
-    for table in wanted {
+    for table in &wanted {
         let other = found.iter().find(|other| other.name == table.name).unwrap();
         let mut one = canonical(table, server);
         let mut other = canonical(other, server);

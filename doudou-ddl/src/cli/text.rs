@@ -278,6 +278,9 @@ fn grouped(number: u64) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use doudou_connect::Target;
+    use doudou_schema::Connection;
+    use doudou_schema::connection::Waits;
     use doudou_schema::plan::AtStake;
 
     use super::*;
@@ -352,7 +355,6 @@ pub(crate) mod tests {
                 table: "biz_old".to_owned(),
                 reason: "no struct declares it; `--prune` would drop it".to_owned(),
             }],
-            home: None,
         }
     }
 
@@ -393,10 +395,13 @@ kept as it is:
         assert!(text.contains("\u{1b}[32m+"), "no colours: {text}");
     }
 
-    #[test]
-    fn the_summary_counts_tables_and_all_drops() {
+    #[tokio::test]
+    async fn the_summary_counts_tables_and_all_drops() {
+        let (target, _) = Target::parse("sqlite::memory:").unwrap();
+        let naming = Connection::open(&target, Waits::default()).await.unwrap().naming();
+        let summary = |plan: &Plan| summary(&naming, plan, 0, &[], &[]);
         let mut plan = example();
-        assert_eq!(summary(&plan, 0, &[], &[]), "1 to create, 1 to change, 1 to drop (1 column)");
+        assert_eq!(summary(&plan), "1 to create, 1 to change, 1 to drop (1 column)");
         plan.statements[1].changes.remove(0);
         let key = change(Object::ForeignKey("k"), Edit::Add("".into()), Risk::Safe);
         let alter = "ALTER TABLE `biz_dept` ADD CONSTRAINT `k` …";
@@ -404,13 +409,13 @@ kept as it is:
         let drop = |object| change(object, Edit::Drop("".into()), Risk::LosesData);
         let gone = vec![drop(Object::ForeignKey("x")), drop(Object::Table)];
         plan.statements.push(statement_of("biz_x", "DROP TABLE `biz_x`", gone));
-        assert_eq!(summary(&plan, 0, &[], &[]), "1 to create, 1 to change, 1 to drop");
-        assert_eq!(summary(&Plan::default(), 0, &[], &[]), "0 to create, 0 to change, 0 to drop");
+        assert_eq!(summary(&plan), "1 to create, 1 to change, 1 to drop");
+        assert_eq!(summary(&Plan::default()), "0 to create, 0 to change, 0 to drop");
         // The plan adds `no_idx` again.
         let later = ["no_idx", "a_idx", "b_idx"]
             .map(|name| ("biz_user".to_owned(), drop(Object::Index(name))));
         assert_eq!(
-            summary(&plan, 0, &later, &["biz_dept", "biz_y", "biz_y"]),
+            super::summary(&naming, &plan, 0, &later, &["biz_dept", "biz_y", "biz_y"]),
             "1 to create, 2 to change, 3 to drop (2 indexes, 1 table)"
         );
     }

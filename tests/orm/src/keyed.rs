@@ -38,3 +38,32 @@ pub struct Visit {
     pub parent_id: Option<u32>,
     pub a_name_as_long_as_the_server_allows_which_is_sixty_four_letters_: Option<NaiveDate>,
 }
+
+/// Its unique columns accept values that their indexes can't hold.
+#[derive(Debug, Table)]
+#[dd(shared, unique(columns(link(8))))]
+pub struct Member {
+    #[dd(pk, type = "bigint")]
+    pub id: String,
+    #[dd(unique, type = "varchar(11)")]
+    pub phone: String,
+    pub link: String,
+    #[dd(unique, type = "date")]
+    pub born: String,
+    #[dd(unique, charset = "latin1")]
+    pub code: String,
+    #[dd(unique)]
+    pub nap: TimeDelta,
+}
+
+#[derive(Debug, Table)]
+#[dd(shared)]
+pub struct Photo {
+    #[dd(pk)]
+    pub id: u32,
+    #[dd(references(Visit.id))]
+    pub visit_id: u32,
+    #[dd(index)]
+    pub stars: u32,
+    pub details: serde_json::Value,
+}

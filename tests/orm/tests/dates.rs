@@ -2,12 +2,13 @@
 
 use chrono::{DateTime, TimeDelta};
 use doudou_context::recording::Kind;
-use doudou_db::{Db, Error, children, count};
+use doudou_db::{Db, Error, Order, children, count};
 use doudou_orm_tests::keyed::Visit;
 use doudou_orm_tests::keyed_dao::{TABLES, visit};
 use doudou_test_support::fails;
 use doudou_test_support::mysql_server::{Database, TestServer, servers};
 use doudou_test_support::orm::{connect, plan};
+use futures_util::TryStreamExt as _;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
@@ -101,5 +102,71 @@ async fn a_timestamp_keeps_the_zone_of_its_session() {
         let stamped = Some("1988-07-01T12:00:00Z".parse().unwrap());
         let visit = Visit { stamped, ..random_visit(1, &mut StdRng::seed_from_u64(0)) };
         assert_eq!(db.insert(&visit).await.unwrap(), visit);
+    }
+}
+
+/// Returns the ids of all pages of an order.
+async fn paged(db: &Db, order: Order<Visit>, size: u32) -> Vec<u32> {
+    let mut ids = Vec::new();
+    let mut cursor = Some(String::new());
+    while let Some(after) = cursor.filter(|_| ids.len() < 1000) {
+        let page = db.page_after(visit::all().sort(order), Some(&after), size).await.unwrap();
+        ids.extend(page.items.iter().map(|visit| visit.id));
+        cursor = page.next;
+    }
+    ids
+}
+
+#[tokio::test]
+async fn pages_and_streams_have_each_zero_date_once() {
+    // The struct's `Option` may also stand for a required column.
+    let changes = [
+        "DO 0",
+        "ALTER TABLE visit ADD INDEX (day), ADD INDEX (stamped)",
+        "ALTER TABLE visit MODIFY day date NOT NULL",
+    ];
+    for server in servers() {
+        let (db, database) = open(server, "").await;
+        let random = &mut StdRng::seed_from_u64(0);
+        let visits: Vec<Visit> = (1..=40).map(|id| random_visit(id, random)).collect();
+        db.insert_many(&visits).await.unwrap();
+        let spoil = "UPDATE visit SET day = 0, stamped = 0 WHERE rand(1) < 0.4; \
+UPDATE visit SET day = NULL, stamped = NULL WHERE rand(2) < 0.2";
+        database.run(&format!("SET sql_mode = ''; {spoil}")).await.unwrap();
+        for change in changes {
+            database.run(&format!("SET sql_mode = ''; {change}")).await.unwrap();
+            let (day, stamped) = (visit::DAY, visit::STAMPED);
+            let orders = [
+                day.asc(),
+                day.desc(),
+                day.desc().nulls_first(),
+                stamped.asc(),
+                stamped.desc(),
+                stamped.asc().nulls_last(),
+            ];
+            for order in orders {
+                let listed = db.list(visit::all().sort(order).select(visit::ID)).await.unwrap();
+                for size in [1, 4] {
+                    assert_eq!(
+                        paged(&db, order, size).await,
+                        listed,
+                        "{order:?}, {change} on {}",
+                        server.name
+                    );
+                }
+            }
+        }
+
+        // A stream reads 500 rows at a time.
+        let more: Vec<Visit> = (41..=700).map(|id| random_visit(id, random)).collect();
+        database.run("SET sql_mode = ''; ALTER TABLE visit MODIFY day date").await.unwrap();
+        db.insert_many(&more).await.unwrap();
+        database
+            .run("SET sql_mode = ''; UPDATE visit SET stamped = 0 WHERE id > 40")
+            .await
+            .unwrap();
+        let newest = || visit::all().sort(visit::STAMPED.desc());
+        let streamed: Vec<Visit> = db.stream(newest()).try_collect().await.unwrap();
+        assert_eq!(streamed, db.list(newest()).await.unwrap());
     }
 }

@@ -80,6 +80,7 @@ mod legacy;
 mod lent;
 mod messages;
 mod mysql;
+mod odd_arguments;
 mod outer_row;
 mod pitfalls;
 mod pool;

@@ -436,6 +436,20 @@ impl<T> Order<T> {
     }
 
     fn serve(&mut self, (at, list): (usize, usize), now: Instant) -> Option<Waiter<T>> {
+        self.count_served(at, list, now);
+        self.lanes[at].lists[list].pop_front()
+    }
+
+    /// Removes a waiter whose work was done under the permit of another.
+    pub(super) fn serve_aside(&mut self, id: u64, now: Instant) -> Option<T> {
+        let (at, list, position) = self.find(id)?;
+        self.count_served(at, list, now);
+        let waiter = self.lanes[at].lists[list].remove(position)?;
+        self.unblock(now);
+        Some(waiter.reply)
+    }
+
+    fn count_served(&mut self, at: usize, list: usize, now: Instant) {
         let lane = &mut self.lanes[at];
         lane.grants += 1;
         if list == FRESH {
@@ -443,7 +457,6 @@ impl<T> Order<T> {
         }
         // The backlog of one surge must not hide the growth of the next.
         self.slack = if list == LATE && lane.lists[FRESH].is_empty() { 0 } else { self.slack + 1 };
-        lane.lists[list].pop_front()
     }
 
     /// Returns the lane, the list and the position of a waiter.

@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::future::poll_fn;
 use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
 use std::time::{Duration, Instant};
@@ -61,7 +62,12 @@ pub struct Permit {
 }
 
 /// Removes a waiter whose future is dropped.
-struct Waiting<'a>(&'a Arc<Queue>, Option<u64>);
+struct Waiting<'a> {
+    queue: &'a Arc<Queue>,
+    id: Option<u64>,
+    /// See [`Queue::acquire_or_share`].
+    is_served: Option<&'a AtomicBool>,
+}
 
 /// Lifts a barrier when it is dropped.
 struct Precedence(Arc<Queue>, Barrier);
@@ -169,8 +175,31 @@ impl Queue {
 
     /// Like [`acquire`](Self::acquire), after [`try_acquire`](Self::try_acquire) has failed.
     pub async fn wait(self: &Arc<Self>, flow: Flow, limit: Duration) -> Option<Permit> {
+        self.wait_for_permit(flow, limit, None).await
+    }
+
+    /// Like [`acquire`](Self::acquire), for work that may also be done under another waiter's permit.
+    /// The caller then sets `is_served` and drops the future, so that it doesn't count as giving up.
+    pub async fn acquire_or_share(
+        self: &Arc<Self>,
+        flow: Flow,
+        limit: Duration,
+        is_served: &AtomicBool,
+    ) -> Option<Permit> {
+        match self.try_acquire(flow, Instant::now()) {
+            None => self.wait_for_permit(flow, limit, Some(is_served)).await,
+            permit => permit,
+        }
+    }
+
+    async fn wait_for_permit(
+        self: &Arc<Self>,
+        flow: Flow,
+        limit: Duration,
+        is_served: Option<&AtomicBool>,
+    ) -> Option<Permit> {
         // Boxed, since this future would make that of every operation larger.
-        match harmless(Box::pin(self.stand(flow, limit, None))).await {
+        match harmless(Box::pin(self.stand(flow, limit, None, is_served))).await {
             Some(Message::Granted(permit)) => Some(permit),
             _ => None,
         }
@@ -184,7 +213,7 @@ impl Queue {
         parcel: Box<dyn Parcel>,
     ) -> bool {
         let Some(permit) = self.try_acquire(flow, Instant::now()) else {
-            return harmless(Box::pin(self.stand(flow, limit, Some(parcel)))).await.is_none();
+            return harmless(Box::pin(self.stand(flow, limit, Some(parcel), None))).await.is_none();
         };
         Ticket::update(Ticket::add_effect);
         parcel.start(permit);
@@ -197,6 +226,7 @@ impl Queue {
         flow: Flow,
         limit: Duration,
         mut parcel: Option<Box<dyn Parcel>>,
+        is_served: Option<&AtomicBool>,
     ) -> Option<Message> {
         let stage = flow.stage(self.resource);
         // A task may wait on behalf of a request.
@@ -229,7 +259,7 @@ impl Queue {
                 let joined = order.join(claim, Reply { sender, parcel }, now);
                 (joined, (is_started && is_counted).then(|| order.backlog(flow, now)))
             });
-            let mut waiting = Waiting(self, Some(id));
+            let mut waiting = Waiting { queue: self, id: Some(id), is_served };
             Ticket::update(|ticket| {
                 ticket.waiters = ticket.waiters.saturating_add(1);
                 if has_parcel {
@@ -274,7 +304,7 @@ impl Queue {
                 }
             };
             precedence.into_iter().for_each(abandoned::keep);
-            waiting.1 = None;
+            waiting.id = None;
             drop(waiting);
             let Ok(Message::Shed(returned)) = message else {
                 Ticket::update(|ticket| ticket.admitted |= stage);
@@ -326,8 +356,11 @@ impl Drop for Precedence {
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         Ticket::update(|ticket| ticket.waiters = ticket.waiters.saturating_sub(1));
+        let Some(id) = self.id else { return };
+        let is_served = self.is_served.is_some_and(|flag| flag.load(Ordering::Relaxed));
+        let remove = if is_served { Order::serve_aside } else { Order::leave };
         // A parcel is dropped outside the lock.
-        let _reply = self.1.and_then(|id| self.0.change(|order| order.leave(id, Instant::now())));
+        let _reply = self.queue.change(|order| remove(order, id, Instant::now()));
     }
 }
 

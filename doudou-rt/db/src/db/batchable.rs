@@ -30,16 +30,16 @@ impl Db {
         let shared = &*self.0.shared;
         let Some((batching, flow)) = self.batching() else { return Ok(None) };
 
-        // A handle for one tenant compares this column too, which may complete the key of an index.
-        let tenant_column = |select: &Select| self.tenant_id().and(select.rows.shape.tenant());
         let mut builder = shared.pool.source.builder();
+        builder.assume(self.0.view.as_ref(), &shared.tenant_tables);
         let key = if batching.merges {
-            let Some(select) = select else { return Ok(None) };
-            let Some(key) = select.unique_key(tenant_column(select), &builder) else {
+            let Some(key) = select.and_then(|select| select.merged_key(&builder)) else {
                 return Ok(None);
             };
             key
         } else {
+            // A handle for one tenant compares this column too, which may complete the key of an index.
+            let tenant_column = |select: &Select| self.tenant_id().and(select.rows.shape.tenant());
             let is_bounded = |select: &Select| select.is_bounded(tenant_column(select));
             let may_join = shared.options.share_reads || select.is_some_and(is_bounded);
             if !may_join {
@@ -49,7 +49,6 @@ impl Db {
             Vec::new()
         };
 
-        builder.assume(self.0.view.as_ref(), &shared.tenant_tables);
         let Statement { text, values, shape, effect, .. } = build(&builder)?;
         builder.can.check_size(text.as_str(), &values)?;
         // Don't batch a query with a raw SQL subquery, which may have to run as the role of

@@ -5,6 +5,7 @@ mod any_row;
 #[cfg(any(feature = "mysql", feature = "pipeline"))]
 mod batchable;
 mod checkout;
+mod cursor;
 mod foreign_keys;
 mod given_key;
 mod handle;
@@ -13,6 +14,8 @@ mod inserted_key;
 mod jobs;
 mod joined;
 mod key_marks;
+#[cfg(any(feature = "mysql", feature = "pipeline"))]
+mod lane;
 mod lent;
 mod merged;
 mod offboarding;

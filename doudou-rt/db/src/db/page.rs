@@ -1,18 +1,15 @@
 //! Offset pagination and cursor (keyset) pagination.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use doudou_model::declared::names;
 use futures_util::{Stream, TryStreamExt as _, stream};
-use sea_query::BinOper::{And, Equal, GreaterThan, SmallerThan};
 
+use super::cursor::{SortValue, read_cursor, write_cursor};
 use super::handle::Db;
 use super::operation::Operation;
 use super::read::Build;
 use super::tenancy::{Tenancy, admit};
 use crate::error::{Error, Result};
 use crate::query::IntoQuery;
-use crate::sql::tree::{Node, Projection, Right, Select, Sort, Term};
+use crate::sql::tree::{Node, Projection, Select, Sort, Term};
 use crate::table::Keyed;
 use crate::value::{Bound, Fetched, Read as _};
 
@@ -190,12 +187,14 @@ impl Db {
             return Ok(Slice { items, next: None });
         };
         let sort_values = |item: &T, row: usize| {
-            let value =
-                |&Sort { term: Term { column, .. }, .. }: &Sort| match select.formula(column) {
-                    Some(_) if rows.0.is_null(row, column) => Ok(Bound::Null),
-                    Some(formula) => rows.rebind(row, column, formula.field),
-                    None => Ok(item.bind_column(column)),
-                };
+            let value = |&Sort { term: Term { column, .. }, .. }: &Sort| {
+                Ok(match select.formula(column) {
+                    _ if rows.0.is_zero_date(row, column) => SortValue::ZeroDate,
+                    Some(_) if rows.0.is_null(row, column) => SortValue::Read(Bound::Null),
+                    Some(formula) => SortValue::Read(rows.rebind(row, column, formula.field)?),
+                    None => SortValue::Read(item.bind_column(column)),
+                })
+            };
             select.sorts.iter().map(value).collect::<Result<Vec<_>>>()
         };
         let values = sort_values(last, items.len() - 1)?;
@@ -218,7 +217,8 @@ impl Db {
 
 /// Returns whether two values may share the leading bytes by which a server sorts them. It compares
 /// whole values, so a cursor could skip rows.
-fn share_prefix(one: Bound, other: Bound, bytes: usize) -> bool {
+fn share_prefix(one: SortValue, other: SortValue, bytes: usize) -> bool {
+    let (SortValue::Read(one), SortValue::Read(other)) = (one, other) else { return false };
     // Up to four of the bytes hold the length.
     let bytes = bytes - 4;
     match (one, other) {
@@ -237,56 +237,6 @@ fn check_pageable(select: &Select, size: u32) -> Result<()> {
         ));
     }
     if size == 0 { Err(Error::invalid("the page size must be at least 1")) } else { Ok(()) }
-}
-
-/// Identifies a sort key within a cursor.
-fn label(select: &Select, sort: Sort) -> String {
-    let name = match select.formula(sort.term.column) {
-        // A cursor must not reveal SQL.
-        Some(formula) => &names::hashed("", [].iter(), &formula.outline()),
-        None => &select.rows.shape.columns()[sort.term.column].name,
-    };
-    let nulls = if sort.has_null_least() { "" } else { "^" };
-    format!("{name}{nulls}{}", if sort.descending { '<' } else { '>' })
-}
-
-fn write_cursor(select: &Select, values: &[Bound]) -> String {
-    let parts = select
-        .sorts
-        .iter()
-        .zip(values)
-        .map(|(sort, value)| label(select, *sort) + &value.to_tagged());
-    URL_SAFE_NO_PAD.encode(parts.collect::<serde_json::Value>().to_string())
-}
-
-/// Returns the conditions for the rows after a cursor, in the order of those rows. Each is one
-/// range of an index. The cursor must have the first `required` sort keys.
-fn read_cursor(select: &Select, required: usize, cursor: &str) -> Option<Vec<Node>> {
-    let parts: Vec<String> = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(cursor).ok()?).ok()?;
-    let mut tied = Node::Absent;
-    let mut ranges = Vec::new();
-    for (&sort, part) in select.sorts.iter().zip(&parts) {
-        let value = Bound::from_tagged(part.strip_prefix(&label(select, sort))?)?;
-        let compare = |operator| Node::Compare(sort.term, operator, Right::Value(value.clone()));
-        let null = Node::IsNull(sort.term, true);
-        let beyond = compare(if sort.descending { SmallerThan } else { GreaterThan });
-        let is_nullable = select.is_nullable(sort.term.column);
-        let (farthest_first, equal) = match (&value, sort.has_null_first()) {
-            (Bound::Null, true) => (vec![Node::IsNull(sort.term, false)], null),
-            (Bound::Null, false) => (vec![], null),
-            (_, false) if is_nullable => (vec![null, beyond], compare(Equal)),
-            _ => (vec![beyond], compare(Equal)),
-        };
-        ranges.extend(farthest_first.into_iter().map(|range| tied.clone().combine(And, range)));
-        tied = tied.combine(And, equal);
-    }
-    ranges.reverse();
-    (required..=select.sorts.len()).contains(&parts.len()).then_some(ranges)
-}
-
-/// Returns the ranges of the rows after the one with these sort values.
-pub(super) fn ranges_after(select: &Select, values: &[Bound]) -> Option<Vec<Node>> {
-    read_cursor(select, select.sorts.len(), &write_cursor(select, values))
 }
 
 /// Returns the query for a page plus one row that shows whether more follow, and its ranges.

@@ -219,8 +219,9 @@ impl Pool {
         start: Instant,
         turn: Arc<Permit>,
     ) -> Result<Connection> {
-        let place = self.wait_for_place(Flow::OTHER).await?;
-        self.occupy(Place { _turn: Some(turn), ..place }, start).await
+        let permit =
+            self.permits.acquire(Flow::OTHER, self.wait).await.ok_or(Error::PoolTimeout)?;
+        self.occupy(Place { _turn: Some(turn), ..self.place(permit) }, start).await
     }
 
     /// Returns whether the caller is background work.
@@ -229,9 +230,25 @@ impl Pool {
         BACKGROUND.try_with(|()| ()).is_ok()
     }
 
-    pub(crate) async fn wait_for_place(self: &Arc<Self>, flow: Flow) -> Result<Place> {
-        let _permit = self.permits.acquire(flow, self.wait).await.ok_or(Error::PoolTimeout)?;
-        Ok(Place { pool: Arc::clone(self), _permit, _background: None, _turn: None })
+    fn place(self: &Arc<Self>, _permit: Permit) -> Place {
+        Place { pool: Arc::clone(self), _permit, _background: None, _turn: None }
+    }
+
+    /// Returns a place if the flow need not wait.
+    #[cfg(any(feature = "mysql", feature = "pipeline"))]
+    pub(crate) fn try_place(self: &Arc<Self>, flow: Flow) -> Option<Place> {
+        Some(self.place(self.permits.try_acquire(flow, Instant::now())?))
+    }
+
+    /// Waits for a place. See [`Queue::acquire_or_share`] for `is_served`.
+    #[cfg(any(feature = "mysql", feature = "pipeline"))]
+    pub(crate) async fn wait_for_place(
+        self: &Arc<Self>,
+        flow: Flow,
+        is_served: &AtomicBool,
+    ) -> Result<Place> {
+        let permit = self.permits.acquire_or_share(flow, self.wait, is_served).await;
+        Ok(self.place(permit.ok_or(Error::PoolTimeout)?))
     }
 
     /// Returns the connection for a place, to a caller that has waited since `start`.

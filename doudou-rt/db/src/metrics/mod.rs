@@ -20,6 +20,11 @@ pub(crate) struct Metrics {
     statements: HistogramVec,
     pub(crate) errors: IntCounterVec,
     pub(crate) waits: Histogram,
+    #[cfg_attr(
+        not(any(feature = "mysql", feature = "pipeline")),
+        expect(dead_code, reason = "nothing is batched")
+    )]
+    pub(crate) batches: Histogram,
     pub(crate) table_changes: IntGaugeVec,
     connections: IntGaugeVec,
     full: IntGauge,
@@ -72,6 +77,9 @@ impl Metrics {
         )?;
         let waits =
             Histogram::with_opts(times("db_pool_wait_seconds", "Time to get a connection."))?;
+        let batches =
+            HistogramOpts::new("db_batch_reads", "Reads of a busy pool in one round trip.");
+        let batches = Histogram::with_opts(batches.buckets(vec![1.0, 2.0, 4.0, 8.0, 16.0, 32.0]))?;
         let connections =
             IntGaugeVec::new(Opts::new("db_pool_connections", "Open connections."), &["state"])?;
         let table_changes = IntGaugeVec::new(
@@ -80,12 +88,13 @@ impl Metrics {
         )?;
         let full = IntGauge::new("db_pools_full", "Pools whose connections are all in use.")?;
         let registry = Registry::new();
-        let all: [Box<dyn Collector>; 6] = [
+        let all: [Box<dyn Collector>; 7] = [
             Box::new(full.clone()),
             Box::new(table_changes.clone()),
             Box::new(statements.clone()),
             Box::new(errors.clone()),
             Box::new(waits.clone()),
+            Box::new(batches.clone()),
             Box::new(connections.clone()),
         ];
         all.into_iter().try_for_each(|metric| registry.register(metric))?;
@@ -96,6 +105,7 @@ impl Metrics {
             statements,
             errors,
             waits,
+            batches,
             table_changes,
             connections,
             full,

@@ -3,20 +3,19 @@
 use doudou_model::declared::{Index, IndexKind};
 use sea_query::BinOper;
 
-use super::builder::Builder;
 use super::tree::{Node, Projection, Right, Select, Sort, Term};
-use crate::table::Type;
+use crate::value::Bound;
 
 /// The largest bounded page. A cursor's page of 100 rows reads one more.
 const MAX_ROWS: u64 = 101;
 
 impl Node {
     /// Returns whether it only compares columns with values, and each comparison passes a test.
-    fn only_compares(&self, test: &impl Fn(usize, BinOper) -> bool) -> bool {
+    pub(super) fn only_compares(&self, test: &impl Fn(usize, BinOper, &Bound) -> bool) -> bool {
         match self {
             Self::Absent | Self::Constant(true) => true,
-            Self::Compare(Term { column, function: None }, operator, Right::Value(_)) => {
-                test(*column, *operator)
+            Self::Compare(Term { column, function: None }, operator, Right::Value(value)) => {
+                test(*column, *operator, value)
             }
             Self::List(BinOper::And, nodes) => nodes.iter().all(|node| node.only_compares(test)),
             _ => false,
@@ -32,27 +31,9 @@ impl Select {
         self.is_simple() && self.plain_indexes().any(is_bounded_by)
     }
 
-    /// Returns the columns of the unique key by which it reads one row, if each is compared with a
-    /// bare argument, and only the condition decides whether the row is returned.
-    pub(crate) fn unique_key(
-        &self,
-        tenant: Option<usize>,
-        builder: &Builder,
-    ) -> Option<Vec<&'static str>> {
-        if !self.is_simple() || self.offset > 0 || self.limit == Some(0) {
-            return None;
-        }
-        let shape = self.rows.shape;
-        let index = self.plain_indexes().find(|index| self.fixes_key(index, tenant))?;
-        let layout = builder.layout(shape);
-        let is_converted = |column: usize| {
-            let form = &layout.forms[column];
-            form.view.is_some() || matches!(form.compared, Type::Decimal { .. })
-        };
-        if index.columns().filter_map(|name| shape.position(name)).any(is_converted) {
-            return None;
-        }
-        Some(index.columns().collect())
+    /// Returns the unique index by which it reads one row.
+    pub(super) fn unique_key(&self, tenant: Option<usize>) -> Option<&'static Index> {
+        self.plain_indexes().find(|index| self.is_simple() && self.fixes_key(index, tenant))
     }
 
     /// Returns whether it reads the rows of one table, and only compares their columns with values.
@@ -62,7 +43,7 @@ impl Select {
             && self.groups().is_none()
             && self.owners.is_none()
             && self.sorts.iter().all(|sort| sort.path.is_empty())
-            && self.rows.node.only_compares(&|_, _| true)
+            && self.rows.node.only_compares(&|_, _, _| true)
     }
 
     /// Returns the table's indexes that cover all rows, and have no expression.
@@ -76,7 +57,7 @@ impl Select {
     /// Returns the number of leading columns of an index that must each equal a value.
     fn fixed_columns(&self, index: &Index, tenant: Option<usize>) -> usize {
         let is_fixed = |column: &usize| {
-            let is_other = |own, operator| (own, operator) != (*column, BinOper::Equal);
+            let is_other = |own, operator, _: &Bound| (own, operator) != (*column, BinOper::Equal);
             tenant == Some(*column) || !self.rows.node.only_compares(&is_other)
         };
         let columns = index.columns().filter_map(|name| self.rows.shape.position(name));
@@ -104,7 +85,7 @@ impl Select {
         };
         // Any other condition could skip any number of rows.
         let is_in_prefix = |column| columns().take(fixed).any(|own| own == column);
-        let narrows = |column, operator| {
+        let narrows = |column, operator, _: &Bound| {
             operator != BinOper::NotEqual && (column == first.term.column || is_in_prefix(column))
         };
         self.limit.is_some_and(|limit| limit.saturating_add(self.offset) <= MAX_ROWS)

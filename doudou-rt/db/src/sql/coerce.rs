@@ -52,7 +52,7 @@ pub(crate) fn coerce(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
                 Ok(whole) if purpose == Purpose::Store || decimal::scale(&text) == 0 => {
                     Integer(whole)
                 }
-                _ => Float(text.parse().map_err(|_| "it is not a number")?),
+                _ => Bound::Decimal(text),
             }
         }
         (value, Some(Type::Decimal { scale, .. })) => {

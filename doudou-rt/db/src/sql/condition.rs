@@ -5,7 +5,7 @@ use sea_query::BinOper::{
 };
 use sea_query::{CaseStatement, Expr, ExprTrait as _};
 
-use super::coerce::Purpose;
+use super::coerce::{Purpose, coerce};
 use super::dialect::Equality;
 use super::scope::{Scope, invalid};
 use super::tree::{Elements, Node, Pattern, Right, Rows, Term};
@@ -28,10 +28,28 @@ impl Scope<'_> {
         match right {
             Right::Value(value) => self.argument(left, value.clone()),
             Right::Term(term) => self.term(*term),
+            // As a text, it would be an error under `NO_ZERO_DATE`.
+            Right::ZeroDate if self.builder.can.has_zero_dates => Ok(Expr::Constant(0.into())),
+            Right::ZeroDate => Err(invalid(None, "this database has no zero dates")),
             Right::Query(_) | Right::Formula(_) => unreachable!("`compare` handles these"),
             Right::Now => (self.dialect.now(self.compared(left), Purpose::Compare))
                 .map_err(|reason| invalid(None, &reason)),
         }
+    }
+
+    /// Returns the right side of `=`, `<>` or `IN`.
+    ///
+    /// No integer equals a fraction. Where an index would find the nearest one instead, a number
+    /// beyond all integers takes the fraction's place.
+    fn right_of_equality(&self, left: Term, right: &Right) -> Result<Expr> {
+        let ty = self.compared(left);
+        if self.builder.can.rounds_in_lookups
+            && let (Right::Value(value), Some(Type::Integer { .. })) = (right, ty)
+            && let Ok(Bound::Decimal(_)) = coerce(value.clone(), ty, Purpose::Compare)
+        {
+            return self.argument(left, Bound::Integer(i128::MAX));
+        }
+        self.right(left, right)
     }
 
     pub(super) fn equality(&self, term: Term) -> Equality {
@@ -72,7 +90,9 @@ impl Scope<'_> {
             (_, Right::Term(right)) if self.members(left).is_none() => {
                 return Ok(self.comparable(left)?.binary(operator, self.comparable(*right)?));
             }
-            _ => return Ok(self.term(left)?.binary(operator, self.right(left, right)?)),
+            _ => {
+                return Ok(self.term(left)?.binary(operator, self.right_of_equality(left, right)?));
+            }
         };
         Ok(if operator == Equal { equal } else { equal.not() })
     }
@@ -125,7 +145,7 @@ impl Scope<'_> {
             let equal = values.iter().map(|value| self.compare(term, Equal, value));
             return Ok(balanced(BinOper::Or, equal.collect::<Result<_>>()?));
         }
-        let values = values.iter().map(|value| self.right(term, value));
+        let values = values.iter().map(|value| self.right_of_equality(term, value));
         Ok(self.term(term)?.is_in(values.collect::<Result<Vec<_>>>()?))
     }
 

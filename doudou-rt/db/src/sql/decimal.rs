@@ -39,6 +39,17 @@ pub(crate) fn rescale(text: &str, scale: usize) -> Option<String> {
     Some(format!("{sign}{:0>1}{point}{fraction}", whole.trim_start_matches('0')))
 }
 
+/// Returns a short number that compares with each integer of 64 bits as `text` does.
+#[cfg(feature = "mysql")]
+pub(crate) fn among_integers(text: &str) -> String {
+    const BEYOND_ALL: &str = "99999999999999999999";
+    let (negative, whole, fraction) = split(text);
+    let sign = if negative { "-" } else { "" };
+    let whole = if whole.len() > BEYOND_ALL.len() { BEYOND_ALL } else { whole };
+    let half = if fraction.is_empty() { "" } else { ".5" };
+    format!("{sign}{whole:0>1}{half}")
+}
+
 /// Compares two numbers by value.
 pub(crate) fn compare(left: &str, right: &str) -> Ordering {
     let left = split(left);

@@ -56,6 +56,11 @@ pub(crate) struct Capabilities {
     pub(crate) binds_limit: bool,
     /// Whether a limited subquery with long values stays in memory.
     pub(crate) nests_wide_rows: bool,
+    /// The hint with which a join keeps the order of its first table, if such a join is cheaper
+    /// than a subquery.
+    pub(crate) ordered_join_hint: Option<&'static str>,
+    /// Whether a lookup in the index of an integer column can round the value that it looks for.
+    pub(crate) rounds_in_lookups: bool,
     /// Whether an argument gets its type from the expression around it.
     pub(crate) infers_arguments: bool,
     /// Whether existing rows get `0000-00-00` in a new, required date column.

@@ -3,16 +3,20 @@
 //! A subquery selects the rows first. Otherwise a database would also look up the relations of the
 //! rows that the offset skips, or that the sort discards.
 //!
-//! On MySQL the subquery returns only keys, because long texts would send it to the disk.
+//! On MySQL the subquery returns only keys, because long texts would send it to the disk. That takes
+//! a second look-up of each row. So the first rows in the order of the key, where nothing is skipped
+//! or discarded, are read with a plain join.
 
-use sea_query::{Expr, ExprTrait as _, JoinType, Query, QueryStatement};
+use sea_query::{Expr, ExprTrait as _, JoinType, Query, QueryStatement, SelectStatement};
 
 use super::builder::{Builder, Effect, Statement};
 use super::cache::Outline;
 use super::related::equal;
+use super::scope::Scope;
 use super::select::{Content, reading};
-use super::tree::{Fold, Projection, Select, Term};
+use super::tree::{Fold, Node, Projection, Right, Select, Term};
 use crate::error::Result;
+use crate::table::Type;
 
 const LIST: &str = "doudou_list";
 const ROW: &str = "doudou_row";
@@ -51,8 +55,64 @@ impl Builder {
     }
 
     fn build_folded(&self, select: &Select, folds: &[Fold]) -> Result<Statement> {
+        match self.can.ordered_join_hint {
+            Some(hint) if self.needs_no_subquery(select, folds) => self.joined(select, folds, hint),
+            _ => self.nested(select, folds),
+        }
+    }
+
+    /// Whether the subquery would save nothing.
+    fn needs_no_subquery(&self, select: &Select, folds: &[Fold]) -> bool {
+        let Select { rows, sorts, .. } = select;
+        let layout = self.layout(rows.shape);
+        let key = rows.shape.key();
+        let is_in_key_order = sorts.len() == key.len()
+            && sorts.iter().zip(key).all(|(sort, &column)| {
+                sort.term == Term::column(column)
+                    && sort.path.is_empty()
+                    && sort.descending == sorts[0].descending
+                    && layout.forms[column].view.is_none()
+            });
+        let is_of_view = |fold: &Fold| matches!(fold, Fold::Parent { relation, .. } if relation.target.table().is_view);
+        let has_views = rows.shape.table().is_view || folds.iter().any(is_of_view);
+
+        // With another index, the server sorts whole rows. A long one fails with "Out of sort memory".
+        let is_long = |column: usize| {
+            matches!(
+                layout.columns[column].ty,
+                Type::Json | Type::Text { length: None, .. } | Type::Binary { length: None, .. }
+            )
+        };
+        let has_long_rows = select.plain_columns().into_iter().flatten().any(is_long);
+        let may_test = |column: usize| !has_long_rows || key.contains(&column);
+        let mut implied = rows.shape.tenant().into_iter().chain(rows.shape.deleted);
+
+        select.offset == 0
+            && is_in_key_order
+            && !has_views
+            && select.formulas.is_empty()
+            && only_tests(&rows.node, &may_test)
+            && implied.all(may_test)
+    }
+
+    /// Joins the parents to the table itself.
+    fn joined(&self, select: &Select, folds: &[Fold], hint: &str) -> Result<Statement> {
         let shape = select.rows.shape;
-        let mut columns = Query::select();
+        let own = self.scope(shape, Some(ROW.into()));
+        let mut query = Query::select();
+        let mut columns = self.add_folds(&own, select, folds, &mut query)?.into_iter();
+        let first = columns.next().expect("a list has a column");
+        query.expr(Expr::cust_with_exprs(format!("{hint} ?"), [first])).exprs(columns);
+        query.from_as(self.table_ref(shape), ROW).and_where_option(own.filter(&select.rows)?);
+        for sort in &select.sorts {
+            self.add_sort(&mut query, (&own, own.sorted(sort.term, false)?), select, sort)?;
+        }
+        Ok(self.write_select(self.writer(), select, query).finish(shape))
+    }
+
+    /// Joins the parents to a subquery that selects the rows.
+    fn nested(&self, select: &Select, folds: &[Fold]) -> Result<Statement> {
+        let shape = select.rows.shape;
         let mut clauses = Query::select();
         let mut own = self.scope(shape, Some(LIST.into()));
         if !self.can.nests_wide_rows {
@@ -61,8 +121,28 @@ impl Builder {
             clauses.join_as(JoinType::InnerJoin, self.table_ref(shape), ROW, on);
             own = whole;
         }
-        columns
-            .exprs(select.plain_columns().into_iter().flatten().map(|column| own.output(column)));
+        let columns =
+            Query::select().exprs(self.add_folds(&own, select, folds, &mut clauses)?).take();
+        for (at, sort) in select.sorts.iter().enumerate() {
+            let value = Expr::col((LIST, sort_name(at)));
+            self.add_sort(&mut clauses, (&own, value), select, sort)?;
+        }
+        let writer = self.writer().query(&QueryStatement::Select(columns)).text(" FROM (");
+        let listed = self.source(&self.listed(select, folds), Content::Listed)?;
+        let writer = self.write_select(writer, select, listed);
+        Ok(writer.text(") AS ").text(LIST).clauses(clauses).finish(shape))
+    }
+
+    /// Adds the joins of the parents to `query`. Returns all columns of the result.
+    fn add_folds(
+        &self,
+        own: &Scope<'_>,
+        select: &Select,
+        folds: &[Fold],
+        query: &mut SelectStatement,
+    ) -> Result<Vec<Expr>> {
+        let plain = select.plain_columns().into_iter().flatten();
+        let mut columns: Vec<_> = plain.map(|column| own.output(column)).collect();
         // The related column is on the left, where SQLite looks first for a collation.
         for (at, fold) in folds.iter().enumerate() {
             match fold {
@@ -74,27 +154,37 @@ impl Builder {
                         own.columns(relation.columns),
                     );
                     let on =
-                        parent.visible_beside(&own, *with_deleted)?.into_iter().fold(on, Expr::and);
-                    clauses.join_as(JoinType::LeftJoin, self.table_ref(relation.target), alias, on);
-                    columns.exprs(wanted.iter().map(|&column| parent.output(column)));
+                        parent.visible_beside(own, *with_deleted)?.into_iter().fold(on, Expr::and);
+                    query.join_as(JoinType::LeftJoin, self.table_ref(relation.target), alias, on);
+                    columns.extend(wanted.iter().map(|&column| parent.output(column)));
                 }
-                Fold::Key(column) => _ = columns.expr(own.output(*column)),
+                Fold::Key(column) => columns.push(own.output(*column)),
                 Fold::Count(relation, rows) => {
                     let (key, mut count) = own.related(*relation, rows)?;
                     count
                         .expr(Expr::cust("count(*)"))
                         .and_where(equal(key, own.columns(relation.columns)));
-                    columns.expr(count);
+                    columns.push(count.into());
                 }
             }
         }
-        for (at, sort) in select.sorts.iter().enumerate() {
-            let value = Expr::col((LIST, sort_name(at)));
-            self.add_sort(&mut clauses, (&own, value), select, sort)?;
-        }
-        let writer = self.writer().query(&QueryStatement::Select(columns)).text(" FROM (");
-        let listed = self.source(&self.listed(select, folds), Content::Listed)?;
-        let writer = self.write_select(writer, select, listed);
-        Ok(writer.text(") AS ").text(LIST).clauses(clauses).finish(shape))
+        Ok(columns)
+    }
+}
+
+/// Whether a condition only compares some columns with values.
+///
+/// The server makes an inner join of a subquery, and may then start from the other table. In raw
+/// SQL, a join could make a name ambiguous.
+fn only_tests(node: &Node, may_test: &impl Fn(usize) -> bool) -> bool {
+    let is_value = |right: &Right| matches!(right, Right::Value(_) | Right::Now);
+    match node {
+        Node::Absent | Node::Constant(_) => true,
+        Node::Compare(term, _, right) => may_test(term.column) && is_value(right),
+        Node::In(term, values) => may_test(term.column) && values.iter().all(is_value),
+        Node::IsNull(term, _) | Node::Matches(term, ..) => may_test(term.column),
+        Node::Not(node) => only_tests(node, may_test),
+        Node::List(_, nodes) => nodes.iter().all(|node| only_tests(node, may_test)),
+        _ => false,
     }
 }

@@ -14,6 +14,8 @@ mod folded;
 mod formula;
 mod having;
 mod indexed;
+#[cfg(any(feature = "mysql", feature = "pipeline"))]
+mod mergeable;
 pub(crate) mod phrase;
 mod related;
 mod scope;

@@ -52,6 +52,8 @@ pub enum Right {
     Term(Term),
     Formula(Formula),
     Now,
+    /// MySQL's `0000-00-00`, which sorts between `NULL` and all dates.
+    ZeroDate,
     /// The first value of a query.
     Query(Box<Select>),
 }

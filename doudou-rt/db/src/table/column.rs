@@ -210,6 +210,18 @@ impl Column {
     }
 }
 
+/// Returns the charset that a column or its table states for MySQL, and the collation or charset
+/// from which that follows.
+#[cfg(any(feature = "mysql", feature = "pipeline"))]
+pub(crate) fn stated_charset<'a>(
+    table: &'a declared::Table,
+    column: &'a declared::Column,
+) -> (&'a str, &'a str) {
+    let stated = [&column.collation, &column.charset, &table.collation, &table.charset];
+    let stated = stated.into_iter().flatten().next().map_or("utf8mb4", String::as_str);
+    (stated.split('_').next().unwrap_or(stated), stated)
+}
+
 fn reads_all(kind: FieldKind, ty: &Type) -> bool {
     match (kind, ty) {
         (FieldKind::Integer { min, max }, Type::Integer { min: low, max: high }) => {

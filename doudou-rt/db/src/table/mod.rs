@@ -11,6 +11,8 @@ use doudou_model::own_tables::Feature;
 
 use crate::value::{Bound, FieldType, Read};
 
+#[cfg(any(feature = "mysql", feature = "pipeline"))]
+pub(crate) use column::stated_charset;
 pub(crate) use column::{Column, Definition, Initial, Type};
 pub use marks::{Live, Mark, Marker};
 

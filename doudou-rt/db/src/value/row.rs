@@ -26,6 +26,11 @@ pub(crate) trait ResultRows: Send + Sync {
     /// Returns whether a column exists and is `NULL`.
     fn is_null(&self, row: usize, column: usize) -> bool;
 
+    /// Returns whether a column holds `0000-00-00`, which also counts as `NULL`.
+    fn is_zero_date(&self, _row: usize, _column: usize) -> bool {
+        false
+    }
+
     /// Returns the names of a row's columns.
     fn names(&self, row: usize) -> Vec<String>;
 

@@ -1,6 +1,7 @@
 //! Reads by key that share one statement on MySQL and MariaDB.
 
 mod history;
+mod odd_keys;
 
 use std::time::Duration;
 
@@ -204,5 +205,39 @@ async fn tokens_are_looked_up_together() {
         join_all([expired.as_str(); 20].map(&refuse)).await;
         let accounts = join_all(valid.iter().map(|token| sessions.redeem(token, "reset"))).await;
         assert!(accounts.into_iter().map(|account| account.unwrap().id).eq(1..=20));
+    }
+}
+
+/// Returns the numbers of the reads and of the round trips in the metric of batches.
+fn batch_metric() -> (f64, u64) {
+    let families = doudou_db::gather();
+    let family = families.iter().find(|family| family.name() == "db_batch_reads").unwrap();
+    let histogram = family.get_metric()[0].get_histogram();
+    (histogram.get_sample_sum(), histogram.get_sample_count())
+}
+
+/// Keeps the whole pool busy for longer than a batch may take, while a crowd of reads arrives.
+/// Then they must share their round trips.
+pub(crate) async fn check_crowd_after_a_stall(db: &Db, counter: &Counter, pool_size: usize) {
+    const READS: u64 = 3000;
+    let taken = join_all((0..pool_size).map(async |_| db.connection().await.unwrap())).await;
+    let stall = async {
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        drop(taken);
+    };
+    let crowd = join_all((0..READS / 20).map(|_| read_many(db)));
+    let trips = counter.during(async { tokio::join!(crowd, stall) }).await;
+    assert!(trips < READS / 2, "{trips}");
+}
+
+#[tokio::test]
+async fn batching_begins_and_resumes_in_a_pool_that_stays_busy() {
+    for server in servers() {
+        let Teams { db, counter, .. } = &Teams::on(server).await;
+        for _ in 0..2 {
+            check_crowd_after_a_stall(db, counter, 1).await;
+        }
+        let (reads, trips) = batch_metric();
+        assert!(reads >= trips as f64 + 3000.0);
     }
 }

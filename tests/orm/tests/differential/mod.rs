@@ -115,7 +115,8 @@ async fn compare(urls: impl Iterator<Item = (&'static str, &'static str)>) {
         let mut random = StdRng::seed_from_u64(seed);
         let mut pairs = Pair::all();
         pairs.retain(|pair| {
-            rounds.is_some() || random.random_bool(0.2) || differences::is_witness(pair)
+            let is_drawn = rounds.is_some() || random.random_bool(0.2);
+            is_drawn || differences::is_witness(pair) || pair.holds_integers()
         });
         failures += try_pairs(&subjects, pairs, &mut random, &mut seen).await;
     }

@@ -105,11 +105,36 @@ pub(super) enum Test {
     Or(Box<[Self; 2]>),
 }
 
+const WAYS: [&[Ordering]; 6] = {
+    use Ordering::{Equal, Greater, Less};
+    [&[Equal], &[Less, Greater], &[Less], &[Less, Equal], &[Greater], &[Equal, Greater]]
+};
+
 impl Test {
+    /// Returns comparisons of an integer column that differ only in their values: first a number that
+    /// the column can't hold, and then each of its samples.
+    pub(super) fn odd_then_good(at: usize, pair: &Pair, random: &mut StdRng) -> Vec<Self> {
+        let huge = "9".repeat(70);
+        let odd =
+            ["7.2", "-0.5", "9.999", "15939852599694827531593", "-15939852599694827531593", &huge];
+        let odd = Bound::Decimal((*odd.choose(random).unwrap()).to_owned());
+        let ways = WAYS.choose(random);
+        let is_list = random.random_bool(0.2);
+        let test = |value| {
+            if is_list {
+                Self::In(at, vec![value])
+            } else {
+                Self::Compare(at, ways.unwrap(), value)
+            }
+        };
+        [odd]
+            .into_iter()
+            .chain(pair.values.iter().map(|(_, read)| read.clone()))
+            .map(test)
+            .collect()
+    }
+
     pub(super) fn random(pairs: &[Pair], random: &mut StdRng) -> Self {
-        use Ordering::{Equal, Greater, Less};
-        const WAYS: [&[Ordering]; 6] =
-            [&[Equal], &[Less, Greater], &[Less], &[Less, Equal], &[Greater], &[Equal, Greater]];
         let at = random.random_range(0..pairs.len());
         let ways = *WAYS[..if pairs[at].has_order() { 6 } else { 2 }].choose(random).unwrap();
         let [one, other] = [(); 2].map(|()| pairs[at].values.choose(random).unwrap().1.clone());

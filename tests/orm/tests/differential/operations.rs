@@ -85,14 +85,7 @@ pub(super) async fn run(subjects: &[Subject], pairs: &[Pair], random: &mut StdRn
             random,
         )
         .await;
-        let test = Test::random(pairs, random);
-        let expected = model.values().filter(|row| test.holds(pairs, row) == Some(true));
-        let expected: Vec<i64> = expected.map(|row| row.id).collect();
-        for Subject { name, db } in subjects {
-            let found =
-                db.list(test.condition().select(ID)).await.map_err(|error| error.to_string());
-            assert_eq!(found.as_ref(), Ok(&expected), "{test:?} in {name}: {pairs:?} {model:?}");
-        }
+        check_test(subjects, pairs, &model, &Test::random(pairs, random)).await;
     }
     upsert_many(subjects, pairs, &mut model, random).await;
     // A union must return each type as a plain query does. It needs rows of the full width.
@@ -114,9 +107,27 @@ pub(super) async fn run(subjects: &[Subject], pairs: &[Pair], random: &mut StdRn
             subqueries::check(db, (at, pair), &model, &case).await;
             arithmetic::check(db, (at, pair), &model, &case).await;
         }
+        if pair.holds_integers() {
+            // One caller has one connection, so these share their prepared statements.
+            for _ in 0..6 {
+                for test in Test::odd_then_good(at, pair, random) {
+                    check_test(subjects, pairs, &model, &test).await;
+                }
+            }
+        }
         if pair.field.class == Class::Number {
             increase(subjects, (at, pair), &mut model, random).await;
         }
+    }
+}
+
+/// Checks which rows meet a condition.
+async fn check_test(subjects: &[Subject], pairs: &[Pair], model: &Model, test: &Test) {
+    let expected = model.values().filter(|row| test.holds(pairs, row) == Some(true));
+    let expected: Vec<i64> = expected.map(|row| row.id).collect();
+    for Subject { name, db } in subjects {
+        let found = db.list(test.condition().select(ID)).await.map_err(|error| error.to_string());
+        assert_eq!(found.as_ref(), Ok(&expected), "{test:?} in {name}: {pairs:?} {model:?}");
     }
 }
 

@@ -40,6 +40,11 @@ impl Pair {
         FIELDS.iter().flat_map(|field| COLUMN_TYPES.iter().map(move |ty| pair(field, ty))).collect()
     }
 
+    /// Returns whether both the field and the column are integers.
+    pub(super) fn holds_integers(&self) -> bool {
+        self.is_on("int bigint") && ["u8", "i32", "i64", "u64"].contains(&self.field.name)
+    }
+
     /// Returns whether the column's type begins with one of the words.
     pub(super) fn is_on(&self, types: &str) -> bool {
         types.split(' ').any(|ty| self.ty.split(['(', ' ']).next() == Some(ty))

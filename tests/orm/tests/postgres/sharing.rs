@@ -16,7 +16,7 @@ use doudou_test_tables::tenants::{dao as desk, desk::Ticket};
 use futures_util::future::join_all;
 
 use super::{entrances, until_waiting};
-use crate::batches::{ROUNDS, read_many, until_shared};
+use crate::batches::{ROUNDS, check_crowd_after_a_stall, read_many, until_shared};
 use crate::recording::recorded;
 use crate::start;
 
@@ -297,4 +297,12 @@ async fn reads_that_wait_for_a_batch_are_shed() {
     assert_eq!(join_all((1..=5).map(|id| is_shed(false, db.get::<Team>(id)))).await, [true; 5]);
     drop(taken);
     until_shared(&counter, async || read_many(&db).await).await;
+}
+
+#[tokio::test]
+async fn batching_begins_in_a_pool_that_stays_busy() {
+    needs!(Postgres);
+    let database = servers()[0].database("crowd").await;
+    let (db, counter) = with_defaults(&database).await;
+    check_crowd_after_a_stall(&db, &counter, 2).await;
 }

@@ -3,6 +3,7 @@
 //! `differential/relations.rs` compares the queries with a model.
 
 mod guide;
+mod key_order;
 mod selected;
 
 use doudou_context::recording::Kind;

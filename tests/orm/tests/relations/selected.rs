@@ -30,7 +30,7 @@ async fn a_selection_has_the_relations_of_its_row(db: Db) {
     });
     let entry = entry.await;
     let spans: String = entry.spans.iter().map(|span| entry.text(span.text).to_string()).collect();
-    assert!(spans.contains("doudou_list") && !spans.contains("email"), "{spans}");
+    assert!(spans.contains("doudou_parent") && !spans.contains("email"), "{spans}");
     let members = || children(user::TEAM_ID).select(user::NAME);
     let rows = db.select_with(team::all(), (team::NAME, team::ID), members()).await.unwrap();
     assert_eq!(rows, [(("core".to_owned(), id), vec!["Ada".to_owned()])]);

@@ -1,6 +1,7 @@
 //! Tests the order of service in virtual time, with seeded random input.
 
 mod abandoned_writes;
+mod shared_permits;
 mod simulation;
 mod surges;
 

@@ -219,6 +219,10 @@ impl ResultRows for OwnRow {
         self.batch.is_null(self.in_batch(row), column + 1)
     }
 
+    fn is_zero_date(&self, row: usize, column: usize) -> bool {
+        self.batch.is_zero_date(self.in_batch(row), column + 1)
+    }
+
     fn names(&self, row: usize) -> Vec<String> {
         self.batch.names(self.in_batch(row)).split_off(1)
     }

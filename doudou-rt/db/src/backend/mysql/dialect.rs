@@ -22,7 +22,7 @@ use crate::sql::{
     Capabilities, Conversion, Dialect, Equality, Form, Found, Lookup, Purpose, Search, clock_text,
     coerce_now, date_text, decimal, fill, json_path, like, wildcards, write_query, write_window,
 };
-use crate::table::{Column, Definition, Type};
+use crate::table::{Column, Definition, Type, stated_charset};
 use crate::value::{Bound, FieldKind};
 
 pub(super) struct MySqlDialect {
@@ -59,6 +59,10 @@ impl MySqlDialect {
             joins_ranges: true,
             binds_limit: true,
             nests_wide_rows: false,
+            // With a parent of a few rows, a hash join would make the server read and sort the whole
+            // table. MariaDB does the same, and has no hint against it.
+            ordered_join_hint: (!is_mariadb(0)).then_some("/*+ NO_BNL() */"),
+            rounds_in_lookups: true,
             infers_arguments: false,
             has_zero_dates: true,
             rewrites_strings: true,
@@ -110,10 +114,18 @@ pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
         }
         (Bound::Integer(number), _) => match (i64::try_from(number), u64::try_from(number)) {
             (Ok(number), _) => number.into(),
+            // The server would prepare the statement again for another sign, and keep a `double` for
+            // all later calls. `operand` casts the text.
+            _ if purpose == Purpose::Compare
+                && matches!(ty, Some(&Type::Integer { min, max }) if !(min..=max).contains(&number)) =>
+            {
+                decimal::among_integers(&number.to_string()).into()
+            }
             (_, Ok(number)) => number.into(),
             _ if purpose == Purpose::Compare => (number as f64).into(),
             _ => return Err("it has more than 64 bits".into()),
         },
+        (Bound::Decimal(text), Some(Type::Integer { .. })) => decimal::among_integers(&text).into(),
         (Bound::Float(number), _) => number.into(),
         (Bound::Text(text), Some(Type::Enum(members) | Type::Set(members)))
             if purpose == Purpose::Store
@@ -242,7 +254,10 @@ impl Dialect for MySqlDialect {
     fn operand(&self, value: Value, ty: &Type) -> Expr {
         match (value, ty) {
             // With a text operand, the server would compute in floating point.
-            (Value::String(Some(text)), Type::Decimal { .. } | Type::Numeric) => {
+            (
+                Value::String(Some(text)),
+                Type::Integer { .. } | Type::Decimal { .. } | Type::Numeric,
+            ) => {
                 let scale = Ord::min(decimal::scale(&text), 30);
                 Expr::cust_with_values(format!("CAST(? AS DECIMAL(65, {scale}))"), [text])
             }
@@ -305,9 +320,7 @@ impl Dialect for MySqlDialect {
     }
 
     fn in_charset(&self, text: Expr, table: &declared::Table, column: &declared::Column) -> Expr {
-        let stated = [&column.collation, &column.charset, &table.collation, &table.charset];
-        let stated = stated.into_iter().flatten().next().map_or("utf8mb4", String::as_str);
-        let charset = stated.split('_').next().unwrap_or(stated);
+        let (charset, stated) = stated_charset(table, column);
         if charset.starts_with("utf8") {
             return text;
         }

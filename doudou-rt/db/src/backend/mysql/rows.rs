@@ -154,6 +154,12 @@ impl ResultRows for Rows {
             && decode(value).is_ok_and(temporal::is_zero_date)
     }
 
+    fn is_zero_date(&self, row: usize, column: usize) -> bool {
+        let value = self.rows[row].values.try_get_raw(column);
+        // Only a real `NULL` has no bytes.
+        self.is_null(row, column) && value.is_ok_and(|value| decode::<&[u8]>(value).is_ok())
+    }
+
     fn names(&self, row: usize) -> Vec<String> {
         let names = self.rows[row].values.columns().iter().map(MySqlColumn::name);
         names.map(|name| conversions::own_name(name).to_owned()).collect()

@@ -34,6 +34,20 @@ impl<'a> Request<'a> {
     pub(super) fn query(text: SqlStr, values: &'a [Value]) -> Self {
         Self { text, values, fetch: true, has_raw_arguments: false }
     }
+
+    /// Returns the text under which the statement is prepared and kept.
+    ///
+    /// Once an argument has been a `double`, MySQL converts all later arguments in its place to one,
+    /// so a long id would match its neighbours. The ORM's own arguments have fixed types. For those of
+    /// raw SQL, the text ends in a tab for each possible `double` and a space for each other argument.
+    /// The server ignores that, but sqlx keeps another statement for it.
+    fn prepared_text(&self) -> SqlStr {
+        if !self.has_raw_arguments || !self.values.iter().any(may_be_double) {
+            return self.text.clone();
+        }
+        let marks = self.values.iter().map(|value| if may_be_double(value) { '\t' } else { ' ' });
+        AssertSqlSafe(self.text.as_str().chars().chain(marks).collect::<String>()).into_sql_str()
+    }
 }
 
 impl MySqlPhysical {
@@ -60,10 +74,10 @@ impl MySqlPhysical {
     /// meet the limit halfway through, and must not be repeated then.
     pub(super) async fn run_command(&mut self, request: &Request<'_>) -> sqlx::Result<Outcome> {
         self.make_room(request).await?;
-        let mut prepared = self.inner.prepare(request.text.clone()).await;
+        let mut prepared = self.inner.prepare(request.prepared_text()).await;
         if prepared.as_ref().is_err_and(is_at_limit) && self.inner.cached_statements_size() > 0 {
             self.close_statements().await?;
-            prepared = self.inner.prepare(request.text.clone()).await;
+            prepared = self.inner.prepare(request.prepared_text()).await;
         }
         let Err(error) = prepared else { return self.run_prepared(request, Keep::Yes).await };
         match errors::number(&error) {
@@ -92,7 +106,8 @@ impl MySqlPhysical {
 
     async fn run_prepared(&mut self, request: &Request<'_>, keep: Keep) -> sqlx::Result<Outcome> {
         let arguments = bind(request.values).map_err(sqlx::Error::Encode)?;
-        let query = sqlx::query_with(request.text.clone(), arguments).persistent(keep != Keep::No);
+        let query =
+            sqlx::query_with(request.prepared_text(), arguments).persistent(keep != Keep::No);
         // `execute` would wrap this stream in two more.
         let results = self.inner.fetch_many(query);
         rows::receive(results, Protocol::Binary, request.fetch, self.server.clock.as_ref()).await
@@ -121,6 +136,20 @@ impl MySqlPhysical {
 
     async fn close_statements(&mut self) -> sqlx::Result<()> {
         Box::pin(self.inner.clear_cached_statements()).await
+    }
+}
+
+/// Whether MySQL may take an argument for a `double`. In the place of a number, it does that with a
+/// text that no `decimal` can hold.
+fn may_be_double(value: &Value) -> bool {
+    const DECIMAL_DIGITS: usize = 65;
+    match value {
+        Value::Double(number) => number.is_some(),
+        Value::String(Some(text)) => {
+            text.trim().parse::<f64>().is_ok()
+                && (text.len() > DECIMAL_DIGITS || text.contains(['e', 'E']))
+        }
+        _ => false,
     }
 }
 

@@ -53,6 +53,8 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     joins_ranges: false,
     binds_limit: false,
     nests_wide_rows: true,
+    ordered_join_hint: None,
+    rounds_in_lookups: false,
     infers_arguments: true,
     has_zero_dates: false,
     rewrites_strings: false,

@@ -44,6 +44,8 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     joins_ranges: false,
     binds_limit: true,
     nests_wide_rows: true,
+    ordered_join_hint: None,
+    rounds_in_lookups: false,
     infers_arguments: false,
     has_zero_dates: false,
     rewrites_strings: false,

@@ -32,6 +32,9 @@ pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
             Err(_) => return Err("SQLite's largest integer is 9223372036854775807".into()),
         },
         (Bound::Float(number), _) => number.into(),
+        (Bound::Decimal(text), Some(Type::Integer { .. })) => {
+            text.parse::<f64>().map_err(|error| error.to_string())?.into()
+        }
         // The column's check counts the characters only up to a NUL.
         (Bound::Text(text), Some(&Type::Text { length: Some(length), .. }))
             if purpose == Purpose::Store

@@ -6,8 +6,8 @@ mod own_rows;
 
 use doudou_model::declared::TableName;
 
+use super::cursor::ranges_after;
 use super::handle::Db;
-use super::page::ranges_after;
 use super::session::Session;
 use crate::db::operation::Operation;
 use crate::error::{Error, Result};

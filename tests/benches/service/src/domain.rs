@@ -1,4 +1,4 @@
-//! The table of the first four loads, and those of the tenants.
+//! The tables of all loads but "articles", and those of the tenants.
 
 use chrono::{DateTime, Utc};
 use doudou_rt::Table;
@@ -15,6 +15,38 @@ pub struct Book {
     pub created_at: DateTime<Utc>,
     #[dd(default = "CURRENT_TIMESTAMP", on_update = "CURRENT_TIMESTAMP")]
     pub updated_at: DateTime<Utc>,
+}
+
+#[derive(Debug, Serialize, Deserialize, Table)]
+#[dd(shared)]
+pub struct Customer {
+    #[dd(pk, auto)]
+    pub id: i64,
+    pub name: String,
+}
+
+#[derive(Debug, Table)]
+#[dd(shared)]
+pub struct Purchase {
+    #[dd(pk, auto)]
+    pub id: i64,
+    #[dd(index, references(Customer.id))]
+    pub customer_id: i64,
+    pub total: i32,
+    #[dd(default = "CURRENT_TIMESTAMP")]
+    pub created_at: DateTime<Utc>,
+}
+
+#[derive(Debug, Serialize, Deserialize, Table)]
+#[serde(rename_all = "camelCase")]
+#[dd(shared)]
+pub struct Line {
+    #[dd(pk, auto)]
+    pub id: i64,
+    #[dd(index, references(Purchase.id))]
+    pub purchase_id: i64,
+    pub product: String,
+    pub quantity: i32,
 }
 
 #[derive(Debug, Table)]

@@ -14,6 +14,8 @@ function request()
     return wrk.format("POST", "/books", headers, '{"title":"Persuasion","price":1250}')
   elseif load == "articles" then
     return wrk.format("GET", "/articles?offset=" .. 20 * math.random(0, 4))
+  elseif load == "list" then
+    return wrk.format("GET", "/purchases?after=" .. math.random(9000))
   elseif load == "page" then
     return wrk.format("GET", "/books?after=" .. math.random(9000))
   end

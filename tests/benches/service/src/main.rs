@@ -2,6 +2,7 @@
 
 mod delay;
 pub mod domain;
+mod frameworks;
 mod ours;
 mod peers;
 mod process;
@@ -24,8 +25,10 @@ type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Resu
 const DATABASES: [&str; 7] =
     ["sqlite", "mysql", "mysql-distant", "mariadb", "postgres", "distant", "pgbouncer"];
 /// The reads come first, so that they always find the same rows.
-const LOADS: [&str; 6] = ["get", "page", "articles", "mixed", "writes", "patches"];
+const LOADS: [&str; 7] = ["get", "page", "list", "articles", "mixed", "writes", "patches"];
 const SECONDS: u32 = 3;
+/// The time for which each load runs on Spring before it counts, so that the JVM compiles its code.
+const JVM_WARM_UP: u32 = 20;
 const MYSQL_GRANTS: &str = "GRANT SELECT, INSERT, UPDATE, DELETE ON * TO {}";
 const POSTGRES_GRANTS: &str =
     "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO {}";
@@ -48,6 +51,10 @@ async fn rates(arguments: &[&str]) -> Result<()> {
         ["--serve", peer] => {
             peers::serve(peer, &var("DATABASE_URL")?, var("GDD_PORT")?.parse()?).await
         }
+        ["frameworks", ref loads @ ..] if loads.iter().all(|load| LOADS.contains(load)) => {
+            frameworks::build()?;
+            run(&["mysql-frameworks"], &chosen(&LOADS, loads)).await
+        }
         _ if arguments
             .iter()
             .all(|argument| DATABASES.contains(argument) || LOADS.contains(argument)) =>
@@ -55,7 +62,7 @@ async fn rates(arguments: &[&str]) -> Result<()> {
             run(&chosen(&DATABASES, arguments), &chosen(&LOADS, arguments)).await
         }
         _ => Err(format!(
-            "expected `tenants`, or any of: {}",
+            "expected `tenants`, `frameworks`, or any of: {}",
             [&DATABASES[..], &LOADS].concat().join(", ")
         )
         .into()),
@@ -91,7 +98,9 @@ async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
             url = url.replace(address, &delay::before(address)?);
             name += ", distant";
         }
-        compare(&name, &url, &["doudou", "sqlx", "mysql_async"], loads)?;
+        let [one, other] =
+            if *way == "mysql-frameworks" { ["gin", "spring"] } else { ["sqlx", "mysql_async"] };
+        compare(&name, &url, &["doudou", one, other], loads)?;
     }
     if databases.contains(&"mariadb") {
         let server = Box::leak(Box::new(mysql_server::private("", &options, &[])));
@@ -124,42 +133,80 @@ async fn run(databases: &[&str], loads: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Prints a table that compares the first service with each of the others.
+/// Whether a peer has the endpoint of a load.
+fn serves(peer: &str, load: &str, is_on_mysql: bool) -> bool {
+    match load {
+        "list" => ["mysql_async", "gin", "spring"].contains(&peer),
+        "articles" => !["gin", "spring"].contains(&peer),
+        "patches" => is_on_mysql,
+        _ => true,
+    }
+}
+
+/// Prints tables that compare the first service with each of the others.
 fn compare(database: &str, url: &str, names: &[&str], loads: &[&str]) -> Result<()> {
-    let services =
-        names.iter().map(|name| Process::start(name, url)).collect::<Result<Vec<_>>>()?;
-    for target in ["/books/7", "/books?after=7", "/articles?offset=20"] {
-        for (name, peer) in names.iter().zip(&services).skip(1) {
-            assert_eq!(peer.get(target)?, services[0].get(target)?, "{name} differs in {target}");
+    let start = |name| Ok((name, Process::start(name, url)?));
+    let services = names.iter().copied().map(start).collect::<Result<Vec<_>>>()?;
+    let is_on_mysql = names.contains(&"mysql_async") || names.contains(&"gin");
+    let mut rows = Vec::new();
+    for load in loads {
+        let peers = services[1..].iter().filter(|(name, _)| serves(name, load, is_on_mysql));
+        let sides: Vec<_> = services[..1].iter().chain(peers).collect();
+        if sides.len() > 1 {
+            check_responses(load, &sides)?;
+            rows.extend(measure(load, &sides)?);
         }
+    }
+    let columns = [database, "1/s", "doudou's ratio", "p99, ms", "CPU, µs", "failures"];
+    println!("{}", table(&columns, &rows));
+
+    let footprint = |(name, service): &(&str, Process)| {
+        let startup = grouped(service.startup.as_secs_f64() * 1e3);
+        Ok(vec![(*name).to_owned(), startup, grouped(service.memory()?)])
+    };
+    let rows = services.iter().map(footprint).collect::<Result<Vec<_>>>()?;
+    println!("{}", table(&[database, "startup, ms", "memory at the end, MiB"], &rows));
+    Ok(())
+}
+
+/// Fails unless all services answer a request of the load alike.
+fn check_responses(load: &str, sides: &[&(&str, Process)]) -> Result<()> {
+    let target = match load {
+        "page" => "/books?after=7",
+        "list" => "/purchases?after=7",
+        "articles" => "/articles?offset=20",
+        _ => "/books/7",
+    };
+    for (name, peer) in &sides[1..] {
+        assert_eq!(peer.get(target)?, sides[0].1.get(target)?, "{name} differs in {target}");
+    }
+    Ok(())
+}
+
+/// Runs a load on the services in turn. Returns a row of figures for each.
+fn measure(load: &str, sides: &[&(&str, Process)]) -> Result<Vec<Vec<String>>> {
+    // This opens the connections and prepares the statements.
+    for (name, service) in sides {
+        service.measure(load, if *name == "spring" { JVM_WARM_UP } else { 1 })?;
     }
     let rounds = var("DOUDOU_ROUNDS").map_or(Ok(9), |rounds| rounds.parse())?;
-    let mut rows = Vec::new();
-    for load in loads.iter().filter(|load| **load != "patches" || names.contains(&"mysql_async")) {
-        let mut samples: Vec<_> = names.iter().map(|_| Vec::new()).collect();
-        // This opens the connections and prepares the statements.
-        services.iter().try_for_each(|service| service.measure(load, 1).map(drop))?;
-        // Each round starts with another service.
-        for at in (0..rounds * names.len()).map(|turn| (turn + turn / names.len()) % names.len()) {
-            samples[at].push(services[at].measure(load, SECONDS)?);
-        }
-        for (name, own) in names.iter().zip(&samples) {
-            let middle = |figure: fn(&Sample) -> f64| median(own.iter().map(figure).collect());
-            let ratios =
-                samples[0].iter().zip(own).map(|(ours, own)| ours.per_second / own.per_second);
-            rows.push(vec![
-                format!("{load}, {name}"),
-                grouped(middle(|sample| sample.per_second)),
-                format!("{:.2}", median(ratios.collect())),
-                format!("{:.1}", middle(|sample| sample.p99_millis)),
-                grouped(middle(|sample| sample.cpu_micros)),
-                grouped(own.iter().map(|sample| sample.failures).sum()),
-            ]);
-        }
+    let mut samples: Vec<_> = sides.iter().map(|_| Vec::new()).collect();
+    // Each round starts with another service.
+    for at in (0..rounds * sides.len()).map(|turn| (turn + turn / sides.len()) % sides.len()) {
+        samples[at].push(sides[at].1.measure(load, SECONDS)?);
     }
-    println!(
-        "{}",
-        table(&[database, "1/s", "doudou's ratio", "p99, ms", "CPU, µs", "failures"], &rows)
-    );
-    Ok(())
+
+    let row = |((name, _), own): (&&(&str, Process), &Vec<Sample>)| {
+        let middle = |figure: fn(&Sample) -> f64| median(own.iter().map(figure).collect());
+        let ratios = samples[0].iter().zip(own).map(|(ours, own)| ours.per_second / own.per_second);
+        vec![
+            format!("{load}, {name}"),
+            grouped(middle(|sample| sample.per_second)),
+            format!("{:.2}", median(ratios.collect())),
+            format!("{:.1}", middle(|sample| sample.p99_millis)),
+            grouped(middle(|sample| sample.cpu_micros)),
+            grouped(own.iter().map(|sample| sample.failures).sum()),
+        ]
+    };
+    Ok(sides.iter().zip(&samples).map(row).collect())
 }

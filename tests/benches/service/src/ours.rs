@@ -1,14 +1,14 @@
 //! The books and the tutorial's application on doudou.
 
 use conduit::settings::Conduit;
-use doudou_rt::db::Db;
+use doudou_rt::db::{Db, children, parent};
 use doudou_rt::logins::{Passwords, Sessions};
 use doudou_rt::{Result, Server, Settings as _};
 
 use crate::api::BooksServer;
-use crate::dao::book;
-use crate::domain::Book;
-use crate::svc::{Books, Draft};
+use crate::dao::{book, line, purchase};
+use crate::domain::{Book, Purchase};
+use crate::svc::{Books, Draft, PurchaseView};
 
 struct Shop(Db);
 
@@ -27,6 +27,20 @@ impl Books for Shop {
 
     async fn edit(&self, id: i64, Draft { title, price }: Draft) -> Result<Book> {
         Ok(self.0.patch(id, [book::TITLE.set(title), book::PRICE.set(price)]).await?)
+    }
+
+    async fn purchases(&self, after: i64) -> Result<Vec<PurchaseView>> {
+        let query = purchase::ID.gt(after).sort(purchase::ID.asc()).limit(20);
+        let related = (parent(purchase::CUSTOMER_ID), children(line::PURCHASE_ID));
+        let rows = self.0.list_with(query, related).await?.into_iter();
+        let view = |(Purchase { id, total, created_at, .. }, (customer, lines))| PurchaseView {
+            id,
+            total,
+            created_at,
+            customer,
+            lines,
+        };
+        Ok(rows.map(view).collect())
     }
 }
 

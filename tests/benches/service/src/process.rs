@@ -1,13 +1,15 @@
-//! A service as a process of its own: this program, started again.
+//! A service as a process of its own. For one in Rust, that is this program, started again.
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use chrono::DateTime;
 use doudou_test_support::{cpu, mysql_server};
+use serde_json::Value;
 
-use crate::Result;
+use crate::{Result, frameworks};
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/load.lua");
 
@@ -22,6 +24,8 @@ const SETTINGS: [(&str, &str); 4] = [
 pub struct Process {
     child: Child,
     port: u16,
+    /// The time until its first response with a row.
+    pub startup: Duration,
 }
 
 /// The figures of one run of a load.
@@ -36,8 +40,11 @@ pub struct Sample {
 impl Process {
     pub fn start(name: &str, url: &str) -> Result<Self> {
         let port = mysql_server::free_port();
-        let child = Command::new(std::env::current_exe()?)
-            .args(["--serve", name])
+        let mut own = Command::new(std::env::current_exe()?);
+        own.args(["--serve", name]);
+        let start = Instant::now();
+        let child = frameworks::command(name, url)
+            .unwrap_or(own)
             .envs([
                 ("DATABASE_URL", url),
                 ("GDD_HOST", "127.0.0.1"),
@@ -46,24 +53,36 @@ impl Process {
             .envs(SETTINGS)
             .stdout(Stdio::null())
             .spawn()?;
-        let mut process = Self { child, port };
+        let mut process = Self { child, port, startup: Duration::ZERO };
         while TcpStream::connect(("127.0.0.1", port)).is_err() {
             if process.child.try_wait()?.is_some() {
                 return Err(format!("the service on {name} has not started").into());
             }
-            std::thread::sleep(Duration::from_millis(20));
+            std::thread::sleep(Duration::from_millis(2));
         }
+        process.get("/books/1")?;
+        process.startup = start.elapsed();
         Ok(process)
     }
 
-    pub fn get(&self, target: &str) -> Result<serde_json::Value> {
+    /// Returns its resident memory in MiB.
+    pub fn memory(&self) -> Result<f64> {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id()))?;
+        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).ok_or("no VmRSS")?;
+        Ok(line.trim_end_matches("kB").trim().parse::<f64>()? / 1024.0)
+    }
+
+    pub fn get(&self, target: &str) -> Result<Value> {
         let mut stream = TcpStream::connect(("127.0.0.1", self.port))?;
         let mut text = String::new();
-        write!(stream, "GET {target} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")?;
+        // In this version, no server sends chunks.
+        write!(stream, "GET {target} HTTP/1.0\r\nhost: localhost\r\nconnection: close\r\n\r\n")?;
         stream.read_to_string(&mut text)?;
         match text.split_once("\r\n\r\n") {
-            Some((head, body)) if head.starts_with("HTTP/1.1 200") => {
-                Ok(serde_json::from_str(body)?)
+            Some((head, body)) if head.split(' ').nth(1) == Some("200") => {
+                let mut value = serde_json::from_str(body)?;
+                respell_times(&mut value);
+                Ok(value)
             }
             _ => Err(format!("{target}: {text}").into()),
         }
@@ -100,6 +119,20 @@ impl Process {
             cpu_micros,
             failures,
         })
+    }
+}
+
+/// Writes all times in a document alike. Go omits the last zeros of a fraction.
+fn respell_times(value: &mut Value) {
+    match value {
+        Value::String(text) => {
+            if let Ok(time) = DateTime::parse_from_rfc3339(text) {
+                *text = time.to_rfc3339();
+            }
+        }
+        Value::Array(items) => items.iter_mut().for_each(respell_times),
+        Value::Object(members) => members.values_mut().for_each(respell_times),
+        _ => {}
     }
 }
 

@@ -4,11 +4,13 @@ use conduit::dao::{article, article_tag, favorite, tag, user};
 use doudou_rt::db::{Backend, Db, Options, SyncMode};
 
 use crate::Result;
-use crate::dao::book;
+use crate::dao::{book, customer, line, purchase};
 
 const USERS: u64 = 100;
 const TAGS: u64 = 50;
 const ARTICLES: u64 = 1000;
+const CUSTOMERS: i64 = 1000;
+const PURCHASES: i64 = 10_000;
 
 pub async fn fill(url: &str) -> Result<()> {
     let mut options = Options::new(url)?;
@@ -18,6 +20,18 @@ pub async fn fill(url: &str) -> Result<()> {
     db.sync(conduit::dao::TABLES).await?;
     db.insert_many((0..10_000).map(|price| book::New { title: format!("Book {price}"), price }))
         .await?;
+    db.insert_many((1..=CUSTOMERS).map(|id| customer::New { name: format!("Customer {id}") }))
+        .await?;
+    db.insert_many(
+        (0..PURCHASES).map(|at| purchase::New { customer_id: at * 7 % CUSTOMERS + 1, total: 3750 }),
+    )
+    .await?;
+    db.insert_many((0..3 * PURCHASES).map(|at| line::New {
+        purchase_id: at / 3 + 1,
+        product: format!("Book {at}"),
+        quantity: 1,
+    }))
+    .await?;
     db.insert_many((0..USERS).map(|number| user::New {
         username: format!("user{number}"),
         email: format!("user{number}@example.com"),
@@ -49,7 +63,9 @@ pub async fn fill(url: &str) -> Result<()> {
     match db.backend() {
         Backend::Postgres => db.execute("VACUUM ANALYZE", ()).await?,
         Backend::MySql => {
-            db.execute("ANALYZE TABLE book, user, tag, article, article_tag, favorite", ()).await?
+            let tables =
+                "book, customer, purchase, line, user, tag, article, article_tag, favorite";
+            db.execute(&format!("ANALYZE TABLE {tables}"), ()).await?
         }
         _ => 0,
     };

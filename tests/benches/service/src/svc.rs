@@ -1,9 +1,10 @@
 //! The service of all loads but "articles".
 
+use chrono::{DateTime, Utc};
 use doudou_rt::Result;
 use serde::{Deserialize, Serialize};
 
-use crate::domain::Book;
+use crate::domain::{Book, Customer, Line};
 
 #[doudou_rt::service]
 pub trait Books {
@@ -19,6 +20,20 @@ pub trait Books {
 
     #[patch("/books/{id}")]
     async fn edit(&self, id: i64, book: Draft) -> Result<Book>;
+
+    /// Lists the 20 purchases after an id.
+    #[get("/purchases")]
+    async fn purchases(&self, after: i64) -> Result<Vec<PurchaseView>>;
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct PurchaseView {
+    pub id: i64,
+    pub total: i32,
+    pub created_at: DateTime<Utc>,
+    pub customer: Customer,
+    pub lines: Vec<Line>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

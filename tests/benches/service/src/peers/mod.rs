@@ -18,7 +18,7 @@ use serde::Deserialize;
 
 use crate::Result;
 use crate::domain::Book;
-use crate::svc::Draft;
+use crate::svc::{Draft, PurchaseView};
 
 /// The default of sqlx and of doudou.
 const POOL_SIZE: usize = 10;
@@ -31,6 +31,10 @@ const ADD: &str = "INSERT INTO book (title, price) VALUES (?, ?) \
 /// MySQL has no `RETURNING`, so [`READ`] follows, without a transaction.
 const INSERT: &str = "INSERT INTO book (title, price) VALUES (?, ?)";
 const EDIT: &str = "UPDATE book SET title = ?, price = ? WHERE id = ?";
+const PURCHASES: &str = "SELECT p.id, total, created_at, customer_id, name FROM purchase p \
+    LEFT JOIN customer c ON c.id = customer_id WHERE p.id > ? ORDER BY p.id LIMIT 20";
+const LINES: &str =
+    "SELECT id, purchase_id, product, quantity FROM line WHERE purchase_id IN (…) ORDER BY id";
 const COUNT: &str = "SELECT count(*) FROM article";
 const ARTICLES: &str = "SELECT a.id, slug, title, description, created_at, updated_at, username, bio, image, \
     (SELECT count(*) FROM favorite WHERE article_id = a.id) \
@@ -60,14 +64,20 @@ struct Sql {
     articles: Arc<str>,
     /// Indexed by the number of keys.
     tags: Vec<Arc<str>>,
+    /// Likewise.
+    lines: Vec<Arc<str>>,
 }
 
 impl Sql {
     fn new(rewrite: fn(&str) -> String) -> Self {
         let [read, page, add, articles] =
             [READ, PAGE, ADD, ARTICLES].map(|sql| rewrite(sql).into());
-        let with_keys = |count| rewrite(&TAGS.replace('…', &vec!["?"; count].join(", "))).into();
-        Self { read, page, add, articles, tags: (0..=20).map(with_keys).collect() }
+        let with_keys = |sql: &str| {
+            (0..=20)
+                .map(|count| rewrite(&sql.replace('…', &vec!["?"; count].join(", "))).into())
+                .collect()
+        };
+        Self { read, page, add, articles, tags: with_keys(TAGS), lines: with_keys(LINES) }
     }
 }
 
@@ -98,6 +108,9 @@ trait Store: Send + Sync + 'static {
     fn edit(&self, _id: i64, _book: Draft) -> impl Future<Output = Result<Book>> + Send {
         async { Err("patches are measured only on MySQL".into()) }
     }
+    fn purchases(&self, _after: i64) -> impl Future<Output = Result<Vec<PurchaseView>>> + Send {
+        async { Err("of the drivers, only mysql_async lists purchases".into()) }
+    }
     fn articles(&self, offset: i64) -> impl Future<Output = Result<List>> + Send;
 }
 
@@ -120,9 +133,12 @@ async fn listen<S: Store>(store: S, port: u16) -> Result<()> {
     };
     let articles =
         async |store: State<Arc<S>>, at: Query<Position>| reply(store.articles(at.after).await);
+    let purchases =
+        async |store: State<Arc<S>>, at: Query<Position>| reply(store.purchases(at.after).await);
     let router = Router::new()
         .route("/books/{id}", get(read).patch(edit))
         .route("/books", get(page).post(add))
+        .route("/purchases", get(purchases))
         .route("/articles", get(articles))
         .with_state(Arc::new(store));
     let listener = tokio::net::TcpListener::bind(("127.0.0.1", port)).await?;

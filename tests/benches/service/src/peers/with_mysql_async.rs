@@ -6,11 +6,12 @@ use mysql_async::Pool;
 use mysql_async::prelude::Queryable as _;
 
 use super::{
-    ARTICLES, ArticleRow, BookRow, COUNT, EDIT, INSERT, PAGE, POOL_SIZE, READ, Sql, Store, list,
+    ARTICLES, ArticleRow, BookRow, COUNT, EDIT, INSERT, PAGE, POOL_SIZE, PURCHASES, READ, Sql,
+    Store, list,
 };
 use crate::Result;
-use crate::domain::Book;
-use crate::svc::Draft;
+use crate::domain::{Book, Customer, Line};
+use crate::svc::{Draft, PurchaseView};
 
 pub(super) struct MysqlAsync {
     pool: Pool,
@@ -53,6 +54,28 @@ impl Store for MysqlAsync {
         let mut connection = self.pool.get_conn().await?;
         connection.exec_drop(EDIT, (title, price, id)).await?;
         Ok(book(connection.exec_first(READ, (id,)).await?.ok_or("no row")?))
+    }
+
+    async fn purchases(&self, after: i64) -> Result<Vec<PurchaseView>> {
+        let mut connection = self.pool.get_conn().await?;
+        let view = |(id, total, created_at, customer_id, name): (_, _, NaiveDateTime, _, _)| {
+            PurchaseView {
+                id,
+                total,
+                created_at: created_at.and_utc(),
+                customer: Customer { id: customer_id, name },
+                lines: Vec::new(),
+            }
+        };
+        let mut views = connection.exec_map(PURCHASES, (after,), view).await?;
+        let ids: Vec<_> = views.iter().map(|view| view.id).collect();
+        let line =
+            |(id, purchase_id, product, quantity)| Line { id, purchase_id, product, quantity };
+        for line in connection.exec_map(&*self.sql.lines[ids.len()], ids, line).await? {
+            let at = views.binary_search_by_key(&line.purchase_id, |view| view.id);
+            views[at.map_err(|_| "no purchase")?].lines.push(line);
+        }
+        Ok(views)
     }
 
     async fn articles(&self, offset: i64) -> Result<List> {

@@ -53,11 +53,10 @@ async fn an_index_finds_no_integer_for_a_fraction() {
         let (db, database) = open(server).await;
         let index = "ALTER TABLE member DROP PRIMARY KEY, ADD INDEX (id)";
         database.run(index).await.unwrap();
-        let count = async |filter: Filter<Member>| db.count(filter).await.unwrap();
         let fraction = || format!("{}.2", IDS[0]);
-        assert_eq!(count(member::ID.eq(fraction())).await, 0, "{}", server.name);
-        assert_eq!(count(member::ID.is_in([fraction()])).await, 0, "{}", server.name);
-        assert_eq!(count(member::ID.ne(fraction())).await, 2, "{}", server.name);
+        assert_eq!(db.count(member::ID.eq(fraction())).await.unwrap(), 0, "{}", server.name);
+        assert_eq!(db.count(member::ID.is_in([fraction()])).await.unwrap(), 0, "{}", server.name);
+        assert_eq!(db.count(member::ID.ne(fraction())).await.unwrap(), 2, "{}", server.name);
     }
 }
 

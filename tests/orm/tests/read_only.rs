@@ -35,9 +35,10 @@ async fn outlast_the_outage(db: &Db, proxy: &Proxy, writer: &str) {
     let opened = proxy.connections() - before;
     assert!(opened <= allowed, "{opened} connections in {:?}", start.elapsed());
 
-    // The move comes right after a search.
+    // The move comes right after a search and a refusal. A read in between could use up the search
+    // that the refusal asks for.
     sleep(Duration::from_secs(1)).await;
-    refusals(1).await;
+    fails!(db.insert(named("refused")), Error::ReadOnly);
     // A quarter of a second after the move, no write is refused any more, on whichever connection.
     proxy.lead_to(writer);
     sleep(Duration::from_millis(250)).await;

@@ -24,6 +24,7 @@ const SELECTORS: [(&str, &[&str]); 8] = [
             "",
             "connection",
             "connection/describe",
+            "connection/memory",
             "connection/query",
             "connection/server",
             "connection/zone",

@@ -17,6 +17,8 @@
 //!
 //! Both use only the public API of [`doudou_rt::registry::discover`], so they also show how to add
 //! another registry. A registry behind HTTPS needs the feature `client-tls` of doudou-rt.
+//!
+#![doc = include_str!("entries.md")]
 
 mod address;
 mod consul;

@@ -18,6 +18,8 @@
 //! # Ok(())
 //! # }
 //! ```
+//!
+#![doc = include_str!("calls.md")]
 
 mod answer;
 mod attempt;
@@ -111,6 +113,12 @@ type MaybeOutbox = Option<Arc<std::convert::Infallible>>;
 /// Clones are cheap and share one pool of connections, also between threads. The pool has no size
 /// limit, and keeps an idle connection for 30 s.
 ///
+/// `UsersvcClient::from(client)` makes a generated client of a `Client`, and `Client::from(users)`
+/// converts in the other direction.
+///
+/// The base URL can't be changed per request. For a dynamic host, create another client. To leave
+/// load balancing to Kubernetes or a service mesh, give `Client::new` the service's address.
+///
 /// # Credentials
 ///
 /// A credential replaces an earlier one that is sent in the same place under the same name.
@@ -135,6 +143,9 @@ type MaybeOutbox = Option<Arc<std::convert::Infallible>>;
 ///
 /// For a download or event stream, the timeout ends with the response head. The body then has an
 /// [idle timeout](Request::idle_timeout): by default 60 s, or the call's timeout if that is longer.
+///
+/// A client from `Client::with_http` and the in-memory test client have no timeouts unless you set
+/// them.
 #[derive(Debug, Clone)]
 pub struct Client {
     /// The base URL, without a trailing slash. Empty for a load-balanced client.

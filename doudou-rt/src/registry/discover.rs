@@ -10,6 +10,11 @@
 //! | `Nacos` and `Consul`, in the package doudou-registries | their HTTP APIs | a registry that other services already use |
 //!
 //! [`first_of`] and [`union`] combine two providers.
+//! `union(a, b)` has the endpoints of both, and `first_of(a, b)` uses `b` only while `a` has no
+//! endpoints.
+//!
+//! A call waits for the provider's first result. If the source fails later, the client keeps using
+//! the last known endpoints, and the overview shows the cause.
 //!
 //! # Custom providers
 //!
@@ -19,6 +24,10 @@
 //! | find endpoints that a source pushes | [`Discover`] |
 //! | list a server with requests and heartbeats | [`Register`] |
 //! | list a server in any other way | [`Announce`] |
+//!
+//! Store `OwnEndpoint::callee` in the registry, and copy it into `Endpoint::callee`. Then a doudou
+//! server that has taken the address of a crashed server refuses the calls for that server. Store
+//! the weight, the zone and the root path in the same way if you use them.
 //!
 //! `Resolve` and `Register` come with retries, a grace period and reports of outages. For
 //! `Discover`, keep one [`watch::Sender`] per service:

@@ -54,6 +54,30 @@ use crate::config::{Config, Secret};
 ///     Ok(())
 /// }
 /// ```
+///
+/// The features `etcd` and `etcd-tls` need `protoc` at build time.
+///
+/// # Several environments
+///
+/// Give each environment its own `GDD_MEM_CLUSTER`. If a server of another environment or service
+/// takes a crashed node's address, it then refuses that node's calls. go-doudou's format, DNS and
+/// static lists lack this check. `with_prefix` gives an environment its own namespace.
+///
+/// # Share etcd with go-doudou
+///
+/// With `GDD_ETCD_FORMAT=go-doudou`, or `with_format(EtcdFormat::GoDoudou)` in code, doudou reads
+/// and writes etcd records in the format of go-doudou 2 instead of its own. The key is
+/// `<service>_rest/<host:port>`:
+///
+/// ```text
+/// {"Op":0,"Addr":"10.0.0.7:6060","Metadata":{"weight":1,"rootPath":"/api"}}
+/// ```
+///
+/// The service name in these keys is case-sensitive. So doudou registers and looks up each service
+/// under two names: as written (`Usersvc`) and in lower case (`usersvc`). If the etcd provider is
+/// wrapped in `first_of` or `union`, it looks up only the lower-case name.
+///
+/// go-doudou's clients can call these services only over plain HTTP.
 #[derive(Clone)]
 pub struct Etcd(pub(crate) discover::Etcd);
 

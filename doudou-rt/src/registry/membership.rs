@@ -38,7 +38,12 @@ use crate::config::{Config, Mode, Overrides};
 /// machine. While the name does not exist, the node advertises its address instead. Gossip also
 /// uses that address if the name points to loopback, as a machine's own name does on Debian.
 ///
+/// Behind NAT, the node can't know its outside address, so set `GDD_MEM_HOST`. The ports of
+/// `GDD_PUBLISHED_PORTS` apply to gossip, to clients and to the records in etcd.
+///
 /// # The gossip port
+///
+/// Gossip uses the same port number for UDP and TCP.
 ///
 /// A seed without a port means port 56199. Without `GDD_MEM_PORT`, a node takes that port if one of
 /// its seeds uses it, or if it has no seeds and listens beyond loopback. Otherwise, or if the port
@@ -89,6 +94,9 @@ impl Registry {
     }
 
     /// Returns the current members.
+    ///
+    /// `active()` of the result lists the nodes that are alive or suspect. On a member's `record`,
+    /// `serves("Usersvc")` checks its service, and `base_url(member.address)` returns its URL.
     pub fn members(&self) -> Arc<Members> {
         self.0.members()
     }

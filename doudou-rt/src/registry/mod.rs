@@ -2,6 +2,8 @@
 //!
 //! The `doudou-cluster` crate does the work. This module re-exports it, and wraps the types that
 //! also take the runtime's settings or a server handle.
+//!
+#![doc = include_str!("gossip.md")]
 
 mod describe;
 pub mod discover;

@@ -218,7 +218,15 @@ impl<B> RequestBody for B where
 /// service with a matching route handles a request. A shared path allows the methods of all
 /// services.
 ///
+/// The server's layers apply to all services of a tuple, and each trait has its own OpenAPI
+/// document. Two services may use the same path with different HTTP methods, but startup fails if
+/// one service makes a route of a later service unreachable.
+///
 /// A clone is another handle to the same service and is cheap.
+///
+#[doc = include_str!("grpc.md")]
+///
+#[doc = include_str!("tools.md")]
 #[diagnostic::on_unimplemented(
     message = "`{Self}` doesn't answer HTTP requests",
     label = "not a server",

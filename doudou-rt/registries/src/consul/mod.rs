@@ -31,13 +31,21 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 ///
 /// | Variable | Default | Meaning |
 /// |---|---|---|
-/// | `GDD_CONSUL_ADDR` | required | the agent: `host`, `host:8500` or `https://host:8501` |
-/// | `GDD_CONSUL_TOKEN` | none | the ACL token |
+/// | `GDD_CONSUL_ADDR` | required | one agent, and no load balancer: `host`, `host:8500` or `https://host:8501` |
+/// | `GDD_CONSUL_TOKEN` | none | the ACL token; `GDD_CONSUL_TOKEN_FILE` names a file instead |
 /// | `GDD_CONSUL_TAGS` | none | the tags of this server, with commas |
 ///
 /// Name one agent, and no load balancer, because an instance belongs to the agent that registered
 /// it. A server has a TTL check of 15 s, which it updates itself. Clients follow changes with
 /// blocking queries.
+///
+/// - Names are registered and looked up in lower case, so write them that way in a policy.
+/// - Maintenance mode ends when the server shuts down, because its entry is removed.
+/// - A server updates its own TTL check, so the agent never connects to it.
+/// - The token needs `service:write` for the server's names. For the services that it calls, it
+///   needs `service:read` and `node:read`; without them, Consul returns an empty list and no error.
+/// - An instance with a check in the state `warning` is called with its warning weight.
+/// - Clients find only the services of the agent's datacenter.
 #[derive(Clone)]
 pub struct Consul(Polled<Agent>);
 

@@ -35,16 +35,48 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 ///
 /// | Variable | Default | Meaning |
 /// |---|---|---|
-/// | `GDD_NACOS_SERVER_ADDR` | required | the servers, with commas: `host`, `host:8848` or `http://host:8848/nacos` |
-/// | `GDD_NACOS_NAMING` | `go-doudou` | `go-doudou` appends `_rest` to the names of services; `spring` doesn't |
+/// | `GDD_NACOS_SERVER_ADDR` | required | the servers, with commas: `host`, `host:8848` or `http://host:8848/nacos`; the default path is `/nacos` |
+/// | `GDD_NACOS_NAMING` | `go-doudou` | `go-doudou` appends `_rest` to a name that lacks it; `spring` uses names as they are |
 /// | `GDD_NACOS_NAMESPACE_ID` | `public` | the id of the namespace, not its name |
 /// | `GDD_NACOS_GROUP_NAME` | `DEFAULT_GROUP` | the group of this service and of those that it calls |
 /// | `GDD_NACOS_CLUSTER_NAME` | `DEFAULT` | the cluster in which this server is listed |
-/// | `GDD_NACOS_USERNAME`, `GDD_NACOS_PASSWORD` | none | the login, if Nacos asks for one |
-/// | `GDD_NACOS_TIMEOUT_MS` | 3000 | the time after which a request goes to the next server |
+/// | `GDD_NACOS_USERNAME`, `GDD_NACOS_PASSWORD` | none | the login, if Nacos asks for one; `GDD_NACOS_PASSWORD_FILE` names a file instead |
+/// | `GDD_NACOS_TIMEOUT_MS` | 3000 | the time after which a request goes to the next server; a login has at least 15 s |
 ///
 /// Names are case-sensitive in Nacos, so a service is registered and looked up exactly as written.
 /// Each watched service is queried every second.
+///
+/// # Names and permissions
+///
+/// - Names are case-sensitive: a caller must write `Stock` for `trait Stock`.
+/// - A server with two names has two entries, which the console disables separately.
+/// - go-doudou's gRPC clients don't find a doudou server, because it has no entry `NAME_grpc`.
+/// - A server's user needs read and write permission for its namespace. A caller's user needs read
+///   permission.
+///
+/// # Finding instances
+///
+/// - Clients use the instances of all clusters. An instance's cluster counts as its zone unless its
+///   metadata has one. So `GDD_MEM_ZONE=hangzhou` with `GDD_PREFER_ZONE=on` prefers that cluster,
+///   as far as it has the capacity.
+/// - To call services of another group or namespace, create a second provider with
+///   `Nacos::from_values`. It reads no variables, so repeat the address and the login.
+/// - doudou uses the HTTP API, so each process sends one request per second for each service that
+///   it calls.
+///
+/// # Changes in the console
+///
+/// - Once you have edited an instance, Nacos keeps its weight and metadata until the address has
+///   been unused for a minute.
+/// - In Nacos 3, only a user with write permission can distinguish a disabled instance from a lost
+///   one. Other callers keep the last instance of a service for 20 s after you disable it.
+///
+/// # Versions of the API
+///
+/// doudou uses the API v1, and v3 where v1 is missing, as in Nacos 3.2. A cluster of Nacos 3.0 to
+/// 3.2.1 doesn't replicate the registrations of v3
+/// (<https://github.com/alibaba/nacos/issues/14992>), so it needs v1 switched on, which is the
+/// default before 3.2.
 #[derive(Clone)]
 pub struct Nacos(Polled<Api>);
 

@@ -55,7 +55,16 @@ use snapshot::Snapshot;
 /// fast error, even a 4xx response, doesn't raise a node's share. A node that looks slow gets a
 /// probe after at most 2 s and eight skipped turns, and one fast response restores its share.
 ///
+/// # Canary releases
+///
+/// If the old nodes have the weight 20 and a new node has the weight 1, `LeastLatency` gives the
+/// new node at most about one call in 21, unless the old nodes fail or are twenty times as slow.
+/// `WeightedRoundRobin` gives it exactly that share. A client can't route by version or by a
+/// request header.
+///
 /// # Circuit breaker
+///
+/// Every strategy has the breaker. You can't disable it or change its thresholds.
 ///
 /// A node is ejected after a failed connection, after five failures in a row, or when it fails much
 /// more often than the others. The ejection lasts 1 s and doubles up to 32 s. One trial call then
@@ -80,6 +89,8 @@ pub enum Balance {
     WeightedRoundRobin,
     /// Sends calls with the same key to the same node unless it is overloaded. When a node
     /// joins or leaves, only its own keys move.
+    ///
+    /// Calls also go to another node if their node keeps failing them.
     ConsistentHash,
 }
 

@@ -82,7 +82,7 @@ fn a_standalone_node_advertises_the_address_that_leads_to_etcd() {
 
 #[test]
 fn the_documented_kubernetes_manifest_forms_a_cluster_before_pod_names_resolve() {
-    let page = include_str!("../../../../../docs/reference/cluster.md");
+    let page = include_str!("../../../../../docs/guides/cluster.md");
     assert!(page.contains("publishNotReadyAddresses: true"));
     let setting = |line: &str| {
         let (name, rest) = line.split_once("name: ")?.1.split_once(", value: \"")?;

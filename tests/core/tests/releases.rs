@@ -1,5 +1,5 @@
-//! The decisions of `release/bridge` while an old version runs, as docs/reference/releases.md
-//! lists them.
+//! The decisions of `release/bridge` while an old version runs, as the documentation of
+//! `doudou_db::Release` lists them.
 
 use doudou_ddl::parse::declare;
 use doudou_schema::Kind;

@@ -17,6 +17,12 @@ use crate::query::IntoQuery;
 use crate::table::{Keyed, Tables};
 
 /// A migration that has not run yet; see [`Db::release`]. Add its steps, and then await it.
+///
+#[doc = include_str!("release.md")]
+///
+#[doc = include_str!("backfills.md")]
+///
+#[doc = include_str!("postgres.md")]
 #[must_use = "a release does nothing until it is awaited"]
 pub struct Release<'a> {
     db: &'a Db,
@@ -53,17 +59,16 @@ impl Db {
     ///
     /// A version is identified by the name of its service, by `version` and by its tables. So two
     /// builds named `0.1.0` with different structs are two versions. A version is older than
-    /// another if its number is lower, or else if it was recorded first.
+    /// another if its number is lower. If the numbers are equal, or the names aren't numbers such
+    /// as `1.2.0`, the version that was recorded first is older.
     ///
     /// An older version undoes nothing in a table that a later version declares differently. As a
-    /// hotfix, it may add tables, indexes, and columns without a `fill`, but it may not add a
-    /// column to the view of a renamed table. A version whose startup has failed does not delay the
-    /// changes of other versions.
+    /// hotfix, such as 1.4.1 after 1.5.0 has run, it may add tables, indexes, and columns without a
+    /// `fill`, but it may not add a column to the view of a renamed table. A version whose startup
+    /// has failed does not delay the changes of other versions.
     ///
     /// The first recorded version also waits for the placeholder version `unrecorded`, which
-    /// represents the program that used the tables before. In development, a required column that
-    /// only another branch declares gets a default. With `Db::release`, a rename is undone and
-    /// redone as you switch branches.
+    /// protects the program that used the tables before, for one rollback window.
     ///
     /// # Callers
     ///
@@ -96,33 +101,8 @@ impl Db {
     ///
     /// # Rejected changes
     ///
-    /// `docs/reference/releases.md` in the repository lists the common ones. The following changes
-    /// are also rejected while a version needs the old schema. Each is followed by its safe steps:
-    ///
-    /// - A `fill` that reads a removed column: add a `down`.
-    /// - Change a foreign key from `cascade` or `set null`, or a default to an expression: release
-    ///   code that relies on neither form, then run `doudou ddl sync` with `--ignore-versions`.
-    /// - Require a column whose foreign key has `set null`: keep the `Option` until `doudou ddl
-    ///   sync` has removed that action. PostgreSQL lets the struct keep the action, which then
-    ///   fails for all versions.
-    /// - Widen a column of a foreign key on MySQL or MariaDB: stop the service, and run
-    ///   `doudou ddl sync` with `--ignore-versions`.
-    /// - `rename_from`, when both names exist already: drop the new column, or copy the values and
-    ///   remove the attribute.
-    /// - Add a column and drop one of the same type: state `rename_from` if it is a rename.
-    ///   Otherwise give it a `fill`, use two releases, or run `doudou ddl sync`.
-    /// - Rename from a name that the database never had, while another column or table loses its
-    ///   field or struct: list all former names, latest first: `rename_from = ["cents", "price"]`.
-    /// - Make a column generated or the reverse, or change its expression: add a field with another
-    ///   name.
-    /// - Rename a column that is in the primary key, referenced, computed, or the input of a
-    ///   generated column: rename only the field, with `#[dd(name = "old")]`.
-    /// - Rename an optional column with a default, or one whose default is an expression other than
-    ///   the current time: rename only the field.
-    /// - Rename a column or table again, or reuse its old name, while a rename waits: run
-    ///   `doudou ddl sync` once the versions that need the first are gone. A rename that was rolled
-    ///   back is then given up.
-    /// - On PostgreSQL, widen a column while its table's rename waits: finish the rename first.
+    /// The page of the returned `Release` lists which changes are applied at once, postponed or
+    /// refused, with the safe steps for each refused change.
     #[doc(alias("zero-downtime migration", "expand and contract", "backfill"))]
     pub fn release<'a>(
         &'a self,

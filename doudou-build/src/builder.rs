@@ -12,6 +12,41 @@ use crate::parse::RouteStyle;
 
 /// Selects what is generated and how. Created by [`configure`](crate::configure).
 ///
+/// The generator depends on neither tokio nor doudou's runtime.
+///
+/// # Project layouts
+///
+/// The generator follows `mod` and `use` from the crate root, as rustc does. So the API's types can
+/// be anywhere in the crate: in `lib.rs`, in inline modules, or behind `#[path]`, re-exports or
+/// glob imports. Editions 2018, 2021 and 2024 are supported, and so are dependencies that are
+/// renamed in `Cargo.toml`.
+///
+/// | Source file | Argument of `compile(…)` | Name in `include_service!` |
+/// |---|---|---|
+/// | `src/svc.rs` | `"svc.rs"` | `"svc"` |
+/// | `src/svc/mod.rs` | `"svc/mod.rs"` | `"svc"` |
+/// | `src/api/users.rs` | `"api/users.rs"` | `"api/users"` or `"api_users"`; also `"users"`, if no other service has that file name |
+/// | `../api/src/svc.rs` | `"../api/src/svc.rs"` | `"svc"` |
+///
+/// The generator expands no macros, so `extern_type` must describe a type that a macro declares.
+/// The generator warns if an attribute macro is above a type's derives, or a macro implements its
+/// serde traits, because that may change the JSON.
+///
+/// # Types of other crates
+///
+/// The generator reads the source of path dependencies. Their types and constants work like those
+/// of your own crate, including doc comments and validation rules. The `path` may be inherited from
+/// `[workspace.dependencies]`, and the dependency may re-export a type from a further path
+/// dependency. The generator doesn't read crates from a registry or from git.
+///
+/// | Situation | What to do |
+/// |---|---|
+/// | You publish or vendor the service's crate. | Cargo removes every `path` from the packaged manifest, so the generator can no longer read the shared crate. Give the shared types an `extern_type`. |
+/// | You commit vendored crates. | In `.gitignore`, write `/target/` with the leading slash, as `doudou new` does. Otherwise git ignores a source folder of the crate `cc`. |
+/// | The crate's `path` appears only in `[patch]`. | The generator doesn't follow `[patch]`. Move the `path` to the dependency itself, or use `extern_type`. |
+/// | You copy a client crate from `doudou generate -c` to another repository. | The client crate depends on the shared crate by its path, so copy both crates. |
+/// | `doudou diff` compares with an old git revision. | It reads the shared crate from that revision too, so the shared crate must be in the same repository. |
+///
 /// # Sources
 ///
 /// `#[cfg]` and `#[cfg_attr]` are evaluated with the package's features and the target; `test` is
@@ -254,6 +289,11 @@ impl Builder {
     ///
     /// By default it does, except for enums of another crate and enums that an earlier service of
     /// the same crate has implemented it for.
+    ///
+    /// If you generate a client or a server for the service of another crate, the crate that
+    /// declares an error enum must still call `compile` and `include_service!` for a service that
+    /// returns the enum. Rust allows the implementation of `ProblemType` only in the enum's own
+    /// crate. If that crate needs nothing else, it can use `.server(false).client(false)`.
     pub fn errors(mut self, yes: bool) -> Self {
         self.settings.errors = Some(yes);
         self
@@ -291,6 +331,36 @@ impl Builder {
     /// The description is used even if the type's source can be read. A path that matches no type
     /// causes a warning. [`ExternType::any`] is correct for every type, but tells clients nothing
     /// about the value. [`configure`](crate::configure) has an example.
+    ///
+    /// # Types that a macro declares
+    ///
+    /// A macro's name also covers its calls in path dependencies. You need the type's own path if
+    /// the macro call doesn't contain the type's name, as with `include!`. Name the module that
+    /// calls the macro, not a re-export.
+    ///
+    /// A generated client crate doesn't get the macro. It has a newtype of the described value
+    /// instead, such as `pub struct UserId(pub uuid::Uuid)`, without the type's own methods and
+    /// traits.
+    ///
+    /// - An integer is an `i64`, in that crate and in gRPC, unless you add
+    ///   `.with_format("uint64")`.
+    /// - A generic type gets no such newtype, and a newtype of `String` can't be a field of a
+    ///   `Copy` struct. Declare such types in a shared crate.
+    ///
+    /// # Custom formats of fields
+    ///
+    /// A description can cover the fields with `with`, `serialize_with`, `deserialize_with` or
+    /// `#[serde_as]`.
+    ///
+    /// - An adapter with type arguments, such as `Vec<DisplayFromStr>`, needs a line of its own,
+    ///   spelled as in the attribute.
+    /// - The mock's values match the pattern.
+    /// - An `Option` field may also be `null`.
+    /// - `#[schema]` on a field overrides the description.
+    ///
+    /// Without a description, `with` is an error that prints the line to add. `#[serde_as]` is only
+    /// a warning. The document then shows the field's Rust type, and the mock can't be created if
+    /// the adapter rejects that type's JSON.
     ///
     /// # Validation
     ///

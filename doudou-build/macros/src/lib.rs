@@ -198,16 +198,14 @@ fn error(finding: Finding) -> proc_macro2::TokenStream {
 ///
 /// `#[from_any]` on a variant's `doudou_rt::Error` lets `?` convert every error to that variant.
 ///
-/// The build script implements `ProblemType` for the enum.
+/// The build script implements `ProblemType` for the enum. The macro `service` has the exact rules,
+/// under "Error enums".
 #[proc_macro_derive(Problem, attributes(status, header, body, from_problem, from_any))]
 pub fn problem(item: TokenStream) -> TokenStream {
     syn::parse(item).map(|item| problem::derive(&item).into()).unwrap_or_default()
 }
 
-/// Allows `#[schema]`, `#[example]`, `#[header]`, `#[body]` and `#[status]` in a request or response
-/// type. Implements no trait.
-///
-/// The build script reads these attributes.
+#[doc = include_str!("docs/schema.md")]
 #[proc_macro_derive(Schema, attributes(schema, example, header, body, status))]
 pub fn schema(item: TokenStream) -> TokenStream {
     syn::parse(item).map(|item| mentions::wire_types(&item).into()).unwrap_or_default()

@@ -1,17 +1,39 @@
 //! Excerpts of the pages on HTTP services.
 
 mod axum_handler;
+pub mod books_svc;
+pub mod channels_svc;
+pub mod chat_svc;
 pub mod conduit_svc;
+pub mod hidden_svc;
 pub mod http_tables;
 mod imported;
+pub mod json_svc;
+pub mod maps_svc;
 pub mod notes_svc;
 mod old_tokens;
+pub mod pages_svc;
+pub mod parameters_svc;
+pub mod parcels_svc;
+pub mod reviews_svc;
+pub mod wallet_svc;
 
 use doudou_rt::{Context, Result, Server, Service};
 
 doudou_rt::include_tables!(mod dao, "http_tables");
 doudou_rt::include_service!(mod conduit_api, "excerpts_http_conduit_svc");
 doudou_rt::include_service!(mod notes_api, "excerpts_http_notes_svc");
+doudou_rt::include_service!(mod books_api, "excerpts_http_books_svc");
+doudou_rt::include_service!(mod channels_api, "excerpts_http_channels_svc");
+doudou_rt::include_service!(mod chat_api, "excerpts_http_chat_svc");
+doudou_rt::include_service!(mod hidden_api, "excerpts_http_hidden_svc");
+doudou_rt::include_service!(mod json_api, "excerpts_http_json_svc");
+doudou_rt::include_service!(mod maps_api, "excerpts_http_maps_svc");
+doudou_rt::include_service!(mod pages_api, "excerpts_http_pages_svc");
+doudou_rt::include_service!(mod parameters_api, "excerpts_http_parameters_svc");
+doudou_rt::include_service!(mod parcels_api, "excerpts_http_parcels_svc");
+doudou_rt::include_service!(mod reviews_api, "excerpts_http_reviews_svc");
+doudou_rt::include_service!(mod wallet_api, "excerpts_http_wallet_svc");
 
 #[doudou_rt::service]
 pub trait Prices {

@@ -1,4 +1,4 @@
-//! A service of `reference/responses.md`.
+//! A service of `guides/errors.md`.
 
 use doudou_rt::Result;
 

@@ -1,4 +1,5 @@
 #![doc = include_str!("../README.md")]
+#![doc = include_str!("sync.md")]
 #![cfg_attr(docsrs, feature(doc_cfg))]
 
 // The program uses the library by its public paths.

@@ -77,6 +77,8 @@ pub(super) const ENVIRONMENT: &str = environment!();
 )]
 pub(crate) struct Arguments {
     /// The same as `sync --reverse`.
+    ///
+    /// go-doudou has the same short form.
     #[arg(short, long)]
     pub(crate) reverse: bool,
     #[command(flatten)]
@@ -236,6 +238,8 @@ pub(crate) struct Sync {
     #[arg(long)]
     pub(crate) dry_run: bool,
     /// Don't ask for confirmation.
+    ///
+    /// A non-interactive run, as in CI, never asks. Destructive changes still need their own flags.
     #[arg(short, long)]
     pub(crate) yes: bool,
     /// Allow dropping tables and columns, including their data, and unmanaged indexes and constraints.
@@ -287,6 +291,10 @@ pub(crate) struct Sync {
     #[arg(long, value_name = "SECONDS")]
     pub(crate) lock_wait_timeout: Option<u32>,
     /// Also create the tables in which a service records its versions, if its account may not.
+    ///
+    /// If the service's account lacks the CREATE privilege, the service logs a warning and runs
+    /// without the tables doudou_versions and doudou_steps. Once they exist, a service with
+    /// DB_SYNC=check needs only SELECT, INSERT, UPDATE and DELETE.
     #[arg(long)]
     pub(crate) records: bool,
     /// Change the structs to match the database.
@@ -394,6 +402,9 @@ pub(crate) struct Compare {
     #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
     pub(crate) time_zone: Option<String>,
     /// Leave the order of columns as it is.
+    ///
+    /// Otherwise `sync` reorders the columns to match the fields, which can copy the table. It never
+    /// does so on PostgreSQL, or in a database with recorded versions.
     #[arg(long)]
     pub(crate) ignore_order: bool,
     /// Don't wait for the versions that are recorded in the database. They may fail afterwards.

@@ -9,6 +9,8 @@
 //! another tool. One that cannot be kept needs [`Allow::Drop`](crate::plan::Allow::Drop), and
 //! [`Options::prune`](crate::plan::Options::prune) drops them all. A change that would break a view, a
 //! trigger, a full-text index or another table's foreign key is refused.
+//!
+#![doc = include_str!("rules.md")]
 
 mod apply;
 mod connection;

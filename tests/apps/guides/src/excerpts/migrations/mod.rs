@@ -6,8 +6,18 @@ use self::dao::customer;
 use self::migration_tables::Address;
 
 pub mod migration_tables;
+pub mod story_tables;
 
 doudou_rt::include_tables!(mod dao, "migration_tables");
+
+/// Stands for `rust_decimal::Decimal`, which this package doesn't depend on.
+struct Decimal;
+
+#[derive(doudou_rt::Table)]
+struct Priced {
+    #[dd(type = "decimal(10,2)")]
+    pub price: Decimal,
+}
 
 async fn release(db: &Db) -> db::Result<()> {
     use crate as bookshop;

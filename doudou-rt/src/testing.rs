@@ -4,6 +4,19 @@
 //! the same process. Encoding, decoding, authentication and error conversion run as they do over
 //! HTTP.
 //!
+//! A declared error arrives as a `ClientError::Service` with its variant, and any other error as a
+//! `ClientError::Problem`. To inspect the app's state, keep a clone of its `Db` or `Arc`. To test
+//! `#[roles]` with a replaced `Authenticate`, also implement `has_role` there.
+//!
+//! `Service::call` sends a raw `http::Request` to a generated server. It returns an
+//! `http::Response`, whose body you read with http-body-util's `collect`. The request extension
+//! `doudou_rt::Peer` sets the client's IP address. Cookies aren't kept between requests, so send a
+//! session cookie with each request.
+//!
+//! To call a service that isn't implemented yet, add `.mock(true)` in `build.rs`. For a trait
+//! `Wishes`, `WishesMock::with_seed(7)` then implements the trait with fake data, which is always
+//! the same for the same seed.
+//!
 //! ```
 //! use doudou_rt::client::{Client, ClientError};
 //! use doudou_rt::{Error, testing};

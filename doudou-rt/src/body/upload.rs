@@ -13,6 +13,18 @@ use std::path::Path;
 /// the last clone is dropped. Clones are cheap and share the content. The content stays readable
 /// after the response, so a generated client can forward it to another service.
 ///
+/// The file's part has the name of the parameter, and the method's other parameters become further
+/// parts. An `Upload` can't be a field of a struct. To accept a file as the whole body, without
+/// multipart, declare `#[body(bytes)] data: Vec<u8>`, which is held in memory. To pass an upload to
+/// a library that needs a path, call `save_as`.
+///
+/// A method gets only the parts that it declares, and of their headers only a file's name and
+/// content type. For more, or for `multipart/mixed` and `multipart/related`, parse the raw body
+/// yourself.
+///
+/// To prevent path traversal, file names lose their directories: `../../etc/passwd` becomes
+/// `passwd`. So to upload a folder, send the paths in another field.
+///
 /// ```
 /// use doudou_rt::Upload;
 ///

@@ -1,5 +1,7 @@
 //! Server settings: the `GDD_*` variables, their sources and their errors. A service declares its own
 //! with [`Settings`](trait@crate::Settings).
+//!
+#![doc = include_str!("config.md")]
 
 mod dotenv;
 mod error;

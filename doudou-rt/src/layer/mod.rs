@@ -122,6 +122,8 @@
 //! response as `aborted`. Without `Server::cancel_on_disconnect`, the server notices that an HTTP/1
 //! client has left only when a write fails, so a small response counts as complete and a quiet
 //! stream is logged late.
+//!
+#![doc = include_str!("layer.md")]
 
 mod answer;
 mod any_body;

@@ -2,6 +2,8 @@
 //!
 //! `GDD_LOAD_SHEDDING=on` or [`Server::load_shedding`](crate::Server::load_shedding) turns it on.
 //! `docs/guides/overload.md` in the repository is the guide.
+//!
+#![doc = include_str!("overload.md")]
 
 mod entrance;
 mod response;

@@ -1,4 +1,8 @@
 //! The HTTP server: connections, limits, startup and shutdown.
+//!
+#![doc = include_str!("server.md")]
+//!
+#![doc = include_str!("limits.md")]
 
 mod bound;
 mod cluster;
@@ -239,6 +243,15 @@ impl<S> Server<S> {
     /// timeout, but counts towards `GDD_MAX_CONNECTIONS`. Its I/O fails after `GDD_WRITE_TIMEOUT`.
     /// At shutdown, it fails after about three seconds without output, or after
     /// `GDD_GRACE_TIMEOUT`; use [`Handle::stopping`] to close it properly before that.
+    ///
+    /// The fallback's responses are sent unchanged, such as axum's 400 for a body above
+    /// `GDD_BODY_LIMIT`. Only panics and rejections by layers have the service's error format. The
+    /// client's address is not in axum's `ConnectInfo`. Metrics count the fallback's requests with
+    /// the label `path="unmatched"`.
+    ///
+    /// For static files, `ServeDir` can return `index.html` for every unknown path, as client-side
+    /// routing needs. It also has options for a 404 page and pre-compressed files. To embed files
+    /// in the program instead, use `include_str!` or a crate such as rust-embed.
     #[must_use]
     pub fn fallback(mut self, service: impl Stack) -> Self {
         self.options.fallback = Some(Fallback::new(service));
@@ -286,6 +299,16 @@ impl<S> Server<S> {
     ///
     /// An origin looks like `https://app.example.org`. `["*"]` allows all, and an empty list none.
     /// If an origin is invalid, startup fails with [`ServeError::Config`].
+    ///
+    /// Without origins, responses have no `Access-Control-Allow-Origin` header. The listed origins
+    /// may use any HTTP method and request header, and read every response header of your methods
+    /// except `set-cookie`. Errors have the CORS headers too.
+    ///
+    /// The server responds to preflight requests before any layer or authentication, with 403 for
+    /// an unlisted origin. Browsers cache the result for ten minutes.
+    ///
+    /// The setting applies to all routes and static files. For a rule that a list can't express,
+    /// such as a wildcard for subdomains, use `layer::cors` instead.
     #[must_use]
     pub fn cors_origins(mut self, origins: impl IntoIterator<Item: Into<String>>) -> Self {
         let origins: Vec<String> = origins.into_iter().map(Into::into).collect();

@@ -101,6 +101,8 @@ type Check = Pin<Box<dyn Future<Output = Result<()>> + Send>>;
 
 impl Db {
     /// Connects with the settings of the environment and `.env`; see [`Options::from_variables`].
+    ///
+    #[doc = include_str!("settings.md")]
     pub async fn from_env() -> Result<Self> {
         Self::connect_with(Options::only_from_env()?).await
     }

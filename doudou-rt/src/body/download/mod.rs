@@ -26,6 +26,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 /// A client receives a `Download` as soon as the response head arrives. The content is streamed on
 /// demand; dropping the download cancels the transfer.
 ///
+/// doudou writes no multipart responses. Send several files as a zip archive, or as base64 in JSON.
+/// No setting throttles a download's bandwidth.
+///
+/// If other code overwrites a file in place while `Download::file` or `Upload::open` sends it, the
+/// transfer fails. The check compares only the file's last 1 KiB, so a file may grow while it is
+/// sent.
+///
 /// ```
 /// use doudou_rt::Download;
 ///

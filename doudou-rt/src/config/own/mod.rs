@@ -56,6 +56,13 @@ static READ: Mutex<Vec<Setting>> = Mutex::new(Vec::new());
 ///
 /// Several structs may read the same variable, and each reports only the errors of its own fields.
 /// If a variable is unset and one whose name differs by one letter is set, the server warns.
+///
+/// Structs can't be nested, and no attribute renames a variable or adds a prefix. Put the prefix
+/// into the field's name, or use several structs.
+///
+/// Error messages and `/go-doudou/config` hide the value of a `Secret`. They also hide a value of
+/// any other type if it looks like a secret: a URL with a password, a private key, or a variable
+/// whose name ends in `KEY`, `TOKEN`, `SECRET`, `PASSWORD` or `PASS`.
 pub trait Settings: Sized {
     /// Reads every field, and returns `None` if the reader has noted a mistake.
     #[doc(hidden)]

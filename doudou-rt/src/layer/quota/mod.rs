@@ -70,6 +70,38 @@ const REFUND_DELAY: Duration = Duration::from_millis(200);
 /// tests every second. Meanwhile, each instance allows the whole rate by itself. It reports those
 /// requests with the key's next batch, so a caller who has exceeded the quota waits longer
 /// afterwards.
+///
+/// # Accuracy
+///
+/// A caller can spend the whole burst at once, and then goes on at the rate. So 600 per minute with
+/// a burst of 600 admits almost 1,200 requests in the first minute.
+///
+/// Because an unspent token expires, the instances together never exceed the burst and the rate.
+/// The clocks of that limit are exact to a round trip and 50 ms. Together, the instances allow a
+/// burst of at least a quarter of a second's requests.
+///
+/// A quota can admit fewer requests than it allows. One instance may reject a request while another
+/// instance still holds a part of a batch, and a restart loses that part.
+///
+/// # Rejected requests
+///
+/// A rejected gRPC call gets `RESOURCE_EXHAUSTED`, and an MCP tool call gets an error that names
+/// the wait. If one quota rejects a request, the other quotas get their tokens back, so their order
+/// doesn't matter. `Sessions` still runs its own two queries for a request that the quota then
+/// rejects.
+///
+/// # Event streams and MCP
+///
+/// A hook counts each connection of an event stream, and a client reconnects whenever the server
+/// interrupts the stream to authorise it again. A secured topic's stream is interrupted every 45 to
+/// 60 seconds. If a reconnection gets a 429, doudou's clients try again. A browser's `EventSource`
+/// gives up.
+///
+/// If all MCP tools need credentials, a hook also counts messages such as `tools/list`.
+///
+/// # Tables
+///
+/// The feature `quotas` needs `doudou_logins` and the four tables of jobs.
 #[derive(Clone)]
 #[non_exhaustive]
 #[doc(alias("rate limit", "throttle"))]

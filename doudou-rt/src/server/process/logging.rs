@@ -46,6 +46,8 @@ static INSTALLED: OnceLock<Config> = OnceLock::new();
 /// doudou_rt::init_logging();
 /// tracing::info!("connecting to the database");
 /// ```
+///
+#[doc = include_str!("logging.md")]
 pub fn init_logging() {
     if let Ok(config) = Config::from_env() {
         let _ = init(&config, Arc::new(SecretNames::new(&config.log_redact, &[])));

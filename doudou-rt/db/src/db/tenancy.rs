@@ -25,11 +25,25 @@ pub trait Tenancy: Clone + 'static {
 pub struct NoTenant;
 
 /// Marks the handle that [`Db::tenant`] returns.
+///
+#[doc = include_str!("tenants.md")]
+///
+#[doc = include_str!("citus.md")]
 #[derive(Debug, Clone, Copy)]
 #[non_exhaustive]
 pub struct Tenant;
 
 /// Marks the handle that [`Db::all_tenants`] returns.
+///
+/// `Passwords` and `Sessions` need this handle, and so does a migration that has a `once_per_batch`
+/// step.
+///
+/// To log in with user names that are unique only within a tenant, add the tenant to the condition:
+/// `NAME.eq(name).and(ORG_ID.eq(org))`. `Passwords::verify` fails if several accounts match.
+///
+/// To move a row and its children to another tenant, declare the children's foreign keys with
+/// `on_update = "cascade"`, and change the parent's tenant column through this handle. Without the
+/// cascade, the second foreign key, which includes the tenant column, rejects the change.
 #[derive(Debug, Clone, Copy)]
 #[non_exhaustive]
 pub struct AllTenants;

@@ -10,6 +10,8 @@ use super::{Db, Tenancy};
 /// The zone of the times that a database stores without one; see [`Db::time_zone`].
 ///
 /// `Display` gives its IANA name or its offset, as in `Asia/Shanghai` or `+08:00`.
+///
+#[doc = include_str!("time_zone.md")]
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct DbTimeZone(Zone);

@@ -52,6 +52,10 @@ impl Isolation {
 }
 
 /// The settings of a connection pool. Each field names its variable.
+///
+#[doc = include_str!("pool.md")]
+///
+#[doc = include_str!("topologies.md")]
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Options {
@@ -134,6 +138,8 @@ pub struct Options {
 impl Options {
     /// Returns the defaults for a `postgres:`, `mysql:`, `mariadb:` or `sqlite:` URL. A debug build
     /// counts as development. Fails with [`Error::Config`].
+    ///
+    #[doc = include_str!("urls.md")]
     pub fn new(url: &str) -> Result<Self> {
         let (mut target, warnings) = Target::parse(url).map_err(invalid)?;
         warn(warnings);
@@ -218,6 +224,8 @@ impl Options {
     ///
     /// If the settings name two databases, or a profile names none, a warning has both sources. With
     /// the edition, [`Db::sync`](crate::Db::sync) and [`Db::release`](crate::Db::release) then fail.
+    ///
+    #[doc = include_str!("choice.md")]
     pub fn from_env() -> Result<Self> {
         let files = crate::env::load()?;
         Self::read(crate::env::lookup(&files), &files.profile)

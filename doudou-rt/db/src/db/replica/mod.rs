@@ -30,6 +30,8 @@ use crate::value::{Arguments, Bound, Read};
 /// db.replica().delete::<Book>(7).await;
 /// # }
 /// ```
+///
+#[doc = include_str!("replica.md")]
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Replica<S: Tenancy = NoTenant>(Db<S>);

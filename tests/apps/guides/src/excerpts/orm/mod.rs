@@ -42,3 +42,39 @@ async fn tenants(db: Db, org: u64) -> Result<()> {
     db.delete_tenant(dao::TABLES, org).await?;
     Ok(())
 }
+
+async fn all_tenants(db: Db) -> Result<()> {
+    use tenants_dao::ticket;
+
+    let total = db.all_tenants().count(ticket::all()).await?;
+    Ok(())
+}
+
+async fn unique_address(db: Db, org: i64, email: String) -> Result<()> {
+    use citus_dao::member;
+    use citus_tables::Address;
+    use doudou_rt::db::Tenant;
+
+    let sign_up = async |db: Db<Tenant>| {
+        db.insert(&Address { email: email.clone(), org }).await?;
+        db.insert(member::New { email: email.clone() }).await
+    };
+    let member = db.tenant(org).transaction(sign_up).await?;
+    Ok(())
+}
+
+async fn health_check(service: impl doudou_rt::Service, db: Db) -> Result<()> {
+    let server = doudou_rt::Server::new(service);
+    server.ready_check("database", db.ready()).run().await?;
+    Ok(())
+}
+
+struct Sale {
+    created_at: chrono::NaiveDateTime,
+}
+
+fn time_zone(db: &Db, row: &Sale) {
+    use chrono::{DateTime, FixedOffset};
+
+    let created_at: Option<DateTime<FixedOffset>> = db.time_zone().to_instant(row.created_at);
+}

@@ -24,6 +24,9 @@ pub struct Index {
 /// An error does not include the failing SQL, which the log target `doudou_db::statements` shows at
 /// the level `debug`.
 ///
+/// Connecting creates no tables. If a table is missing, check that the program calls `db.sync` or
+/// `db.release`, and that the URL names the right database.
+///
 /// ```
 /// # use doudou_db::*;
 /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<()> {
@@ -32,6 +35,8 @@ pub struct Index {
 /// assert!(matches!(result, Err(Error::Decode { .. })));
 /// # Ok(()) }
 /// ```
+///
+#[doc = include_str!("failures.md")]
 #[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -129,7 +134,7 @@ pub enum Error {
     )]
     LockTimeout,
     /// A statement ran longer than `DB_TIMEOUT_MS`, and was stopped. It has no effect, with the rare
-    /// exceptions in `docs/reference/databases.md`, such as a table without transactions.
+    /// exceptions under "Statement timeout" above, such as a table without transactions.
     #[error("the statement took longer than DB_TIMEOUT_MS; make it faster, or raise that limit")]
     Timeout,
     /// A commit, or a write outside a transaction, lost its connection, or exceeded `DB_TIMEOUT_MS`

@@ -27,8 +27,10 @@ pub(crate) use self::admin::Admin;
 
 /// A kind of database.
 ///
-/// `docs/reference/databases.md` in the repository lists the differences between the databases. The
-/// rules for rarer cases follow.
+/// The drivers are built on sqlx. The sections below have the differences between the databases,
+/// and the rules for rarer cases.
+///
+#[doc = include_str!("differences.md")]
 ///
 /// # Triggers
 ///
@@ -82,6 +84,9 @@ pub(crate) use self::admin::Admin;
 /// `DELETE`, and storing a job. A write that fails is undone alone. If it ends the shared
 /// transaction, the others are repeated one by one; that happens after `OR ROLLBACK`, a trigger's
 /// `RAISE`, a full disk, a time limit, or a future that is dropped while its statement runs.
+///
+/// Each caller gets its own result, and only after the commit has reached the disk. If the flush
+/// fails, all its writes fail with `Error::Unconfirmed`, and may have taken effect.
 ///
 /// A transaction queues for a commit of its own, because its closure can't be repeated. So do
 /// `upsert_many`, `set_links`, a method with an idempotency key, a larger `insert_many`, and

@@ -45,6 +45,9 @@ impl<S: Tenancy> Db<S> {
     /// [`Error::Unsupported`]. The filter's arguments are bound twice, so they count double towards
     /// the database's limit.
     ///
+    /// Neither this method nor `page_after` takes raw SQL. For raw SQL, bind `LIMIT ? OFFSET ?`
+    /// yourself, and count with a second query.
+    ///
     /// ```
     /// # use doudou_db::*;
     /// # async fn f<Book: Keyed<Key = u64>>(db: Db, PRICE: Column<Book, u32>) -> Result<()> {

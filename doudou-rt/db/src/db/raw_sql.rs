@@ -39,6 +39,9 @@ impl Db {
     /// If the rows of a write, or of a stored function that may write, cannot be read, the error is
     /// `Error::Unreturned`, and the write is not undone.
     ///
+    /// To get the id of an insert, except on MySQL, pass `INSERT … RETURNING id`. For several
+    /// result sets, or for columns that are known only at run time, use `Db::sqlx`.
+    ///
     /// ```
     /// # use doudou_db::*;
     /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<()> {
@@ -114,6 +117,8 @@ impl Db {
     /// assert_eq!(db.execute("INSERT INTO tag VALUES (?), (?)", ("a", "b")).await?, 2);
     /// # Ok(()) }
     /// ```
+    ///
+    #[doc = include_str!("raw_sql.md")]
     #[doc(alias("raw SQL"))]
     pub async fn execute(&self, sql: &str, arguments: impl Arguments) -> Result<u64> {
         self.note_raw_sql(sql);

@@ -52,6 +52,33 @@ impl Repeats {
 }
 
 /// The settings of a transaction, which [`run`](Self::run) begins.
+///
+/// Without `retries`, a transaction is never retried. With a host list or on a cluster, a write
+/// outside a transaction is retried automatically.
+///
+/// # SQLite
+///
+/// A transaction starts with `BEGIN IMMEDIATE`, so it holds the write lock throughout, and only one
+/// transaction runs at a time.
+///
+/// # PostgreSQL
+///
+/// - **Each write runs in a savepoint**, because PostgreSQL would otherwise abort the transaction
+///   after `Duplicate`, `ForeignKey` or `Invalid`. The server becomes less efficient when a
+///   transaction has more than 64 savepoints, so prefer one `insert_many` or `update_where` to a
+///   loop.
+/// - **The default isolation level is `ReadCommitted`.** At the higher levels, a serialization
+///   failure is reported as `Error::Deadlock`, also between two upserts of the same key.
+/// - **Deferred constraints are checked at the commit**, so it is the commit that fails with
+///   `Duplicate` or `ForeignKey`.
+/// - **A violated exclusion constraint** is reported as `Error::Invalid`.
+/// - **`BEGIN` is sent only with the first statement of the transaction.** So `now()` is the time
+///   of that statement, not the time of the call to `db.transaction`.
+/// - **`for_update` locks rows with `FOR UPDATE`.** Upserts and `set_links` take at most the weaker
+///   `FOR NO KEY UPDATE`, so other transactions can still insert rows that reference the locked
+///   ones.
+/// - **Locking a row and then updating it creates a multixact** on the server, because the update
+///   runs in a savepoint.
 #[derive(Debug, Clone, Copy, Default)]
 #[must_use]
 pub struct Transaction {
@@ -148,6 +175,10 @@ impl<S: Tenancy> Db<S> {
     /// The closure can clone its handle for a spawned task, or use it in `tokio::join!`. Such
     /// queries share one connection, so they do not run in parallel. Await them all inside the
     /// closure: a handle that is kept after the commit fails with [`Error::Aborted`].
+    ///
+    /// Each write runs at once, so later queries of the transaction see it. The outermost call
+    /// returns `Ok` only once it has committed. If the closure handles `NotFound`, `Duplicate`,
+    /// `ForeignKey` or `Invalid` and then returns `Ok`, its other writes are committed.
     ///
     /// ```
     /// # use doudou_db::*;

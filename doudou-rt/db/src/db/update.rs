@@ -131,6 +131,24 @@ impl<S: Tenancy> Db<S> {
     /// let raised = db.update_where(PRICE.lt(500), PRICE.set(500)).await?;
     /// # Ok(()) }
     /// ```
+    ///
+    /// # Automatic timestamps
+    ///
+    /// - On MySQL and MariaDB, the server applies `on_update`. On PostgreSQL and SQLite, the ORM
+    ///   applies it, so an update in raw SQL doesn't set the column.
+    /// - To skip the automatic time in one update, set the column yourself in that update.
+    /// - To store creation and update times as Unix timestamps, use `i64` fields, and set them in
+    ///   your code.
+    ///
+    /// # Limits
+    ///
+    /// - An update or delete takes only a condition, without a limit or an order. To change a
+    ///   limited number of rows, select their ids first, and pass those to `is_in`.
+    /// - A typed update can't write `DEFAULT`. Set the value itself, or run
+    ///   `UPDATE … SET points = DEFAULT` as raw SQL, which SQLite doesn't support.
+    /// - A single update can't swap the values of two columns, as in `SET a = b, b = a`. Instead,
+    ///   read the row with `for_update`, and `set` both values.
+    /// - An update or delete can't join another table; use `has` or `any`.
     pub fn update_where<T: Table>(
         &self,
         condition: Condition<T>,
@@ -144,6 +162,8 @@ impl<S: Tenancy> Db<S> {
     ///
     /// If the table has a `#[dd(deleted)]` column, this is a soft delete: the row is only marked as
     /// deleted.
+    ///
+    #[doc = include_str!("soft_delete.md")]
     pub fn delete<T: Keyed>(&self, key: T::Key) -> impl Future<Output = Result<()>> {
         let db = admit!(self, mut T);
         async move {

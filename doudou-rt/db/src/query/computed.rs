@@ -22,6 +22,9 @@ use crate::value::{Bound, Field, Number, argument};
 /// so it has no `of_parent` or `of_children`. In an insert it cannot refer to columns, because the
 /// row does not exist yet.
 ///
+/// It also works in cursor pagination. To sort by several computed values, call `sort` once for
+/// each value.
+///
 /// # Arithmetic
 ///
 /// `+`, `-`, `*` and `/` give the same result on every database, as long as values stay within the
@@ -73,6 +76,25 @@ impl<T, V> Deref for Computed<T, V> {
 /// let closest = db.find(distance.le(100).sort(distance.asc())).await?;
 /// # Ok(()) }
 /// ```
+///
+/// # Common expressions
+///
+/// | To | Write |
+/// |---|---|
+/// | filter by an expression | `sql::<bool, _>("? @@ websearch_to_tsquery(?)", (entry::WORDS, text)).eq(true)` |
+/// | store an expression, in an update or an insert | `entry::WORDS.set_from(sql::<String, _>("to_tsvector(?)", (title,)))` |
+/// | replace `NULL` | `sql::<String, _>("coalesce(?, ?)", (user::EMAIL, "none"))` |
+/// | match a regular expression | `sql::<bool, _>("? ~ ?", (user::NAME, "^a")).eq(true)` on PostgreSQL, and `? REGEXP ?` on MySQL. doudou's SQLite has no `REGEXP` function. |
+/// | count the rows of each group that meet a condition | `sql::<i64, _>("CASE WHEN ? > 5 THEN 1 ELSE 0 END", (user::POINTS,)).sum()` |
+/// | select a window function | `sql::<i64, _>("rank() OVER (ORDER BY ?)", (user::POINTS,))` |
+///
+/// If the expression is itself an aggregate, such as `group_concat`, mark it with `aggregate()`.
+/// Read an `array_agg` as a `Vec`, and a `json_agg` as a `db::Json<Vec<T>>`.
+///
+/// To group by hour or minute, select a SQL function, such as PostgreSQL's `date_trunc('hour', ?)`.
+///
+/// To read one key of a JSON column on MySQL, write `json_value(?, '$.city')`, because `->>` reads
+/// a JSON `null` as the text `null`.
 pub fn sql<V: Field, T: Table>(text: &str, inputs: impl Inputs<T>) -> Computed<T, V> {
     Computed::new(Computation::Sql(text.into(), inputs.into_inputs()))
 }

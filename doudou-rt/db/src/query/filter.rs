@@ -16,6 +16,14 @@ use crate::value::Arguments;
 /// Reads accept it. Updates and deletes need a [`Condition`], so that one `None` cannot widen them
 /// to the whole table.
 ///
+/// Filters and queries are plain values. To reuse a filter, clone it or return it from a function.
+/// To build a filter in a loop, start with `user::all()`. A function for any model takes the bound
+/// `T: db::Table`, or `T: db::Keyed` if it needs the primary key `T::Key`.
+///
+/// If every part of its filter is `None`, `Db::one` or `Db::find` would return an arbitrary row.
+/// With the edition, that is `Error::Invalid`, and without it a warning. A sorted query or an
+/// aggregate without groups is exempt, and so is a plain `user::all()`.
+///
 /// The third parameter is always `()`. It only serves type inference.
 #[must_use]
 pub struct Filter<T, P = Optional, Unit = ()>(pub(crate) Rows, Marker<(T, P, Unit)>);

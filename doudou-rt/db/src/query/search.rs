@@ -11,6 +11,8 @@ use crate::sql::{Computation, Search};
 use crate::table::Table;
 
 /// A full-text index of `T`. The table's module has one in `search` for each `#[dd(fulltext)]`.
+///
+#[doc = include_str!("search.md")]
 pub struct FullText<T>(usize, Marker<T>);
 wrapper!(FullText<T>: Copy);
 

@@ -32,6 +32,37 @@ use crate::value::{Field, Read};
 /// let most_common: Vec<(u32, u64)> = db.list(prices.sort(count().desc()).limit(3)).await?;
 /// # Ok(()) }
 /// ```
+///
+/// # Sorting
+///
+/// The default order is by primary key. A model can't declare another order. To sort randomly, pass
+/// `sql::<i64, _>("random()", ()).asc()` to `sort`, with `rand()` on MySQL.
+///
+/// To read the top rows of each parent row, use a relation with `sort` and `limit`. The top rows of
+/// other groups need a window function or `DISTINCT ON`, in raw SQL.
+///
+/// # Joins and subqueries
+///
+/// A join returns a tuple of structs, and needs no aliases, even for the same table twice.
+///
+/// | To | Use |
+/// |---|---|
+/// | read only some columns of each table | `db.select_with(query, (article::ID, article::TITLE), parent(article::AUTHOR_ID).select(author::NAME))` |
+/// | order by an aggregate of the children, such as their count | `aggregate.desc().of_children(column)`; for many-to-many, `of_parent(to).of_children(from)` |
+/// | compare with the first result of a subquery | `item::PRICE.gt(item::all().select(item::PRICE.avg()))` |
+/// | select a subquery, or update a column from another table | a SQL expression, passed to `select` or `set_from` |
+///
+/// # Limits
+///
+/// - These need raw SQL: a right, cross or full outer join, a join on another condition than a
+///   declared foreign key, a subquery in `FROM` or in a join, and grouping by another table's
+///   column.
+/// - A query can have up to six joins. A sort key can follow up to three foreign keys.
+/// - A sort by `of_parent` or `of_children` can't filter the related rows, and can't use an index.
+///   `page_after` and `stream` reject this kind of sort; use offset pagination.
+/// - A subquery can't refer to the columns of the outer query. For a correlated subquery, use `has`
+///   or `any`. A subquery also can't lock rows.
+/// - The `min` or `max` of an enum column can't be used in a comparison.
 #[must_use]
 pub struct Query<T, R = T>(pub(super) Select, Marker<(T, R)>);
 wrapper!(Query<T, R>);

@@ -16,6 +16,26 @@ const MAX_DEPTH: usize = 127;
 /// A value that is stored as JSON. It is also the column type of a field with `#[sqlx(json)]`.
 ///
 /// A value that cannot be read back, such as one with a NaN, is an `Error::Invalid`.
+///
+/// With `#[sqlx(json)]`, a field can have any type that serde can serialize and deserialize: a
+/// struct, a `HashMap`, a `Vec` of structs, or an enum with data. That needs no dependency on sqlx.
+/// You can also declare the field as `db::Json<T>`. That creates the same column, but a struct with
+/// such a field can't be used in an API.
+///
+/// # Comparisons and numbers
+///
+/// - **Equality ignores formatting.** Two JSON values are equal even if their whitespace or the
+///   order of their members differs. MariaDB has two exceptions. It compares escape sequences as
+///   they are written, so `"\u00e9"` differs from `"é"`. Before version 10.7, it compares the whole
+///   JSON text.
+/// - **JSON values can't be ordered.** Sorting by a JSON column, or using `lt` or `min` on it,
+///   fails with `Error::Unsupported`.
+/// - **Reading a row fails with `Error::Decode` if a number in its JSON would be rounded.**
+///   Otherwise a later `update` of that row would store the rounded number. `serde_json::Value`
+///   holds only 64-bit integers and `f64`. For longer numbers, declare the field as a `String` and
+///   give it the JSON column type with `#[dd(type = "…")]`. A query that reads just that column
+///   with `select` doesn't fail; it returns the rounded number.
+/// - **Trailing zeros of a number are lost.** `19.90` becomes `19.9`, also inside a list.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Json<T>(pub T);

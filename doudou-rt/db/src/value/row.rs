@@ -235,6 +235,21 @@ impl<R: Read> Read for Option<R> {
 /// assert_eq!(rows, [(7, "Ada".to_owned())]);
 /// # Ok(()) }
 /// ```
+///
+/// # PostgreSQL
+///
+/// Raw SQL for PostgreSQL can use either of two placeholder styles, which differ in how you escape
+/// a question mark:
+///
+/// | Placeholders | How to write the `jsonb` operators that contain `?` | Example |
+/// |---|---|---|
+/// | `?` | Double the question mark. | `tags ??\| ?` |
+/// | `$1`, `$2` | Write them as usual: in this style, `?` is always an operator. | `tags ?\| $1` |
+///
+/// - A `Vec` argument is bound as an array. So write an `IN` list as `id = ANY(?)`.
+/// - The server infers the SQL type of an argument that is an integer, a string, a list or `NULL`.
+///   If it reports "could not determine data type of parameter" or "operator does not exist", add a
+///   cast: `?::int IS NULL`.
 #[diagnostic::on_unimplemented(note = "pass a tuple of values: `()`, `(a,)` or `(a, b)`")]
 pub trait Arguments {
     #[doc(hidden)]

@@ -28,6 +28,8 @@ use crate::error::BoxError;
 ///     }
 /// }
 /// ```
+///
+#[doc = include_str!("values.md")]
 #[diagnostic::on_unimplemented(
     message = "a column cannot hold `{Self}`",
     note = "implement `db::Value` for it, or store it as JSON with `db::Json` or `#[sqlx(json)]`",

@@ -126,15 +126,15 @@ async fn observe(db: &Db) -> Vec<(&'static str, String)> {
     ]
 }
 
-/// Checks that the manual lists exactly the differences that were observed.
+/// Checks that the documentation of `Backend` lists exactly the differences that were observed.
 pub(super) async fn check(subjects: &[Subject], mut seen: Seen) {
     let on_sqlite = observe(&subjects[0].db).await;
     for Subject { db, .. } in &subjects[1..] {
         let others = observe(db).await.into_iter().zip(&on_sqlite);
         seen.extend(others.filter(|(own, other)| own != *other).map(|(own, _)| own.0));
     }
-    let manual = include_str!("../../../../docs/reference/databases.md");
-    let section = manual.split("\n## Differences\n").nth(1).unwrap().split("\n## ").next().unwrap();
+    let manual = include_str!("../../../../doudou-rt/db/src/backend/differences.md");
+    let section = manual.split("# Differences\n").nth(1).unwrap().split("\n# ").next().unwrap();
     let titles = section.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
     let mut listed: Seen = titles.skip(1).collect();
     // In these, the server acts as SQLite does on the columns that are tried.

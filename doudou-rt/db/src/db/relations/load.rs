@@ -321,6 +321,9 @@ impl<S: Tenancy> Db<S> {
     /// relation if the query has `for_update`, if the table has no primary key, or if
     /// [`select_with`](Self::select_with) selects a computed value.
     ///
+    /// For a page with a total, call `db.count(filter)`, and then
+    /// `db.list_with(filter.sort(…).offset(…).limit(…), relations)`.
+    ///
     /// ```
     /// # use doudou_db::*;
     /// # async fn f<Book: Keyed<Key = u64>, Author: Table>(

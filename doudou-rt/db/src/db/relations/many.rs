@@ -29,6 +29,20 @@ use crate::value::{Field, Read};
 /// let rows: Vec<(Author, Vec<u32>)> = db.list_with(Filter::all(), cheapest).await?;
 /// # Ok(()) }
 /// ```
+///
+/// # Kinds of relation
+///
+/// | Relation | How to declare and load it |
+/// |---|---|
+/// | one-to-one | Add `unique` to the foreign key: `#[dd(unique, references(User.id))]`. `children` then gives a `Vec` of at most one row. |
+/// | a tree | Give the table a nullable `parent_id` that references its own primary key. `parent` and `children` each load one level; all descendants need a recursive query in raw SQL. |
+/// | many-to-many in reverse | Swap the columns: `linked(article_tag::TAG_ID, article_tag::ARTICLE_ID)`. |
+/// | many-to-many with extra fields | Add them to the join table's struct. Load its rows with `children`, and nest the other side with `with`. |
+/// | several foreign keys to one table | A relation is named by its column, so they need no configuration. `linked(follow::FOLLOWER_ID, follow::FOLLOWEE_ID)` loads the users that a user follows. |
+/// | a composite foreign key | Its constant is named after its last column. For `foreign_key(columns(series, number), …)` on `Line`, write `parent(line::references::NUMBER)`. The constant works in every kind of relation, but not in `set_links`. |
+///
+/// A relation needs `references`, and no option disables the foreign key constraint that a
+/// migration creates for it. Only a reference from or to a view struct has no constraint.
 #[must_use]
 pub struct Many<T, R> {
     /// The step to the children, or to the join table.
@@ -62,6 +76,13 @@ impl<T: Table, R: Table> Many<T, R> {
 
     /// Matches the rows of `T` with a related row that matches `filter`. `not()` matches all
     /// others. An omitted filter stays omitted.
+    ///
+    /// For example, with a relation `TAGS` from articles to tags:
+    ///
+    /// - `TAGS.any(tag::NAME.is_in(names))` matches the articles that have one of these tags. To
+    ///   require all tags, combine one `TAGS.any(…)` per tag with `and`.
+    /// - `TAGS.any(tag::all()).not()` matches the articles that have no tag. In an update or a
+    ///   delete, write `TAGS.any(Condition::every_row()).not()`.
     pub fn any<P: Presence>(self, filter: Filter<R, P>) -> Filter<T, P> {
         if matches!(filter.0.node, Node::Absent) {
             return Filter::new(Node::Absent);
@@ -76,6 +97,9 @@ impl<T: Table, R: Table> Many<T, R> {
     }
 
     /// Keeps only the related rows that match.
+    ///
+    /// `is_in(None)` matches nothing, and outside a transaction the relation then runs no
+    /// statement.
     pub fn filter<P>(mut self, filter: Filter<R, P>) -> Self {
         let select = self.take();
         let rows = select.rows.combine(BinOper::And, filter.0);

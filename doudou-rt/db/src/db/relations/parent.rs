@@ -26,6 +26,9 @@ pub struct Parent<T, V, R> {
 ///
 /// A nullable column yields an `Option`. A soft-deleted parent counts as missing: it is `None` for
 /// a nullable column, and omits the row otherwise. [`Column::or_none`] keeps it.
+///
+/// To load a soft-deleted parent anyway, write `parent(…).with_deleted()`. To hide the rows of
+/// deleted parents everywhere, use a filter such as `article::AUTHOR_ID.has(author::all())`.
 pub const fn parent<T: Table, V: Field, R: Table>(column: Column<T, V, R>) -> Parent<T, V, R> {
     Parent { step: column.to_parent(), filter: None, types: PhantomData }
 }

@@ -1,7 +1,7 @@
 //! The examples of `reference/queries.md`.
 
 use doudou_rt::Result;
-use doudou_rt::db::{self, count};
+use doudou_rt::db::{self, Condition, count};
 
 use super::dao::{team, user};
 use super::sample;
@@ -142,5 +142,67 @@ async fn soft_delete() -> Result<()> {
     // Restores the row.
     db.update_where(user::ID.eq(3).with_deleted(), user::DELETED_AT.set(None)).await?;
     assert_eq!(db.count(user::all()).await?, 3);
+    Ok(())
+}
+
+#[tokio::test]
+async fn empty_lists() -> Result<()> {
+    let db = sample().await?;
+    let ids: Vec<u64> = Vec::new();
+    assert_eq!(db.count(user::ID.is_in(ids.clone())).await?, 0);
+    assert_eq!(db.count(user::ID.is_in(ids).not()).await?, 3);
+    assert_eq!(db.count(user::NAME.contains("")).await?, 3);
+    Ok(())
+}
+
+#[tokio::test]
+async fn every_row() -> Result<()> {
+    let db = sample().await?;
+    db.update_where(Condition::<User>::every_row(), user::POINTS.set(0)).await?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn nulls_last() -> Result<()> {
+    let db = sample().await?;
+    let by_email = user::all().sort(user::EMAIL.asc().nulls_last());
+    assert_eq!(db.one(by_email).await?.name, "Ada");
+    Ok(())
+}
+
+#[tokio::test]
+async fn having_and_distinct() -> Result<()> {
+    let db = sample().await?;
+    let large_teams = user::all().select(user::TEAM_ID).having(count().gt(1));
+    assert_eq!(db.list(large_teams).await?, [Some(1)]);
+
+    let team_ids = user::all().select(user::TEAM_ID).distinct();
+    assert_eq!(db.list(team_ids).await?.len(), 2);
+    Ok(())
+}
+
+#[tokio::test]
+async fn update_changed() -> Result<()> {
+    let db = sample().await?;
+    let old: User = db.get(2).await?;
+    let mut new: User = db.get(2).await?;
+    new.points = 6;
+    assert_eq!(db.update_changed(&old, &new).await?.points, 6);
+    Ok(())
+}
+
+#[tokio::test]
+async fn purge() -> Result<()> {
+    let db = sample().await?;
+    db.delete::<User>(3).await?;
+    let deleted = user::DELETED_AT.is_not_null().with_deleted();
+    assert_eq!(db.purge_where(deleted).await?, 1);
+    Ok(())
+}
+
+#[tokio::test]
+async fn offset() -> Result<()> {
+    let db = sample().await?;
+    let third_page = db.list(user::all().offset(40).limit(20)).await?;
     Ok(())
 }

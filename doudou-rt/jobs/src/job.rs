@@ -89,6 +89,10 @@ impl Job {
 
     /// Stores the job when the result is awaited. If `db` is a transaction, the job exists if and
     /// only if the transaction commits.
+    ///
+    /// Inside a transaction, the outer handle fails with `Error::Outside`. Without a transaction,
+    /// the job is enqueued at once. With the `Db` parameter of a running job, the new job is
+    /// enqueued if and only if the running job completes.
     pub fn later(self, db: &Db) -> Later {
         Later {
             job: self,
@@ -116,6 +120,9 @@ impl fmt::Debug for Job {
 ///
 /// Arguments above 1 MiB of JSON fail with `Error::Invalid`. A value that couldn't be read back
 /// from JSON, such as NaN, fails with `Error::Unsupported`. Neither error aborts the transaction.
+///
+/// A queue has no maximum length, and a waiting job never expires. To drop outdated work, pass a
+/// deadline as an argument, and check it in the method.
 ///
 /// ```
 /// # use std::time::Duration;
@@ -227,6 +234,30 @@ impl Later {
     /// limit.
     ///
     /// A key of more than 190 characters fails with `Error::Invalid`.
+    ///
+    /// # Ordering
+    ///
+    /// Different keys run in parallel. A key is compared exactly. Each method has its own keys, so
+    /// jobs of two methods never wait for each other. In a transactional outbox, all calls share
+    /// their keys, whichever method they call, but `unique` applies per method.
+    ///
+    /// - **Jobs run in the order in which they were inserted.** But a job whose transaction hasn't
+    ///   committed yet doesn't hold back later jobs, so a job that commits earlier can overtake it.
+    ///   If concurrent transactions need a strict order, have each lock the same row first, such as
+    ///   the customer's.
+    /// - **The next job of a key starts when the current one has completed, has failed permanently,
+    ///   or was cancelled.** While the current job waits for a retry or is snoozed, the later jobs
+    ///   of its key wait too.
+    /// - **A delayed job enters its key's queue only when it becomes due**, at the end of that
+    ///   queue. A failed job that you retry by hand also goes to the end.
+    /// - **With `per_key` above 1**, that many jobs of a key run at the same time. They are
+    ///   admitted in order, but can finish in any order.
+    /// - **A frozen worker loses its job.** If the method has no `Db` parameter, its attempt is
+    ///   stopped at the current `.await` when the process resumes. A request that it had already
+    ///   sent to another system may still arrive there.
+    ///
+    /// To limit a method's concurrency across all instances, give all its jobs the same key, and
+    /// set `per_key`. Failing jobs can then hold up the others.
     #[allow(clippy::needless_pass_by_value, reason = "callers pass numbers and `format!`")]
     pub fn key(self, key: impl fmt::Display) -> Self {
         Self { key: Some(key.to_string()), ..self }

@@ -17,6 +17,11 @@ use crate::store::Store;
 /// A mistake in the expression or the zone fails with `Error::Invalid`, as does a name or key of
 /// more than 190 characters.
 ///
+/// Unlike `#[schedule]`, this schedule can pass arguments to the job. The same rules for time zones
+/// and missed ticks apply. For an expression that differs per environment, omit the attribute, and
+/// create the schedule in `main` from a setting. Every instance may do that. The schedule persists
+/// across restarts, so call `unschedule` to disable it.
+///
 /// ```
 /// # use doudou_jobs as jobs;
 /// # struct ChoresJobs;

@@ -27,6 +27,8 @@ pub struct Run {
 /// Delays and schedules follow its clock, which moves only with [`advance`](Self::advance). The time
 /// limit of an attempt and `now()` in SQL keep real time. Its methods panic if the database fails.
 ///
+/// To bypass the queue and its retries, call the method directly: `app.send_welcome(7).await`.
+///
 /// ```
 /// # use std::time::Duration;
 /// # use doudou_jobs as jobs;

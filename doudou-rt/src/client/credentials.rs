@@ -43,6 +43,9 @@ const DEFAULT_TOKEN_LIFETIME: Duration = Duration::from_secs(300);
 /// Clones share their token. [`scope`](Self::scope) and [`parameter`](Self::parameter) return
 /// credentials with a token of their own.
 ///
+/// The client of every service with `#[security(bearer)]` accepts these credentials. The calling
+/// service doesn't need the feature `jwt`, and the token doesn't have to be a JWT.
+///
 /// # Renewal
 ///
 /// - Concurrent calls share one request for the token. The provider gets at most one such request
@@ -114,6 +117,12 @@ impl ClientCredentials {
 
     /// Reads `OAUTH_PROVIDER`, `OAUTH_CLIENT_ID` and `OAUTH_CLIENT_SECRET` from the environment and
     /// the `.env` files. `OAUTH_CLIENT_SECRET_FILE` can name a file with the secret.
+    ///
+    /// | Variable | Default | Meaning |
+    /// |---|---|---|
+    /// | `OAUTH_PROVIDER` | required | The issuer URL of the provider that gives this service its tokens. |
+    /// | `OAUTH_CLIENT_ID` | required | The client id of this service at the provider. |
+    /// | `OAUTH_CLIENT_SECRET` | required | The client secret of this service at the provider. To read it from a file, put the path into `OAUTH_CLIENT_SECRET_FILE` instead. |
     ///
     /// # Errors
     ///

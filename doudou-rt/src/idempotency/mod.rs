@@ -9,6 +9,8 @@
 //! If the method rejected a request, a retry with the same key gets the same error. A retry with
 //! the header `Idempotent-Rerun-Refused: N` runs the method again, unless the rejected request had
 //! the same or a higher number `N`. The transactional outbox numbers its retries in this way.
+//!
+#![doc = include_str!("rules.md")]
 
 mod fingerprint;
 pub(crate) mod lasting;

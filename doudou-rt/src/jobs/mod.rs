@@ -22,8 +22,9 @@
 //! # }
 //! ```
 //!
-//! In the repository, `docs/guides/jobs.md` lists the guarantees, and `docs/reference/jobs.md` has
-//! the rules for retries, crashes and ordering.
+//! A *job* is one stored call of a method. An *attempt* is one run of a job. A *worker* is the part
+//! of a process that runs jobs. In the repository, `docs/guides/jobs.md` is the guide. The
+//! attribute `#[doudou_rt::jobs]` describes the methods and their options.
 //!
 //! # Enqueueing options
 //!
@@ -103,6 +104,8 @@
 //!   each topic, and the events of a deleted tenant. The latter have `erased` in the column `line`.
 //! - `doudou_subscriptions`, also in format version 1, has one row per subscription. `last_event`
 //!   is the id of the last event that it has received.
+//!
+#![doc = include_str!("jobs.md")]
 
 mod arguments;
 mod metrics;

@@ -36,6 +36,9 @@ impl GiveUp {
 /// An error with which a job chooses its next time. The attempt doesn't count, and leaves no error on
 /// record. Its transaction is rolled back, and a job with a key keeps its turn.
 ///
+/// Nothing limits how long or how often a job snoozes. So if the time comes from another system,
+/// cap it yourself.
+///
 /// It also counts as the source of another error.
 ///
 /// ```

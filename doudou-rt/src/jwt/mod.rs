@@ -76,7 +76,8 @@ use token::Token;
 ///
 /// All other checks, roles, scopes and hooks run for each request. After each fetch of a provider's
 /// keys, the signature is verified again. A withdrawn key therefore stops working as soon as it
-/// would without the cache.
+/// would without the cache. In the repository, `tests/benches/README.md` explains how to measure
+/// the cost of verification per request.
 ///
 /// # The keys of a provider
 ///
@@ -89,6 +90,11 @@ use token::Token;
 ///
 /// # ID tokens
 ///
+/// An ID token tells a front end who has signed in, and is not meant to give access to an API. It
+/// can have the same audience as an access token. If your provider's tokens aren't recognised as
+/// access tokens, set `JWT_ACCEPT_ID_TOKENS=on`. Logout tokens and refresh tokens are rejected even
+/// then.
+///
 /// Unless `JWT_ACCEPT_ID_TOKENS` is on, a provider's token must be recognisable as an access token.
 /// The first of these rules that applies decides:
 ///
@@ -98,6 +104,8 @@ use token::Token;
 ///   `client_id`, `gty`, `appid`, `azpacr` and `kubernetes.io`; or both `session_id` and `aal`; or
 ///   no `aud`. `client_id` doesn't count if `azp` is among the audiences and the token has
 ///   `auth_time`, `nonce` or `amr`, because some ID tokens look like that.
+///
+#[doc = include_str!("jwt.md")]
 #[doc(alias("OIDC", "OpenID Connect", "OAuth", "JWKS", "bearer token"))]
 pub struct Jwt<C> {
     shared: Arc<Shared>,
@@ -137,7 +145,27 @@ impl<C> Jwt<C> {
     /// - `JWT_PROVIDER` and `JWT_AUDIENCE`: the issuer URL of an OpenID Connect provider, and this
     ///   service's name there. Its keys are fetched in the background.
     ///
-    /// The manual's page on tokens lists all variables.
+    /// Setting a provider together with a secret or key is an error, so that a secret left over
+    /// from development can't be valid in production. To read the secret or key from a file, put
+    /// its path into `JWT_SECRET_FILE` or `JWT_KEY_FILE`.
+    ///
+    /// | Variable | Default | Meaning |
+    /// |---|---|---|
+    /// | `JWT_SECRET` | none | One or more secrets for HS256, separated by commas or line breaks. Each must have at least 32 bytes, and at least 8 different characters. |
+    /// | `JWT_KEY` | none | One or more private or public keys in PEM format, one after another. Supported are Ed25519, P-256, P-384, and RSA with at least 2048 bits (RS256). |
+    /// | `JWT_PROVIDER` | none | The issuer URLs of OpenID Connect providers, separated by commas. A trailing slash is optional. If a URL has a query string, it is sent with the request for the provider's metadata (its discovery document). An `https` URL needs the feature `client-tls`. |
+    /// | `JWT_KEYS_URL` | the `jwks_uri` in the provider's metadata | The URL of the provider's key set (JWKS). If you set it, the provider doesn't need to publish metadata. |
+    /// | `JWT_PROVIDER_TOKEN_FILE` | none | A file with a bearer token, for a provider that requires authentication for its metadata and keys. The file is read again for each fetch. The token is sent only to URLs with the same origin as `JWT_PROVIDER`. |
+    /// | `JWT_AUDIENCE` | for your own tokens, the name of the crate that defines the claims struct | Audience names, separated by commas. A token is accepted if its `aud` contains at least one of them. A token that the service issues contains all of them. |
+    /// | `JWT_AUDIENCE_CLAIM` | `aud` | The claim that is compared with `JWT_AUDIENCE`, for providers that don't use `aud`. If it is unset, a token with `token_use: "access"` and no `aud` is checked by its `client_id`, as Amazon Cognito needs. |
+    /// | `JWT_ISSUER` | the provider's URL; without a provider, the first audience | The required value of the claim `iss`. With a provider, you can list several values, separated by commas. The placeholder `{tenantid}` in a value is replaced by the token's claim `tid`. |
+    /// | `JWT_LIFETIME` | `1h` | Time after which an issued token expires. |
+    /// | `JWT_ROLES_CLAIM` | `roles,realm_access.roles` | The claims that contain the caller's roles. |
+    /// | `JWT_SCOPES_CLAIM` | `scope` and `scp`, which both count | The claims that may contain the caller's scopes. If you list several, only the first one that the token has is used. |
+    /// | `JWT_REFRESH` | `5m` | Interval at which the provider's keys are fetched again. |
+    /// | `JWT_ACCEPT_ID_TOKENS` | `off` | Accepts the provider's ID tokens in addition to its access tokens. |
+    /// | `JWT_DOC_CLIENT_ID` | none | The id of a public OAuth 2 client at the provider. The API documentation page uses it to sign users in. |
+    /// | `JWT_DOC_QUERY` | none | Additional parameters for that sign-in, written as a query string. By default, the page requests `openid` and the scopes of all methods; a `scope` parameter here replaces that list. |
     ///
     /// # Errors
     ///
@@ -169,6 +197,17 @@ impl<C> Jwt<C> {
     /// ```
     ///
     /// `JWT_LIFETIME`, `JWT_ROLES_CLAIM` and `JWT_SCOPES_CLAIM` apply.
+    ///
+    /// It ignores `JWT_SECRET`. To switch from a secret without logging users out, first deploy
+    /// `old.or(&new)`, and then `new.or(&old)`, where `old` uses the secret and `new` is from
+    /// `issued_by`.
+    ///
+    /// Without the `doudou` command, set these variables yourself:
+    ///
+    /// | Service key variable | Value |
+    /// |---|---|
+    /// | `JWT_SERVICE_KEY` | The service's own name and private key: `orders:KEY`. Set it for all services or for none, because the `doudou` commands provide no keys once it is set. |
+    /// | `JWT_SERVICE_PUBLIC_KEYS` | The names and public keys of all services: `orders:KEY,stock:KEY`. A name may appear with several keys. If a deployment profile sets this variable, the `doudou` commands add its entries to the keys that they manage. |
     ///
     /// # Errors
     ///
@@ -215,6 +254,9 @@ impl<C> Jwt<C> {
     ///
     /// Tokens without a purpose, and all tokens of a provider, have the purpose `"login"`. Pass
     /// that to read login tokens into a second claims type.
+    ///
+    /// A token with a purpose can be used any number of times until it expires. For a password
+    /// reset, use `Sessions::single_use` instead.
     ///
     /// ```
     /// # use doudou_rt::Jwt;
@@ -294,6 +336,10 @@ impl<C> Jwt<C> {
     ///
     /// To give one token a different lifetime, give `C` a field `exp` with the expiry time in
     /// seconds since 1970.
+    ///
+    /// The key determines the algorithm: `JWT_SECRET` selects HS256, and `JWT_KEY` an asymmetric
+    /// algorithm such as RS256, ES256 or `EdDSA`. Every token expires; for long-lived access, use an
+    /// API key of `logins::Sessions`.
     ///
     /// # Errors
     ///

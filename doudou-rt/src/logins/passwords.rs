@@ -52,6 +52,51 @@ struct PasswordSettings {
 /// let account: Account = passwords.verify(&call, NAME.eq("ada"), "correct-horse").await?;
 /// # Ok(()) }
 /// ```
+///
+/// # Brute-force protection
+///
+/// `verify` limits the rate of failed logins, instead of locking the account. It counts failures in
+/// the database, so the limits apply across all instances and survive restarts. An attempt over a
+/// limit gets a 429 with `Retry-After`, and the server doesn't hash its password.
+///
+/// | Failed logins are counted | Allowed without delay | Then one attempt per | The limit doesn't apply to |
+/// |---|---|---|---|
+/// | per account and IP address | 5 | 2 minutes | |
+/// | per IP address, over all accounts | 100 | 5 seconds | a known address |
+/// | per network, over all accounts | 500 | second | a known address |
+/// | per account, over all addresses | 20 | minute | a known address, and each network's reserved attempt |
+///
+/// - A *known address* is one from which the same account has logged in successfully within the
+///   last 90 days.
+/// - While an account is over its limit, every network still has one *reserved attempt* for it. If
+///   that attempt fails, the network gets its next one after 15 minutes. So an attacker can't lock
+///   the owner out: the correct password still works from any network that the attacker isn't
+///   using.
+/// - For IPv6, an "address" is a /64 prefix and a "network" is a /48. For IPv4, both mean the
+///   single address.
+/// - Login requests from a web page of another origin that `SESSION_ORIGINS` doesn't list are
+///   counted separately, as if they came from another address. So a malicious page in the owner's
+///   browser can't use up the owner's attempts.
+/// - Changing the password resets the account's failure counts and known addresses.
+/// - Attempts whose passwords are already being hashed aren't stopped. A limit can therefore be
+///   exceeded by at most one attempt per hashing thread.
+///
+/// Each failed login is logged at level info, with the IP address and a digest that identifies the
+/// account.
+///
+/// # Limits
+///
+/// Apart from the last of these limits, neither the timing nor the errors of `verify` reveal
+/// whether an account exists.
+///
+/// - **Shared IP addresses.** An attacker who has the same IP address as the account's owner can
+///   keep the owner's logins rate-limited. That happens behind a shared NAT, or behind a proxy that
+///   `GDD_TRUSTED_PROXIES` doesn't list.
+/// - **Unicode.** Passwords are compared byte by byte, without Unicode normalization.
+/// - **User enumeration.** If the column's collation ignores case or accents, `Ada` and `ada` share
+///   one failure count when that account exists, and have separate counts when it doesn't. An
+///   attacker can use this to learn whether a name exists. The timing also differs for an account
+///   whose hash has outdated parameters.
 #[non_exhaustive]
 #[doc(alias("argon2", "password hashing", "brute-force protection"))]
 pub struct Passwords<T, V = String> {
@@ -69,6 +114,13 @@ where
     String: Assign<V>,
 {
     /// Reads the `LOGIN_*` variables, which all have defaults. `column` holds the hashes.
+    ///
+    /// | Variable | Default | Meaning |
+    /// |---|---|---|
+    /// | `LOGIN_HASH_KIB` | `19456` | Memory for one Argon2id hash, in KiB. The value `8` makes tests fast, and logs a warning because it is too low for production. |
+    /// | `LOGIN_HASH_PASSES` | `2` | Number of Argon2id iterations over that memory. |
+    /// | `LOGIN_HASH_THREADS` | `2` | Maximum number of passwords that are hashed at the same time, which bounds their memory. Each thread keeps its `LOGIN_HASH_KIB` of memory allocated between hashes. |
+    /// | `LOGIN_MIN_LENGTH` | `8` | Minimum length of a new password, in characters. The maximum is always 1,024. |
     ///
     /// # Errors
     ///
@@ -146,6 +198,8 @@ where
     ///     .with_legacy_verifier(|password, hash| bcrypt::verify(password, hash).unwrap_or(false));
     /// # Ok(()) }
     /// ```
+    ///
+    /// An Argon2 hash has about 100 characters, so widen a `char(60)` column first.
     #[must_use]
     pub fn with_legacy_verifier(
         self,
@@ -178,8 +232,8 @@ where
     /// An unknown account costs one hash with the current parameters, and has the same limits and
     /// errors as a wrong password. An outdated hash takes as long as its own parameters require.
     ///
-    /// This method fails inside `Db::transaction`. It works in a method with `#[idempotency_key]`,
-    /// where a failed attempt counts although the method is rolled back.
+    /// Inside `Db::transaction`, this method fails with `db::Error::Outside`. It works in a method
+    /// with `#[idempotency_key]`, where a failed attempt counts although the method is rolled back.
     ///
     /// # Errors
     ///

@@ -263,7 +263,9 @@ pub trait Authenticate: Send + Sync + 'static {
     /// Adds a hook that runs after the credentials, roles and scopes are accepted. It returns the
     /// principal that methods get, or the error that refuses the caller.
     ///
-    /// Each request runs a clone of the closure.
+    /// Each request runs a clone of the closure. The hook works with `Jwt`, `Sessions` or any other
+    /// implementation. With `Sessions`, block an account in `with_check` instead, which also stops
+    /// its logins.
     ///
     /// ```
     /// use doudou_rt::{Authenticate, Error};

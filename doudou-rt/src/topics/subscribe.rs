@@ -40,6 +40,32 @@ use crate::{Error, EventStream, Problem, StreamError};
 /// # Ok(())
 /// # }
 /// ```
+///
+/// # Delivery
+///
+/// A subscription acts as a consumer group: its instances share the events, and every subscription
+/// with another name gets them too. Each event becomes a job with the event's key, and with the
+/// request id and trace of its publisher. The job acknowledges the event by returning `Ok`. If it
+/// fails permanently, the next job of its key runs.
+///
+/// One instance of the subscriber reads the stream. It enqueues the jobs and saves its position in
+/// the stream in one transaction.
+///
+/// A new subscription receives the events that are published after it first starts. That moment is
+/// only as exact as the clocks of the two databases agree. With `.from_oldest()`, it also receives
+/// all older events that are still stored.
+///
+/// # Monitoring
+///
+/// The page `/go-doudou/jobs` shows each subscription's lag, and its current problem if it has one.
+/// Set an alert for `subscription_lag_seconds` above 60. Values up to 10 are normal, even for an
+/// idle subscription.
+///
+/// | Problem | What the subscription does |
+/// |---|---|
+/// | The publisher is down. | It keeps reconnecting, and then continues where it stopped. |
+/// | An event can't be deserialised. | It stops until you deploy a version that can read the event. It never skips an event by itself. |
+/// | The events that it needs next have expired, or the publisher's database was restored from a backup. | It stops until you press "Skip the lost events" on the page. After a restore, it may then receive the events from just before the backup a second time. |
 pub fn subscribe<T, E, F, J>(
     name: &str,
     open: impl Fn(Option<String>) -> F + Send + Sync + 'static,

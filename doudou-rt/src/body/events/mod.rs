@@ -42,6 +42,8 @@ use std::time::Duration;
 /// # }
 /// # tokio::runtime::Runtime::new().unwrap().block_on(show());
 /// ```
+///
+#[doc = include_str!("stream.md")]
 #[doc(alias("SSE", "server-sent events"))]
 pub struct EventStream<T> {
     /// The remaining events; `None` after an error.

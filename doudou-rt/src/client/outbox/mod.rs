@@ -87,6 +87,28 @@ pub(super) struct Outbox {
 /// `.later` refuses a multipart form, a download, an event stream, a cookie, a header or path
 /// parameter named like a credential, and more than 1 MiB. It also refuses a client whose
 /// credentials were set after `outbox`. Make such a call from a job of your own.
+///
+/// An outbox call stores the HTTP method, the path, the arguments and an idempotency key, which all
+/// its retries use. The options of `jobs::Later` apply. If the caller has the feature `jobs`,
+/// `doudou link` can write the code for an outbox.
+///
+/// A generated mock must be wrapped in `outbox` too, and it rejects the same calls as the real
+/// client. Unlike a real service, the mock receives an outbox call at once, even if the transaction
+/// is rolled back later.
+///
+/// # Retries
+///
+/// | The attempt gets | What happens to the call |
+/// |---|---|
+/// | the method's result | The call is complete. The result is discarded. |
+/// | no response; a 401, 403, 408, 425, 429 or 5xx; or a 409 with `Retry-After` | It is retried, up to 100 attempts. The delay doubles from one second to one hour. A `Retry-After` header is honoured up to one hour. |
+/// | a 404 or 405, which may come from an instance that still runs an older version | It is retried, and fails permanently at the tenth such response. |
+/// | any other error | It fails permanently. |
+/// | a success status with an HTML page instead of the result, as from a proxy | It is retried, up to 100 attempts. |
+/// | a success status with any other body that can't be the result | If the method has `#[idempotency_key]`, the call is retried, up to 100 attempts. Otherwise it fails permanently, because the method may have run, and a retry would run it again. |
+///
+/// A call that has failed permanently stays on the job dashboard. Each process delivers up to 32
+/// calls of one outbox at a time.
 #[must_use = "the returned client stores calls, and `Server::jobs` runs the worker that delivers them"]
 pub fn outbox<C: From<Client> + Into<Client>>(name: &str, client: C) -> (C, Worker) {
     let client: Client = client.into();

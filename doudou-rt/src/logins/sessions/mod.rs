@@ -81,6 +81,8 @@ pub(super) struct SessionSettings {
 /// sessions.end_all(7).await?; // logs the account with this key out everywhere
 /// # Ok(()) }
 /// ```
+///
+#[doc = include_str!("sessions.md")]
 #[non_exhaustive]
 #[doc(alias("cookie", "CSRF", "refresh token"))]
 pub struct Sessions<T: Keyed> {
@@ -119,6 +121,14 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// `identify` returns the primary key and the password hash of an account. For an account
     /// without a password, it returns `""` as the hash. A password change ends all sessions of the
     /// account, including one whose login ran concurrently with the change.
+    ///
+    /// | Variable | Default | Meaning |
+    /// |---|---|---|
+    /// | `SESSION_ACCESS_LIFETIME` | `15m` | Time after which an access token expires. |
+    /// | `SESSION_IDLE_TIMEOUT` | 7 days | A session expires if it isn't refreshed for this long. |
+    /// | `SESSION_LIFETIME` | 30 days | A session expires this long after the login, even if it is refreshed regularly. |
+    /// | `SESSION_REFRESH_GRACE` | `30s` | Time after a refresh during which the previous refresh token is still accepted. `0s` turns this grace period off. |
+    /// | `SESSION_ORIGINS` | none | Other origins whose pages may send requests with the session cookies, separated by commas. |
     ///
     /// # Errors
     ///
@@ -200,6 +210,10 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     /// Sets the function that checks whether an account has a role, for `#[roles]`. By default, no
     /// account has a role.
+    ///
+    /// For a role hierarchy, let the function also return `true` for the roles that a higher role
+    /// includes. The function can't run queries. For dynamic permissions in other tables, load them
+    /// in a hook of `Authenticate::and_then`, and check them in the method.
     #[must_use]
     pub fn with_roles(self, has_role: fn(&T, &str) -> bool) -> Self {
         Self { has_role, ..self }

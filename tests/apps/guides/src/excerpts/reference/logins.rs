@@ -1,4 +1,4 @@
-//! The example of `reference/logins.md`.
+//! The example on hashing of `guides/accounts.md`.
 
 use doudou_rt::{Context, Result, db::Db, logins::Passwords};
 

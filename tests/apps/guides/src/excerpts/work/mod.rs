@@ -1,7 +1,8 @@
-//! Excerpts from the pages on jobs, events and logins.
+//! Excerpts from the pages on jobs, events, idempotency keys and webhooks.
 
+mod events;
 mod jobs;
-pub mod oidc_tables;
-mod tokens;
+pub mod refund_svc;
+mod webhooks;
 
-doudou_rt::include_tables!(mod dao, "oidc_tables");
+doudou_rt::include_service!(mod refund_api, "excerpts_work_refund_svc");

@@ -6,4 +6,5 @@ pub struct Account {
     pub id: u64,
     pub issuer: String,
     pub subject: String,
+    pub is_blocked: bool,
 }

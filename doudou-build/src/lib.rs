@@ -26,6 +26,8 @@ mod write;
 
 /// The language of `svc.rs`. Its reference is `docs/reference/service-language.md` in the
 /// repository, and [`ATTRIBUTES`] lists its attributes.
+///
+#[doc = include_str!("import.md")]
 pub mod language {}
 
 use std::path::Path;

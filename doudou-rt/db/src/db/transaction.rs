@@ -190,6 +190,17 @@ impl<S: Tenancy> Db<S> {
     /// .await?;
     /// # Ok(()) }
     /// ```
+    ///
+    /// # Unsupported features
+    ///
+    /// The ORM lacks the following features. Each entry says what to use instead.
+    ///
+    /// - **A unit of work, an identity map, dirty tracking, or turning autocommit off.** Each
+    ///   write runs at once. Group writes in a transaction.
+    /// - **A manual begin, commit or rollback; read-only and deferred transactions.** Use
+    ///   `db.transaction`, and return an error to roll back.
+    /// - **After-commit hooks, and testing whether a `Db` is in a transaction.** Nest calls of
+    ///   `db.transaction`, and put later work after the outermost call or in a job.
     pub async fn transaction<T, E, F>(&self, body: impl FnOnce(Self) -> F) -> Result<T, E>
     where
         F: Future<Output = Result<T, E>>,

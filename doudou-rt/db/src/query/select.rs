@@ -63,6 +63,24 @@ use crate::value::{Field, Read};
 /// - A subquery can't refer to the columns of the outer query. For a correlated subquery, use `has`
 ///   or `any`. A subquery also can't lock rows.
 /// - The `min` or `max` of an enum column can't be used in a comparison.
+///
+/// # Unsupported features
+///
+/// The ORM lacks the following features. Each entry says what to use instead.
+///
+/// - **Index hints and `EXPLAIN` on typed queries.** `query.to_sql(db.backend())?` returns the
+///   statement's `text`, with placeholders, and its `arguments`. Run your version as raw SQL.
+///   **The text lacks the table prefix and the tenant's condition**, so add those yourself.
+/// - **A struct, a map or a column name in a string as a filter.** Build conditions from the
+///   columns. For a name, `match` the string.
+/// - **Global scopes other than soft delete and the tenant.** Write a function that returns a
+///   condition.
+/// - **A join across two `Db`s.** Query each, and combine the rows in Rust.
+/// - **An insert or update from a map or JSON.** Deserialize into a struct of `Option`s, and pass
+///   each to `set_some`.
+/// - **Nested writes.** Insert the parent and then its children in one transaction.
+/// - **Methods for `FOR SHARE`, `NOWAIT` and PostgreSQL's `LOCK TABLE`.** Run raw SQL inside a
+///   transaction.
 #[must_use]
 pub struct Query<T, R = T>(pub(super) Select, Marker<(T, R)>);
 wrapper!(Query<T, R>);

@@ -8,6 +8,7 @@ pub mod conduit_svc;
 pub mod hidden_svc;
 pub mod http_tables;
 mod imported;
+mod introductions;
 pub mod json_svc;
 pub mod maps_svc;
 pub mod notes_svc;

@@ -12,6 +12,7 @@ use super::Selection;
   doudou crud Review                  from a struct in src/domain/
   doudou crud orders order_items      from tables of the service's database
   doudou crud users --local-time      beside GORM with loc=Local")]
+#[command(after_long_help = include_str!("help/crud.txt"))]
 pub(crate) struct Crud {
     /// Structs, or tables of the database that have no struct yet
     #[arg(required = true, value_name = "TABLE", value_delimiter = ',')]

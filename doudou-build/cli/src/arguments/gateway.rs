@@ -10,6 +10,7 @@ use clap::{Args, ValueEnum};
   doudou routes
   doudou routes --format typescript > web/src/api.ts
   doudou routes --format nginx --upstream stock=10.0.0.1:6061,10.0.0.2:6061")]
+#[command(after_long_help = include_str!("help/routes.txt"))]
 pub(crate) struct Routes {
     /// Format of the output
     #[arg(long, default_value = "table", ignore_case = true)]

@@ -10,6 +10,7 @@ use super::Selection;
 #[command(after_help = "Examples:
   doudou import api-docs.json --only orders
   doudou import api-docs.json --only getCart,addToCart")]
+#[command(after_long_help = include_str!("help/import.txt"))]
 pub(crate) struct Import {
     /// OpenAPI 3 or Swagger 2 document, as JSON or YAML; - reads the standard input
     pub(crate) file: PathBuf,

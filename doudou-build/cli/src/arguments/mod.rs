@@ -1,4 +1,7 @@
 //! The command line. The doc comments are the text of `--help`.
+//!
+//! The rules of each command are in `help/`, with one line per paragraph, which clap wraps. `-h`
+//! doesn't show them. In `--help`, the file replaces `after_help`, so it begins with the examples.
 
 pub(crate) mod crud;
 pub(crate) mod gateway;
@@ -20,6 +23,7 @@ use clap::{ArgAction, Args, Parser, Subcommand, ValueEnum};
   doudou push -r registry.example.com/team && doudou deploy
 
 Exit codes: 0 done; 1 a check found something; 2 an error")]
+#[command(after_long_help = include_str!("help/doudou.txt"))]
 pub(crate) struct Arguments {
     #[command(subcommand)]
     pub(crate) command: Command,
@@ -48,6 +52,7 @@ pub(crate) enum Command {
     #[command(after_help = "Examples:
   doudou status                           exit code 1 if there is a problem
   doudou status --url http://shop:6060    another cluster; export GDD_MANAGE_USER and _PASS")]
+    #[command(after_long_help = include_str!("help/status.txt"))]
     Status(Pages),
     /// Write alert rules for Prometheus and a dashboard for Grafana
     Monitoring(Monitoring),
@@ -73,9 +78,11 @@ pub(crate) enum Command {
   doudou seed                        gossip on port 56199, HTTP on port 56200
   GDD_MANAGE_ENABLE=on doudou seed   with the page /go-doudou/registry
   GDD_MEM_PORT=7946 doudou seed      another gossip port")]
+    #[command(after_long_help = include_str!("help/seed.txt"))]
     Seed,
     /// Check this machine and this project
     #[command(after_help = "Examples:\n  doudou doctor   exit code 1 if there is a problem")]
+    #[command(after_long_help = include_str!("help/doctor.txt"))]
     Doctor,
     /// Print a completion script for a shell
     #[command(after_help = "Examples:\n  source <(doudou completions bash)")]
@@ -85,6 +92,7 @@ pub(crate) enum Command {
     },
     /// The command lines of go-doudou
     #[command(subcommand, after_help = "Examples:\n  doudou svc http --handler -c go -o --doc")]
+    #[command(after_long_help = include_str!("help/svc.txt"))]
     Svc(Svc),
 }
 
@@ -107,6 +115,7 @@ pub(crate) struct Selection {
   doudou new petshop --from openapi.yaml --database mysql://user:password@localhost/pets
   doudou new shop --from api-docs.json --only orders --jackson datetime,long-as-string
   doudou new .          add the missing files to the current folder")]
+#[command(after_long_help = include_str!("help/new.txt"))]
 #[command(mut_group("Conventions", |group| group.requires("database")))]
 pub(crate) struct New {
     /// Folder to create; its name is the name of the package
@@ -144,6 +153,7 @@ pub(crate) struct New {
 #[derive(Args)]
 #[command(after_help = "Examples:
   doudou link orders stock     orders gets a client of stock, and a mock for its tests")]
+#[command(after_long_help = include_str!("help/link.txt"))]
 pub(crate) struct Link {
     /// Package that makes the calls
     pub(crate) caller: String,
@@ -159,6 +169,7 @@ pub(crate) struct Link {
   doudou source
   doudou source https://git.example.com/team/doudou#COMMIT
   doudou source ../doudou")]
+#[command(after_long_help = include_str!("help/source.txt"))]
 pub(crate) struct SourceArguments {
     /// Git repository or checkout of the doudou crates; without it, the current one is printed
     #[arg(value_name = "URL|PATH")]
@@ -169,6 +180,7 @@ pub(crate) struct SourceArguments {
 #[command(after_help = "Examples:
   doudou client openapi.json
   doudou client swagger.yaml --name docker --out crates/docker-client")]
+#[command(after_long_help = include_str!("help/client.txt"))]
 pub(crate) struct Client {
     /// OpenAPI 3 or Swagger 2 document, as JSON or YAML; - reads the standard input
     pub(crate) file: PathBuf,
@@ -198,6 +210,7 @@ pub(crate) struct Client {
   doudou run --port 7070 --release --features search
   doudou run --all         all services of the workspace, as one cluster
   doudou run --all --web http://localhost:5173 --client web/src/api.ts --replicas orders=2")]
+#[command(after_long_help = include_str!("help/run.txt"))]
 pub(crate) struct Run {
     #[command(flatten)]
     pub(crate) selection: Selection,
@@ -235,6 +248,7 @@ pub(crate) struct Run {
   doudou generate --doc openapi.json -c client
   doudou generate -c web/src/api.ts
   doudou generate --doc openapi.json --check     for CI")]
+#[command(after_long_help = include_str!("help/generate.txt"))]
 pub(crate) struct Generate {
     #[command(flatten)]
     pub(crate) selection: Selection,
@@ -264,6 +278,7 @@ pub(crate) struct Generate {
   doudou diff main                a branch and the working tree
   doudou diff --all main          all services of the workspace
   doudou diff old.json new.json   two documents")]
+#[command(after_long_help = include_str!("help/diff.txt"))]
 pub(crate) struct Diff {
     /// Git revision or OpenAPI document (JSON or YAML) that callers know
     #[arg(default_value = "HEAD")]
@@ -284,6 +299,7 @@ pub(crate) struct Diff {
 #[command(after_help = "Examples:
   doudou name -f src/svc.rs -o
   doudou name -f src/domain -s snake --overwrite")]
+#[command(after_long_help = include_str!("help/name.txt"))]
 pub(crate) struct Name {
     /// Rust file, or a folder of Rust files
     #[arg(short, long)]
@@ -380,6 +396,7 @@ pub(crate) struct HttpClient {
   doudou requests --status failed --json    for a script
   doudou requests ID                        what one request did, on every node
   doudou requests --url http://shop:6060    another service; export GDD_MANAGE_USER and _PASS")]
+#[command(after_long_help = include_str!("help/requests.txt"))]
 pub(crate) struct Requests {
     /// A request id; shows its waterfall instead of the list
     #[arg(conflicts_with_all = ["slow", "status", "route", "service", "tenant", "caller", "limit"])]

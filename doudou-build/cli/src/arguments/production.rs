@@ -68,6 +68,7 @@ pub(crate) struct Scope {
   doudou push -r registry.example.com/team
   doudou push --all -r registry.example.com/team --platform linux/arm64
   doudou push -r registry.example.com/team --pre shop- --ver 1.4.0")]
+#[command(after_long_help = include_str!("help/push.txt"))]
 pub(crate) struct Push {
     #[command(flatten)]
     pub(crate) scope: Scope,
@@ -114,6 +115,7 @@ pub(crate) struct Wait {
   doudou deploy --all --env staging
   doudou deploy --keep-image    only the settings and secrets of this checkout
   doudou deploy -k own.yaml --timeout 30m")]
+#[command(after_long_help = include_str!("help/deploy.txt"))]
 pub(crate) struct Deploy {
     #[command(flatten)]
     pub(crate) manifest: ManifestChoice,
@@ -131,6 +133,7 @@ pub(crate) struct Deploy {
 #[command(after_help = "Examples:
   doudou rollback
   doudou rollback --all    the services that the last deployment changed")]
+#[command(after_long_help = include_str!("help/rollback.txt"))]
 pub(crate) struct Rollback {
     #[command(flatten)]
     pub(crate) scope: Scope,
@@ -142,6 +145,7 @@ pub(crate) struct Rollback {
 #[command(after_help = "Examples:
   doudou shutdown
   doudou shutdown --all --env staging -y")]
+#[command(after_long_help = include_str!("help/shutdown.txt"))]
 pub(crate) struct Shutdown {
     #[command(flatten)]
     pub(crate) manifest: ManifestChoice,
@@ -154,6 +158,7 @@ pub(crate) struct Shutdown {
 #[command(after_help = "Examples:
   doudou manifests --all                  writes kubernetes/prod/NAME.yaml
   doudou manifests --all --env staging")]
+#[command(after_long_help = include_str!("help/manifests.txt"))]
 pub(crate) struct Manifests {
     #[command(flatten)]
     pub(crate) scope: Scope,
@@ -163,6 +168,7 @@ pub(crate) struct Manifests {
 #[command(after_help = "Examples:
   doudou compose && doudou push --all && docker compose up
   doudou compose --env prod")]
+#[command(after_long_help = include_str!("help/compose.txt"))]
 pub(crate) struct Compose {
     /// Container of the front end, which gets the requests that match no public route
     #[arg(long, value_name = "URL")]

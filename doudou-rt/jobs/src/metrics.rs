@@ -1,4 +1,12 @@
 //! The Prometheus metrics of the attempts in this process.
+//!
+//! `docs/reference/metrics.md` shows this table.
+//!
+//! | Metric | Type | Labels | Meaning |
+//! |---|---|---|---|
+//! | `job_attempts_total` | counter | `kind`, `outcome` | Attempts that this process has run, by outcome: `done`, `retry`, `snoozed` or `failed` (no more retries follow). |
+//! | `job_attempt_seconds` | histogram | `kind` | Duration of attempts. |
+//! | `job_wait_seconds` | histogram | `kind` | Time from when a job becomes due until its attempt starts. |
 
 use std::sync::LazyLock;
 

@@ -1,6 +1,20 @@
 //! Prometheus metrics of clients.
 //!
 //! Clients are independent of servers, so the metrics are process-wide.
+//!
+//! `docs/reference/metrics.md` shows this table.
+//!
+//! | Metric | Type | Labels | Meaning |
+//! |---|---|---|---|
+//! | `gdd_client_requests_total` | counter | `service`, `outcome` | Calls, each counted once however often it was retried. The outcome is `success`, `refused` (an error status below 500), `failed` (a 5xx status), `broken` (no complete response), `timeout`, `no_node` (no endpoint is known), `busy` (a concurrency limit was reached) or `given_up` (the caller cancelled). |
+//! | `gdd_client_attempts_total` | counter | `service`, `outcome` | Single attempts, including retries. The outcome is `answered`, `failed`, `broken`, `timeout`, `unreachable`, `untouched` (the node didn't process the request), `no_route` (its router answered 404 or 405) or `given_up`. |
+//! | `gdd_client_request_seconds` | histogram | `service` | Duration of calls, including retries. |
+//! | `gdd_client_in_flight` | gauge | `service` | Calls in progress. |
+//! | `gdd_client_retries_total` | counter | `service` | Retried attempts. |
+//! | `gdd_client_hedges_total` | counter | `service` | Hedged requests. |
+//! | `gdd_client_budget_exhausted_total` | counter | `service` | Retries and hedged requests that were not sent because the retry budget was used up. |
+//! | `gdd_client_nodes` | gauge | `service` | Known nodes. |
+//! | `gdd_client_ejected_nodes` | gauge | `service` | Nodes that the circuit breaker has currently ejected after failures. |
 
 use std::collections::HashSet;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};

@@ -1,4 +1,14 @@
 //! The Prometheus metrics of jobs.
+//!
+//! `docs/reference/metrics.md` shows this table.
+//!
+//! | Metric | Type | Labels | Meaning |
+//! |---|---|---|---|
+//! | `job_oldest_due_seconds` | gauge | `kind` | How long the oldest due job has been waiting to start. **Alert on it**: it grows with a backlog, and also if no running version of the service knows this kind of job. Jobs that only wait for earlier jobs with the same key are not counted, unless no job of that kind is running or ready to start. |
+//! | `subscription_lag_seconds` | gauge | `name` | How far a subscription is behind its topic: all events older than this many seconds have been stored as jobs. A healthy subscription without new events shows up to 10. **Alert on it.** |
+//! | `job_oldest_retried_seconds` | gauge | `kind` | The age of the oldest job that is still being retried, counted from its first failed attempt. **Alert on it**: it grows while a service that the job calls is down. |
+//! | `job_stored` | gauge | `kind`, `state` | The number of jobs in the database, by state: `due`, `delayed`, `running` or `failed`. A job that waits for its next retry is `delayed`. If the table is empty, a process without a worker reports zeros with an empty `kind`. |
+//! | `job_workers` | gauge | | The number of workers in this process, one per pool. It is absent if there is none. |
 
 use std::time::Duration;
 

@@ -1,4 +1,16 @@
 //! Prometheus metrics for requests, connections and the process.
+//!
+//! `docs/reference/metrics.md` shows this table.
+//!
+//! | Metric | Type | Labels | Meaning |
+//! |---|---|---|---|
+//! | `response_status` | counter | `status` | Responses by HTTP status code. **Use this metric for the error rate.** |
+//! | `http_requests_total` | counter | `path`, `method` | Requests that got a response. `path` is the route's pattern, such as `/books/{id}`, so the number of series (the cardinality) stays fixed. For a request that matches no route, `path` is `unmatched` and `method` is `any`. |
+//! | `http_requests_failed_total` | counter | `path`, `method`, `status` | Requests that got a 429 or a 5xx status, without those for the management pages. |
+//! | `http_response_time_seconds` | histogram | `path`, `method` | Latency, from the arrival of the request headers until the response headers are ready. `GDD_METRICS_BUCKETS` sets the buckets. |
+//! | `http_requests_overloaded_total` | counter | `path`, `method`, `resource`, `outcome` | Requests affected by an overload. `outcome` is `shed` (rejected) or `delayed`. `resource` names the bottleneck: `pool` (the connection pool), `writer` (SQLite's single writer), `cpu`, `callee` (a service that this one calls), `login` (logging in to the database has stalled) or `database` (the database is unreachable). |
+//! | `http_connections_open` | gauge | | Open connections. |
+//! | `go_doudou_app_info` | gauge | `service`, `version`, `doudou_version`, `rust_version` | The value is always 1. |
 
 mod process;
 mod reading;

@@ -1,6 +1,16 @@
 //! The standard Prometheus process metrics, read from `/proc` on Linux.
 //!
 //! The `prometheus` crate's own collector is not used: it truncates CPU time to whole seconds.
+//!
+//! `docs/reference/metrics.md` shows this table.
+//!
+//! | Metric | Type | Meaning |
+//! |---|---|---|
+//! | `process_cpu_seconds_total` | counter | User and system CPU time. |
+//! | `process_resident_memory_bytes`, `process_virtual_memory_bytes` | gauge | Resident and virtual memory, in bytes. |
+//! | `process_threads` | gauge | Threads. |
+//! | `process_open_fds`, `process_max_fds` | gauge | Open file descriptors, and their limit. |
+//! | `process_start_time_seconds` | gauge | Unix time at which the process started. |
 
 use std::fs;
 use std::time::UNIX_EPOCH;

@@ -1,4 +1,10 @@
 //! Counts the failures of providers, and lists their outages for the overview.
+//!
+//! `docs/reference/metrics.md` shows this table.
+//!
+//! | Metric | Type | Labels | Meaning |
+//! |---|---|---|---|
+//! | `gdd_discover_failures_total` | counter | `provider`, `failure` | Failures of service discovery through DNS or a registry. `failure` names the operation that failed. |
 
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
 use std::time::Duration;

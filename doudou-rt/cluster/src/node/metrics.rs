@@ -1,4 +1,31 @@
 //! Prometheus metrics of a node.
+//!
+//! `docs/reference/metrics.md` shows this table.
+//!
+//! | Metric | Type | Labels | Meaning |
+//! |---|---|---|---|
+//! | `gdd_mem_members` | gauge | `state` | The number of members in each state, as this node sees them, including itself. |
+//! | `gdd_mem_view_hash` | gauge | | A hash of this node's member list. Nodes that agree on the members have the same value. |
+//! | `gdd_mem_probe_total` | counter | `result` | Failure detection probes of other nodes, by result: `ack` (a direct reply), `indirect` (a reply through another node), `tcp` (a reply only over TCP) or `fail`. Many `tcp` results suggest that a firewall blocks UDP. |
+//! | `gdd_mem_rejected_total` | counter | `reason` | Rejected gossip messages, by reason: `protocol`, `version`, `auth` (a wrong key), `label` (another cluster name), `decode`, `size`, `cidr` (an address outside the allowed networks) or `full` (too many members). |
+//! | `gdd_mem_health_score` | gauge | | 0 on a healthy node. It rises, up to 8, while the probes that this node sends fail. |
+//! | `gdd_mem_suspicions_total` | counter | | Members that came under suspicion. |
+//! | `gdd_mem_false_suspicions_total` | counter | | Suspected members that responded before they would have been declared dead. |
+//! | `gdd_mem_deaths_total` | counter | | Members that were declared dead. |
+//! | `gdd_mem_rejoins_total` | counter | | Times that this node joined again. |
+//! | `gdd_mem_name_conflicts_total` | counter | | Name conflicts between live nodes. |
+//! | `gdd_mem_push_pull_total` | counter | `result` | Full state syncs: `ok` or `fail`. |
+//! | `gdd_mem_last_sync_timestamp` | gauge | | Unix time of the last successful sync. |
+//! | `gdd_mem_exchange_seconds` | histogram | | Duration of successful TCP exchanges. |
+//! | `gdd_mem_backlog` | gauge | `kind` | Updates that are waiting to be gossiped: `member` (membership changes) or `meta` (node records). |
+//! | `gdd_mem_meta_pending` | gauge | | Node records (the metadata of other nodes) that this node has yet to fetch. |
+//! | `gdd_mem_meta_pulled_total` | counter | | Node records that were fetched over TCP. |
+//! | `gdd_mem_meta_refused_total` | counter | | Invalid node records that were received. |
+//! | `gdd_mem_udp_packets_total` | counter | `dir` | Datagrams: `in`, `out` or `unsent`. |
+//! | `gdd_mem_udp_bytes_total` | counter | `dir` | Bytes of datagrams: `in` or `out`. |
+//! | `gdd_mem_tcp_frames_total` | counter | `dir` | Frames over TCP: `in` or `out`. |
+//! | `gdd_mem_tcp_bytes_total` | counter | `dir` | Bytes of the frames over TCP. |
+//! | `gdd_mem_streams_refused_total` | counter | `reason` | Rejected TCP connections: `cidr`, `crowd` (too many), `frame` or `slow`. |
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;

@@ -1,4 +1,16 @@
 //! The Prometheus metrics of all pools of the process.
+//!
+//! `docs/reference/metrics.md` shows this table.
+//!
+//! | Metric | Type | Labels | Meaning |
+//! |---|---|---|---|
+//! | `db_statement_seconds` | histogram | `table`, `operation` | Duration of statements. |
+//! | `db_statement_errors_total` | counter | `table`, `operation` | Failed statements. |
+//! | `db_pool_wait_seconds` | histogram | | Time spent waiting for a connection from the pool. On SQLite, it also covers the wait for other writers to finish. |
+//! | `db_batch_reads` | histogram | | The number of reads that one round trip serves while reads are batched. |
+//! | `db_pool_connections` | gauge | `state` | Open connections: `idle` or `busy`. |
+//! | `db_pools_full` | gauge | | Exhausted pools: all their connections are in use, or operations are waiting for one. |
+//! | `db_table_changes` | gauge | `service`, `state` | The number of unfinished schema migrations. `state` is `postponed`, `left` (you must apply them yourself) or `failed` (1 if the last sync failed). |
 
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 mod replicas;

@@ -1,4 +1,12 @@
 //! The metrics of read replicas.
+//!
+//! `docs/reference/metrics.md` shows this table.
+//!
+//! | Metric | Type | Labels | Meaning |
+//! |---|---|---|---|
+//! | `db_replica_lag_seconds` | gauge | `server` | Replication lag: the time since the primary was first seen with a commit that this read replica lacks. It also grows while the replica is unreachable. |
+//! | `db_replica_usable` | gauge | `server` | 1 if the read replica is reachable and within `DB_REPLICA_MAX_LAG`, otherwise 0. |
+//! | `db_replica_reads_total` | counter | `server` | The reads of `db.replica()` that each replica has served. The server `primary` counts those that fell back. |
 
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 

@@ -1,4 +1,10 @@
 //! The shared buckets of one quota, and the health of their database.
+//!
+//! `docs/reference/metrics.md` shows this table.
+//!
+//! | Metric | Type | Labels | Meaning |
+//! |---|---|---|---|
+//! | `quota_fallback_requests_total` | counter | `quota` | Requests that a quota has admitted without its database. While it grows, each instance allows the whole rate. |
 
 use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Duration;

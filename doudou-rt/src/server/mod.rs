@@ -390,6 +390,8 @@ impl<S> Server<S> {
 
     /// Sets whether the server records its recent requests and jobs for `/go-doudou/requests`.
     /// Overrides `GDD_RECORD`.
+    ///
+    #[doc = include_str!("record.md")]
     #[must_use]
     pub fn record(mut self, record: bool) -> Self {
         self.options.overrides.set_switch(&variables::RECORD, record);

@@ -1,3 +1,4 @@
 //! Excerpts from the pages on running services.
 
+mod monitoring;
 mod registries;

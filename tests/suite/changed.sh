@@ -25,7 +25,8 @@ tests/orm/* tests/distributed/*: orm orm-sqlx distributed timed
 tests/http/* example-svc/*: contract processes command typescript documents clients schemathesis import doc timed
 tests/apps/*: apps tokens typescript runtime timed
 tests/projects/*: packages growth
-tests/core/* ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md RELEASING.md:
+tests/tools/site/* book.toml: site
+tests/core/* ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md RELEASING.md UPGRADING.md:
 docs/* README*.md: doc site apps tokens command packages typescript deploy grpc migrations orm distributed runtime contract processes
 .github/*: workflows
 '

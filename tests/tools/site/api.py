@@ -36,8 +36,14 @@ def api_path(rustdoc: Path, source: str, name: str, member: str) -> str:
     pages = [page for page, text in texts.items() if page.parts[0] == crate and "http-equiv" not in text]
     if not pages:
         return f"{crate}/{name}"
-    # Of two items with one name, take the one whose module is in the path of the source.
-    page = min(pages, key=lambda page: (f"/{page.parent.name}" not in source, len(page.parts), page))
+
+    def rank(page: Path) -> tuple:
+        """Of two items with one name, prefers the one that has the member, and fits the source."""
+        lacks_member = not re.search(f'id="(method\\.)?{member}"', texts[page])
+        is_other_kind = page.name.startswith(("derive.", "attr.")) != ("/macros/" in source)
+        return lacks_member, is_other_kind, f"/{page.parent.name}" not in source, len(page.parts), page
+
+    page = min(pages, key=rank)
     is_method = f'id="method.{member}"' in texts[page]
     return f"{page}#{'method.' * is_method}{member}".rstrip("#")
 

@@ -30,7 +30,7 @@ fn group(name: &str) -> &'static str {
 fn the_tables_of_settings_match_the_code() {
     let path = format!("{DOCS}/reference/settings.md");
     let page = fs::read_to_string(&path).unwrap();
-    let mut expected = page.split_inclusive("-->\n").next().unwrap().to_owned();
+    let mut expected = page.split_inclusive("manual -->\n").next().unwrap().to_owned();
     for (heading, _) in GROUPS {
         expected += &format!("\n## {heading}\n\n");
         expected += "| Variable | Default | Meaning | Accepts |\n|---|---|---|---|\n";

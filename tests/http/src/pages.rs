@@ -27,11 +27,7 @@ mod guides_web {}
 mod reference_build_script {}
 #[doc = include_str!("../../../docs/reference/clients.md")]
 mod reference_clients {}
-#[doc = include_str!("../../../docs/reference/cluster.md")]
-mod reference_cluster {}
 #[doc = include_str!("../../../docs/reference/limits.md")]
 mod reference_limits {}
 #[doc = include_str!("../../../docs/reference/server.md")]
 mod reference_server {}
-#[doc = include_str!("../../../docs/reference/settings.md")]
-mod reference_settings {}

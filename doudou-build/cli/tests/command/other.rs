@@ -5,23 +5,45 @@ use std::net::TcpListener;
 
 use crate::support::{Folder, assert_has, free_ports, get, repository, wait_until};
 
+/// Returns the names of the commands that a help text lists.
+fn commands_of(help: &str) -> Vec<&str> {
+    let list = help.split_once("Commands:\n").unwrap().1.split("\n\n").next().unwrap();
+    let first_lines = list.lines().filter(|line| !line.starts_with("   "));
+    let names = first_lines.filter_map(|line| line.split_whitespace().next());
+    names.filter(|name| *name != "help").collect()
+}
+
 #[test]
-fn every_command_has_examples_and_every_option_is_documented() {
+fn every_command_has_examples_and_the_manual_has_its_help() {
     let folder = Folder::empty();
-    let read = |page| fs::read_to_string(repository().join("docs/reference").join(page)).unwrap();
-    let page = read("command.md") + &read("deployment.md");
-    let overview = folder.run(0, "doudou --help");
-    let commands = overview
-        .split("Commands:\n")
-        .nth(1)
-        .unwrap()
-        .lines()
-        .map_while(|line| line.split_whitespace().next());
-    for command in commands.filter(|command| !["ddl", "help"].contains(command)) {
-        let help = folder.run(0, &format!("doudou {command} --help"));
-        let options = help.split_once("Examples:").unwrap().0.split([' ', ',', '\n', '`']);
-        assert_has(&page, &options.filter(|word| word.starts_with("--")).collect::<Vec<_>>());
+    let help = |command: &str| folder.run(0, &format!("doudou {command} --help"));
+    let mut commands = vec![String::new()];
+    for command in commands_of(&help("")) {
+        // The long help has its own copy of the examples.
+        let short = folder.run(0, &format!("doudou {command} -h"));
+        let examples = short.split_once("Examples:").unwrap().1.split("\n\n").next().unwrap();
+        assert_has(&help(command), &[examples.trim_end()]);
+        commands.push(command.to_owned());
     }
+    commands.extend(commands_of(&help("ddl")).iter().map(|command| format!("ddl {command}")));
+    commands.sort();
+
+    let mut generated = String::new();
+    for command in commands {
+        let text = help(&command);
+        let lines: Vec<_> = text.lines().map(str::trim_end).collect();
+        let title = format!("doudou {command}");
+        generated += &format!("\n### `{}`\n\n```help\n{}\n```\n", title.trim(), lines.join("\n"));
+    }
+    let path = repository().join("docs/reference/command.md");
+    let page = fs::read_to_string(&path).unwrap();
+    let handwritten = page.split_once("<!-- commands:").unwrap().0;
+    let expected = format!("{handwritten}<!-- commands: -->\n{generated}\n<!-- /commands -->\n");
+    if page != expected {
+        assert!(std::env::var_os("DOUDOU_BLESS").is_some(), "DOUDOU_BLESS=1 writes the commands");
+        fs::write(path, expected).unwrap();
+    }
+
     folder.expect(0, "doudou -v", &[env!("CARGO_PKG_VERSION")]);
     folder.expect(0, "doudou completions bash", &["--k8sfile"]);
     folder.expect(2, "doudou run", &["doudou new NAME"]);

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use regex::Regex;
+
 use crate::repository::{files, read, root};
 
 /// Returns the anchor that GitHub gives a heading.
@@ -81,16 +83,28 @@ fn the_links_of_the_manual_work_in_the_book() {
 }
 
 #[test]
-fn the_index_and_the_summary_list_every_page() {
+fn the_summary_lists_every_page() {
     let docs = root().join("docs");
-    for list in ["README.md", "SUMMARY.md"] {
-        let links = links(docs.join(list));
-        for page in files(&docs, "md") {
-            let page = page.strip_prefix(&docs).unwrap().to_str().unwrap().to_owned();
-            let is_list = ["README.md", "SUMMARY.md"].contains(&&*page);
-            assert!(is_list || links.contains(&page), "docs/{list} lacks {page}");
-        }
+    let links = links(docs.join("SUMMARY.md"));
+    for page in files(&docs, "md") {
+        let page = page.strip_prefix(&docs).unwrap().to_str().unwrap().to_owned();
+        assert!(page == "SUMMARY.md" || links.contains(&page), "docs/SUMMARY.md lacks {page}");
     }
+}
+
+#[test]
+fn the_site_redirects_each_page_that_has_moved() {
+    let mut expected = Vec::new();
+    for row in read("docs/reference/README.md").lines().filter_map(|row| row.strip_prefix("| `")) {
+        let (old, rest) = row.split_once(".md`").unwrap();
+        // A page that has left the manual leads to the table itself.
+        let new =
+            rest.split_once("](").map_or("index", |(_, link)| link.trim_end_matches(".md) |"));
+        expected.push(format!(r#""/reference/{old}.html" = "{new}.html""#));
+    }
+    let book = read("book.toml");
+    let redirects = book.split_once("[output.html.redirect]\n").unwrap().1;
+    assert_eq!(redirects.lines().collect::<Vec<_>>(), expected);
 }
 
 #[test]
@@ -164,11 +178,11 @@ fn the_reference_lists_exactly_the_metrics_of_the_code() {
 }
 
 #[test]
-fn the_reference_lists_every_setting_of_the_database() {
+fn the_reference_lists_every_setting_of_the_database_and_of_logins() {
     let mut names = literals("doudou-ddl/connect/src", |_| true);
-    names.retain(|name| {
-        (name.starts_with("DB_") || name == "DATABASE_URL") && !name.contains([' ', ':'])
-    });
+    names.extend(literals("doudou-rt/src", |path| !path.contains("config/unknown")));
+    let variable = Regex::new("^(DATABASE|DB|JWT|LOGIN|OAUTH|SESSION)_[A-Z_]*[A-Z]$").unwrap();
+    names.retain(|name| variable.is_match(name));
     let listed = listed("docs/reference/settings.md");
     let missing: Vec<_> = names.difference(&listed).collect();
     assert!(!names.is_empty() && missing.is_empty(), "{missing:?}");

@@ -1,11 +1,13 @@
 //! Checks of the repository itself: its documentation and its module structure.
 
 mod assistants;
+mod budgets;
 mod builds;
 mod cluster;
 mod databases;
 mod dependencies;
 mod docs;
+mod generated;
 mod modules;
 mod profiles;
 mod source;

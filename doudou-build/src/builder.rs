@@ -120,6 +120,8 @@ impl Builder {
     /// and required fields. With `#[errors(T)]`, all other errors have no `code`, and `body` is the
     /// `T`, or `undefined` if the response isn't one. The `fields` of an `ApiError` are filled only
     /// from problem details.
+    ///
+    #[doc = include_str!("typescript.md")]
     pub fn typescript(mut self, path: impl Into<PathBuf>) -> Self {
         self.settings.typescript = Some(path.into());
         self
@@ -135,6 +137,8 @@ impl Builder {
     /// The folders below `proto` give the package of a new file: `users.v1`. Commit the file, because
     /// it keeps the numbers of the fields. The build fails if it is missing, if a field gets an
     /// incompatible type, or if a method without `#[grpc(skip)]` can't be mapped.
+    ///
+    #[doc = include_str!("proto.md")]
     pub fn proto(mut self, path: impl Into<PathBuf>) -> Self {
         self.settings.proto = Some(path.into());
         self
@@ -180,6 +184,8 @@ impl Builder {
     /// `Decimal`, and an object that matches two untagged variants. schemathesis can report such
     /// requests, and it applies an event's schema to the whole event.
     /// `tests/tools/schemathesis/check.py` translates `u64` and events for it.
+    ///
+    #[doc = include_str!("generators.md")]
     pub fn openapi(mut self, yes: bool) -> Self {
         self.settings.products.openapi = yes;
         self

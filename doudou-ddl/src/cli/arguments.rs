@@ -221,6 +221,20 @@ pub(crate) enum Command {
         zone: bool,
     },
     /// Make the database accept only saved plans.
+    ///
+    /// A protected database refuses every change of a table that isn't in a saved plan, with any
+    /// profile, prefix or PostgreSQL schema. A service acts as with DB_SYNC=check, whatever that
+    /// variable says. In production, it still records its version and runs its `once` steps; a
+    /// development run does neither.
+    ///
+    /// The command also begins the history and the records. It records the indexes that the structs
+    /// have today, in the tables with the service's DB_PREFIX. If only your deployment sets that
+    /// variable, pass --pre=PREFIX. If the command finds no structs, dropping their indexes needs
+    /// --allow-drop too.
+    ///
+    /// The mark is the empty table doudou_protection. It reaches the replicas and comes with a
+    /// dump, and only an account that may drop it can lift the protection. On MySQL and MariaDB, an
+    /// account without any privilege on that table can't see the mark.
     #[command(after_long_help = long_help!("  doudou-ddl --env prod protect"))]
     Protect,
     /// Lift that protection, as on a restored dump.
@@ -250,10 +264,46 @@ pub(crate) struct Sync {
     pub(crate) allow_drop: Option<Vec<String>>,
 
     /// Apply the plan that `plan --out` has saved, or refuse if its tables or the structs have changed.
+    ///
+    /// The command runs no SQL from the file. It plans again, with all the checks of an ordinary
+    /// sync, and compares the result with the file. In the difference that it shows, `-` marks the
+    /// saved state and `+` the present state. Drift in other tables is reported, and isn't
+    /// corrected.
+    ///
+    /// The plan is outdated if the statements differ, if more values would be truncated or
+    /// converted, if a dropped table or column is no longer empty, if the history shows that a drop
+    /// of the plan has run already, or if the table prefix or the time zone differs. It is also
+    /// outdated if a statement would block requests, or scan or copy its table, although the plan
+    /// said otherwise. On a table of up to 10,000 rows, an estimate must be right only about
+    /// blocked writes.
+    ///
+    /// A run that stopped between two independent statements continues on any machine, unless the
+    /// remaining tables have changed meanwhile. After an interrupted backfill or index build, it
+    /// needs the file FILE.progress.
+    ///
+    /// The statements after a backfill are a forecast, and may be grouped differently when they
+    /// run. So may the rest of an interrupted run. They change only the objects that the plan
+    /// lists.
+    ///
+    /// A checksum detects an edited file, but ignores line ends and the encoding. Anyone who can
+    /// change the file can recompute the checksum.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["reverse", "algorithm", "lock"])]
     pub(crate) plan: Option<PathBuf>,
     /// With --plan: also accept another database than the plan was saved for, such as production
     /// after a rehearsal on staging, if the affected tables are equal.
+    ///
+    /// A plan that was saved on staging is refused if production would lose more than the reviewer
+    /// saw: a column that was empty on staging is not dropped where it has values.
+    ///
+    /// The server is asked for its identity, so the address doesn't matter. Another host name or a
+    /// socket for the same server is accepted, and the same tunnel port to another server is
+    /// noticed. A replica is another server, also after a failover. The exception is another node
+    /// of the same Galera cluster or MySQL group, if the address is the same.
+    ///
+    /// MySQL and MariaDB are recognised by their ids, host name, port and data directory.
+    /// PostgreSQL is recognised by its system identifier, timeline and port, and under another
+    /// address also by the time of its start. So a copy of a whole server is mistaken for the
+    /// original if it has the same settings and, on PostgreSQL, the same address.
     #[arg(long, requires = "plan")]
     pub(crate) any_database: bool,
     /// Allow truncating, rounding or replacing the values that the plan counts, including NULLs
@@ -336,6 +386,25 @@ impl Sync {
 #[derive(Debug, Args)]
 pub(crate) struct Plan {
     /// Output format.
+    ///
+    /// A plan begins with an overview, which includes the steps after a backfill. A heading without
+    /// items is left out. The last line counts the tables to create and to change, and every object
+    /// to drop. `markdown` has the same overview, every other change and the postponed changes, and
+    /// no values from the rows. With a read-only account, warnings say that the costs are
+    /// estimates, and that triggers and views are checked only when the plan is applied.
+    ///
+    /// `sql` writes what `sync --allow-drop --allow-data-loss` would do. The script sets a lock
+    /// timeout, and writes no history. In a database with another name it stops, or only warns
+    /// without the edition; SQLite has no such name.
+    ///
+    /// If `sync` would refuse the plan even with both flags, the script has only comments,
+    /// beginning with the reasons, and the exit code is 1. If the plan needs a backfill, a trigger
+    /// or a view, the script has only comments for review, and the exit code is 0. It then shows
+    /// the later changes of a table as one step, although they may run as several.
+    ///
+    /// On SQLite, a script that rebuilds a table changes nothing if the table, its indexes or its
+    /// triggers have changed since. A script that converts to Uuid needs sqlite3 3.41 or later. A
+    /// script doesn't check whether rows lose their parent when a referenced key is converted.
     #[arg(long, default_value = "text")]
     pub(crate) format: PlanFormat,
     /// Write the plan to this file. In the text format, `sync --plan` can apply it.
@@ -431,6 +500,11 @@ pub(crate) enum PlanFormat {
 #[derive(Debug, Args)]
 pub(crate) struct Inspect {
     /// Output format.
+    ///
+    /// Git hosts render `mermaid` in a code block with that language. Mermaid stops at 50,000
+    /// characters, so a large schema needs --tables. If more than eight tables would stand side by
+    /// side, they are drawn one below the other. Types appear without their length. If Mermaid
+    /// can't spell the name of a column, the exact name follows as a comment.
     #[arg(long, default_value = "sql")]
     pub(crate) format: SchemaFormat,
     /// With --format mermaid: draw only these tables. `*` stands for any text.

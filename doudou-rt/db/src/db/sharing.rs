@@ -233,6 +233,8 @@ impl Db {
             WaitOutcome::Answered(rows) => return Ok(rows),
             WaitOutcome::Alone(connection) => connection,
         };
+        // This tells a slow batch that the read no longer waits for it.
+        waiting.entry.answer.close();
 
         // Boxed, because most reads of a lane never need it.
         Box::pin(async {

@@ -16,6 +16,7 @@ use doudou_test_support::mysql_server::{Database, TestServer, servers};
 use doudou_test_tables::dao::{self, team};
 use doudou_test_tables::domain::{Team, User};
 use futures_util::future::join_all;
+use sqlx::{Connection as _, Executor as _, MySqlConnection};
 
 use crate::recording::recorded;
 use crate::{named, start};
@@ -239,5 +240,30 @@ async fn batching_begins_and_resumes_in_a_pool_that_stays_busy() {
         }
         let (reads, trips) = batch_metric();
         assert!(reads >= trips as f64 + 3000.0);
+    }
+}
+
+/// A batch ends by itself after a second, so only the time shows that it was cancelled.
+#[tokio::test]
+async fn timed_a_slow_batch_gives_way_to_its_repeated_reads() {
+    for server in servers() {
+        let Teams { counter, database, .. } = &Teams::on(server).await;
+        let db = &start(&counter.url, &[("DB_POOL_SIZE", "3")]).await.unwrap();
+        until_shared(counter, async || read_many(db).await).await;
+        let mut locker = MySqlConnection::connect(&database.url).await.unwrap();
+        locker.execute("LOCK TABLES team WRITE").await.unwrap();
+
+        let taken = join_all((0..3).map(async |_| db.connection().await.unwrap())).await;
+        let blocked = join_all([1, 2].map(async |id| db.get::<Team>(id).await.unwrap()));
+        let bystander = async {
+            drop(taken);
+            tokio::time::sleep(Duration::from_millis(250)).await;
+            let read = db.count(dao::user::all());
+            let outcome = tokio::time::timeout(Duration::from_millis(500), read).await;
+            locker.execute("UNLOCK TABLES").await.unwrap();
+            outcome
+        };
+        let (_, outcome) = tokio::join!(biased; blocked, bystander);
+        assert!(outcome.is_ok(), "{}", server.name);
     }
 }

@@ -139,6 +139,7 @@ UPDATE visit SET day = NULL, stamped = NULL WHERE rand(2) < 0.2";
             let orders = [
                 day.asc(),
                 day.desc(),
+                day.asc().nulls_last(),
                 day.desc().nulls_first(),
                 stamped.asc(),
                 stamped.desc(),

@@ -66,7 +66,12 @@ pub(super) fn write_cursor(select: &Select, values: &[SortValue]) -> String {
 
 /// Returns the conditions for the rows after a cursor, in the order of those rows. Each is one
 /// range of an index. The cursor must have the first `required` sort keys.
-pub(super) fn read_cursor(select: &Select, required: usize, cursor: &str) -> Option<Vec<Node>> {
+pub(super) fn read_cursor(
+    select: &Select,
+    required: usize,
+    cursor: &str,
+    has_zero_dates: bool,
+) -> Option<Vec<Node>> {
     let parts: Vec<String> = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(cursor).ok()?).ok()?;
     let mut tied = Node::Absent;
     let mut ranges = Vec::new();
@@ -76,11 +81,13 @@ pub(super) fn read_cursor(select: &Select, required: usize, cursor: &str) -> Opt
         let null = Node::IsNull(sort.term, true);
         let beyond = compare(if sort.descending { SmallerThan } else { GreaterThan });
         let is_nullable = select.is_nullable(sort.term.column);
+        let is_past_zero_dates =
+            has_zero_dates && (!sort.descending || matches!(value, SortValue::ZeroDate));
         let (farthest_first, equal) = match (&value, sort.has_null_first()) {
             (SortValue::Read(Bound::Null), true) => (vec![Node::IsNull(sort.term, false)], null),
             (SortValue::Read(Bound::Null), false) => (vec![], null),
             // In a column that is really `NOT NULL`, `IS NULL` would match the zero dates again.
-            (SortValue::ZeroDate, false) if is_nullable => {
+            (_, false) if is_nullable && is_past_zero_dates => {
                 let null = Node::Compare(sort.term, Custom("<=>"), Right::Value(Bound::Null));
                 (vec![null, beyond], compare(Equal))
             }
@@ -94,8 +101,8 @@ pub(super) fn read_cursor(select: &Select, required: usize, cursor: &str) -> Opt
     (required..=select.sorts.len()).contains(&parts.len()).then_some(ranges)
 }
 
-/// Returns the ranges of the rows after the one with these sort values.
+/// Returns the ranges of the rows after the one with this key.
 pub(super) fn ranges_after(select: &Select, values: &[Bound]) -> Option<Vec<Node>> {
     let values: Vec<_> = values.iter().cloned().map(SortValue::Read).collect();
-    read_cursor(select, select.sorts.len(), &write_cursor(select, &values))
+    read_cursor(select, select.sorts.len(), &write_cursor(select, &values), false)
 }

@@ -177,7 +177,8 @@ impl Db {
     ) -> Result<Slice<T>> {
         let required = select.sorts.len();
         self.break_ties_by_tenant(&mut select);
-        let (select, ranges) = continue_at(select, required, cursor, size)?;
+        let has_zero_dates = self.0.shared.pool.source.builder().can.has_zero_dates;
+        let (select, ranges) = continue_at(select, required, cursor, size, has_zero_dates)?;
         let build: Build<'_> = &|builder| builder.select_ranges(&select, ranges.clone());
         let rows = self.read_like(Some(&select), operation, build).await?;
         let sorted_bytes = self.0.shared.pool.source.builder().can.sorted_bytes;
@@ -245,6 +246,7 @@ fn continue_at(
     required: usize,
     cursor: Option<&str>,
     size: u32,
+    has_zero_dates: bool,
 ) -> Result<(Select, Vec<Node>)> {
     check_pageable(&select, size)?;
     if select.sorts.iter().any(|sort| sort.term.function.is_some() || !sort.path.is_empty()) {
@@ -259,7 +261,9 @@ fn continue_at(
     }
     let invalid = || Error::invalid("the cursor is malformed or belongs to another sort order");
     let ranges = match cursor.filter(|cursor| !cursor.is_empty()) {
-        Some(cursor) => read_cursor(&select, required, cursor).ok_or_else(invalid)?,
+        Some(cursor) => {
+            read_cursor(&select, required, cursor, has_zero_dates).ok_or_else(invalid)?
+        }
         None => vec![Node::Absent],
     };
     Ok((Select { limit: Some(u64::from(size) + 1), ..select }, ranges))

@@ -67,3 +67,19 @@ pub struct Photo {
     pub stars: u32,
     pub details: serde_json::Value,
 }
+
+/// One of its parents has a text for a key, and a part of its own key has an index.
+#[derive(Debug, Table)]
+#[dd(shared)]
+pub struct Answer {
+    #[dd(pk)]
+    pub form: u32,
+    #[dd(pk, references(Visit.id))]
+    pub visit_id: u32,
+    #[dd(references(Member.phone), type = "varchar(11)")]
+    pub phone: Option<String>,
+    #[dd(type = "varchar(10000)")]
+    pub text: String,
+    #[dd(type = "year")]
+    pub given: String,
+}

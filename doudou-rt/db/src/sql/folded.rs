@@ -73,26 +73,31 @@ impl Builder {
                     && sort.descending == sorts[0].descending
                     && layout.forms[column].view.is_none()
             });
-        let is_of_view = |fold: &Fold| matches!(fold, Fold::Parent { relation, .. } if relation.target.table().is_view);
-        let has_views = rows.shape.table().is_view || folds.iter().any(is_of_view);
 
-        // With another index, the server sorts whole rows. A long one fails with "Out of sort memory".
-        let is_long = |column: usize| {
-            matches!(
-                layout.columns[column].ty,
-                Type::Json | Type::Text { length: None, .. } | Type::Binary { length: None, .. }
-            )
-        };
-        let has_long_rows = select.plain_columns().into_iter().flatten().any(is_long);
-        let may_test = |column: usize| !has_long_rows || key.contains(&column);
+        // With another index, the server sorts whole rows, and a long one fails with "Out of sort
+        // memory". It also reads the long values of the rows that a condition rejects. A part of a
+        // key may have an index of its own.
+        let mut columns = select.plain_columns().into_iter().flatten();
+        let has_long_rows = columns.any(|column| is_long(&layout.columns[column].ty));
+        let may_test = |column: usize| !has_long_rows || key == [column];
         let mut implied = rows.shape.tenant().into_iter().chain(rows.shape.deleted);
 
         select.offset == 0
             && is_in_key_order
-            && !has_views
+            && !rows.shape.table().is_view
+            && folds.iter().all(|fold| self.is_lookup(fold))
             && select.formulas.is_empty()
             && only_tests(&rows.node, &may_test)
             && implied.all(may_test)
+    }
+
+    /// Whether a parent is certain to be found in an index. Without a hash join, the server would
+    /// otherwise scan the parents for each row, as when two texts differ in their charset.
+    fn is_lookup(&self, fold: &Fold) -> bool {
+        let Fold::Parent { relation, .. } = fold else { return true };
+        let forms = &self.layout(relation.target).forms;
+        let is_integer = |&column: &usize| matches!(forms[column].stored, Type::Integer { .. });
+        !relation.target.table().is_view && relation.target_columns.iter().all(is_integer)
     }
 
     /// Joins the parents to the table itself.
@@ -169,6 +174,16 @@ impl Builder {
             }
         }
         Ok(columns)
+    }
+}
+
+/// Whether a value of this type can be so long that it is stored outside of its row.
+fn is_long(ty: &Type) -> bool {
+    match ty {
+        Type::Text { length, .. } | Type::Binary { length, .. } => {
+            length.is_none_or(|length| length > 255)
+        }
+        other => *other == Type::Json,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use doudou_db::{Bound, Db, Error, Filter};
 use doudou_orm_tests::keyed::Member;
-use doudou_orm_tests::keyed_dao::{TABLES, member};
+use doudou_orm_tests::keyed_dao::{TABLES, answer, member};
 use doudou_test_support::fails;
 use doudou_test_support::mysql_server::{Database, TestServer, servers};
 use doudou_test_support::orm::connect;
@@ -57,6 +57,19 @@ async fn an_index_finds_no_integer_for_a_fraction() {
         assert_eq!(db.count(member::ID.eq(fraction())).await.unwrap(), 0, "{}", server.name);
         assert_eq!(db.count(member::ID.is_in([fraction()])).await.unwrap(), 0, "{}", server.name);
         assert_eq!(db.count(member::ID.ne(fraction())).await.unwrap(), 2, "{}", server.name);
+    }
+}
+
+#[tokio::test]
+async fn a_year_is_compared_with_the_number_as_given() {
+    for server in servers() {
+        let (db, database) = open(server).await;
+        let rows = "INSERT INTO visit (id, began, length) VALUES (1, now(), 0); \
+INSERT INTO answer (form, visit_id, text, given) VALUES (1, 1, '', 2021)";
+        database.run(rows).await.unwrap();
+        let given = answer::GIVEN;
+        assert_eq!(db.count(given.gt("2020.4")).await.unwrap(), 1, "{}", server.name);
+        assert_eq!(db.count(given.lt("18446744073709551616")).await.unwrap(), 1, "{}", server.name);
     }
 }
 

@@ -37,16 +37,25 @@ impl Scope<'_> {
         }
     }
 
-    /// Returns the right side of `=`, `<>` or `IN`.
+    /// Whether a value equals no integer of 64 bits, and would mislead the index of an integer column.
+    fn is_no_integer(&self, left: Term, right: &Right) -> bool {
+        let ty = self.compared(left).filter(|ty| **ty != Type::YEAR);
+        let (Right::Value(value), Some(Type::Integer { .. })) = (right, ty) else { return false };
+        self.builder.can.rounds_in_lookups
+            && match coerce(value.clone(), ty, Purpose::Compare) {
+                Ok(Bound::Integer(number)) => {
+                    !(i64::MIN.into()..=u64::MAX.into()).contains(&number)
+                }
+                other => matches!(other, Ok(Bound::Decimal(_))),
+            }
+    }
+
+    /// Returns the right side of `=` or `<>`.
     ///
-    /// No integer equals a fraction. Where an index would find the nearest one instead, a number
-    /// beyond all integers takes the fraction's place.
+    /// Where an index would find the nearest integer for a fraction, a number beyond all integers
+    /// takes the fraction's place.
     fn right_of_equality(&self, left: Term, right: &Right) -> Result<Expr> {
-        let ty = self.compared(left);
-        if self.builder.can.rounds_in_lookups
-            && let (Right::Value(value), Some(Type::Integer { .. })) = (right, ty)
-            && let Ok(Bound::Decimal(_)) = coerce(value.clone(), ty, Purpose::Compare)
-        {
+        if self.is_no_integer(left, right) {
             return self.argument(left, Bound::Integer(i128::MAX));
         }
         self.right(left, right)
@@ -145,8 +154,14 @@ impl Scope<'_> {
             let equal = values.iter().map(|value| self.compare(term, Equal, value));
             return Ok(balanced(BinOper::Or, equal.collect::<Result<_>>()?));
         }
-        let values = values.iter().map(|value| self.right_of_equality(term, value));
-        Ok(self.term(term)?.is_in(values.collect::<Result<Vec<_>>>()?))
+
+        // One odd number in the list could make the server scan the table.
+        let possible = values.iter().filter(|value| !self.is_no_integer(term, value));
+        let possible = possible.map(|value| self.right(term, value)).collect::<Result<Vec<_>>>()?;
+        if possible.is_empty() {
+            return self.compare(term, Equal, &values[0]);
+        }
+        Ok(self.term(term)?.is_in(possible))
     }
 
     /// Returns the value for the first condition that a row meets, or else `other`.

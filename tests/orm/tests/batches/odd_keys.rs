@@ -70,3 +70,18 @@ async fn an_odd_key_runs_alone() {
         }
     }
 }
+
+#[tokio::test]
+async fn an_odd_id_makes_no_list_scan_its_table() {
+    for server in servers() {
+        let Teams { db, database, .. } = &Teams::on(server).await;
+        db.sync(TABLES).await.unwrap();
+        database.run(MEMBERS).await.unwrap();
+        for odd in ["7.2", "15939852599694827531593", "18446744073709551615"] {
+            let before = scanned(db).await;
+            let ids = member::ID.is_in([odd, "8"]).select(member::ID);
+            assert_eq!(db.list(ids).await.unwrap(), ["8"]);
+            assert!(scanned(db).await < before + 3000, "{odd} on {}", server.name);
+        }
+    }
+}

@@ -117,6 +117,7 @@ pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
             // The server would prepare the statement again for another sign, and keep a `double` for
             // all later calls. `operand` casts the text.
             _ if purpose == Purpose::Compare
+                && ty != Some(&Type::YEAR)
                 && matches!(ty, Some(&Type::Integer { min, max }) if !(min..=max).contains(&number)) =>
             {
                 decimal::among_integers(&number.to_string()).into()
@@ -125,6 +126,10 @@ pub(super) fn encode(value: Bound, ty: Option<&Type>, purpose: Purpose) -> Resul
             _ if purpose == Purpose::Compare => (number as f64).into(),
             _ => return Err("it has more than 64 bits".into()),
         },
+        // The servers would convert a decimal to a year first. A `double` holds every year exactly.
+        (Bound::Decimal(text), Some(&Type::YEAR)) => {
+            text.parse::<f64>().map_err(|_| "it is not a number")?.into()
+        }
         (Bound::Decimal(text), Some(Type::Integer { .. })) => decimal::among_integers(&text).into(),
         (Bound::Float(number), _) => number.into(),
         (Bound::Text(text), Some(Type::Enum(members) | Type::Set(members)))
@@ -248,6 +253,14 @@ impl Dialect for MySqlDialect {
     }
 
     fn encode(&self, value: Bound, ty: Option<&Type>, purpose: Purpose) -> Result<Value, String> {
+        // MariaDB keeps no argument's type, and would use no index with a cast.
+        if !self.is_mysql
+            && let (Bound::Integer(number), Purpose::Compare) = (&value, purpose)
+            && i64::try_from(*number).is_err()
+            && let Ok(unsigned) = u64::try_from(*number)
+        {
+            return Ok(unsigned.into());
+        }
         encode(value, ty, purpose)
     }
 

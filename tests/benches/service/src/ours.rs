@@ -33,7 +33,7 @@ impl Books for Shop {
         let query = purchase::ID.gt(after).sort(purchase::ID.asc()).limit(20);
         let related = (parent(purchase::CUSTOMER_ID), children(line::PURCHASE_ID));
         let rows = self.0.list_with(query, related).await?.into_iter();
-        let view = |(Purchase { id, total, created_at, .. }, (customer, lines))| PurchaseView {
+        let view = |(Purchase { id, total, created_at, .. }, customer, lines)| PurchaseView {
             id,
             total,
             created_at,

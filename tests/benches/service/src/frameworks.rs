@@ -2,6 +2,8 @@
 
 use std::process::Command;
 
+use percent_encoding::percent_decode_str;
+
 use crate::Result;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
@@ -30,6 +32,8 @@ pub fn command(name: &str, url: &str) -> Option<Command> {
     match name {
         "gin" => {
             command = Command::new(format!("{ROOT}/../target/gin"));
+            // Go's form is no URL, so it has no escapes.
+            let account = percent_decode_str(account).decode_utf8_lossy();
             command.env("GO_DSN", format!("{account}@tcp({address})/{database}?parseTime=true"));
         }
         "spring" => {

@@ -29,6 +29,8 @@ const LOADS: [&str; 7] = ["get", "page", "list", "articles", "mixed", "writes", 
 const SECONDS: u32 = 3;
 /// The time for which each load runs on Spring before it counts, so that the JVM compiles its code.
 const JVM_WARM_UP: u32 = 20;
+/// The further time before the first load, for the code that all loads share.
+const JVM_FIRST_WARM_UP: u32 = 60;
 const MYSQL_GRANTS: &str = "GRANT SELECT, INSERT, UPDATE, DELETE ON * TO {}";
 const POSTGRES_GRANTS: &str =
     "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO {}";
@@ -148,6 +150,9 @@ fn compare(database: &str, url: &str, names: &[&str], loads: &[&str]) -> Result<
     let start = |name| Ok((name, Process::start(name, url)?));
     let services = names.iter().copied().map(start).collect::<Result<Vec<_>>>()?;
     let is_on_mysql = names.contains(&"mysql_async") || names.contains(&"gin");
+    if let Some((_, spring)) = services.iter().find(|(name, _)| *name == "spring") {
+        spring.measure("get", JVM_FIRST_WARM_UP)?;
+    }
     let mut rows = Vec::new();
     for load in loads {
         let peers = services[1..].iter().filter(|(name, _)| serves(name, load, is_on_mysql));

@@ -51,6 +51,8 @@ tokio::task_local! {
 ///
 /// A table with `#[dd(tenant)]` needs the handle that [`tenant`](Self::tenant) or
 /// [`all_tenants`](Self::all_tenants) returns.
+///
+#[doc = include_str!("round_trips.md")]
 #[derive(Clone)]
 #[doc(alias("ORM", "CRUD", "connection pool", "DAO", "repository"))]
 pub struct Db<S: Tenancy = NoTenant>(pub(super) S::Inner);

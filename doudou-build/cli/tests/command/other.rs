@@ -18,13 +18,14 @@ fn every_command_has_examples_and_the_manual_has_its_help() {
     let folder = Folder::empty();
     let help = |command: &str| folder.run(0, &format!("doudou {command} --help"));
     let mut commands = vec![String::new()];
-    for command in commands_of(&help("")) {
+    for command in commands_of(&help("")).into_iter().filter(|command| *command != "ddl") {
         // The long help has its own copy of the examples.
         let short = folder.run(0, &format!("doudou {command} -h"));
         let examples = short.split_once("Examples:").unwrap().1.split("\n\n").next().unwrap();
         assert_has(&help(command), &[examples.trim_end()]);
         commands.push(command.to_owned());
     }
+    commands.push("ddl".to_owned());
     commands.extend(commands_of(&help("ddl")).iter().map(|command| format!("ddl {command}")));
     commands.sort();
 

@@ -407,16 +407,15 @@ impl Builder {
     /// # Where errors appear
     ///
     /// - rustc reports a syntax error, and the previous generated code is kept.
-    /// - An error in the trait, such as an unknown type or colliding routes, is underlined in its
-    ///   file. The other methods are generated.
-    /// - rustc reports an error in a type, with the source line in the message. The rest is
+    /// - Any other error in the trait or in a type is underlined in its file. The other methods are
     ///   generated.
-    /// - cargo reports a missing file or directory, or an invalid option, in one line.
+    /// - cargo reports a missing file or directory, or an invalid option, with the line of this call.
     ///
     /// Nothing is printed but instructions for cargo.
+    #[track_caller]
     pub fn compile(self, path: impl AsRef<Path>) {
         let result = generate::run(&self.settings, path.as_ref(), true);
-        cargo::report(result.map(|output| output.diagnostics));
+        cargo::report(result.map(|output| output.diagnostics), std::panic::Location::caller());
     }
 
     /// Generates the service in a file without printing anything.

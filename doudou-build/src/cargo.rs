@@ -1,6 +1,7 @@
 //! The interface to cargo: the variables that it sets and the instructions that it reads.
 #![allow(clippy::print_stdout)] // Cargo reads a build script's standard output.
 
+use std::panic::Location;
 use std::path::{Path, PathBuf};
 
 use crate::diagnostics::{Diagnostics, Severity};
@@ -42,15 +43,16 @@ pub(crate) fn package(name: Option<&str>) -> Package {
     }
 }
 
-/// Prints the files to watch, the warnings, and the errors that rustc can't report.
-pub(crate) fn report(result: Result<Diagnostics, Error>) {
+/// Prints the files to watch, the warnings, and the errors that rustc can't report. `call` is the
+/// line of the build script that started the generator.
+pub(crate) fn report(result: Result<Diagnostics, Error>, call: &Location<'_>) {
     let diagnostics = match result {
         Ok(diagnostics) => diagnostics,
         // These errors are in the generated code.
         Err(Error::Service(diagnostics)) => *diagnostics,
         Err(error) => {
             watch_cause(&error);
-            return error.to_string().lines().for_each(|line| println!("cargo::error={line}"));
+            return print!("{}", script_error(&error.to_string(), call));
         }
     };
     println!("cargo::rustc-env={}=1", handover::MARKER);
@@ -60,6 +62,13 @@ pub(crate) fn report(result: Result<Diagnostics, Error>) {
         let help = warning.help.as_ref().map(|help| format!(": {help}")).unwrap_or_default();
         println!("cargo::warning={location}: {}{help}", warning.message);
     }
+}
+
+/// Returns the instructions that fail the build with a message about a `call` in the build script.
+#[must_use]
+pub fn script_error(message: &str, call: &Location<'_>) -> String {
+    let lines = message.lines().map(|line| format!("cargo::error={line}\n"));
+    lines.collect::<String>() + &format!("cargo::error=  --> {call}\n")
 }
 
 fn watch(path: &Path) {

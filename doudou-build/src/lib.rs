@@ -46,21 +46,25 @@ pub use source::Span;
 /// Internals shared with the macros, `doudou-ddl` and the `doudou` command. Not a stable API.
 #[doc(hidden)]
 pub mod syntax {
+    pub use crate::cargo::script_error;
+    pub use crate::diagnostics::report::{Rendering, Report};
     pub use crate::emit::code::Code;
+    pub use crate::emit::frame;
     pub use crate::handover::{Inclusion, inclusion, take};
     pub use crate::model::identifiers::{escape, identifier, is_identifier};
     pub use crate::model::names::{Suggestions, closest, ident_text};
-    pub use crate::parse::attribute_table;
     pub use crate::parse::cfg::hold;
     pub use crate::parse::contract::{check, strip_attributes};
     pub use crate::parse::finding::Finding;
     pub use crate::parse::inspect::docs;
     pub use crate::parse::job_syntax::{
-        Declared, JobParam, JobSyntax, Schedule, is_job_attribute, jobs_name, read_jobs,
+        Declared, JOB_ATTRIBUTES, JobParam, JobSyntax, Schedule, is_job_attribute, jobs_name,
+        read_jobs,
     };
     pub use crate::parse::modules::{
         DeferredFile, ItemId, ModuleId, Modules, Outline, Resolved, Target, encoding, segments_of,
     };
+    pub use crate::parse::{attribute_table, table_attributes};
     pub use crate::project::{
         Lints, check_edition, dependency_features, dependency_names, has_edition, is_edition_key,
         package_settings,
@@ -72,6 +76,7 @@ pub mod syntax {
 /// Generates the service in a file with the default options of [`configure`].
 ///
 /// Any error fails the build of the package with a message. This function doesn't panic.
+#[track_caller]
 pub fn compile(path: impl AsRef<Path>) {
     configure().compile(path);
 }

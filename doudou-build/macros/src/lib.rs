@@ -27,16 +27,19 @@
 //! drop(greet_ada(&App));
 //! ```
 
+mod host;
+mod hover;
 mod jobs;
 mod mentions;
 mod package;
 mod problem;
 mod settings;
 
+use std::io::Write as _;
 use std::path::Path;
 
 use doudou_build::syntax::{
-    Finding, Inclusion, Lints, check, inclusion, is_job_attribute, strip_attributes, take,
+    Finding, Inclusion, Lints, Report, check, inclusion, is_job_attribute, strip_attributes, take,
 };
 use proc_macro::TokenStream;
 use quote::{ToTokens, quote};
@@ -46,6 +49,7 @@ use syn::{Item, LitStr, TraitItem, TraitItemFn, parse_quote};
 #[doc = include_str!("docs/service.md")]
 #[proc_macro_attribute]
 pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
+    let explanations = hover::service(item.clone().into());
     let mut item = match syn::parse::<Item>(item) {
         Ok(Item::Trait(item)) => item,
         Ok(other) => {
@@ -60,7 +64,9 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
         Err(error) => return error.to_compile_error().into(),
     };
     let mut errors: Vec<_> = check(&item).into_iter().map(error).collect();
-    if let Some(out_dir) = std::env::var_os("OUT_DIR") {
+    // An editor would keep this expansion, and with it the errors of an earlier build. It gets the
+    // current ones from its `cargo check`.
+    if let Some(out_dir) = std::env::var_os("OUT_DIR").filter(|_| !host::is_editor()) {
         let found = take(Path::new(&out_dir), &item);
         errors.extend(
             found
@@ -78,7 +84,7 @@ pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
     strip_attributes(&mut item);
     explain_missing_impl(&mut item);
     make_shareable(&mut item);
-    quote!(#(#errors)* #item #(#mentions)*).into()
+    quote!(#explanations #(#errors)* #item #(#mentions)*).into()
 }
 
 /// Adds advice to rustc's error for a type that lacks the trait, unless the trait has its own.
@@ -97,6 +103,7 @@ fn explain_missing_impl(item: &mut syn::ItemTrait) {
 #[doc = include_str!("docs/jobs.md")]
 #[proc_macro_attribute]
 pub fn jobs(arguments: TokenStream, item: TokenStream) -> TokenStream {
+    let explanations = hover::jobs(item.clone().into());
     let mut item = match syn::parse::<Item>(item) {
         Ok(Item::Trait(item)) => item,
         Ok(other) => {
@@ -113,7 +120,7 @@ pub fn jobs(arguments: TokenStream, item: TokenStream) -> TokenStream {
         }
     }
     make_shareable(&mut item);
-    quote!(#item #generated).into()
+    quote!(#explanations #item #generated).into()
 }
 
 /// Lets several threads call the methods of a trait, and move their futures.
@@ -121,6 +128,11 @@ fn make_shareable(item: &mut syn::ItemTrait) {
     item.supertraits.push(parse_quote!(::core::marker::Send));
     item.supertraits.push(parse_quote!(::core::marker::Sync));
     item.supertraits.push(parse_quote!('static));
+    // An editor copies these signatures into its stubs. `todo!()` is a valid body only for an
+    // `async fn`.
+    if host::is_editor() {
+        return;
+    }
     for item in &mut item.items {
         if let TraitItem::Fn(function) = item {
             make_send(function);
@@ -165,6 +177,41 @@ pub fn allow_generated(module: TokenStream) -> TokenStream {
     let name = module.iter().nth_back(1);
     let allow = name.map(|name| package::allow(Lints::GENERATED, name.span(), &[]));
     quote!(#allow #(#module)*).into()
+}
+
+/// Reports an error that a build script has written into a generated file, at the user's own line.
+#[doc(hidden)]
+#[proc_macro]
+pub fn report_error(input: TokenStream) -> TokenStream {
+    let literal = syn::parse::<LitStr>(input).ok();
+    let Some(report) = literal.and_then(|literal| Report::decode(&literal.value())) else {
+        return quote!(::core::compile_error!("doudou-build and doudou-rt differ in version");)
+            .into();
+    };
+    // An editor gets the error from its `cargo check`.
+    if host::is_editor() {
+        return TokenStream::new();
+    }
+    let Some(rendering) = host::json_rendering() else {
+        let message = report.as_message();
+        return quote!(::core::compile_error!(#message);).into();
+    };
+
+    // If this fails, rustc can't print its own errors either. The generated file still fails the build.
+    let _ = std::io::stderr().write_all(report.into_rustc_json(rendering).as_bytes());
+    TokenStream::new()
+}
+
+/// Expands `{ FOR_EDITORS } else { FOR_THE_COMPILER }` to the contents of one of the blocks.
+#[doc(hidden)]
+#[proc_macro]
+pub fn if_in_editor(input: TokenStream) -> TokenStream {
+    let mut blocks = input.into_iter().filter_map(|token| match token {
+        proc_macro::TokenTree::Group(block) => Some(block.stream()),
+        _ => None,
+    });
+    let chosen = if host::is_editor() { blocks.next() } else { blocks.last() };
+    chosen.unwrap_or_default()
 }
 
 /// Rewrites `async fn f(&self) -> T` to `fn f(&self) -> impl Future<Output = T> + Send`.
@@ -220,8 +267,8 @@ pub fn settings(item: TokenStream) -> TokenStream {
 
 #[doc = include_str!("docs/table.md")]
 #[proc_macro_derive(Table, attributes(dd, sqlx))]
-pub fn table(_: TokenStream) -> TokenStream {
-    TokenStream::new()
+pub fn table(item: TokenStream) -> TokenStream {
+    hover::table(item.into()).into()
 }
 
 /// Allows `#[sqlx(…)]` on an enum or newtype that a column holds, without a dependency on sqlx.
@@ -229,6 +276,6 @@ pub fn table(_: TokenStream) -> TokenStream {
 /// It also allows `#[dd(rename_from = "…")]` on a variant.
 /// It generates nothing: `doudou_ddl::compile` implements the trait.
 #[proc_macro_derive(Value, attributes(dd, sqlx))]
-pub fn value(_: TokenStream) -> TokenStream {
-    TokenStream::new()
+pub fn value(item: TokenStream) -> TokenStream {
+    hover::table(item.into()).into()
 }

@@ -1,6 +1,7 @@
 //! Errors and warnings with a source location, rendered in rustc's style.
 
 mod keep;
+pub(crate) mod report;
 
 use std::fmt;
 
@@ -151,7 +152,8 @@ impl Diagnostics {
     }
 
     /// Lists the errors that only the build script reports.
-    pub(crate) fn for_build(&self) -> impl Iterator<Item = &Diagnostic> {
+    #[doc(hidden)]
+    pub fn for_build(&self) -> impl Iterator<Item = &Diagnostic> {
         let ours = |diagnostic: &&Diagnostic| {
             diagnostic.reporter == Reporter::Build && diagnostic.severity == Severity::Error
         };
@@ -185,13 +187,17 @@ impl Diagnostics {
     /// Renders one diagnostic in rustc's style.
     #[must_use]
     pub fn render(&self, diagnostic: &Diagnostic) -> String {
+        self.render_with(&Renderer::plain(), diagnostic)
+    }
+
+    fn render_with(&self, renderer: &Renderer, diagnostic: &Diagnostic) -> String {
         let level = match diagnostic.severity {
             Severity::Error => Level::ERROR,
             Severity::Warning => Level::WARNING,
         };
         let mut elements = self.snippets(diagnostic);
         elements.extend(diagnostic.help.as_deref().map(|help| Level::HELP.message(help).into()));
-        Renderer::plain().render(&[level.primary_title(&*diagnostic.message).elements(elements)])
+        renderer.render(&[level.primary_title(&*diagnostic.message).elements(elements)])
     }
 
     fn snippets<'a>(&'a self, diagnostic: &'a Diagnostic) -> Vec<Element<'a>> {

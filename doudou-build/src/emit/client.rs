@@ -138,7 +138,9 @@ fn push_credentials(service: &Service, code: &mut Code) {
 
 fn push_method(service: &Service, method: &Method, rivalled: &BTreeSet<&str>, code: &mut Code) {
     code.push("\n");
-    let route = format!("`{} {}`", method.verb.as_str(), method.path);
+    let Service { name, rust, .. } = service;
+    let link = format!("[`{name}::{0}`]({rust}::{0})", method.name);
+    let route = format!("`{} {}`, declared by {link}.", method.verb.as_str(), method.path);
     let errors = "# Errors\nFails if the service is unreachable or returns an error.";
     let docs: Vec<&str> =
         [&*method.docs, &*route, errors].into_iter().filter(|part| !part.is_empty()).collect();
@@ -151,6 +153,8 @@ fn push_method(service: &Service, method: &Method, rivalled: &BTreeSet<&str>, co
     let error = error_format::client_error(service, method);
     let params = method.params.iter().map(|param| format!(", {}: {}", param.ident, param.ty.rust));
     let signature = format!("{}(&self{})", method.ident, params.collect::<String>());
+    // With this, rustc makes machine code only of the methods that a program calls.
+    code.push("#[inline]");
     lines!(code, "pub fn {signature} -> ::doudou_rt::client::Call<{output}, {error}> {{");
     code.push("self.client");
     code.indent();

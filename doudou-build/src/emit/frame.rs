@@ -1,11 +1,15 @@
 //! The parts of a generated file around the service's code: header, errors and lint levels.
 //!
-//! Errors are `compile_error!` lines. After `cargo::error=`, cargo would not report `OUT_DIR`, and
-//! an editor would lose all generated code.
+//! Errors are calls of macros, one on each line. After `cargo::error=`, cargo would not report
+//! `OUT_DIR`, and an editor would lose all generated code.
 
-use crate::model::Service;
+use crate::diagnostics::report::Report;
+use crate::diagnostics::{Diagnostic, Diagnostics};
 
 const ERROR: &str = "::core::compile_error!(";
+
+/// The start of a call of the macro that prints a [`Report`].
+const MARK: &str = "::__report_error!(";
 
 /// Returns the first line of a generated file.
 pub(crate) fn header(source: &str) -> String {
@@ -14,29 +18,46 @@ pub(crate) fn header(source: &str) -> String {
 }
 
 /// Returns code that fails the build with a short message.
-pub(crate) fn error(message: &str) -> String {
+#[must_use]
+pub fn error(message: &str) -> String {
     format!("{ERROR}{message:?});\n")
 }
 
-/// Returns code that fails the build with the message in a file. rustc quotes the failing line, so
-/// an inline message would be printed twice.
-pub(crate) fn error_from_file(file: &str) -> String {
-    format!("{ERROR}include_str!({file:?}));\n")
+/// Returns code that has rustc report an error at the user's own line. It doesn't fail the build:
+/// [`error_count`] does. `runtime` is the path of the module that has the macro.
+#[must_use]
+pub fn marked_error(runtime: &str, diagnostics: &Diagnostics, error: &Diagnostic) -> String {
+    format!("{runtime}{MARK}{:?});\n", Report::new(diagnostics, error).encode())
 }
 
-/// Returns code that fails the build if the trait has errors. `#[service]` reports their details.
-pub(crate) fn error_count(service: &Service, count: usize, source: &str) -> String {
-    let errors = match count {
+/// Returns code that fails the build if there are errors, and says in which files they are reported.
+/// `product` says what can't be generated.
+#[must_use]
+pub fn error_count(product: &str, diagnostics: &Diagnostics) -> String {
+    let files = diagnostics.for_build().map(|error| error.primary.0.file);
+    let mut files: Vec<&str> = files.map(|file| diagnostics.sources.name(file)).collect();
+    let errors = match files.len() {
         0 => return String::new(),
         1 => "the error".to_owned(),
-        _ => format!("the {count} errors"),
+        count => format!("the {count} errors"),
     };
-    error(&format!("can't generate `{}`: fix {errors} in {source}", service.name))
+    files.dedup();
+    error(&format!("can't generate {product}: fix {errors} in {}", files.join(", ")))
+}
+
+/// Returns code that fails the build because a file can't be parsed. rustc normally rejects that file
+/// too, but incomplete code must never build.
+#[must_use]
+pub fn unreadable(product: &str, diagnostics: &Diagnostics, cause: &Diagnostic) -> String {
+    let at = diagnostics.locate(cause.primary.0);
+    error(&format!("can't generate {product}: {at}: {}", cause.message))
 }
 
 /// Removes the errors from an earlier output, because they may be outdated.
-pub(crate) fn without_errors(text: &str) -> String {
-    text.split_inclusive('\n').filter(|line| !line.starts_with(ERROR)).collect()
+#[must_use]
+pub fn without_errors(text: &str) -> String {
+    let is_error = |line: &&str| line.starts_with(ERROR) || line.contains(MARK);
+    text.split_inclusive('\n').filter(|line| !is_error(line)).collect()
 }
 
 /// Makes generated code refer to the runtime by the name that Cargo.toml gives it.

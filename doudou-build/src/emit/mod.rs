@@ -13,7 +13,7 @@ mod envelope;
 mod error_format;
 mod errors;
 mod fields;
-pub(crate) mod frame;
+pub mod frame;
 mod idempotency;
 mod json_shapes;
 mod mock;

@@ -4,6 +4,9 @@
 //! and encoding are therefore plain functions, and methods share coroutines in small groups.
 //! These coroutines aren't nested, because each level would copy the response.
 //!
+//! Each group has a module, because rustc reuses or recompiles the machine code of a module as a
+//! whole. The edit of a handler then recompiles only its own group.
+//!
 //! One coroutine per method would cost 5 to 6 ms each in `cargo check`. For the same reason, the
 //! calls of a client share one boxed future type.
 //!
@@ -30,7 +33,7 @@ const NOT_FOUND: &str = "Err(::doudou_rt::codec::RouteError::NotFound.into())";
 
 /// Returns the statements that pass a request to the function of its group of methods.
 pub(super) fn group_selection(service: &Service) -> String {
-    let call = |number: usize| format!("serve_{number}(self, route, parts, body)");
+    let call = |number: usize| format!("group_{number}::serve(self, route, parts, body)");
     let last_group = service.methods.len().saturating_sub(1) / GROUP_SIZE;
     if last_group == 0 {
         return call(0);
@@ -50,7 +53,7 @@ pub(super) fn group_selection(service: &Service) -> String {
     )
 }
 
-/// Writes the functions `serve_0`, `serve_1` and so on, each for one group of methods.
+/// Writes the modules `group_0`, `group_1` and so on, each with the function `serve` for its methods.
 pub(super) struct Dispatch<'a> {
     server: &'a Server<'a>,
     /// Maximum number of path parameters in a route.
@@ -61,7 +64,7 @@ pub(super) struct Dispatch<'a> {
 
 /// The methods that share one coroutine.
 struct Group<'a> {
-    /// The position among the groups, which is part of the function's name.
+    /// The position among the groups, which is part of the module's name.
     number: usize,
     methods: &'a [Method],
     /// For each of the methods, the name of the constant for its index.
@@ -96,7 +99,7 @@ impl<'a> Dispatch<'a> {
     /// Emits the function of each group.
     pub(super) fn push_groups(&self, code: &mut Code) {
         let all_methods = &self.server.service.methods;
-        // `group_selection` always calls `serve_0`, so a service without methods has an empty group.
+        // `group_selection` always calls `group_0`, so a service without methods has an empty group.
         if all_methods.is_empty() {
             self.push_group(&Group { number: 0, methods: &[], operations: &[] }, code);
         }
@@ -111,6 +114,7 @@ impl<'a> Dispatch<'a> {
     fn push_group(&self, group: &Group<'_>, code: &mut Code) {
         let Server { service, name: server, generics, bounds, .. } = self.server;
         let Group { number, methods, .. } = *group;
+        lines!(code, "\nmod group_{number} {{\n::doudou_rt::use_parent!();");
         if let (Some(first), Some(last)) = (methods.first(), methods.last()) {
             lines!(
                 code,
@@ -137,7 +141,7 @@ impl<'a> Dispatch<'a> {
         lines!(
             code,
             "#[inline]
-            fn serve_{number}<{generics}>(
+            pub(super) fn serve<{generics}>(
                 server: &{server}<{generics}>,
                 route: ::core::option::Option<usize>,
                 mut head: ::doudou_rt::http::request::Parts,
@@ -159,7 +163,7 @@ impl<'a> Dispatch<'a> {
             push_unread_body_check(service, group, code);
             push_match(service, group, code);
         }
-        lines!(code, "}}){close_scopes}\n}}");
+        lines!(code, "}}){close_scopes}\n}}\n}}");
     }
 
     /// Emits the statement that binds `operation`, the index of the requested method. If any route of

@@ -329,24 +329,21 @@ impl Run<'_> {
         let mut text = frame::header(&source);
         if let Some((service, code)) = generated {
             self.write_documents(service, &code, &mut writer)?;
-            text = code.text + &frame::error_count(service, in_trait.len(), &source);
+            text = code.text;
         }
-        let error_file = |number: usize| format!("error-{number}.txt");
-        for (number, error) in (1..).zip(&elsewhere) {
-            let message = diagnostics.render(error);
-            writer.write(&error_file(number), message.trim_start_matches("error: "))?;
-            text.push_str(&frame::error_from_file(&self.paths.file_name(&error_file(number))));
+        let runtime = format!("::{}", self.runtime.as_deref().unwrap_or("doudou_rt"));
+        for error in elsewhere {
+            text += &frame::marked_error(&runtime, diagnostics, error);
         }
         if broken {
             text.push_str(&self.guard(diagnostics));
         } else if let Some(message) = self.undeclared.as_ref().filter(|_| self.script.is_some()) {
             text = frame::header(&source) + &frame::error(message);
+        } else {
+            let product = service.map_or("the service".into(), |found| format!("`{}`", found.name));
+            text += &frame::error_count(&product, diagnostics);
         }
         writer.write("rs", &text)?;
-        let mut stale = elsewhere.len() + 1;
-        while writer.remove_stale(&error_file(stale))? {
-            stale += 1;
-        }
         for extension in [DOCUMENT, YAML, MOCK_DOCUMENT].iter().filter(|_| owns_documents) {
             writer.remove_stale(extension)?;
         }
@@ -354,15 +351,12 @@ impl Run<'_> {
     }
 
     /// Fails the build if methods were left out because a file outside the service can't be read.
-    /// rustc normally rejects that file too, but incomplete code must never build.
     fn guard(&self, diagnostics: &Diagnostics) -> String {
         let cause = diagnostics.iter().find(|diagnostic| diagnostic.reporter == Reporter::Rustc);
-        let cause = cause.filter(|_| diagnostics.for_build().next().is_some());
-        cause.map_or_else(String::new, |cause| {
-            let source = self.paths.source_name();
-            let at = diagnostics.locate(cause.primary.0);
-            frame::error(&format!("can't generate code for {source}: {at}: {}", cause.message))
-        })
+        let Some(cause) = cause.filter(|_| diagnostics.for_build().next().is_some()) else {
+            return String::new();
+        };
+        frame::unreadable(&format!("code for {}", self.paths.source_name()), diagnostics, cause)
     }
 
     fn write_documents(

@@ -27,16 +27,17 @@ impl<'a> Writer<'a> {
         Ok(())
     }
 
-    /// Removes a file of an earlier run unless this run wrote it. Returns whether it existed.
-    pub(super) fn remove_stale(&self, extension: &str) -> Result<bool, Error> {
+    /// Removes a file of an earlier run unless this run wrote it.
+    pub(super) fn remove_stale(&self, extension: &str) -> Result<(), Error> {
         let path = self.paths.output(extension);
         if self.files.iter().any(|(written, _)| *written == path) {
-            return Ok(true);
+            return Ok(());
         }
         match std::fs::remove_file(&path) {
-            Ok(()) => Ok(true),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
-            Err(source) => Err(Error::Write { path, source }),
+            Err(source) if source.kind() != io::ErrorKind::NotFound => {
+                Err(Error::Write { path, source })
+            }
+            _ => Ok(()),
         }
     }
 }

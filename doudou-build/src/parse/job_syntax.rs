@@ -10,7 +10,25 @@ use syn::{
     ReturnType, Token, TraitItem, TraitItemFn, Type,
 };
 
+use super::attribute_table::{Spec, spec};
 use crate::model::ident_text;
+
+/// The attributes of a job's method.
+pub const JOB_ATTRIBUTES: &[Spec<()>] = &[
+    spec(
+        "job",
+        &[],
+        "#[job(attempts = 5, timeout = \"30s\")]",
+        "The options of a job: `attempts`, `backoff`, `timeout`, `concurrency`, `per_key`, `keep`, \
+         `on_failure` and `name`.",
+    ),
+    spec(
+        "schedule",
+        &[],
+        "#[schedule(\"0 3 * * *\", zone = \"Asia/Shanghai\")]",
+        "Runs the job at the times of a cron expression, on one of the instances.",
+    ),
+];
 
 /// A method of the trait.
 #[derive(Debug)]
@@ -99,7 +117,7 @@ pub struct Schedule {
 
 /// Whether an attribute of a method belongs to `#[jobs]`.
 pub fn is_job_attribute(attribute: &Attribute) -> bool {
-    attribute.path().is_ident("job") || attribute.path().is_ident("schedule")
+    JOB_ATTRIBUTES.iter().any(|spec| attribute.path().is_ident(spec.name))
 }
 
 /// Reads the arguments of `#[jobs]`, and returns the name that replaces that of the package.

@@ -15,6 +15,7 @@ pub(crate) mod modules;
 mod rules;
 mod service;
 mod state;
+pub mod table_attributes;
 mod traits;
 mod types;
 

@@ -61,7 +61,7 @@ macro_rules! include_tables {
 /// Lets generated code name this crate, whether it is a direct dependency or not.
 #[doc(hidden)]
 pub mod __private {
-    pub use doudou_macros::allow_generated;
+    pub use doudou_macros::{allow_generated, if_in_editor, report_error as __report_error};
     pub use doudou_model::declared;
 
     pub use crate::db::{Difference, Survey, Verdict, surveys};

@@ -241,9 +241,8 @@ fn a_wrong_method_is_left_out_and_the_rest_is_generated() {
     let generated = std::fs::read_to_string(out.path().join("svc.rs")).unwrap();
     assert!(generated.contains("service.get_y()") && !generated.contains("service.get_x("));
     // Outside a build script, the generated code reports the errors of the trait too.
-    let message = std::fs::read_to_string(out.path().join("svc.error-1.txt")).unwrap();
-    assert!(message.contains("unknown type `Nowhere`"), "{message}");
-    assert!(generated.contains("compile_error!(include_str!(\"svc.error-1.txt\"))"));
+    assert!(generated.contains("unknown type `Nowhere`"), "{generated}");
+    assert!(generated.contains("compile_error!(\"can't generate `A`: fix the error in svc.rs\")"));
 }
 
 #[test]

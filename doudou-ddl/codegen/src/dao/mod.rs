@@ -8,9 +8,11 @@ mod table;
 mod value;
 
 use std::fmt::Write as _;
+use std::panic::Location;
 use std::path::{Path, PathBuf};
 
-use doudou_build::syntax::{Code, write_if_changed};
+use doudou_build::Reporter;
+use doudou_build::syntax::{Code, frame, script_error, write_if_changed};
 
 use crate::parse::bindings::{self, Bindings};
 use crate::parse::{Diagnostics, ParseError, Severity};
@@ -25,20 +27,22 @@ use crate::parse::{Diagnostics, ParseError, Severity};
 /// doudou_ddl::compile("domain");
 /// ```
 ///
-/// Errors fail the build of the package with a message; this function never panics.
+/// An error fails the build of the package, and is underlined in its file. This function never panics.
+#[track_caller]
 #[allow(clippy::print_stdout, reason = "cargo reads a build script's standard output")]
 pub fn compile(domain: impl AsRef<Path>) {
     let package = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
     let out = std::env::var_os("OUT_DIR").map(PathBuf::from);
     if let (Some(package), Some(out)) = (package, out) {
-        print!("{}", run(&package, domain.as_ref(), &out));
+        print!("{}", run(&package, domain.as_ref(), &out, Location::caller()));
     } else {
         println!("cargo::error=OUT_DIR is not set; call doudou_ddl::compile from build.rs");
     }
 }
 
 /// Writes the generated file into the folder `out`, and returns the instructions for cargo.
-fn run(package: &Path, domain: &Path, out: &Path) -> String {
+/// `call` is the line of the build script that asks for that.
+fn run(package: &Path, domain: &Path, out: &Path, call: &Location<'_>) -> String {
     let in_src = package.join("src").join(domain);
     let in_package = package.join(domain);
     let read = match bindings::read(&in_src) {
@@ -48,13 +52,13 @@ fn run(package: &Path, domain: &Path, out: &Path) -> String {
     let bindings = match read {
         Ok(bindings) => bindings,
         Err(ParseError::NotFound { .. }) => {
-            return format!(
-                "cargo::error={} does not exist; create it, or change the argument of \
-                 doudou_ddl::compile in build.rs\n",
+            let message = format!(
+                "{} does not exist; create it, or change the argument of doudou_ddl::compile",
                 in_src.display()
             );
+            return script_error(&message, call);
         }
-        Err(error) => return format!("cargo::error={error}\n"),
+        Err(error) => return script_error(&error.to_string(), call),
     };
 
     let mut cargo = String::new();
@@ -65,20 +69,52 @@ fn run(package: &Path, domain: &Path, out: &Path) -> String {
     }
     cargo += &cargo_warnings(&bindings.diagnostics);
 
-    // rustc reports the errors: after `cargo::error`, editors lose all generated code.
-    let errors = compile_errors(&bindings.diagnostics);
-    let text = if errors.is_empty() {
-        generate(&bindings)
-    } else {
-        errors + &placeholder::write(&bindings)
-    };
-
-    let name = domain.file_stem().unwrap_or_default().display();
-    let file = out.join(format!("{name}.tables.rs"));
-    if let Err(error) = write_if_changed(&file, text) {
-        let _ = writeln!(cargo, "cargo::error=cannot write {}: {error}", file.display());
+    let name = domain.file_stem().unwrap_or_default().display().to_string();
+    for (file, text) in files(&bindings, &name, out) {
+        if let Err(error) = write_if_changed(&file, text) {
+            cargo += &script_error(&format!("cannot write {}: {error}", file.display()), call);
+        }
     }
     cargo
+}
+
+/// Returns the generated files of the domain `name`, with their paths in `out`.
+///
+/// rustc reports the errors: after `cargo::error`, editors lose all generated code.
+fn files(bindings: &Bindings, name: &str, out: &Path) -> Vec<(PathBuf, String)> {
+    let diagnostics = &bindings.diagnostics;
+    let file = out.join(format!("{name}.tables.rs"));
+    if !diagnostics.has_errors() {
+        return vec![(file, generate(bindings))];
+    }
+
+    let product = format!("the ORM of `{name}`");
+    let is_syntax_error = |found: &&doudou_build::Diagnostic| found.reporter == Reporter::Rustc;
+    let mut text = String::new();
+    if let Some(cause) = diagnostics.iter().find(is_syntax_error) {
+        // The other errors are mostly consequences of the missing part.
+        text += &frame::unreadable(&product, diagnostics, cause);
+        // With the last output, an editor keeps the tables of the file that can't be parsed.
+        if let Ok(last) = std::fs::read_to_string(&file) {
+            return vec![(file, text + &frame::without_errors(&last))];
+        }
+    } else {
+        for error in diagnostics.for_build() {
+            text += &frame::marked_error("doudou_db", diagnostics, error);
+        }
+        text += &frame::error_count(&product, diagnostics);
+    }
+
+    // An editor completes whatever was understood. rustc would find further errors in that code.
+    let draft = format!("{name}.draft.rs");
+    let _ = writeln!(
+        text,
+        "doudou_db::if_in_editor! {{ {{\n\
+         ::core::include!(::core::concat!(::core::env!(\"OUT_DIR\"), \"/\", {draft:?}));\n\
+         }} else {{\n{}}} }}",
+        placeholder::write(bindings)
+    );
+    vec![(out.join(draft), queries(bindings).into_text()), (file, text)]
 }
 
 /// Returns a `cargo::warning` line for each warning.
@@ -92,20 +128,15 @@ fn cargo_warnings(diagnostics: &Diagnostics) -> String {
     lines
 }
 
-/// Returns a call of `compile_error!` for each error.
-fn compile_errors(diagnostics: &Diagnostics) -> String {
-    let mut calls = String::new();
-    for error in diagnostics.iter().filter(|found| found.severity != Severity::Warning) {
-        let rendered = diagnostics.render(error);
-        // rustc prints this label itself.
-        let message = rendered.trim_start_matches("error: ");
-        let _ = writeln!(calls, "::core::compile_error!({message:?});");
-    }
-    calls
-}
-
 /// Returns the ORM's code for a domain without errors.
 fn generate(bindings: &Bindings) -> String {
+    let mut code = queries(bindings);
+    schema::write(&mut code, &bindings.tables);
+    code.into_text()
+}
+
+/// Returns the part of the ORM that a user's code names. The domain may have errors.
+fn queries(bindings: &Bindings) -> Code {
     let mut code = Code::default();
     code.push("// Generated by doudou-ddl. Edit the structs, not this file.\n\n");
     write_table_list(&mut code, bindings);
@@ -118,8 +149,7 @@ fn generate(bindings: &Bindings) -> String {
     for value in &bindings.values {
         value::write(&mut code, value);
     }
-    schema::write(&mut code, &bindings.tables);
-    code.into_text()
+    code
 }
 
 /// Writes the static `TABLES`: all tables, and the package's settings that a sync needs.

@@ -19,7 +19,8 @@ pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &StructPat
             );
             code.push("use super::*;\n\n");
         }
-        let FieldBinding { constant, ty, .. } = &binding.fields[at];
+        // A struct with an error may lack the field.
+        let Some(FieldBinding { constant, ty, .. }) = binding.fields.get(at) else { continue };
         let mut constant = constant.clone();
         while used.contains(&constant) {
             constant +=

@@ -22,7 +22,11 @@ pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &StructPat
     let row = if can_import { ident } else { path };
 
     code.push("\n");
-    write_summary(code, &binding.docs, &format!("The table `{name}`."));
+    write_docs(
+        code,
+        &binding.docs,
+        &format!("The table `{name}`, declared by [`{ident}`]({path})."),
+    );
     code.push(&format!("pub mod {} {{\nuse super::doudou_db as db;", identifier(&binding.module)));
     if can_import {
         code.push(&format!("use {path};"));
@@ -54,19 +58,31 @@ fn columns(binding: &TableBinding) -> impl Iterator<Item = (&FieldBinding, &Colu
     binding.fields.iter().zip(&binding.table.columns)
 }
 
-/// Writes the first paragraph of `docs` as a doc comment, or `fallback` if there is none. The rest
-/// is omitted so that examples do not run as doctests twice.
-fn write_summary(code: &mut Code, docs: &str, fallback: &str) {
+/// Writes the first paragraph of the user's `docs` as a doc comment, and then `origin`. The rest is
+/// omitted so that examples do not run as doctests twice.
+fn write_docs(code: &mut Code, docs: &str, origin: &str) {
     let first_paragraph = docs.split("\n\n").next().unwrap_or_default();
-    let summary = first_paragraph.split("```").next().unwrap_or_default();
-    code.docs(if summary.is_empty() { fallback } else { summary });
+    let summary = first_paragraph.split("```").next().unwrap_or_default().trim_end();
+    if !summary.is_empty() {
+        code.docs(&format!("{summary}\n\n"));
+    }
+    code.docs(origin);
+}
+
+/// Writes the doc comment of an item that stands for a column, with a link to its field.
+fn write_column_docs(code: &mut Code, field: &FieldBinding, column: &Column) {
+    let FieldBinding { owner, docs, .. } = field;
+    let name = field.ident.trim_start_matches("r#");
+    let owner_name = owner.rsplit("::").next().unwrap_or(owner);
+    let link = format!("[`{owner_name}::{name}`]({owner}::{name})");
+    write_docs(code, docs, &format!("The column `{}`, declared by {link}.", column.name));
 }
 
 /// Writes a constant for each column. The type of a foreign key also names the struct that it
 /// refers to.
 fn write_columns(code: &mut Code, binding: &TableBinding, row: &str, structs: &StructPaths<'_>) {
     for (index, (field, column)) in columns(binding).enumerate() {
-        write_summary(code, &field.docs, &format!("The column `{}`.", column.name));
+        write_column_docs(code, field, column);
         let target = match referenced_struct(binding, column, structs) {
             Some(path) => format!(", {path}"),
             None => String::new(),
@@ -167,7 +183,7 @@ fn write_new_row(code: &mut Code, binding: &TableBinding, row: &str) {
             sets += &format!("{constant}.set(false),\n");
             continue;
         }
-        write_summary(code, &field.docs, &format!("The column `{}`.", column.name));
+        write_column_docs(code, field, column);
         code.push(&format!("pub {ident}: {ty},"));
         sets += &format!("{constant}.set(self.{ident}),\n");
     }

@@ -17,7 +17,7 @@ fn generate_in(manifest: &str, name: &str, domain: Option<&str>) -> String {
     if let Some(domain) = domain {
         fs::write(package.join("src/domain.rs"), domain).unwrap();
     }
-    let cargo = run(&package, "domain".as_ref(), &package);
+    let cargo = run(&package, "domain".as_ref(), &package, std::panic::Location::caller());
     let text = fs::read_to_string(package.join("domain.tables.rs")).unwrap_or_default();
     fs::remove_dir_all(&package).unwrap();
     cargo + &text
@@ -100,7 +100,7 @@ fn one_mistake_gives_one_error() {
         let output = generate("one", Some(domain));
         output
             .lines()
-            .filter(|line| line.contains("compile_error!"))
+            .filter(|line| line.contains("__report_error!"))
             .map(str::to_owned)
             .collect::<Vec<_>>()
     };

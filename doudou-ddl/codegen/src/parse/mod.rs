@@ -106,6 +106,7 @@ pub use manifest::{
 pub use manifest::{database, has_jobs, has_logins, has_topics, has_wide_columns, ignored_tables};
 pub use mysql::parse;
 pub use names::{column_name, snake_case};
+#[doc(inline)]
 pub use registry::{ATTRIBUTES, AttributeSpec, Target, attributes_table};
 
 #[cfg(feature = "commands")]

@@ -4,6 +4,7 @@ mod advice;
 mod builds;
 mod imports;
 mod layouts;
+mod marks;
 mod mistakes;
 mod pages;
 mod uncompilable;

@@ -96,7 +96,10 @@ fn a_debug_build_of_a_program_compiles_neither_hyper_nor_the_tasks_of_the_server
     // A comment with its name precedes each function.
     let functions = code.split("\n\n; ").filter(|function| function.contains("\ndefine "));
     let names: Vec<&str> = functions.filter_map(|function| function.lines().next()).collect();
-    assert!(names.iter().any(|name| name.starts_with("users::usersvc::serve_0")), "{names:#?}");
+    assert!(
+        names.iter().any(|name| name.starts_with("users::usersvc::group_0::serve")),
+        "{names:#?}"
+    );
     let shared = [
         "hyper::",
         "h2::",

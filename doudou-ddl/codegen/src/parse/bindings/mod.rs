@@ -65,6 +65,8 @@ pub struct TableBinding {
 pub struct FieldBinding {
     /// The identifier, with `r#` if it has one.
     pub ident: String,
+    /// The path of the struct that declares the field. It may be embedded in the table's struct.
+    pub(crate) owner: String,
     /// Name of the column's constant.
     pub(crate) constant: String,
     /// The path from the row to the field: `audit.created_at`.
@@ -270,6 +272,7 @@ impl Binder {
                     };
                     columns.push(FieldBinding {
                         ident: ident.to_string(),
+                        owner: layout.path.clone(),
                         constant,
                         access: format!("{access}{ident}"),
                         ty,

@@ -59,7 +59,7 @@ pub trait 服务 {
     }
     #[post("/head")]
     async fn head(&self) -> Result<()> { Ok(()) }
-    async fn server(&self, serve_0: u8) -> Result<u8> { Ok(serve_0) }
+    async fn server(&self, group_0: u8) -> Result<u8> { Ok(group_0) }
 
     async fn file_header_0(&self) -> Result<u8> { Ok(0) }
     async fn form_of_file(&self, client: u8) -> Result<u8> { Ok(client) }

@@ -16,7 +16,7 @@ doudou-rt/registries/src/*: runtime apps doc
 doudou-rt/tests/*: runtime timed
 doudou-ddl/connect/src/* doudou-ddl/schema/src/* doudou-ddl/src/*: migrations releases lower-case growth orm orm-sqlx distributed contract processes command doc timed
 doudou-build/src/emit/typescript/*: typescript
-doudou-build/src/*: contract processes distributed packages command growth typescript documents clients schemathesis import grpc apps doc
+doudou-build/src/*: editor contract processes distributed packages command growth typescript documents clients schemathesis import grpc apps doc
 doudou-build/cli/src/production/* tests/tools/deploy/*: command deploy
 doudou-build/cli/src/* doudou-build/cli/tests/*: command runtime typescript deploy import
 tests/apps/upgrade/* tests/tools/upgrade/*: upgrade
@@ -25,6 +25,7 @@ tests/orm/* tests/distributed/*: orm orm-sqlx distributed timed
 tests/http/* example-svc/*: contract processes command typescript documents clients schemathesis import doc timed
 tests/apps/*: apps tokens typescript runtime timed
 tests/projects/*: packages growth
+tests/tools/editor/*: editor
 tests/tools/site/* book.toml: site
 tests/core/* ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md RELEASING.md UPGRADING.md:
 docs/* README*.md: doc site apps tokens command packages typescript deploy grpc migrations orm distributed runtime contract processes

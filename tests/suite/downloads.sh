@@ -16,6 +16,7 @@ UV=0.9
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/doudou
 tools=$target/tools
 actionlint=$cache/actionlint-$ACTIONLINT
+analyzer=$cache/rust-analyzer
 consul=$cache/consul-$CONSUL
 deny=$cache/cargo-deny-$CARGO_DENY
 grpcurl=$cache/grpcurl-$GRPCURL
@@ -24,6 +25,7 @@ mdbook=$cache/mdbook-$MDBOOK
 mysql=$cache/mysql-$MYSQL
 pgbouncer=$cache/pgbouncer
 router=$cache/mysql-router
+rust_source=$cache/rust-src-$(rustc --version | cut -d' ' -f2)
 traefik=$cache/traefik-$TRAEFIK
 uv=$cache/uv-$UV
 export DOUDOU_MYSQLD=${DOUDOU_MYSQLD:-$mysql/bin/mysqld}
@@ -47,6 +49,14 @@ install_command_tools() {
     command -v promtool >/dev/null || unpack_promtool
     # Without Traefik, its test reports a skip.
     [[ -x $traefik/bin/traefik ]] || conda_install "$traefik" "traefik=$TRAEFIK" || true
+    cargo fetch --locked
+}
+
+# The toolchain's own components are used if it has them. rustup's proxy exists even if it doesn't.
+install_editor() {
+    PATH=$analyzer/bin:$PATH rust-analyzer --version &>/dev/null || unpack rust-analyzer "$analyzer" rust-analyzer
+    [[ -d $(rustc --print sysroot)/lib/rustlib/src || -d $rust_source ]] ||
+        conda_install "$rust_source" --no-deps "rust-src=${rust_source##*-}"
     cargo fetch --locked
 }
 

@@ -4,7 +4,7 @@
 # A run without named parts begins with these, which compile the workspace.
 FIRST=(fmt core clippy)
 # These compile projects in one target folder, so they run one after another, beside the rest.
-PROJECTS=(command packages typescript deploy upgrade defaults)
+PROJECTS=(command editor packages typescript deploy upgrade defaults)
 COMPILING=(readme "${PROJECTS[@]}")
 # The rest is a queue. The longest parts come first, so that no core is idle at the end.
 # `doc` needs the target folder before the projects lock it, and `migrations` once they are built.
@@ -31,7 +31,7 @@ programs_of() {
     documents) echo python3 ;;
     site) echo "$build chromium python3" ;;
     growth | soak-growth) echo "$build valgrind" ;;
-    clients | http | import | packages | readme | repository | schemathesis) echo "$build $basic" ;;
+    clients | editor | http | import | packages | readme | repository | schemathesis) echo "$build $basic" ;;
     grpc) echo "$build $basic nginx" ;;
     runtime) echo "$build $basic etcd" ;;
     lower-case | migrations) echo "$servers pt-online-schema-change" ;;
@@ -58,6 +58,7 @@ download() {
         install_servers
         ;;&
     command) install_command_tools ;;
+    editor) install_editor ;;
     upgrade) DOUDOU_DATABASES='' install_servers && install_command_tools ;;
     # Some tests build packages of their own, without the network.
     packages | readme | repository | typescript) cargo fetch --locked ;;&
@@ -176,6 +177,13 @@ part_command() {
     # These compile both shared builds. Other tests would keep polling their services meanwhile.
     run_tests command database:: || status=$?
     PATH=$traefik/bin:$PATH run_tests command --skip database:: && return "$status"
+}
+
+part_editor() {
+    local library=lib/rustlib/src/rust/library
+    build_binaries
+    [[ -d $(rustc --print sysroot)/$library ]] || export RUST_SRC_PATH=$rust_source/$library
+    PATH=$analyzer/bin:$PATH python3 -B tests/tools/editor/check.py "$target"
 }
 
 part_packages() { run_tests projects packages::; }

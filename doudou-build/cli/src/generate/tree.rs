@@ -1,5 +1,6 @@
 //! The module trees of a package: one for the library and one for each binary.
 
+use std::path::PathBuf;
 use std::rc::Rc;
 
 use doudou_build::model::Service;
@@ -127,7 +128,20 @@ impl Crates {
         tree.sources.text(tree.file(scope.module))
     }
 
-    pub(crate) fn file(&self, scope: Scope) -> std::path::PathBuf {
+    /// Returns the file that `mod name;` means in a module.
+    pub(crate) fn child_file(&self, scope: Scope, name: &str) -> PathBuf {
+        let file = self.file(scope);
+        let owns_folder = file.ends_with("mod.rs") || self.root(scope.tree) == Some(scope);
+        let name = format!("{name}.rs");
+        if owns_folder { file.with_file_name(name) } else { file.with_extension("").join(name) }
+    }
+
+    /// Whether a module declares or imports a type or a module of this name.
+    pub(crate) fn is_in_scope(&self, scope: Scope, name: &str) -> bool {
+        self.trees[scope.tree].names_in_scope(scope.module).any(|own| own == name)
+    }
+
+    pub(crate) fn file(&self, scope: Scope) -> PathBuf {
         let tree = &self.trees[scope.tree];
         tree.sources.path(tree.file(scope.module)).map(Into::into).unwrap_or_default()
     }

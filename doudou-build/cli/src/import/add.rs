@@ -305,13 +305,7 @@ impl Site {
     }
 
     fn handlers_file(&self, module: &str) -> PathBuf {
-        let parent = self.crates.file(self.scope);
-        let name = format!("{module}.rs");
-        if parent.ends_with("mod.rs") || parent.ends_with("lib.rs") {
-            parent.with_file_name(name)
-        } else {
-            parent.with_extension("").join(name)
-        }
+        self.crates.child_file(self.scope, module)
     }
 
     fn types_file(&self, module: &str) -> PathBuf {

@@ -21,6 +21,8 @@ pub(super) struct Application {
     pub(super) settings: String,
     /// The lines of `main` that sync the tables.
     pub(super) sync: String,
+    /// A paragraph for AGENTS.md, if the handlers aren't in the file of the implementation.
+    pub(super) layout_note: String,
 }
 
 /// Returns the lines of `main` that call `Db::release`, for [`Application::sync`].

@@ -66,6 +66,7 @@ pub(super) fn books(names: &Names) -> Application {
         metadata: String::new(),
         settings: fill(template!("books/sqlite.env"), &values) + template!("books/env"),
         sync: sync_statement(names),
+        layout_note: String::new(),
     }
 }
 
@@ -130,6 +131,7 @@ pub(super) fn project(application: Application, names: &Names, place: &Place) ->
         ("features", &format!("{:?}", application.features)),
         ("settings", &application.settings),
         ("sync", &application.sync),
+        ("layout", &application.layout_note),
         ("authenticator", ""),
         ("profile", if is_member { "" } else { PROFILE }),
     ];

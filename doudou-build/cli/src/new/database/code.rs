@@ -4,6 +4,7 @@ use doudou_build::syntax::identifier;
 use doudou_ddl::parse::snake_case;
 use doudou_schema::declared::Type;
 
+use super::handlers::{self, Handlers, Imports, Layout};
 use super::resource::{Field, Resource, Role};
 use crate::new::application::Files;
 use crate::new::names::Names;
@@ -28,6 +29,9 @@ const EXTERN_TYPES: &[(&str, &str)] = &[
                     "items": {"type": "integer"}, "minItems": 2, "maxItems": 2}"#)"##,
     ),
 ];
+
+/// The second paragraph of the documentation of an implementation that forwards.
+const FORWARDS: &str = "//!\n//! Each method calls a function in the module of its table. That keeps rebuilds short.\n\n";
 
 /// Returns the crates that some code uses, each with its entry for Cargo.toml.
 pub(super) fn crates(code: &str) -> Vec<(&'static str, String)> {
@@ -61,16 +65,23 @@ pub(super) fn externs(resources: &[Resource], script: &str) -> String {
     calls
 }
 
-/// Generates the module with the requests of a table. `dao` is the path of the ORM's module.
-pub(super) fn requests(resource: &Resource, dao: &str) -> String {
+/// Generates the module with the requests of a table. `dao` is the path of the ORM's module, and
+/// `visibility` that of the functions which the handlers call.
+pub(super) fn requests(resource: &Resource, dao: &str, visibility: &str) -> String {
     let dao = format!("{dao}::{}", identifier(&snake_case(resource.ident())));
-    let text = for_table(template!("tables/types.rs.in"), resource, &[("dao", &dao)]);
+    let values = [("dao", &*dao), ("visibility", visibility)];
+    let text = for_table(template!("tables/types.rs.in"), resource, &values);
     // Under this condition, the template imports `crate::domain`.
     if resource.has("domain") { text.replace("crate::domain::", "domain::") } else { text }
 }
 
 /// Generates the files of a new service for the tables.
-pub(super) fn service(resources: &[Resource], names: &Names) -> Files {
+pub(super) fn service(resources: &mut [Resource], names: &Names, layout: Layout) -> Files {
+    if layout == Layout::FilePerTable {
+        rename_taken_modules(resources, &names.module);
+    }
+    let resources = &*resources;
+
     // `Page<Tag>` has the schema name `PageTag`, and so would the struct of a table `page_tag`.
     let mut page = "Page".to_owned();
     while resources.iter().any(|resource| resource.ident().starts_with(&page)) {
@@ -96,7 +107,42 @@ pub(super) fn service(resources: &[Resource], names: &Names) -> Files {
     // The declarations go into the module `svc` itself, so they need no path to it.
     let declarations =
         for_all_tables(template!("tables/declarations.rs.in")).replace(" crate::svc::", " ");
-    let methods = for_all_tables(template!("tables/methods.rs.in"));
+    let mut files = Files::new();
+    let mut methods = String::new();
+    let mut handler_modules = String::new();
+    let page_path = format!("crate::svc::{page}");
+    let imports = Imports {
+        state: "super::App",
+        svc: "crate::svc",
+        shared: [&page_path, "crate::svc::ApiError"],
+    };
+    for resource in resources {
+        let module = &resource.module;
+        let handlers = |values: &[(&str, &str)]| {
+            Handlers(for_table(template!("tables/methods.rs.in"), resource, values))
+        };
+        let visibility = match layout {
+            Layout::OneFile => {
+                methods += &handlers(&shared).methods();
+                "pub(crate)"
+            }
+            Layout::FilePerTable => {
+                methods += &handlers(&shared).forwarders(module);
+                handler_modules += &format!("mod {module};\n");
+                // The first of two values for a key wins.
+                let paths = [("Page", imports.shared[0]), ("Error", imports.shared[1])];
+                let file = handlers(&[&paths[..], &shared].concat()).file(&resource.name, &imports);
+                files.insert(format!("src/{}/{module}.rs", names.module), file);
+                // The requests can then move into a package of declarations as they are.
+                "pub"
+            }
+        };
+        files.insert(format!("src/svc/{module}.rs"), requests(resource, "crate::dao", visibility));
+    }
+    if layout == Layout::FilePerTable {
+        handler_modules.insert_str(0, FORWARDS);
+    }
+
     let values = [
         ("module", &*names.module),
         ("Service", &names.service),
@@ -105,16 +151,13 @@ pub(super) fn service(resources: &[Resource], names: &Names) -> Files {
         ("declarations", &with_short_paths(&declarations)),
         ("shared", &fill(template!("tables/shared.rs.in"), &shared)),
         ("paging", &fill(template!("tables/page.rs.in"), &shared)),
+        ("handlers", &handler_modules),
         ("methods", &with_short_paths(&methods)),
         ("tests", &for_all_tables(template!("tables/test.rs.in"))),
         ("auth", ""),
         ("externs", &externs(resources, "")),
     ];
 
-    let mut files = Files::new();
-    for resource in resources {
-        files.insert(format!("src/svc/{}.rs", resource.module), requests(resource, "crate::dao"));
-    }
     let templates = [
         ("build.rs", template!("tables/build.rs.in")),
         ("src/svc.rs", template!("tables/svc.rs.in")),
@@ -125,6 +168,21 @@ pub(super) fn service(resources: &[Resource], names: &Names) -> Files {
         files.insert(fill(path, &values), fill(text, &values));
     }
     files
+}
+
+/// Renames the modules whose names the implementation needs for something else. `parent` is its own
+/// module, whose name clippy refuses for a child.
+fn rename_taken_modules(resources: &mut [Resource], parent: &str) {
+    for index in 0..resources.len() {
+        let mut module = resources[index].module.clone();
+        if module != parent && !handlers::RESERVED.contains(&&*module) {
+            continue;
+        }
+        while module == parent || resources.iter().any(|other| other.module == module) {
+            module += "_table";
+        }
+        resources[index].module = module;
+    }
 }
 
 /// Removes `crate::` before `domain` and `svc`, for a file that has these modules in scope.

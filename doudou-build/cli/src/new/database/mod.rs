@@ -9,6 +9,7 @@ mod choices;
 mod code;
 mod conventions;
 mod existing;
+mod handlers;
 mod resource;
 mod soft_delete;
 mod source;
@@ -29,11 +30,12 @@ use crate::arguments::New;
 use crate::arguments::crud::Conventions;
 use crate::outcome::{Context, Result, failure};
 use crate::output;
-use crate::template::{quoted, template};
+use crate::template::{fill, quoted, template};
 use attributes::Insertions;
 use bookkeeping::is_bookkeeping;
 use conventions::{Recogniser, shared_prefix};
 pub(crate) use existing::crud;
+use handlers::Layout;
 use resource::{Field, Resource, Role, defaults_to_zero_date, is_date};
 use soft_delete::{Marker, warn_of_marker};
 
@@ -239,7 +241,7 @@ fn generate(url: &str, arguments: &New, names: &Names, scope: Scope) -> Result<A
     options.check(&tables)?;
     let declared_zone = source.zone.clone();
     let mut recogniser = Recogniser::new(options, Some(source), declared_zone);
-    let Domain { mut files, resources } =
+    let Domain { mut files, mut resources } =
         annotate_domain(emitted, &tables, scope, &mut selection, &mut recogniser)?;
     selection.report_left_out(scope)?;
 
@@ -247,13 +249,18 @@ fn generate(url: &str, arguments: &New, names: &Names, scope: Scope) -> Result<A
     if let Some(zone_name) = &zone_setting {
         settings += &zone::setting(zone_name);
     }
+    let mut layout_note = String::new();
     if scope == Scope::StructsAndRoutes {
         if resources.is_empty() {
             return Err(failure!("the database has no table that can be served")
                 .help("to start without tables, omit --database"));
         }
         output::note(UNPROTECTED);
-        files.extend(code::service(&resources, names));
+        let layout = Layout::of_new_project(resources.len(), &names.module);
+        files.extend(code::service(&mut resources, names, layout));
+        if layout == Layout::FilePerTable {
+            layout_note = fill(template!("tables/layout.md.in"), &[("module", &names.module)]);
+        }
         settings.insert_str(0, LOCAL_ONLY);
     }
     recogniser.finish()?;
@@ -280,7 +287,7 @@ fn generate(url: &str, arguments: &New, names: &Names, scope: Scope) -> Result<A
     }
 
     files.insert(".env.local".into(), format!("DATABASE_URL={}\n", quoted_url(&project_url)));
-    Ok(Application { files, dependencies, features, metadata, settings, sync })
+    Ok(Application { files, dependencies, features, metadata, settings, sync, layout_note })
 }
 
 /// Makes each `NOT NULL` column nullable whose default is a zero date, because only an `Option` can

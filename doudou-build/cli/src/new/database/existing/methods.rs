@@ -13,10 +13,12 @@ use regex::{Captures, Regex};
 use syn::spanned::Spanned;
 use syn::{Item, ItemImpl, ItemTrait};
 
+use super::layout;
 use crate::files::TextFile;
 use crate::generate::methods::implementations;
 use crate::generate::tree::{Crates, Definition, Scope};
 use crate::new::database::code::{for_table, requests};
+use crate::new::database::handlers::{Handlers, Imports, Layout};
 use crate::new::database::resource::{Field, Resource, Role};
 use crate::outcome::{Result, failure};
 use crate::output;
@@ -59,6 +61,7 @@ pub(super) struct Site<'a> {
     db: String,
     /// Whether the state is `App { db }`, which a test can create.
     is_plain: bool,
+    layout: Layout,
 }
 
 impl<'a> Site<'a> {
@@ -93,7 +96,8 @@ impl<'a> Site<'a> {
             return Err(failure!("can't tell which database the methods of `{}` use", service.name)
                 .help("implement the trait in its own crate, for one struct with a field `db: Db` and no generics"));
         };
-        Ok(Self { service, crates, home, declaration, scope, block, db, is_plain })
+        let layout = layout::of(&crates, scope, &block);
+        Ok(Self { service, crates, home, declaration, scope, block, db, is_plain, layout })
     }
 
     /// Returns the path of the trait's module.
@@ -103,10 +107,7 @@ impl<'a> Site<'a> {
 
     /// Returns the file for a child of the trait's module.
     fn child(&self, name: &str) -> PathBuf {
-        let file = self.crates.file(self.home);
-        let owns_folder = file.ends_with("mod.rs") || self.module() == "crate";
-        let name = format!("{name}.rs");
-        if owns_folder { file.with_file_name(name) } else { file.with_extension("").join(name) }
+        self.crates.child_file(self.home, name)
     }
 
     pub(super) fn is_protected(&self) -> bool {
@@ -141,7 +142,12 @@ impl<'a> Site<'a> {
             field.is_set_on_delete = written.is_set_on_delete();
             field
         });
-        let is_taken = |name: &str| self.child(name).exists() || self.is_in_scope(name);
+        let is_taken = |name: &str| {
+            let needs_file = self.layout == Layout::FilePerTable;
+            self.child(name).exists()
+                || self.is_in_scope(name)
+                || needs_file && layout::is_taken(&self.crates, self.scope, name)
+        };
         let name = module.trim_end_matches('_');
         let mut resource =
             Resource::new(table, name.to_owned(), layout.path.clone(), fields.collect(), is_taken)?;
@@ -172,7 +178,7 @@ impl<'a> Site<'a> {
     }
 
     fn is_in_scope(&self, name: &str) -> bool {
-        self.crates.trees[self.home.tree].names_in_scope(self.home.module).any(|own| own == name)
+        self.crates.is_in_scope(self.home, name)
     }
 
     /// Finds the generated method that reads a page. Returns its name, and the paths of its page
@@ -239,17 +245,11 @@ impl<'a> Site<'a> {
             let dao = dao.ok_or_else(|| {
                 failure!("the crate's root has no `include_tables!`").help("move that line there")
             })?;
-            journal.write(&self.child(&resource.module), &requests(resource, &dao))?;
-            let own = self.crates.trees[self.home.tree].items(self.home.module);
-            let module = own
-                .iter()
-                .find(|item| matches!(&***item, Item::Mod(module) if module.content.is_none()));
-            let start = module.or(own.first()).map_or(0, |item| item.span().byte_range().start);
-            let gap = if module.is_some() { "" } else { "\n" };
-            edits.push((
-                home.clone(),
-                vec![(start, format!("pub mod {};\n{gap}", resource.module))],
-            ));
+            let may_cross_crates = self.layout == Layout::FilePerTable;
+            let visibility = if may_cross_crates { "pub" } else { "pub(crate)" };
+            journal.write(&self.child(&resource.module), &requests(resource, &dao, visibility))?;
+            let line = format!("pub mod {};", resource.module);
+            edits.push((home.clone(), vec![self.declare_module(self.home, &line)]));
         }
         if self.paging().is_none() {
             // Equal names would change the schema names of the existing types.
@@ -299,6 +299,18 @@ impl<'a> Site<'a> {
         journal.insert(edits)
     }
 
+    /// Returns the offset and the text that add a `mod` item to those of a module.
+    fn declare_module(&self, scope: Scope, line: &str) -> (usize, String) {
+        let own = self.crates.trees[scope.tree].items(scope.module);
+        let module = own
+            .iter()
+            .find(|item| matches!(&***item, Item::Mod(module) if module.content.is_none()));
+        let start = module.or(own.first()).map_or(0, |item| item.span().byte_range().start);
+        let gap = if module.is_some() { "" } else { "\n" };
+        (start, format!("{line}\n{gap}"))
+    }
+
+    /// Adds the methods to the trait, and their handlers in the layout of the project.
     pub(super) fn add_methods(
         mut self,
         resource: &Resource,
@@ -308,15 +320,43 @@ impl<'a> Site<'a> {
             self.paging().ok_or_else(|| failure!("can't find the types of a page and an error"))?;
         let values =
             [("svc", self.module()), ("page", &method), ("Page", &page), ("Error", &error)];
-        let places = [
-            (self.home, self.declaration.brace_token, template!("tables/declarations.rs.in")),
-            (self.scope, self.block.brace_token, template!("tables/methods.rs.in")),
-        ];
-        let edits = places.map(|(scope, braces, template)| {
-            let code = self.localise(&for_table(template, resource, &values), scope);
-            (self.crates.file(scope), vec![(braces.span.close().byte_range().start, code)])
-        });
-        journal.insert(edits.into())
+        let declarations = for_table(template!("tables/declarations.rs.in"), resource, &values);
+        let end_of_trait = self.declaration.brace_token.span.close().byte_range().start;
+        let in_trait = vec![(end_of_trait, self.localise(&declarations, self.home))];
+
+        let code = for_table(template!("tables/methods.rs.in"), resource, &values);
+        let handlers = Handlers(self.localise(&code, self.scope));
+        let end_of_block = self.block.brace_token.span.close().byte_range().start;
+        let module = &resource.module;
+        let in_implementation = match self.layout {
+            Layout::OneFile => vec![(end_of_block, handlers.methods())],
+            Layout::FilePerTable => {
+                let file = self.handlers_file(resource, &code, [&page, &error]);
+                journal.write(&self.crates.child_file(self.scope, module), &file)?;
+                vec![
+                    self.declare_module(self.scope, &format!("mod {module};")),
+                    (end_of_block, handlers.forwarders(module)),
+                ]
+            }
+        };
+        journal.insert(vec![
+            (self.crates.file(self.home), in_trait),
+            (self.crates.file(self.scope), in_implementation),
+        ])
+    }
+
+    /// Returns the file with the handlers in `code`, for a child of the implementation's module.
+    /// `shared` has the paths of the page and the error.
+    fn handlers_file(&mut self, resource: &Resource, code: &str, shared: [&str; 2]) -> String {
+        let code = fill(code, &[("Result", "Result"), ("db", &self.db)]);
+        let written = compact(&self.block.self_ty);
+        let state = if written.contains("::") {
+            let definition = self.crates.resolve(self.scope, &paths::split(&written));
+            self.crates.full_path(&definition, self.scope).unwrap_or(written)
+        } else {
+            format!("super::{written}")
+        };
+        Handlers(code).file(&resource.name, &Imports { state: &state, svc: self.module(), shared })
     }
 
     /// Appends tests to tests/api.rs. They write only if its `connect` uses `Db::test`.

@@ -3,6 +3,7 @@
 //! Code is only inserted, never replaced. Each step reads the files as the previous one left them,
 //! and the generator checks the result. After any failure, all files are restored.
 
+mod layout;
 mod methods;
 mod structs;
 

@@ -62,8 +62,8 @@ pub mod syntax {
         DeferredFile, ItemId, ModuleId, Modules, Outline, Resolved, Target, encoding, segments_of,
     };
     pub use crate::project::{
-        Lints, check_edition, dependency_features, dependency_names, has_edition, is_edition_key,
-        package_settings,
+        DeclarationsError, Lints, check_edition, declarations_of, dependency_features,
+        dependency_names, has_edition, is_edition_key, package_settings, service_of,
     };
     pub use crate::source::{Prefetched, Sources, Unreadable};
     pub use crate::write::write_if_changed;

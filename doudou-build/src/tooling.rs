@@ -14,7 +14,7 @@ use crate::model::Service;
 pub use crate::model::formats::{FORMAT_ALIASES, FORMAT_TYPES};
 pub use crate::model::jackson::jackson_schema;
 use crate::parse::modules::{ItemId, ModuleId, Modules};
-use crate::project::{Manifest, Targets};
+use crate::project::{DeclarationsError, Manifest, Targets, declarations_of};
 #[cfg(feature = "grpc")]
 pub use crate::proto::Proto;
 pub use crate::public::{Member, PublicApi};
@@ -49,9 +49,22 @@ impl OtherPackage {
 
     /// Whether the package has a build script that uses doudou-build.
     pub fn declares_service(&self) -> bool {
-        let (script, generator) = self.script();
-        std::fs::read(script)
-            .is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(&generator))
+        self.0.script_mentions(&self.0.generator())
+    }
+
+    /// Returns the package that has the trait and the tables: the one that this package names as its
+    /// `declarations`, or else this one.
+    ///
+    /// # Errors
+    /// See [`declarations_of`].
+    pub fn declarations(&self) -> Result<Self, DeclarationsError> {
+        let folder = declarations_of(&self.0.dir)?;
+        Ok(Self(Manifest::read(folder.as_ref().unwrap_or(&self.0.dir))))
+    }
+
+    /// Returns the package's folder.
+    pub fn folder(&self) -> &Path {
+        &self.0.dir
     }
 
     /// Returns the names of the dependencies in Rust code.

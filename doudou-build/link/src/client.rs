@@ -75,6 +75,10 @@ impl Client {
         purpose: Purpose<'_>,
         scratch: &Path,
     ) -> Result<(), String> {
+        self.inputs.extend(package.manifests().iter().cloned());
+        let package = &package
+            .declarations()
+            .map_err(|error| format!("{}\n{}", error.message, error.help))?;
         let (script, generator) = package.script();
         self.inputs.extend(package.manifests().iter().chain([&script]).cloned());
         let name = script.display().to_string();

@@ -50,6 +50,7 @@ fn run(folder: &Path) -> Result<(), String> {
     if code.is_err() {
         // The cure may be a new file.
         client.inputs.insert(folder.join("src"));
+        client.inputs.extend(package.declarations().map(|found| found.folder().join("src")));
     }
     // Cargo would rerun the script at every build for a file that doesn't exist.
     for input in client.inputs.iter().filter(|input| code.is_err() || input.exists()) {

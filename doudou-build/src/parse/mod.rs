@@ -72,6 +72,8 @@ pub(crate) fn parse(
     options: &Options,
 ) -> (Modules, Option<Service>) {
     let description = modules.docs(root);
+    // Callers and the document know the service by the package that serves it.
+    let package = modules.service_package.take().unwrap_or(package);
     let mut types = Types::new(modules, options);
     let service = read_service(&mut types, root, package, description, options);
     finish(types, service)

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::files;
 use super::manifest::{Manifest, Targets};
+use super::{declarations, files};
 use crate::error::Error;
 use crate::model::identifiers::escape;
 use crate::parse::cfg::{Cfg, Features};
@@ -51,6 +51,11 @@ impl Locator<'_> {
         for path in &self.manifest.files {
             located.modules.sources.watch(path);
         }
+
+        // Both sides of a shared contract must find the same service for it.
+        let other =
+            self.containing_package().filter(|home| !same_file(&home.dir, &self.manifest.dir));
+        declarations::adopt_service(other.as_ref().unwrap_or(self.manifest), &mut located.modules);
         Ok(located)
     }
 

@@ -50,11 +50,17 @@ fn next_token(text: &mut &str) -> Option<Token> {
         let mut value = String::new();
         let mut rest = text[quote.len()..].chars();
         while !rest.as_str().starts_with(quote) {
-            // Names and paths need no escapes but `\\` and `\"`.
-            value.push(match rest.next()? {
-                '\\' if quote.starts_with('"') => rest.next()?,
-                character => character,
-            });
+            let character = rest.next()?;
+            if character != '\\' || !quote.starts_with('"') {
+                value.push(character);
+                continue;
+            }
+            // These are the escapes that names, paths and descriptions have in practice.
+            match rest.next()? {
+                'n' => value.push('\n'),
+                '\r' | '\n' => rest = rest.as_str().trim_start().chars(),
+                escaped => value.push(escaped),
+            }
         }
         *text = rest.as_str().trim_start_matches(&quote[..1]);
         return Some(Token::Text(value));

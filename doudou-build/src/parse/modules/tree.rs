@@ -12,6 +12,7 @@ use super::generated::MacroCalls;
 use super::reexports::Reexports;
 use super::syntax::{Visibility, to_diagnostic};
 use crate::diagnostics::{Diagnostic, Reporter};
+use crate::model::Package;
 use crate::model::identifiers::escape;
 use crate::model::names::Suggestions;
 use crate::parse::cfg::Cfg;
@@ -173,6 +174,8 @@ pub struct Modules {
     pub(crate) crate_name: Option<String>,
     /// The name of the package's library in Rust code.
     pub(crate) library: Option<String>,
+    /// The package that names the trait's package as its `declarations`.
+    pub(crate) service_package: Option<Package>,
     pub(crate) output: GeneratedFile,
     /// Whether the generated code is compiled, once that is known.
     pub(crate) compiled: Option<bool>,

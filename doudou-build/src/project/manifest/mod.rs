@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::toml::{self, Entry};
+use crate::model::Package;
 
 /// The manifest of a package, with the `[workspace]` table that it inherits from.
 #[derive(Debug, Default)]
@@ -53,18 +54,12 @@ pub fn dependency_features(dir: &Path, package: &str) -> Vec<String> {
 /// Returns the keys and values of `[package.metadata.doudou]` of the package in `dir`.
 #[must_use]
 pub fn package_settings(dir: &Path) -> Vec<(String, String)> {
-    settings(dir, "package.metadata.doudou.")
+    Manifest::read(dir).own_settings()
 }
 
 /// Returns the entries of the manifest in `dir` whose keys have a prefix, without that.
 pub(super) fn settings(dir: &Path, prefix: &str) -> Vec<(String, String)> {
-    let mut found = Vec::new();
-    for (key, value) in Manifest::read(dir).entries {
-        if let Some(name) = key.join(".").strip_prefix(prefix) {
-            found.push((name.to_owned(), value));
-        }
-    }
-    found
+    Manifest::read(dir).entries_below(prefix)
 }
 
 /// Returns the path and the entries of the Cargo.toml in `dir`, or `None` if it can't be read.
@@ -137,6 +132,40 @@ impl Manifest {
                 self.entries.extend(entries.into_iter().filter(is_in_workspace_table));
                 return;
             }
+        }
+    }
+
+    /// Returns the keys and values of `[package.metadata.doudou]`.
+    pub(super) fn own_settings(&self) -> Vec<(String, String)> {
+        self.entries_below("package.metadata.doudou.")
+    }
+
+    /// Returns the entries whose keys have a prefix, without that.
+    fn entries_below(&self, prefix: &str) -> Vec<(String, String)> {
+        let mut found = Vec::new();
+        for (key, value) in &self.entries {
+            if let Some(name) = key.join(".").strip_prefix(prefix) {
+                found.push((name.to_owned(), value.clone()));
+            }
+        }
+        found
+    }
+
+    /// Returns the metadata that cargo passes to this package's own build script.
+    pub(super) fn package(&self) -> Package {
+        let field = |name: &str| {
+            let is_inherited = self.values(&["package", name, "workspace"]).next().is_some();
+            let table: &[&str] =
+                if is_inherited { &["workspace", "package"] } else { &["package"] };
+            self.values(&[table, &[name]].concat()).next().map(str::to_owned)
+        };
+        Package {
+            name: self.name().unwrap_or_default().to_owned(),
+            version: field("version").unwrap_or_else(|| "0.0.0".to_owned()),
+            // TOML omits a line break directly after `"""`.
+            description: field("description").unwrap_or_default().trim_start().to_owned(),
+            license: field("license").unwrap_or_default(),
+            homepage: field("homepage").or_else(|| field("repository")).unwrap_or_default(),
         }
     }
 
@@ -237,6 +266,12 @@ impl Manifest {
     /// Returns the package's build script, which may not exist.
     pub(crate) fn script(&self) -> PathBuf {
         self.dir.join(self.values(&["package", "build"]).next().unwrap_or("build.rs"))
+    }
+
+    /// Whether the package has a build script that contains a text.
+    pub(crate) fn script_mentions(&self, text: &str) -> bool {
+        std::fs::read(self.script())
+            .is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(text))
     }
 
     /// Returns the name of the package. A missing manifest has none, nor has one with only a workspace.

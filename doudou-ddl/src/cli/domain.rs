@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use doudou_build::syntax::{declarations_of, service_of};
 use doudou_connect::Target;
 use doudou_ddl::Parsed;
 use doudou_ddl::model::Mapping;
@@ -50,19 +51,50 @@ pub(crate) fn tables_if_valid(session: &Session<'_>, prefix: &str) -> Option<Vec
 /// Returns the given domain, or else the default one if it exists.
 pub(crate) fn folder(named: Option<&Path>) -> Result<PathBuf, Failure> {
     find(named).or(named.map(Path::to_owned)).ok_or_else(|| {
-        Failure::new(
-            "there is neither src/domain nor domain here, as a folder or a .rs file: name the \
+        let place =
+            declarations().map_or("here".into(), |folder| format!("in {}", folder.display()));
+        Failure::new(format!(
+            "there is neither src/domain nor domain {place}, as a folder or a .rs file: name the \
              structs with --domain, or generate structs with `sync --reverse`",
-        )
+        ))
     })
+}
+
+/// Fails if the package in the working directory has an invalid key `declarations`, or if it is the
+/// package that such a key names.
+pub(crate) fn check_package() -> Result<(), Failure> {
+    let Ok(here) = std::env::current_dir() else { return Ok(()) };
+    if let Err(error) = declarations_of(&here) {
+        return Err(Failure::new(format!("{}: {}", error.message, error.help)));
+    }
+    // From here, a relative path in the service's `.env` would name another database file.
+    if let Some(service) = service_of(&here) {
+        return Err(Failure::new(format!(
+            "this package has only the declarations of a service: run the command in {}, where the \
+             service finds its settings",
+            service.display()
+        )));
+    }
+    Ok(())
+}
+
+/// Returns the relative folder that the package in the working directory names as its
+/// `declarations`. [`check_package`] has reported any error.
+fn declarations() -> Option<PathBuf> {
+    let here = std::env::current_dir().ok()?;
+    let folder = declarations_of(&here).ok()??;
+    Some(folder.strip_prefix(&here).ok()?.to_owned())
 }
 
 /// Finds a folder or file in the places where `doudou_ddl::compile` does. A given path is first
 /// taken as relative to the working directory.
 fn find(named: Option<&Path>) -> Option<PathBuf> {
+    let package = declarations().unwrap_or_default();
     let places = match named {
-        Some(named) => [named.to_owned(), Path::new("src").join(named)],
-        None => ["src/domain", "domain"].map(PathBuf::from),
+        Some(named) => {
+            [named.to_owned(), package.join("src").join(named), package.join(named)].to_vec()
+        }
+        None => ["src/domain", "domain"].map(|path| package.join(path)).to_vec(),
     };
     let forms = |path: PathBuf| [path.clone(), path.with_added_extension("rs")];
     let is_domain = |path: &PathBuf| {
@@ -74,7 +106,10 @@ fn find(named: Option<&Path>) -> Option<PathBuf> {
 
 /// Returns the folder or file to write structs to. It may not exist yet.
 pub(crate) fn target(named: Option<&Path>) -> PathBuf {
-    let fresh = || PathBuf::from(if Path::new("src").is_dir() { "src/domain" } else { "domain" });
+    let fresh = || {
+        let package = declarations().unwrap_or_default();
+        package.join(if package.join("src").is_dir() { "src/domain" } else { "domain" })
+    };
     find(named).or(named.map(Path::to_owned)).unwrap_or_else(fresh)
 }
 

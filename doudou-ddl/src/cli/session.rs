@@ -35,6 +35,7 @@ impl<'a> Session<'a> {
     /// Reads `.env` and resolves the prefix, and names it.
     pub(crate) async fn begin(common: &'a Common, command: &Command) -> Result<Self, Failure> {
         use Command::{Check, Inspect, Plan, Protect, Sync, Unprotect};
+        domain::check_package()?;
         let variables = Variables::read(common.env.as_deref())?;
         let mut session = Self {
             common,

@@ -2,8 +2,11 @@
 
 use std::path::Path;
 
+use doudou_build::syntax::service_of;
+use doudou_build::tooling::OtherPackage;
+
 use super::update::FileEdit;
-use crate::parse::{depends_on, runtime_name};
+use crate::parse::{depends_on, manifest_path, runtime_name};
 
 /// The crates of column types, each with the arguments of `cargo add`.
 const CRATES: [(&str, &str); 5] = [
@@ -46,6 +49,7 @@ pub(super) fn note_missing_crates(domain: &Path, edits: &mut [FileEdit]) {
     if !depends_on(domain, "doudou-rt") {
         return;
     }
+    let selection = package_option(domain).unwrap_or_default();
     for (name, arguments) in CRATES {
         let path = format!("{name}::");
         let begins_to_use = |edit: &&mut FileEdit| {
@@ -55,7 +59,18 @@ pub(super) fn note_missing_crates(domain: &Path, edits: &mut [FileEdit]) {
         if let Some(edit) = edits.iter_mut().find(begins_to_use)
             && !depends_on(domain, name)
         {
-            edit.changes.push(format!("! crate `{name}` is missing: run `cargo add {arguments}`"));
+            edit.changes.push(format!(
+                "! crate `{name}` is missing: run `cargo add {selection}{arguments}`"
+            ));
         }
     }
+}
+
+/// Returns the option that selects a package of declarations, because the user is in the folder of
+/// its service. Any other package needs no option.
+fn package_option(domain: &Path) -> Option<String> {
+    let manifest = manifest_path(domain);
+    let folder = manifest.parent()?;
+    service_of(folder)?;
+    Some(format!("-p {} ", OtherPackage::read(folder)?.name()))
 }

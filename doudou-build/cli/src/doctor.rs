@@ -128,9 +128,7 @@ fn database(package: &Package, warnings: &mut Vec<String>) -> Option<Result<Stri
     let chosen = package.in_folder(choose).ok()?;
     let Chosen { target, origin, conflict, other_port, .. } =
         chosen.map_err(|error| warnings.push(format!("{name}: {error}"))).ok()?;
-    if let Some(conflict) =
-        conflict.as_ref().filter(|_| doudou_build::syntax::has_edition(package.folder()))
-    {
+    if let Some(conflict) = conflict.as_ref().filter(|_| package.has_edition()) {
         return Some(Err(failure!("{name}: {conflict}")));
     }
     warnings.extend(conflict.or(other_port).map(|conflict| format!("{name}: {conflict}")));

@@ -10,7 +10,6 @@ use std::io::Write;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use doudou_build::tooling::OtherPackage;
 use ring::signature::{ED25519_PUBLIC_KEY_LEN, Ed25519KeyPair, KeyPair};
 
 use crate::outcome::{Context, Result, failure};
@@ -32,7 +31,7 @@ pub(crate) struct Rings(pub(crate) BTreeMap<String, String>);
 
 /// Whether a package has the feature `identity`.
 pub(crate) fn are_used_by(package: &Package) -> bool {
-    OtherPackage::read(package.folder()).is_some_and(|source| source.has_feature("identity"))
+    package.has_feature("identity")
 }
 
 pub(crate) fn are_used(workspace: &Workspace) -> bool {

@@ -1,16 +1,15 @@
 //! Finds the changes that the stored jobs and events of the old version would not survive.
 
-use std::path::Path;
-
 use doudou_build::tooling::{self, OtherPackage, StoredJob};
 use serde_json::{Map, Value};
 
+use super::folders::Folders;
 use crate::files::{self, TextFile};
 use crate::outcome::{Context, Result};
 use crate::output;
 
-/// Returns the breaking changes between two source folders. `prefix` precedes each file name.
-pub(super) fn changes(old: &Path, new: &Path, prefix: &str) -> Result<Vec<String>> {
+/// Returns the breaking changes between two versions. `prefix` precedes each file name.
+pub(super) fn changes(old: &Folders, new: &Folders, prefix: &str) -> Result<Vec<String>> {
     let new = read(new);
     let mut changes = Vec::new();
     for old in &read(old) {
@@ -79,13 +78,15 @@ fn renames(old: &StoredJob, new: &StoredJob) -> Vec<(String, String)> {
     only_in(&old, &new).into_iter().zip(added).collect()
 }
 
-fn read(folder: &Path) -> Vec<StoredJob> {
-    let Some(package) = OtherPackage::read(folder) else { return Vec::new() };
+fn read(folders: &Folders) -> Vec<StoredJob> {
+    let Some(package) = OtherPackage::read(&folders.declarations) else { return Vec::new() };
     // The first service's options say what external types look like.
     let (script, generator) = package.script();
     let text = TextFile::read(&script).map(|file| file.text).unwrap_or_default();
     let builders =
         doudou_link::tooling::read_build_script(&text, &generator, &files::shown(&script));
     let builder = builders.into_iter().flatten().next().map(|(builder, _)| builder);
-    package.jobs(builder.unwrap_or_default())
+    let builder = builder.unwrap_or_default();
+    let packages = folders.distinct().into_iter().filter_map(OtherPackage::read);
+    packages.flat_map(|package| package.jobs(builder.clone())).collect()
 }

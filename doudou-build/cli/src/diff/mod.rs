@@ -1,6 +1,7 @@
 //! `doudou diff`: compares two versions of an API, its tables and its jobs.
 
 mod answers;
+mod folders;
 mod grpc;
 mod jobs;
 mod outboxes;
@@ -10,13 +11,15 @@ mod tables;
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
-use doudou_build::tooling::OtherPackage;
 use doudou_build::{Change, Impact, compat_all, tooling};
 
 use crate::arguments::Diff;
 use crate::outcome::{Context, Outcome, Result, failure};
-use crate::project::{Declared, Package, Revision, Workspace, enter_build_environment};
+use crate::project::{
+    Declared, Package, Revision, Workspace, enter_build_environment, has_service,
+};
 use crate::{files, output};
+use folders::Folders;
 
 /// One side of the comparison.
 enum Side {
@@ -63,7 +66,7 @@ pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
     enter_build_environment(None)?;
     let workspace = Workspace::load()?;
     let packages = if arguments.all {
-        workspace.packages.iter().filter(|package| declares_service(package.folder())).collect()
+        workspace.packages.iter().filter(|package| has_service(package.folder())).collect()
     } else {
         vec![workspace.select(&arguments.selection)?]
     };
@@ -80,6 +83,8 @@ pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
         let folders = [&old, &new].map(|side| side.folder(package, &workspace));
         tally.compare_package(package, [&old, &new], &folders, arguments.service.as_deref())?;
         if let [Some(old), Some(new)] = &folders {
+            let old = &Folders::of(old)?;
+            let new = &Folders::of(new)?;
             jobs::changes(old, new, &tally.prefix)?.iter().for_each(|change| tally.report(change));
             outboxes::changes(old, new).iter().for_each(|change| tally.report(change));
             tally.breaking += tables::report(old, new);
@@ -92,8 +97,7 @@ pub(crate) fn diff(arguments: &Diff) -> Result<Outcome> {
         for package in old.members(&workspace) {
             let is_kept = matches!(&new, Side::Revision(new) if new.find(&package.name).is_some());
             let folder = package.folder();
-            if declares_service(folder) && !compared.iter().any(|other| other == folder) && !is_kept
-            {
+            if has_service(folder) && !compared.iter().any(|other| other == folder) && !is_kept {
                 let was_public = crate::gateway::is_marked(&package);
                 tally.report_in(was_public, &format!("the package `{}` was removed", package.name));
             }
@@ -117,7 +121,7 @@ impl Side {
         match self {
             Self::Document(_) => None,
             Self::Revision(revision) => {
-                revision.folder_of(package, workspace).filter(|folder| declares_service(folder))
+                revision.folder_of(package, workspace).filter(|folder| has_service(folder))
             }
             Self::WorkingTree => Some(package.folder().to_owned()),
         }
@@ -305,10 +309,6 @@ impl Tally {
         output::bold(format_args!("{breaking}, {} compatible", self.compatible));
         Outcome::found_if(self.breaking > 0)
     }
-}
-
-fn declares_service(folder: &Path) -> bool {
-    OtherPackage::read(folder).is_some_and(|package| package.declares_service())
 }
 
 fn is_document(name: &str) -> bool {

@@ -1,11 +1,11 @@
 //! Finds the outboxes and subscriptions whose stored work no worker of the new version would continue.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
 use syn::visit::{self, Visit};
 use syn::{Attribute, Expr, ExprCall, ExprLit, ItemConst, ItemFn, ItemMod, Lit};
 
+use super::folders::Folders;
 use crate::files::{self, TextFile};
 use crate::output;
 
@@ -37,11 +37,11 @@ const NAMED: [Named; 2] = [
     },
 ];
 
-/// Returns the breaking changes between two source folders.
-pub(super) fn changes(old: &Path, new: &Path) -> Vec<String> {
+/// Returns the breaking changes between two versions.
+pub(super) fn changes(old: &Folders, new: &Folders) -> Vec<String> {
     let mut changes = Vec::new();
     for named @ Named { noun, loss, .. } in &NAMED {
-        let [old, new] = [old, new].map(|folder| names(folder, named));
+        let [old, new] = [old, new].map(|folders| names(folders, named));
         if old.contains(&None) || new.contains(&None) {
             output::warning(format_args!(
                 "the name of one {noun} isn't compared: it is no string literal or constant"
@@ -56,9 +56,10 @@ pub(super) fn changes(old: &Path, new: &Path) -> Vec<String> {
 }
 
 /// Returns the names that a package passes to a function, with `None` for those that are computed.
-fn names(folder: &Path, named: &'static Named) -> BTreeSet<Option<String>> {
+fn names(folders: &Folders, named: &'static Named) -> BTreeSet<Option<String>> {
     let mut found = Found { named, arguments: Vec::new(), constants: BTreeMap::new() };
-    for path in files::rust_files(&folder.join("src")) {
+    for path in folders.distinct().iter().flat_map(|folder| files::rust_files(&folder.join("src")))
+    {
         if let Ok(file) = TextFile::read(&path)
             && let Ok(syntax) = file.parse_rust()
         {

@@ -9,14 +9,17 @@ use doudou_schema::Kind;
 use doudou_schema::declared::Table;
 use doudou_schema::release::{Comparison, compare_with};
 
+use super::folders::Folders;
 use crate::outcome::{Result, failure};
 use crate::output;
 use crate::project::domains;
 
-/// Lists the changes between two source folders, and returns the number of breaking ones.
+/// Lists the changes between two versions, and returns the number of breaking ones.
 ///
 /// Only `Db::release` postpones and refuses changes, so a package without it only gets a warning.
-pub(super) fn report(old: &Path, new: &Path) -> usize {
+pub(super) fn report(old: &Folders, new: &Folders) -> usize {
+    let folders = new.distinct();
+    let [old, new] = [old, new].map(|folders| &*folders.declarations);
     let kind = database(&new.join("src"));
     let has_edition = has_edition(&new.join("src"));
     let mut unreadable = Vec::new();
@@ -96,7 +99,8 @@ pub(super) fn report(old: &Path, new: &Path) -> usize {
             "tables: {safe} safe, {postponed} postponed, {breaking} breaking"
         ));
     }
-    if postponed + breaking > 0 && !calls_release(&new.join("src")) {
+    if postponed + breaking > 0 && !folders.iter().any(|folder| calls_release(&folder.join("src")))
+    {
         output::warning(
             "`db.sync` doesn't wait for the old version, so these changes may break it; call \
              `db.release` instead",

@@ -13,12 +13,12 @@ use std::fs;
 
 use doudou_build::OpenApiVersion;
 use doudou_build::model::Method;
-use doudou_build::tooling::{Member, OtherPackage, PublicApi};
+use doudou_build::tooling::{Member, PublicApi};
 use doudou_rt::Config;
 use regex::Regex;
 
 use crate::outcome::{Failure, Result, failure};
-use crate::project::{Declared, Package, Workspace};
+use crate::project::{Declared, Package, Workspace, has_service};
 use crate::{files, output};
 pub(crate) use pattern::{Escapes, Pattern};
 
@@ -79,9 +79,8 @@ impl Route {
 pub(crate) fn is_marked(package: &Package) -> bool {
     let mark = Regex::new(r"\[\s*(cfg_attr[^\]]*,\s*)?expose\s*[\](),]");
     let has_mark = |text: String| mark.as_ref().is_ok_and(|mark| mark.is_match(&text));
-    let sources = files::rust_files(package.folder());
-    OtherPackage::read(package.folder()).is_some_and(|package| package.declares_service())
-        && sources.iter().flat_map(fs::read_to_string).any(has_mark)
+    let sources = files::rust_files(package.declarations().folder());
+    has_service(package.folder()) && sources.iter().flat_map(fs::read_to_string).any(has_mark)
 }
 
 impl Table {

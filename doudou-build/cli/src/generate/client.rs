@@ -139,8 +139,10 @@ fn manifest(
     extra: &str,
     is_member: bool,
 ) -> Result<String> {
-    let written = TextFile::read(&package.manifest_path)?.parse_toml()?;
-    let mut needed: Vec<_> = (package.dependencies.iter())
+    // The client has copies of the declarations, so it needs their dependencies.
+    let declarations = package.declarations();
+    let written = TextFile::read(&declarations.manifest_path)?.parse_toml()?;
+    let mut needed: Vec<_> = (declarations.dependencies.iter())
         .filter(|dependency| {
             dependency.kind.is_none() && client.dependencies.contains(&dependency.identifier())
         })
@@ -165,7 +167,7 @@ fn manifest(
          [package]\nname = \"{}\"\n{extra}\nedition = \"{}\"\n\n\
          [lib]\ndoctest = false\n\n[dependencies]\n{}",
         name(package),
-        package.edition,
+        declarations.edition,
         needed.into_iter().map(line).collect::<String>(),
     ))
 }

@@ -20,6 +20,12 @@ pub(super) fn files(package: &Package, services: &[Declared]) -> Result<Vec<(Pat
             );
         }
         paths.push(&file.path);
+        let left_behind = package.folder().join(&file.name);
+        if package.separate_declarations().is_some() && !file.path.exists() && left_behind.exists()
+        {
+            return Err(failure!("{shown} is missing, and a new file may have other numbers")
+                .help(format!("move {} there", files::shown(&left_behind))));
+        }
         if !file.path.exists() && committed(package.folder(), &file.path).is_some() {
             let word = tools::shell_word(&shown);
             return Err(failure!("{shown} is missing, and a new file may have other numbers").help(

@@ -1,22 +1,29 @@
-//! The module trees of a package: one for the library and one for each binary.
+//! The module trees of a package: one for its separate declarations, one for the library, and one for
+//! each binary.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use doudou_build::model::Service;
 use doudou_build::syntax::{ModuleId, Modules, Resolved, Sources, ident_text};
 use doudou_build::{Diagnostics, tooling};
 use doudou_link::tooling::paths;
-use syn::{Item, ItemTrait};
+use syn::{Item, ItemTrait, ItemUse, UseTree, Visibility};
 
 use crate::outcome::{Result, failure};
 use crate::project::Package;
 use crate::{files, output};
 
+/// The last segment of the path of a glob import.
+const GLOB: &str = "*";
+
 pub(crate) struct Crates {
-    /// The module tree of each crate, with the library first.
+    /// The module tree of each crate, before those of the crates that depend on it.
     pub(crate) trees: Vec<Modules>,
-    library: Option<String>,
+    /// The names of the first trees in the code of the later ones.
+    libraries: Vec<String>,
+    /// Whether the first tree is that of a package of declarations.
+    has_declarations: bool,
 }
 
 /// A module of one of the crates.
@@ -37,21 +44,39 @@ pub(crate) enum Definition {
 impl Crates {
     pub(crate) fn read(package: &Package) -> Result<Self> {
         let mut trees = Vec::new();
-        for target in package.targets_of("lib").chain(package.targets_of("bin")) {
-            let root = &target.src_path;
-            let mut tree =
-                Modules::new(Sources::new(package.folder()), root.parent().unwrap_or(root));
-            tree.load(root, vec!["crate".to_owned()], None)
-                .map_err(|_| failure!("can't read {} as UTF-8 text", files::shown(root)))?;
-            if tree.broken {
-                let errors = Diagnostics::new(tree.sources, tree.diagnostics);
-                errors.iter().for_each(|error| output::diagnostic(errors.render(error)));
-                return Err(failure!("a source file of {} can't be parsed", package.name));
-            }
-            trees.push(tree);
+        let mut libraries = Vec::new();
+        let declarations = package.declarations();
+        if let Some(name) = package.declarations_crate()
+            && let Some(target) = declarations.targets_of("lib").next()
+        {
+            trees.push(read_tree(declarations, &target.src_path)?);
+            libraries.push(name);
         }
-        let library = package.targets_of("lib").next().map(|target| target.name.replace('-', "_"));
-        Ok(Self { trees, library })
+        let has_declarations = !trees.is_empty();
+
+        for target in package.targets_of("lib").chain(package.targets_of("bin")) {
+            trees.push(read_tree(package, &target.src_path)?);
+        }
+        libraries.extend(package.targets_of("lib").map(|target| target.name.replace('-', "_")));
+        Ok(Self { trees, libraries, has_declarations })
+    }
+
+    /// Whether a module belongs to a separate package of declarations.
+    pub(crate) fn is_in_declarations(&self, scope: Scope) -> bool {
+        self.has_declarations && scope.tree == 0
+    }
+
+    /// Whether the root of a crate passes on a module of the separate declarations, by its name or
+    /// with a glob.
+    pub(crate) fn reexports(&self, tree: usize, module: &str) -> bool {
+        let Some(root) = self.root(tree).filter(|_| self.has_declarations && tree > 0) else {
+            return false;
+        };
+        let is_public = |item: &ItemUse| matches!(item.vis, Visibility::Public(_));
+        self.imports(root, is_public).iter().any(|path| match &path[..] {
+            [library, name] => *library == self.libraries[0] && (name == module || name == GLOB),
+            _ => false,
+        })
     }
 
     /// Returns all items outside of `#[cfg(test)]`.
@@ -71,7 +96,8 @@ impl Crates {
         self.trees[scope.tree].item((scope.module, index))
     }
 
-    fn root(&self, tree: usize) -> Option<Scope> {
+    /// Returns the root module of a crate.
+    pub(crate) fn root(&self, tree: usize) -> Option<Scope> {
         Some(Scope { tree, module: self.trees[tree].ids().next()? })
     }
 
@@ -89,24 +115,96 @@ impl Crates {
             .help("run this command in the package that declares the trait"))
     }
 
-    /// Resolves a type path. Paths from a binary into the library are followed.
+    /// Resolves a type path. Paths into the library and into the declarations are followed.
     pub(crate) fn resolve(&mut self, scope: Scope, path: &[String]) -> Definition {
+        let definition = self.resolve_without_foreign_globs(scope, path);
+        // A name that the module declares or imports hides those of its globs.
+        let is_bound = |first: &String| self.is_in_scope(scope, first);
+        if !self.has_declarations
+            || matches!(definition, Definition::Item(..))
+            || path.first().is_some_and(is_bound)
+        {
+            return definition;
+        }
+
+        // A tree doesn't know the names that a glob imports from another crate.
+        for import in self.imports(scope, |_| true) {
+            let Some(module) = import.strip_suffix(&[GLOB.to_owned()]) else { continue };
+            let found = self.resolve_without_foreign_globs(scope, &[module, path].concat());
+            if matches!(found, Definition::Item(home, _) if self.is_in_declarations(home)) {
+                return found;
+            }
+        }
+        definition
+    }
+
+    fn resolve_without_foreign_globs(&mut self, scope: Scope, path: &[String]) -> Definition {
         match self.trees[scope.tree].resolve(scope.module, path) {
             Some(Resolved::Item((module, index))) => {
                 Definition::Item(Scope { module, ..scope }, index)
             }
-            Some(Resolved::Extern(full)) => match self.root(0) {
-                Some(root)
-                    if scope.tree > 0
-                        && full.len() > 1
-                        && full.first() == self.library.as_ref() =>
-                {
-                    self.resolve(root, &full[1..].iter().map(ident_text).collect::<Vec<_>>())
+            Some(Resolved::Extern(full)) => {
+                let mut dependencies = self.libraries.iter().take(scope.tree);
+                let library = dependencies.position(|name| full.first() == Some(name));
+                let root = library.and_then(|tree| self.root(tree)).filter(|_| full.len() > 1);
+                let Some(root) = root else { return Definition::Extern(full) };
+                let inner: Vec<_> = full[1..].iter().map(ident_text).collect();
+                match self.resolve(root, &inner) {
+                    // An item that isn't written yet keeps the name of its crate.
+                    Definition::Extern(path) if path == inner && self.is_in_declarations(root) => {
+                        Definition::Extern(full)
+                    }
+                    found => found,
                 }
-                _ => Definition::Extern(full),
+            }
+            None => match (path, self.root(0)) {
+                // After `pub use shop_api::*`, the tree doesn't know the modules of its root.
+                ([first, module, ..], Some(root))
+                    if first == "crate" && self.reexports(scope.tree, module) =>
+                {
+                    self.resolve(root, path)
+                }
+                _ => Definition::Extern(path.to_vec()),
             },
-            None => Definition::Extern(path.to_vec()),
         }
+    }
+
+    /// Returns the paths that the `wanted` imports of a module list, except those with `as`.
+    fn imports(&self, scope: Scope, wanted: impl Fn(&ItemUse) -> bool) -> Vec<Vec<String>> {
+        let mut pending = Vec::new();
+        for item in self.trees[scope.tree].items(scope.module) {
+            if let Item::Use(item) = &**item
+                && wanted(item)
+            {
+                pending.push((Vec::new(), &item.tree));
+            }
+        }
+        let mut paths = Vec::new();
+        while let Some((prefix, tree)) = pending.pop() {
+            let with = |segment: String| [&prefix[..], &[segment]].concat();
+            match tree {
+                UseTree::Glob(_) => paths.push(with(GLOB.to_owned())),
+                UseTree::Name(name) => paths.push(with(ident_text(&name.ident))),
+                UseTree::Path(path) => pending.push((with(ident_text(&path.ident)), &path.tree)),
+                UseTree::Group(group) => {
+                    pending.extend(group.items.iter().map(|tree| (prefix.clone(), tree)));
+                }
+                UseTree::Rename(_) => {}
+            }
+        }
+        paths
+    }
+
+    /// Rewrites a path that starts with `crate` in the module `home` for the module `scope`. It stays
+    /// as it is if the crate of `scope` re-exports its first module from the declarations.
+    pub(crate) fn path_from(&self, path: &str, home: Scope, scope: Scope) -> Option<String> {
+        let first_module = path.split("::").nth(1).unwrap_or_default();
+        let is_reexported =
+            self.is_in_declarations(home) && self.reexports(scope.tree, first_module);
+        if home.tree == scope.tree || is_reexported {
+            return Some(path.to_owned());
+        }
+        Some(path.replacen("crate", self.libraries.get(home.tree)?, 1))
     }
 
     /// Returns a path to a definition that needs no import in `scope`.
@@ -117,8 +215,7 @@ impl Crates {
             Definition::Extern(path) => Some(path.join("::")),
             Definition::Item(home, index) => {
                 let path = tooling::item_path(&mut self.trees[home.tree], (home.module, *index))?;
-                let root = if home.tree == scope.tree { "crate" } else { self.library.as_ref()? };
-                Some(path.replacen("crate", root, 1))
+                self.path_from(&path, *home, scope)
             }
         }
     }
@@ -145,4 +242,17 @@ impl Crates {
         let tree = &self.trees[scope.tree];
         tree.sources.path(tree.file(scope.module)).map(Into::into).unwrap_or_default()
     }
+}
+
+/// Reads all modules of the crate whose root file is `root`.
+fn read_tree(package: &Package, root: &Path) -> Result<Modules> {
+    let mut tree = Modules::new(Sources::new(package.folder()), root.parent().unwrap_or(root));
+    tree.load(root, vec!["crate".to_owned()], None)
+        .map_err(|_| failure!("can't read {} as UTF-8 text", files::shown(root)))?;
+    if tree.broken {
+        let errors = Diagnostics::new(tree.sources, tree.diagnostics);
+        errors.iter().for_each(|error| output::diagnostic(errors.render(error)));
+        return Err(failure!("a source file of {} can't be parsed", package.name));
+    }
+    Ok(tree)
 }

@@ -19,10 +19,10 @@ use super::project::{breaking_changes, openapi_version};
 use super::report::{REPORT, TITLE, report};
 use super::schemas::{references, with_parts};
 use super::verify::Verified;
-use super::write::{Additions, Writer};
+use super::write::{Additions, Writer, mentions};
 use super::{Options, Taken, jackson, selection};
 use crate::arguments::import::Import;
-use crate::files::TextFile;
+use crate::files::{self, TextFile};
 use crate::generate::methods::implementations;
 use crate::generate::tree::{Crates, Scope};
 use crate::outcome::{Context, Outcome, Result, failure};
@@ -50,7 +50,7 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
     let declared = Declared::only(&services)?;
     let site = Site::read(package, declared)?;
 
-    let jackson = &jackson::remembered(package.folder())?;
+    let jackson = &jackson::remembered(package.declarations().folder())?;
     let options = Options { target: Target::Service, only: &arguments.only, jackson, infers: true };
     let mut loaded = super::load(&arguments.file, &options)?;
     let served = serde_json::from_str(&declared.document).context("invalid document")?;
@@ -70,9 +70,9 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
     site.adapt(&mut api);
 
     let mut journal = Journal::new(package);
-    site.insert(&api, &mut journal)?;
-    add_dependencies(&code, &mut journal)?;
-    let path = package.folder().join(ORIGINAL);
+    let handlers = site.insert(&api, &mut journal)?;
+    add_dependencies(&code, &handlers, &mut journal)?;
+    let path = package.declarations().folder().join(ORIGINAL);
     let old = TextFile::read(&path)?.text;
     let stored = serde_json::from_str(&old).context(ORIGINAL)?;
     let original = merged(stored, &loaded.document, &mut api.notes);
@@ -90,9 +90,10 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
     })?;
     journal.commit();
     if declared.baseline.is_some() && !differences.is_empty() {
+        let original = files::relative(&path, package.folder());
         output::warning(format!(
-            "the build fails on the breaking changes that `doudou diff {ORIGINAL}` lists: remove \
-             them, or accept them with `doudou generate --doc {ORIGINAL}`"
+            "the build fails on the breaking changes that `doudou diff {original}` lists: remove \
+             them, or accept them with `doudou generate --doc {original}`"
         ));
     }
     if declared.proto.is_some() {
@@ -134,12 +135,21 @@ fn used_schemas(document: &Value) -> BTreeSet<String> {
     with_parts(document, &roots)
 }
 
-fn add_dependencies(code: &Verified, journal: &mut Journal<'_>) -> Result<()> {
-    let package = journal.package;
+/// Adds the crates that the new declarations need. If they have a package of their own, the service
+/// gets only the crates that the code of its new `handlers` names.
+fn add_dependencies(code: &Verified, handlers: &str, journal: &mut Journal<'_>) -> Result<()> {
+    let service = journal.package;
     for line in super::dependencies(code, Vec::new()).lines() {
         let Some((name, entry)) = line.split_once(" = ") else { continue };
-        journal
-            .edit(&package.manifest_path, |file| manifest::require(file, package, name, entry))?;
+        let mut packages = vec![service.declarations()];
+        if service.separate_declarations().is_some() && mentions(handlers, &format!("{name}::")) {
+            packages.push(service);
+        }
+        for package in packages {
+            journal.edit(&package.manifest_path, |file| {
+                manifest::require(file, package, name, entry)
+            })?;
+        }
     }
     Ok(())
 }
@@ -153,7 +163,7 @@ struct Site {
     /// The module of the implementation.
     scope: Scope,
     block: ItemImpl,
-    /// The package's folder `src`.
+    /// The folder `src` of the package with the declarations.
     sources: PathBuf,
     taken: Taken,
     is_secured: bool,
@@ -166,20 +176,22 @@ impl Site {
         let (home, declaration) = crates.find_trait(service)?;
         let mut found = implementations(&mut crates, home, service);
         found.retain(|(_, block)| block.self_ty.to_token_stream().to_string() == "App");
-        let has_files =
-            [ORIGINAL, "src/types.rs"].iter().all(|file| package.folder().join(file).exists());
+        let folder = package.declarations().folder();
+        let has_files = [ORIGINAL, "src/types.rs"].iter().all(|file| folder.join(file).exists());
         let Some((scope, block)) = found.pop().filter(|_| has_files) else {
             return Err(failure!(
                 "{} doesn't have the layout of an imported service",
                 package.name
             )
             .help(format!(
-                "it needs {ORIGINAL}, src/types.rs, and an implementation of `{}` for `App`, as \
+                "it needs {}, {}, and an implementation of `{}` for `App`, as \
                      `doudou new --from` writes them",
+                files::relative(&folder.join(ORIGINAL), package.folder()),
+                files::relative(&folder.join("src/types.rs"), package.folder()),
                 service.name
             )));
         };
-        let sources = package.folder().join("src");
+        let sources = folder.join("src");
         let mut taken = Taken::default();
         taken.methods.extend(service.methods.iter().map(|method| method.name.clone()));
         for (scope, item) in crates.items() {
@@ -228,7 +240,8 @@ impl Site {
         }
     }
 
-    fn insert(&self, api: &Api, journal: &mut Journal<'_>) -> Result<()> {
+    /// Inserts the declarations, the handlers and the types. Returns the code of the handlers.
+    fn insert(&self, api: &Api, journal: &mut Journal<'_>) -> Result<String> {
         let modules = self.new_modules(api);
         let needs_security = api.methods.iter().any(|method| !method.security.is_empty());
         // Documents often lack the authentication, so a silent one opens no method.
@@ -267,13 +280,12 @@ impl Site {
             (self.crates.file(self.home), in_trait),
             (self.crates.file(self.scope), in_implementation),
         ])?;
-        let Some(types) = types else { return Ok(()) };
-        journal.write(&self.types_file(&module), &types)?;
-        declare(
-            journal,
-            &self.sources.join("types.rs"),
-            &format!("mod {module};\npub use {module}::*;\n\n"),
-        )
+        if let Some(types) = types {
+            journal.write(&self.types_file(&module), &types)?;
+            let lines = format!("mod {module};\npub use {module}::*;\n\n");
+            declare(journal, &self.sources.join("types.rs"), &lines)?;
+        }
+        Ok(handlers.into_iter().map(|(_, text)| text).collect())
     }
 
     /// Divides the new methods by their tags into modules that don't exist yet.
@@ -334,9 +346,23 @@ impl Site {
             journal.write(&path, template!("document/auth.rs.in"))?;
             declare(journal, &self.sources.join("lib.rs"), "pub mod auth;\n")?;
         }
+        // The trait names the principal, so the module is among the declarations. The handlers name
+        // it too.
+        if let Some(declarations) = journal.package.declarations_crate()
+            && let Some(root) = self.crates.root(self.scope.tree)
+            && !self.crates.is_in_scope(root, "auth")
+            && !self.crates.reexports(root.tree, "auth")
+        {
+            declare(
+                journal,
+                &self.crates.file(root),
+                &format!("pub use {declarations}::auth;\n\n"),
+            )?;
+        }
         output::note(format!(
-            "the new operations need credentials: implement src/auth.rs, and pass `auth::Auth` as \
+            "the new operations need credentials: implement {}, and pass `auth::Auth` as \
              the second argument of `{}Server::new`",
+            files::relative(&path, journal.package.folder()),
             self.declaration.ident
         ));
         Ok(())

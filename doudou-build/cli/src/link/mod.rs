@@ -63,8 +63,8 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
     }
     let library = dependency.map_or_else(|| name.replace('-', "_"), Dependency::identifier);
     let source = OtherPackage::read(caller.folder());
-    let has_feature = |name| source.as_ref().is_some_and(|package| package.has_feature(name));
-    let has_jobs = ["jobs", "logins", "quotas", "topics"].into_iter().any(has_feature);
+    let has_jobs =
+        ["jobs", "logins", "quotas", "topics"].into_iter().any(|name| caller.has_feature(name));
     let client = Callee {
         client: format!("{library}::{service}Client"),
         field: identifier(&service.to_snake_case()),
@@ -97,7 +97,7 @@ fn find<'a>(workspace: &'a Workspace, name: &str) -> Result<&'a Package> {
     let found = packages()
         .find(|package| package.name == name)
         .or(packages().find(|package| package.folder() == folder));
-    found.ok_or_else(|| {
+    found.map(|member| workspace.service_for(member)).ok_or_else(|| {
         let names = output::list(workspace.services().map(|package| &package.name));
         failure!("the workspace has no package `{name}`")
             .help(format!("its services are: {names}. `doudou new NAME` in a workspace adds one"))

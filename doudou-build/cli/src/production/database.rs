@@ -92,7 +92,7 @@ pub(super) fn announce(package: &Package, settings: &Settings) -> Result<()> {
         return Ok(());
     };
     match conflict {
-        Some(conflict) if doudou_build::syntax::has_edition(package.folder()) => {
+        Some(conflict) if package.has_edition() => {
             return Err(failure!("{}: {conflict}", package.name));
         }
         conflict => conflict.iter().for_each(output::warning),

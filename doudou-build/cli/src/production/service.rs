@@ -179,7 +179,7 @@ impl<'a> System<'a> {
 impl Service<'_> {
     /// Fails if the service has the edition, and otherwise prints the failure as a warning.
     pub(super) fn refuse_or_warn(&self, failure: Failure) -> Result<()> {
-        if doudou_build::syntax::has_edition(self.package.folder()) {
+        if self.package.has_edition() {
             return Err(failure);
         }
         let help = failure.help.map(|help| format!("\n  {help}")).unwrap_or_default();

@@ -1,5 +1,6 @@
 //! The user's project: its packages, and the services that their build scripts declare.
 
+mod declarations;
 mod domain;
 mod journal;
 pub(crate) mod manifest;
@@ -10,6 +11,7 @@ mod service;
 mod source;
 mod workspace;
 
+pub(crate) use declarations::{declaring_package, has_service};
 pub(crate) use domain::domains;
 pub(crate) use journal::Journal;
 pub(crate) use proto::ProtoFile;

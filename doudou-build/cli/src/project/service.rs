@@ -6,11 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use doudou_build::model::Service;
-use doudou_build::tooling::OtherPackage;
 use doudou_build::{Builder, Diagnostic, Diagnostics, Error, Output, Severity};
 
-use super::ProtoFile;
 use super::workspace::Package;
+use super::{ProtoFile, declaring_package};
 use crate::files::{self, TextFile};
 use crate::outcome::{Context, Failure, Result, failure};
 use crate::{output, tools};
@@ -71,11 +70,13 @@ impl Declared {
         cfg: &[String],
         check: fn(&Builder, &str) -> Result<()>,
     ) -> Result<Vec<Self>> {
-        let package = OtherPackage::read(folder)
-            .ok_or_else(|| failure!("there is no package in {}", files::shown(folder)))?;
+        let package = declaring_package(folder)?;
         if !package.declares_service() {
             return Err(failure!("{} declares no service", package.name())
-                .help("a service has a build.rs that calls `doudou_build::compile`"));
+                .help(
+                "a service has a build.rs that calls `doudou_build::compile`. If another package has \
+                 that, name its folder as `declarations` under `[package.metadata.doudou]`",
+            ));
         }
         let (script, generator) = package.script();
         let text = TextFile::read(&script)?.text;
@@ -182,7 +183,7 @@ pub(crate) fn enter_build_environment(package: Option<&Package>) -> Result<()> {
     }
     let mut command = Command::new(env::current_exe().context("can't find this program")?);
     command.args(env::args_os().skip(1)).env(MARKER, "1").env_remove("OUT_DIR");
-    if let Some(package) = package {
+    if let Some(package) = package.map(Package::declarations) {
         command.env("CARGO_MANIFEST_DIR", package.folder());
         for (name, value) in [
             ("NAME", Some(&package.name)),

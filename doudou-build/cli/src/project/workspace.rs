@@ -21,7 +21,7 @@ pub(crate) struct Workspace {
     pub(crate) packages: Vec<Package>,
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 pub(crate) struct Package {
     pub(crate) id: String,
     pub(crate) name: String,
@@ -36,9 +36,12 @@ pub(crate) struct Package {
     pub(super) repository: Option<String>,
     default_run: Option<String>,
     features: BTreeMap<String, Vec<String>>,
+    /// The member that the key `declarations` names.
+    #[serde(skip)]
+    pub(super) declarations: Option<Box<Self>>,
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 pub(crate) struct Dependency {
     pub(crate) name: String,
     pub(crate) rename: Option<String>,
@@ -51,7 +54,7 @@ pub(crate) struct Dependency {
     pub(crate) uses_default_features: bool,
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 pub(crate) struct Target {
     pub(crate) name: String,
     pub(crate) src_path: PathBuf,
@@ -84,6 +87,7 @@ impl Workspace {
         let mut workspace: Self =
             serde_json::from_str(&json).context("invalid `cargo metadata`")?;
         workspace.packages.sort_by(|one, other| one.name.cmp(&other.name));
+        workspace.attach_declarations()?;
         Ok(workspace)
     }
 
@@ -102,8 +106,13 @@ impl Workspace {
         self.packages.iter().flat_map(Package::doudou_crates).find_map(Dependency::origin)
     }
 
-    /// Returns the named package, else the one around the current folder, else the only service.
+    /// Returns the named package, else the one around the current folder, else the only service. A
+    /// package of declarations stands for its service.
     pub(crate) fn select(&self, selection: &Selection) -> Result<&Package> {
+        self.select_member(selection).map(|member| self.service_for(member))
+    }
+
+    fn select_member(&self, selection: &Selection) -> Result<&Package> {
         let names = output::list(self.packages.iter().map(|package| &package.name));
         let help = format!("choose one with -p: {names}");
         if let Some(name) = &selection.package {
@@ -131,10 +140,15 @@ impl Package {
             .filter(move |target| target.kind.iter().any(|candidate| candidate.ends_with(kind)))
     }
 
+    /// Returns the dependencies on doudou of this package and of its declarations.
     pub(crate) fn doudou_crates(&self) -> impl Iterator<Item = &Dependency> {
         let names =
             ["doudou-rt", "doudou-build", "doudou-ddl", "doudou-ddl-codegen", "doudou-registries"];
-        self.dependencies.iter().filter(move |dependency| names.contains(&&*dependency.name))
+        let inherited = self.declarations.iter().flat_map(|package| &package.dependencies);
+        self.dependencies
+            .iter()
+            .chain(inherited)
+            .filter(move |dependency| names.contains(&&*dependency.name))
     }
 
     /// Returns the name of the binary to run.
@@ -151,9 +165,11 @@ impl Package {
         })
     }
 
-    /// Returns the features that a plain `cargo build` enables.
+    /// Returns the default features of this package and of its declarations.
     pub(super) fn default_features(&self) -> BTreeSet<&str> {
-        self.features_with([])
+        let mut features = self.features_with([]);
+        features.extend(self.declarations().features_with([]));
+        features
     }
 
     /// Returns the default features, the named ones, and those that they imply.

@@ -26,6 +26,9 @@ use crate::project::Journal;
 use crate::project::Package;
 use crate::template::{fill, template};
 
+/// Matches a path that starts at the root of its crate.
+const CRATE_PATH: &str = r"\bcrate(::\w+)+";
+
 /// Returns the name of a type or a trait.
 pub(super) fn ident(item: &Item) -> Option<String> {
     let ident = match item {
@@ -71,7 +74,7 @@ impl<'a> Site<'a> {
         let mut found = Vec::new();
         for (scope, block) in implementations(&mut crates, home, service) {
             if let syn::Type::Path(ty) = &*block.self_ty
-                && scope.tree == home.tree
+                && (scope.tree == home.tree || crates.is_in_declarations(home))
                 && block.generics.params.is_empty()
                 && let Definition::Item(module, index) =
                     crates.resolve(scope, &segments_of(&ty.path))
@@ -182,7 +185,7 @@ impl<'a> Site<'a> {
     }
 
     /// Finds the generated method that reads a page. Returns its name, and the paths of its page
-    /// and its error.
+    /// and its error in the crate of the trait.
     fn paging(&mut self) -> Option<[String; 3]> {
         let signature = pattern(
             r"asyncfn(\w+)<T:[\w:]*Keyed>\(&self,query:[\w:]*Query<T>,token:Option<String>,size:Option<u32>,?\)->[\w:]*Result<([\w:]+)<T>,([\w:]+)>",
@@ -197,12 +200,13 @@ impl<'a> Site<'a> {
         let (_, [name, page, error]) = signature.captures(&code)?.extract();
         let [page, error] = [page, error].map(|path| {
             let definition = self.crates.resolve(self.scope, &paths::split(path));
-            self.crates.full_path(&definition, self.scope)
+            self.crates.full_path(&definition, self.home)
         });
         Some([name.to_owned(), page?, error?])
     }
 
-    /// Completes code for a module, with the shortest paths that are valid there.
+    /// Completes code for a module, with the shortest paths that are valid there. Its paths are those
+    /// of the trait's crate.
     fn localise(&mut self, code: &str, scope: Scope) -> String {
         let is_usual = matches!(
             self.crates.resolve(scope, &["Result".to_owned()]),
@@ -211,13 +215,18 @@ impl<'a> Site<'a> {
         let result = if is_usual { "Result" } else { "std::result::Result" };
         let code = fill(code, &[("Result", result), ("db", &self.db)]);
         let shorten = |found: &Captures<'_>| {
-            let path = paths::split(&found[0]);
+            let path = paths::split(&self.path_in(scope, &found[0]));
             let meant = self.crates.resolve(scope, &path);
             let start =
                 (0..path.len()).rfind(|at| self.crates.resolve(scope, &path[*at..]) == meant);
             path[start.unwrap_or(0)..].join("::")
         };
-        pattern(r"\bcrate(::\w+)+").replace_all(&code, shorten).into_owned()
+        pattern(CRATE_PATH).replace_all(&code, shorten).into_owned()
+    }
+
+    /// Rewrites a path of the trait's crate for a module that may be in another crate.
+    fn path_in(&self, scope: Scope, path: &str) -> String {
+        self.crates.path_from(path, self.home, scope).unwrap_or_else(|| path.to_owned())
     }
 
     /// Adds the module of a table's requests. Also adds the page and the error that all tables
@@ -234,10 +243,7 @@ impl<'a> Site<'a> {
         if ["list", "add", "update"].iter().any(|part| resource.has(part)) {
             let call =
                 pattern(&format!(r#"include_tables!.*mod(\w+),"{}""#, regex::escape(domain)));
-            let root = self.crates.trees[self.home.tree]
-                .ids()
-                .next()
-                .map(|module| Scope { module, ..self.home });
+            let root = self.crates.root(self.home.tree);
             let dao =
                 items.iter().filter(|(scope, _)| Some(*scope) == root).find_map(|(_, item)| {
                     Some(format!("crate::{}", &call.captures(&compact(&**item))?[1]))
@@ -245,7 +251,8 @@ impl<'a> Site<'a> {
             let dao = dao.ok_or_else(|| {
                 failure!("the crate's root has no `include_tables!`").help("move that line there")
             })?;
-            let may_cross_crates = self.layout == Layout::FilePerTable;
+            let may_cross_crates =
+                self.layout == Layout::FilePerTable || self.crates.is_in_declarations(self.home);
             let visibility = if may_cross_crates { "pub" } else { "pub(crate)" };
             journal.write(&self.child(&resource.module), &requests(resource, &dao, visibility))?;
             let line = format!("pub mod {};", resource.module);
@@ -279,14 +286,10 @@ impl<'a> Site<'a> {
                 vec![(self.declaration.span().byte_range().end, format!("\n{}", types.trim_end()))],
             ));
             let [page, error] = [page, error].map(|name| format!("{}::{name}", self.module()));
-            let values = [
-                ("App", &*compact(&self.block.self_ty)),
-                ("page", "page_of_rows"),
-                ("Page", &page),
-                ("Error", &error),
-            ];
-            let mut paging =
-                self.localise(&fill(template!("tables/page.rs.in"), &values), self.scope);
+            let values = [("page", "page_of_rows"), ("Page", &page), ("Error", &error)];
+            let paging = self.localise(&fill(template!("tables/page.rs.in"), &values), self.scope);
+            // This path is filled in last, because it isn't one of the trait's crate.
+            let mut paging = fill(&paging, &[("App", &compact(&self.block.self_ty))]);
             if !resource.has("list") {
                 paging.insert_str(0, "#[allow(dead_code)] // Until a table gets a list.\n");
             }
@@ -349,6 +352,10 @@ impl<'a> Site<'a> {
     /// `shared` has the paths of the page and the error.
     fn handlers_file(&mut self, resource: &Resource, code: &str, shared: [&str; 2]) -> String {
         let code = fill(code, &[("Result", "Result"), ("db", &self.db)]);
+        let rewrite = |found: &Captures<'_>| self.path_in(self.scope, &found[0]);
+        let code = pattern(CRATE_PATH).replace_all(&code, rewrite).into_owned();
+        let [page, error] = shared.map(|path| self.path_in(self.scope, path));
+        let svc = self.path_in(self.scope, self.module());
         let written = compact(&self.block.self_ty);
         let state = if written.contains("::") {
             let definition = self.crates.resolve(self.scope, &paths::split(&written));
@@ -356,7 +363,8 @@ impl<'a> Site<'a> {
         } else {
             format!("super::{written}")
         };
-        Handlers(code).file(&resource.name, &Imports { state: &state, svc: self.module(), shared })
+        Handlers(code)
+            .file(&resource.name, &Imports { state: &state, svc: &svc, shared: [&page, &error] })
     }
 
     /// Appends tests to tests/api.rs. They write only if its `connect` uses `Db::test`.
@@ -377,17 +385,19 @@ impl<'a> Site<'a> {
             .map(|target| TextFile::read(&target.src_path))
             .transpose()?;
         let is_public = |code: &str| root.as_ref().is_some_and(|root| root.text.contains(code));
+        let is_reexported = |module: &str| self.crates.reexports(self.scope.tree, module);
+        let svc = self.module().trim_start_matches("crate::");
         let needs_auth = self.service.methods.iter().any(|method| !method.security.is_empty());
         // An imported project has this authenticator.
-        let has_auth = is_public("pub mod auth;")
-            && TextFile::read(&journal.package.folder().join("src/auth.rs"))
+        let has_auth = (is_public("pub mod auth;") || is_reexported("auth"))
+            && TextFile::read(&journal.package.declarations().folder().join("src/auth.rs"))
                 .is_ok_and(|file| file.text.contains("pub struct Auth;"));
         if !path.exists()
             && (has_auth || !needs_auth)
             && resource.has("list")
             && self.is_plain
             && is_public("::App;")
-            && is_public("pub mod api,")
+            && (is_public("pub mod api,") || is_reexported("api"))
         {
             let auth = if needs_auth { format!(", {library}::auth::Auth") } else { String::new() };
             let values = [
@@ -432,7 +442,7 @@ impl<'a> Site<'a> {
         };
         if compact(&connect).contains("Db::test(")
             && !compact(&connect).contains("from_env")
-            && is_public(&self.module().replacen("crate::", "pub mod ", 1))
+            && (is_public(&self.module().replacen("crate::", "pub mod ", 1)) || is_reexported(svc))
             && table.checks.is_empty()
             && resource.insertable().all(takes_default)
         {

@@ -36,7 +36,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     let mut journal = Journal::new(package);
     let mut domain = Domain::read(package)?;
     let given = &arguments.conventions;
-    let mut options = given.with_remembered(package.folder())?;
+    let mut options = given.with_remembered(package.declarations().folder())?;
     let (names, source) = domain.complete(&arguments.tables, &options, &mut journal)?;
     options.local_time |= domain.has_local_time();
     given.check(&domain.tables.iter().map(|binding| binding.table.clone()).collect::<Vec<_>>())?;
@@ -44,7 +44,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     domain.mark_structs(&names, given, &mut recogniser, &mut journal)?;
 
     let mut is_snake = false;
-    for script in package.targets_of("custom-build") {
+    for script in package.declarations().targets_of("custom-build") {
         is_snake |=
             mentions(TextFile::read(&script.src_path)?.parse_rust()?.to_token_stream(), "Snake");
     }
@@ -70,6 +70,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     recogniser.finish()?;
     if !resources.is_empty() {
         add_dependencies(&resources, domain.new_code(), &mut journal)?;
+        add_dependencies_of_handlers(&resources, &mut journal)?;
         remember(given, &mut journal)?;
         let extended =
             Declared::read(package.folder(), Some(&service.name)).map_err(|failure| {
@@ -93,7 +94,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
 /// Adds the options to those that the manifest has, for the next run.
 fn remember(given: &Conventions, journal: &mut Journal<'_>) -> Result<()> {
     const TABLE: &str = "package.metadata.doudou";
-    let package = journal.package;
+    let package = journal.package.declarations();
     let mut given = given.clone();
     // This was meant for the named tables. It would make the deletes of later ones permanent.
     given.deleted.retain(|choice| !choice.is_none() || choice.table.is_some());
@@ -124,7 +125,7 @@ fn add_dependencies(
     mut code: String,
     journal: &mut Journal<'_>,
 ) -> Result<()> {
-    let package = journal.package;
+    let package = journal.package.declarations();
     for field in resources.iter().flat_map(|resource| &resource.fields) {
         code.extend([" ", &field.ty, " ", field.now.as_deref().unwrap_or_default()]);
     }
@@ -143,6 +144,23 @@ fn add_dependencies(
         let ends = text.match_indices("configure()").map(|(at, call)| at + call.len());
         let calls = ends.map(|at| (at, code::externs(resources, &text))).collect();
         journal.insert(vec![(script.src_path.clone(), calls)])?;
+    }
+    Ok(())
+}
+
+/// Gives a service with separate declarations the crates of the keys, which its handlers name.
+fn add_dependencies_of_handlers(resources: &[Resource], journal: &mut Journal<'_>) -> Result<()> {
+    let package = journal.package;
+    if package.separate_declarations().is_none() {
+        return Ok(());
+    }
+    let mut types = String::new();
+    for field in resources.iter().flat_map(|resource| &resource.key) {
+        types.extend([" ", &field.ty]);
+    }
+    for (name, entry) in code::crates(&types) {
+        journal
+            .edit(&package.manifest_path, |file| manifest::require(file, package, name, &entry))?;
     }
     Ok(())
 }

@@ -47,19 +47,20 @@ pub(super) struct Domain {
 
 impl Domain {
     pub(super) fn read(package: &Package) -> Result<Self> {
-        let [given] = &domains(package.folder())[..] else {
+        let folder = package.declarations().folder();
+        let [given] = &domains(folder)[..] else {
             return Err(failure!(
                 "the build script of {} must call `doudou_ddl::compile` once",
-                package.name
+                package.declarations().name
             )
             .help("docs/guides/data-layer.md shows how to add the ORM"));
         };
-        let path = package.folder().join("src").join(given);
+        let path = folder.join("src").join(given);
         let is_in_src = path.exists() || path.with_extension("rs").exists();
         let mut domain = Self {
             name: given.file_stem().unwrap_or_default().display().to_string(),
             tables: Vec::new(),
-            path: if is_in_src { path } else { package.folder().join(given) },
+            path: if is_in_src { path } else { folder.join(given) },
             settings: package.in_folder(Files::find)?.checked().context("invalid settings")?,
             added: Vec::new(),
             code: String::new(),

@@ -16,6 +16,7 @@ mod grpc;
 mod import;
 mod jobs;
 mod kubernetes;
+mod large;
 mod layouts;
 mod link;
 mod manual;

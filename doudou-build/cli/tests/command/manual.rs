@@ -132,6 +132,19 @@ impl Reader {
     }
 }
 
+/// Follows the blocks of a page that `choose` returns, in a project that it doesn't start. `name`
+/// replaces `bookshop`.
+pub(crate) fn follow_blocks(
+    folder: Folder,
+    name: &'static str,
+    page: &str,
+    choose: impl Fn(Vec<String>) -> Vec<String>,
+) -> Folder {
+    let mut reader = Reader { folder, name, port: 6060, running: None, jobs: Vec::new() };
+    choose(reader.blocks(page)).iter().for_each(|block| reader.follow_block(block));
+    reader.folder
+}
+
 /// Follows the first page, whose edits are made while `doudou run` runs.
 fn follow_first_page(reader: &mut Reader) {
     let mut own_code = String::new();

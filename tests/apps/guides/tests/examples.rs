@@ -25,6 +25,7 @@ const ELSEWHERE: &[(&str, Blocks, &str)] = &[
     ("README.md", Blocks::All("rust"), PACKAGE_TESTS),
     ("docs/guides/data-layer.md", IGNORED, "tests/apps/data-layer/tests/guide.rs"),
     ("docs/guides/existing-crate.md", Blocks::All("rust"), PACKAGE_TESTS),
+    ("docs/guides/large-services.md", Blocks::Files, "doudou-build/cli/tests/command/large.rs"),
     ("docs/guides/relations.md", IGNORED, "tests/orm/tests/relations/mod.rs"),
     ("docs/guides/several-services.md", Blocks::Files, COMMAND_TESTS),
     ("docs/guides/shared-types.md", Blocks::Files, COMMAND_TESTS),

@@ -4,6 +4,7 @@ usage: check.py TARGET
 """
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -147,10 +148,11 @@ def generated_items_link_to_their_declarations(editor):
 
 
 def the_stub_of_a_new_method_compiles(editor):
-    method = '    #[get("/count")]\n    async fn count(&self) -> Result<u64, BookError>;\n\n'
+    page = (REPOSITORY / "docs/guides/editor.md").read_text()
+    method, stub = re.findall(r"```rust,ignore\n(.*?)```", page, re.DOTALL)
     editor.save(SERVICE, editor.texts[SERVICE].replace("    /// Adds a book.", method + "    /// Adds a book."))
     text = editor.fixed(HANDLERS, "impl Ed|ited for App", "Implement missing members")
-    check("async fn count(&self)" in text, text)
+    check(" ".join(stub.split()) in " ".join(text.split()), text)
     # The server needs `Send`, so this builds only if rustc still sees it.
     editor.save(HANDLERS, text)
     has_no_marks(editor)

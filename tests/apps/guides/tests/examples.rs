@@ -24,6 +24,7 @@ const IGNORED: Blocks = Blocks::All("rust,ignore");
 const ELSEWHERE: &[(&str, Blocks, &str)] = &[
     ("README.md", Blocks::All("rust"), PACKAGE_TESTS),
     ("docs/guides/data-layer.md", IGNORED, "tests/apps/data-layer/tests/guide.rs"),
+    ("docs/guides/editor.md", IGNORED, "tests/tools/editor/check.py"),
     ("docs/guides/existing-crate.md", Blocks::All("rust"), PACKAGE_TESTS),
     ("docs/guides/large-services.md", Blocks::Files, "doudou-build/cli/tests/command/large.rs"),
     ("docs/guides/relations.md", IGNORED, "tests/orm/tests/relations/mod.rs"),

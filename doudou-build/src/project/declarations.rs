@@ -16,7 +16,6 @@ use syn::{Item, Meta};
 
 use super::manifest::Manifest;
 use crate::diagnostics::Diagnostic;
-use crate::model::closest;
 use crate::parse::modules::Modules;
 use crate::source::same_file;
 
@@ -87,10 +86,10 @@ pub(super) fn adopt_service(package: &Manifest, modules: &mut Modules) {
     }
 }
 
-/// Lists the packages in the folders above a package that depend on it.
+/// Lists the packages in the folders above a package that depend on it by its path.
 fn enclosing_dependents(package: &Manifest) -> impl Iterator<Item = Manifest> {
     let outer = package.dir.ancestors().skip(1).map(Manifest::read);
-    outer.filter(|outer| outer.name_of(package).is_some())
+    outer.filter(|outer| outer.depends_on_folder(&package.dir))
 }
 
 /// Whether `service` names the folder `dir` as its declarations.
@@ -117,25 +116,16 @@ fn follow(service: &Manifest) -> Result<Option<Manifest>, DeclarationsError> {
 
 /// Returns the value of the key.
 fn named_folder(service: &Manifest) -> Result<Option<String>, DeclarationsError> {
-    let name = service.name().unwrap_or_default();
-    let help = format!("write one folder, as in `{KEY} = \"api\"`");
-    let mut attempts = service.own_settings();
-    attempts.retain(|(key, _)| {
-        let first_word = key.split('.').next().unwrap_or_default();
-        first_word == KEY || closest(first_word, [KEY]).is_some()
-    });
-    match &attempts[..] {
-        [] => Ok(None),
-        [(key, folder)] if key == KEY => Ok(Some(folder.clone())),
-        [(key, _), ..] if key == KEY => {
-            Err(DeclarationsError::new(format!("`{KEY}` of {name} has several values"), help))
-        }
-        // Such a package works without the key, and an unknown one has never failed its build.
-        _ if runs_generator(service) => Ok(None),
-        [(key, _), ..] => {
-            Err(DeclarationsError::new(format!("{name} has the unknown setting `{key}`"), help))
-        }
+    let mut values = service.own_settings();
+    values.retain(|(key, _)| key == KEY);
+    if values.len() > 1 {
+        let name = service.name().unwrap_or_default();
+        return Err(DeclarationsError::new(
+            format!("`{KEY}` of {name} has several values"),
+            format!("write one folder, as in `{KEY} = \"api\"`"),
+        ));
     }
+    Ok(values.pop().map(|(_, folder)| folder))
 }
 
 /// Reads the package in the `folder` that a service names.
@@ -163,7 +153,7 @@ fn read_package(service: &Manifest, folder: &str) -> Result<Manifest, Declaratio
             "name the folder with the Cargo.toml, relative to the service's Cargo.toml",
         );
     };
-    if service.name_of(&declarations).is_none() {
+    if !service.depends_on_folder(&declarations.dir) {
         return wrong(
             &format!("doesn't depend on {package}"),
             &format!("add `{package} = {{ path = {folder:?} }}` to its `[dependencies]`"),

@@ -4,7 +4,7 @@
 //! so those count as unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::{Manifest, passed_to};
 use crate::parse::cfg::{self, Cfg, Features};
@@ -70,6 +70,13 @@ impl Manifest {
             crates.manifests.extend(package.manifest.files.iter().cloned());
         }
         crates
+    }
+
+    /// Whether the package in the folder `dir` is a path dependency of this one.
+    pub(crate) fn depends_on_folder(&self, dir: &Path) -> bool {
+        let Ok(dir) = dir.canonicalize() else { return false };
+        let direct = self.read_dependencies("dependencies", &Cfg::default());
+        direct.values().any(|dependency| dependency.dir.as_ref() == Some(&dir))
     }
 
     /// Whether this package leaves the runtime's feature `garde` off. Another one may enable it.

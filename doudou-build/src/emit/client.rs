@@ -138,9 +138,10 @@ fn push_credentials(service: &Service, code: &mut Code) {
 
 fn push_method(service: &Service, method: &Method, rivalled: &BTreeSet<&str>, code: &mut Code) {
     code.push("\n");
-    let Service { name, rust, .. } = service;
-    let link = format!("[`{name}::{0}`]({rust}::{0})", method.name);
-    let route = format!("`{} {}`, declared by {link}.", method.verb.as_str(), method.path);
+    // rustdoc takes the `#` of a raw identifier for the start of a fragment.
+    let declaration = format!("{}::{}", service.rust.replace("r#", ""), method.name);
+    let route =
+        format!("`{} {}`, declared by\n[`{declaration}`].", method.verb.as_str(), method.path);
     let errors = "# Errors\nFails if the service is unreachable or returns an error.";
     let docs: Vec<&str> =
         [&*method.docs, &*route, errors].into_iter().filter(|part| !part.is_empty()).collect();

@@ -114,6 +114,8 @@ impl<'a> Dispatch<'a> {
     fn push_group(&self, group: &Group<'_>, code: &mut Code) {
         let Server { service, name: server, generics, bounds, .. } = self.server;
         let Group { number, methods, .. } = *group;
+        // With `.module("super::svc")`, the user's paths are relative to the parent of this module.
+        let bounds = bounds.replace(" super::", " super::super::");
         lines!(code, "\nmod group_{number} {{\n::doudou_rt::use_parent!();");
         if let (Some(first), Some(last)) = (methods.first(), methods.last()) {
             lines!(

@@ -138,8 +138,8 @@ def attributes_are_explained_and_completed(editor):
 
 def generated_items_link_to_their_declarations(editor):
     for place, explanation, link, declaration in [
-        ("book::TI|TLE", "The column `title`", "](crate::domain::Book::ti|tle)", (BOOK, "pub title: String,")),
-        ("client.get_b|ooks", "`GET /books`", "](crate::svc::Edited::get_b|ooks)", (SERVICE, "async fn get_books(")),
+        ("book::TI|TLE", "The column `title`", "[`crate::domain::Book::ti|tle`]", (BOOK, "pub title: String,")),
+        ("client.get_b|ooks", "`GET /books`", "[`crate::svc::Edited::get_b|ooks`]", (SERVICE, "async fn get_books(")),
     ]:
         check(explanation in (text := editor.hover(HANDLERS, place)), (place, text))
         generated, _ = editor.definition(HANDLERS, place)

@@ -16,6 +16,7 @@ use doudou_build::syntax::{Code, frame, script_error, write_if_changed};
 
 use crate::parse::bindings::{self, Bindings};
 use crate::parse::{Diagnostics, ParseError, Severity};
+use table::Mention;
 
 /// Generates the ORM for the structs of a domain. Call it from `build.rs`.
 ///
@@ -91,6 +92,7 @@ fn files(bindings: &Bindings, name: &str, out: &Path) -> Vec<(PathBuf, String)> 
     let product = format!("the ORM of `{name}`");
     let is_syntax_error = |found: &&doudou_build::Diagnostic| found.reporter == Reporter::Rustc;
     let mut text = String::new();
+    let mut for_compiler = placeholder::write(bindings);
     if let Some(cause) = diagnostics.iter().find(is_syntax_error) {
         // The other errors are mostly consequences of the missing part.
         text += &frame::unreadable(&product, diagnostics, cause);
@@ -102,7 +104,8 @@ fn files(bindings: &Bindings, name: &str, out: &Path) -> Vec<(PathBuf, String)> 
         for error in diagnostics.for_build() {
             text += &frame::marked_error("doudou_db", diagnostics, error);
         }
-        text += &frame::error_count(&product, diagnostics);
+        // Inside a macro, this error is reported after those above.
+        for_compiler += &frame::error_count(&product, diagnostics);
     }
 
     // An editor completes whatever was understood. rustc would find further errors in that code.
@@ -111,8 +114,7 @@ fn files(bindings: &Bindings, name: &str, out: &Path) -> Vec<(PathBuf, String)> 
         text,
         "doudou_db::if_in_editor! {{ {{\n\
          ::core::include!(::core::concat!(::core::env!(\"OUT_DIR\"), \"/\", {draft:?}));\n\
-         }} else {{\n{}}} }}",
-        placeholder::write(bindings)
+         }} else {{\n{for_compiler}}} }}"
     );
     vec![(out.join(draft), queries(bindings).into_text()), (file, text)]
 }
@@ -123,7 +125,8 @@ fn cargo_warnings(diagnostics: &Diagnostics) -> String {
     for warning in diagnostics.iter().filter(|found| found.severity == Severity::Warning) {
         let (span, _) = &warning.primary;
         let location = diagnostics.locate(*span);
-        let _ = writeln!(lines, "cargo::warning={location}: {}", warning.message);
+        let help = warning.help.as_ref().map(|help| format!(": {help}")).unwrap_or_default();
+        let _ = writeln!(lines, "cargo::warning={location}: {}{help}", warning.message);
     }
     lines
 }
@@ -142,9 +145,10 @@ fn queries(bindings: &Bindings) -> Code {
     write_table_list(&mut code, bindings);
 
     let structs = struct_paths::collect(&bindings.tables);
+    let mention = if bindings.forbids_doc_lints { Mention::Text } else { Mention::Link };
     // The rows of a partition without fields are read through its parent.
     for table in bindings.tables.iter().filter(|table| !table.fields.is_empty()) {
-        table::write(&mut code, table, &structs);
+        table::write(&mut code, table, &structs, mention);
     }
     for value in &bindings.values {
         value::write(&mut code, value);

@@ -12,9 +12,34 @@ use doudou_model::declared::{Column, Index, IndexKind};
 /// imported, and is named by its whole path.
 const RESERVED_NAMES: [&str; 5] = ["New", "Option", "String", "Vec", "Box"];
 
+/// The form in which documentation names the user's declarations.
+#[derive(Clone, Copy)]
+pub(super) enum Mention {
+    Link,
+    /// A link to a private item breaks a lint of rustdoc. Generated code can't allow that lint if the
+    /// package forbids it.
+    Text,
+}
+
+impl Mention {
+    fn of(self, path: &str) -> String {
+        // rustdoc takes the `#` of a raw identifier for the start of a fragment.
+        let path = path.replace("r#", "");
+        match self {
+            Self::Link => format!("[`{path}`]"),
+            Self::Text => format!("`{path}`"),
+        }
+    }
+}
+
 /// Writes the module of a table: the constants for its columns and keys, the struct `New`, and the
 /// implementations of the ORM's traits for the table's struct.
-pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &StructPaths<'_>) {
+pub(super) fn write(
+    code: &mut Code,
+    binding: &TableBinding,
+    structs: &StructPaths<'_>,
+    mention: Mention,
+) {
     let name = binding.table.name.replace(PREFIX, "");
     let path = &binding.layout.path;
     let ident = path.rsplit("::").next().unwrap_or(path);
@@ -25,7 +50,7 @@ pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &StructPat
     write_docs(
         code,
         &binding.docs,
-        &format!("The table `{name}`, declared by [`{ident}`]({path})."),
+        &format!("The table `{name}`, declared by {}.", mention.of(path)),
     );
     code.push(&format!("pub mod {} {{\nuse super::doudou_db as db;", identifier(&binding.module)));
     if can_import {
@@ -33,7 +58,7 @@ pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &StructPat
     }
     code.push("\n");
 
-    write_columns(code, binding, row, structs);
+    write_columns(code, binding, row, structs, mention);
     write_unique_indexes(code, binding, &name);
     write_full_text_indexes(code, binding);
     super::references::write(code, binding, structs);
@@ -45,7 +70,7 @@ pub(super) fn write(code: &mut Code, binding: &TableBinding, structs: &StructPat
         }}"
     ));
 
-    write_new_row(code, binding, row);
+    write_new_row(code, binding, row, mention);
     write_field_types(code, binding, row);
     write_table_impl(code, binding, row);
     write_keyed_impl(code, binding, row);
@@ -70,19 +95,23 @@ fn write_docs(code: &mut Code, docs: &str, origin: &str) {
 }
 
 /// Writes the doc comment of an item that stands for a column, with a link to its field.
-fn write_column_docs(code: &mut Code, field: &FieldBinding, column: &Column) {
-    let FieldBinding { owner, docs, .. } = field;
-    let name = field.ident.trim_start_matches("r#");
-    let owner_name = owner.rsplit("::").next().unwrap_or(owner);
-    let link = format!("[`{owner_name}::{name}`]({owner}::{name})");
-    write_docs(code, docs, &format!("The column `{}`, declared by {link}.", column.name));
+fn write_column_docs(code: &mut Code, field: &FieldBinding, column: &Column, mention: Mention) {
+    let FieldBinding { owner, ident, docs, .. } = field;
+    let declaration = mention.of(&format!("{owner}::{ident}"));
+    write_docs(code, docs, &format!("The column `{}`, declared by {declaration}.", column.name));
 }
 
 /// Writes a constant for each column. The type of a foreign key also names the struct that it
 /// refers to.
-fn write_columns(code: &mut Code, binding: &TableBinding, row: &str, structs: &StructPaths<'_>) {
+fn write_columns(
+    code: &mut Code,
+    binding: &TableBinding,
+    row: &str,
+    structs: &StructPaths<'_>,
+    mention: Mention,
+) {
     for (index, (field, column)) in columns(binding).enumerate() {
-        write_column_docs(code, field, column);
+        write_column_docs(code, field, column, mention);
         let target = match referenced_struct(binding, column, structs) {
             Some(path) => format!(", {path}"),
             None => String::new(),
@@ -161,7 +190,7 @@ fn index_constant(code: &mut Code, name: &str, index: &Index, used: &mut Vec<Str
 
 /// Writes the struct `New`, with a field for each column that the caller of an insert must set, and
 /// its conversion to an insert.
-fn write_new_row(code: &mut Code, binding: &TableBinding, row: &str) {
+fn write_new_row(code: &mut Code, binding: &TableBinding, row: &str, mention: Mention) {
     let visibility = if binding.public { "pub" } else { "pub(crate)" };
     code.push("\n/// A row to insert: the columns that have no default.");
     if !binding.derives.is_empty() {
@@ -183,7 +212,7 @@ fn write_new_row(code: &mut Code, binding: &TableBinding, row: &str) {
             sets += &format!("{constant}.set(false),\n");
             continue;
         }
-        write_column_docs(code, field, column);
+        write_column_docs(code, field, column, mention);
         code.push(&format!("pub {ident}: {ty},"));
         sets += &format!("{constant}.set(self.{ident}),\n");
     }

@@ -223,3 +223,15 @@ fn a_struct_with_the_tenant_column_states_whether_it_is_shared() {
         assert_eq!(output.contains("every tenant sees all rows of `B`"), warns, "{other}");
     }
 }
+
+#[test]
+fn a_column_links_to_its_field_unless_rustdoc_may_refuse_the_link() {
+    const DOMAIN: &str = "pub mod r#type { #[derive(Table)] pub struct Kind { pub r#ref: u8 } }";
+    let manifest = "[package]\nname = \"links\"\n";
+    let linked = generate_in(manifest, "links", Some(DOMAIN));
+    assert!(linked.contains("declared by [`crate::domain::type::Kind::ref`]."), "{linked}");
+
+    let strict = format!("{manifest}[lints.rustdoc]\nprivate_intra_doc_links = \"forbid\"\n");
+    let plain = generate_in(&strict, "links", Some(DOMAIN));
+    assert!(plain.contains("declared by `crate::domain::type::Kind::ref`."), "{plain}");
+}

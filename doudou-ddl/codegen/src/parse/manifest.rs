@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use doudou_build::Diagnostic;
 use doudou_build::syntax::{
-    self, Modules, dependency_features, dependency_names, package_settings,
+    self, Lints, Modules, dependency_features, dependency_names, package_settings,
 };
 use doudou_model::Kind;
 use doudou_model::mysql::model::Mapping;
@@ -104,6 +104,12 @@ pub fn has_wide_columns(domain: &Path) -> bool {
 #[must_use]
 pub fn has_edition(domain: &Path) -> bool {
     syntax::has_edition(&package_of(domain))
+}
+
+/// Whether the package of a domain forbids a lint of rustdoc.
+pub(super) fn forbids_doc_lints(domain: &Path) -> bool {
+    const GROUP: &str = "rustdoc::all";
+    Lints::read(&package_of(domain), domain, &[]).allowed(GROUP) != [GROUP]
 }
 
 /// Whether the package of a domain sets `distribute-tenants = true`.

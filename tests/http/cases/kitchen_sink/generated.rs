@@ -225,8 +225,8 @@ where
         let route = route.or_else(|| LOOKUP.route(&parts.method, parts.uri.path()));
         // Any group can refuse a request without a route.
         match route.unwrap_or(0) / 16 {
-            0 => serve_0(self, route, parts, body),
-            _ => serve_1(self, route, parts, body),
+            0 => group_0::serve(self, route, parts, body),
+            _ => group_1::serve(self, route, parts, body),
         }
     }
 }
@@ -409,228 +409,238 @@ fn survey_9(
     });
 }
 
-/// Calls one of the methods from `get_goods` to `get_me`.
-#[allow(deprecated)]
-#[inline]
-fn serve_0<S, A>(
-    server: &ShopServer<S, A>,
-    route: ::core::option::Option<usize>,
-    mut head: ::doudou_rt::http::request::Parts,
-    mut body: ::doudou_rt::Body,
-) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response>
-where
-    S: crate::cases::kitchen_sink::svc::Shop,
-    A: ::doudou_rt::Authenticate<Principal = crate::cases::kitchen_sink::svc::Caller>,
-{
-    let server = ::core::clone::Clone::clone(server);
-    ::doudou_rt::tower::allocate().respond(None, async move {
-        let (service, parts, body) = (&*server.service, &mut head, &mut body);
-        let mut path = None;
-        let (operation, captures) = LOOKUP.resolve::<2>(route, parts, &mut path)?;
-        let route = ::doudou_rt::codec::entry(ROUTES, operation);
-        let caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;
-        let bytes = ::doudou_rt::codec::read(
-            *::doudou_rt::codec::entry(&BODY_KINDS, operation),
-            &parts.headers,
-            body,
-        ).await?;
-        let in_query = match operation {
-            operation::GET_GOODS => Some(&named_values::PAIRS_GET_GOODS),
-            operation::GOODS_BY_IDS => Some(&named_values::PAIRS_GOODS_BY_IDS),
-            operation::WATCH => Some(&named_values::PAIRS_WATCH),
-            _ => None,
-        };
-        if let Some(check) = ::doudou_rt::codec::unread_body(in_query, parts, body) {
-            check.await?;
-        }
-        let answer = match operation {
-            operation::GET_GOODS => {
-                let query = decode_get_goods(parts).map_err(|error| {
-                    named_values::PAIRS_GET_GOODS.as_sent(error, parts, &[], None)
-                })?;
-                let result = service.get_goods(query).await;
-                ::doudou_rt::codec::Answer::json(200, result)
+mod group_0 {
+    ::doudou_rt::use_parent!();
+
+    /// Calls one of the methods from `get_goods` to `get_me`.
+    #[allow(deprecated)]
+    #[inline]
+    pub(super) fn serve<S, A>(
+        server: &ShopServer<S, A>,
+        route: ::core::option::Option<usize>,
+        mut head: ::doudou_rt::http::request::Parts,
+        mut body: ::doudou_rt::Body,
+    ) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response>
+    where
+        S: crate::cases::kitchen_sink::svc::Shop,
+        A: ::doudou_rt::Authenticate<Principal = crate::cases::kitchen_sink::svc::Caller>,
+    {
+        let server = ::core::clone::Clone::clone(server);
+        ::doudou_rt::tower::allocate().respond(None, async move {
+            let (service, parts, body) = (&*server.service, &mut head, &mut body);
+            let mut path = None;
+            let (operation, captures) = LOOKUP.resolve::<2>(route, parts, &mut path)?;
+            let route = ::doudou_rt::codec::entry(ROUTES, operation);
+            let caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;
+            let bytes = ::doudou_rt::codec::read(
+                *::doudou_rt::codec::entry(&BODY_KINDS, operation),
+                &parts.headers,
+                body,
+            ).await?;
+            let in_query = match operation {
+                operation::GET_GOODS => Some(&named_values::PAIRS_GET_GOODS),
+                operation::GOODS_BY_IDS => Some(&named_values::PAIRS_GOODS_BY_IDS),
+                operation::WATCH => Some(&named_values::PAIRS_WATCH),
+                _ => None,
+            };
+            if let Some(check) = ::doudou_rt::codec::unread_body(in_query, parts, body) {
+                check.await?;
             }
-            operation::GOODS_BY_IDS => {
-                let ids = decode_goods_by_ids(parts).map_err(|error| {
-                    named_values::PAIRS_GOODS_BY_IDS.as_sent(error, parts, &[], None)
-                })?;
-                let result = service.goods_by_ids(ids).await;
-                ::doudou_rt::codec::Answer::json(200, result)
-            }
-            operation::GET_GOOD => {
-                let (id, language, currency) = decode_get_good(parts, captures[0]).map_err(|error| {
-                    ::doudou_rt::codec::Fields::NONE.as_sent(error, parts, &[], None)
-                })?;
-                let result = service.get_good(id, language, currency).await;
-                ::doudou_rt::codec::Answer::json(200, result)
-            }
-            operation::POST_GOODS => {
-                let good = decode_post_goods(bytes)?;
-                let context = ::doudou_rt::Context::new(
-                    ::doudou_rt::codec::entry(ROUTES, operation),
-                    parts,
-                    ::doudou_rt::codec::known(caller)?,
-                );
-                let result = service.post_goods(context, good).await;
-                return encode_post_goods(result.map_err(::doudou_rt::codec::failed)?);
-            }
-            operation::CHANGE_PRICE => {
-                let (id, price) = decode_change_price(captures[0], bytes)?;
-                let result = service.change_price(id, price).await;
-                ::doudou_rt::codec::Answer::empty(204, result)
-            }
-            operation::RENAME_GOOD => {
-                let (id, name, dry_run) =
-                    decode_rename_good(parts, captures[0], &bytes).map_err(|error| {
-                    named_values::PAIRS_RENAME_GOOD.as_sent(error, parts, &bytes, None)
-                })?;
-                let result = service.rename_good(id, name, dry_run).await;
-                ::doudou_rt::codec::Answer::json(200, result)
-            }
-            operation::REMOVE_GOOD => {
-                let id = ::doudou_rt::codec::path("id", captures[0])?;
-                let result = service.remove_good(id).await;
-                ::doudou_rt::codec::Answer::empty(204, result)
-            }
-            operation::DESCRIBE => {
-                let (id, description) = decode_describe(captures[0], bytes)?;
-                let result = service.describe(id, description).await;
-                ::doudou_rt::codec::Answer::json(200, result)
-            }
-            operation::IMPORT => {
-                let data = decode_import(bytes)?;
-                let result = service.import(data).await;
-                ::doudou_rt::codec::Answer::json(200, result)
-            }
-            operation::ADD_PICTURES => {
-                let id = decode_add_pictures(captures[0])?;
-                let mut form = const { &::doudou_rt::codec::Decoder::new("add_pictures") }
-                .during(
-                    named_values::PARTS_ADD_PICTURES.multipart(
-                        &::doudou_rt::codec::Fields::NONE,
+            let answer = match operation {
+                operation::GET_GOODS => {
+                    let query = decode_get_goods(parts).map_err(|error| {
+                        named_values::PAIRS_GET_GOODS.as_sent(error, parts, &[], None)
+                    })?;
+                    let result = service.get_goods(query).await;
+                    ::doudou_rt::codec::Answer::json(200, result)
+                }
+                operation::GOODS_BY_IDS => {
+                    let ids = decode_goods_by_ids(parts).map_err(|error| {
+                        named_values::PAIRS_GOODS_BY_IDS.as_sent(error, parts, &[], None)
+                    })?;
+                    let result = service.goods_by_ids(ids).await;
+                    ::doudou_rt::codec::Answer::json(200, result)
+                }
+                operation::GET_GOOD => {
+                    let (id, language, currency) =
+                        decode_get_good(parts, captures[0]).map_err(|error| {
+                        ::doudou_rt::codec::Fields::NONE.as_sent(error, parts, &[], None)
+                    })?;
+                    let result = service.get_good(id, language, currency).await;
+                    ::doudou_rt::codec::Answer::json(200, result)
+                }
+                operation::POST_GOODS => {
+                    let good = decode_post_goods(bytes)?;
+                    let context = ::doudou_rt::Context::new(
+                        ::doudou_rt::codec::entry(ROUTES, operation),
                         parts,
-                        ::std::mem::take(body),
-                        &[
-                            ::doudou_rt::codec::Part {
-                                name: "cover",
-                                kind: ::doudou_rt::codec::PartKind::File,
-                                limit: Some(1048576),
-                            },
-                            ::doudou_rt::codec::Part {
-                                name: "more",
-                                kind: ::doudou_rt::codec::PartKind::File,
-                                limit: Some(1048576),
-                            },
-                            ::doudou_rt::codec::Part {
-                                name: "licence",
-                                kind: ::doudou_rt::codec::PartKind::File,
-                                limit: None,
-                            },
-                            ::doudou_rt::codec::Part {
-                                name: "caption",
-                                kind: ::doudou_rt::codec::PartKind::Text,
-                                limit: None,
-                            },
-                            ::doudou_rt::codec::Part {
-                                name: "details",
-                                kind: ::doudou_rt::codec::PartKind::Json,
-                                limit: None,
-                            },
-                        ],
-                        false,
-                    ),
-                ).await?;
-                let (cover, more, licence, caption, details) =
-                    multipart_add_pictures(&mut form).map_err(|error| {
-                    named_values::PARTS_ADD_PICTURES.as_sent(error, parts, &[], Some(&form))
-                })?;
-                let result = service.add_pictures(id, cover, more, licence, caption, details).await;
-                ::doudou_rt::codec::Answer::json(200, result)
-            }
-            operation::GET_PICTURE => {
-                let (id, name) = decode_get_picture(captures[0], captures[1])?;
-                let result = service.get_picture(id, name).await;
-                return ::doudou_rt::codec::download(
-                    &parts.method,
-                    &parts.headers,
-                    200,
-                    result.map_err(::doudou_rt::codec::failed)?,
-                );
-            }
-            operation::WATCH => {
-                let Some(subscriber) = ::doudou_rt::codec::Subscriber::of(&parts.headers) else {
-                    return Ok(::doudou_rt::codec::Subscriber::finished());
-                };
-                let count = decode_watch(parts).map_err(|error| {
-                    named_values::PAIRS_WATCH.as_sent(error, parts, &[], None)
-                })?;
-                let result = service.watch(count).await;
-                return subscriber.events(200, result.map_err(::doudou_rt::codec::failed)?);
-            }
-            operation::POST_PAYMENT => {
-                let payment = decode_post_payment(bytes)?;
-                let result = service.post_payment(payment).await;
-                ::doudou_rt::codec::Answer::json(200, result)
-            }
-            operation::POST_SHAPES => {
-                let shapes = decode_post_shapes(bytes)?;
-                let result = service.post_shapes(shapes).await;
-                ::doudou_rt::codec::Answer::json(200, result)
-            }
-            operation::GET_STAFF => {
-                let context = ::doudou_rt::Context::new(
-                    ::doudou_rt::codec::entry(ROUTES, operation),
-                    parts,
-                    ::doudou_rt::codec::known(caller)?,
-                );
-                let result = service.get_staff(context).await;
-                ::doudou_rt::codec::Answer::json(200, result)
-            }
-            operation::GET_ME => {
-                let context = ::doudou_rt::Context::new(
-                    ::doudou_rt::codec::entry(ROUTES, operation),
-                    parts,
-                    ::doudou_rt::codec::known(caller)?,
-                );
-                let result = service.get_me(context).await;
-                ::doudou_rt::codec::Answer::json(200, result)
-            }
-            _ => Err(::doudou_rt::codec::RouteError::NotFound.into()),
-        };
-        Ok(answer?.into_response(head.headers))
-    })
+                        ::doudou_rt::codec::known(caller)?,
+                    );
+                    let result = service.post_goods(context, good).await;
+                    return encode_post_goods(result.map_err(::doudou_rt::codec::failed)?);
+                }
+                operation::CHANGE_PRICE => {
+                    let (id, price) = decode_change_price(captures[0], bytes)?;
+                    let result = service.change_price(id, price).await;
+                    ::doudou_rt::codec::Answer::empty(204, result)
+                }
+                operation::RENAME_GOOD => {
+                    let (id, name, dry_run) =
+                        decode_rename_good(parts, captures[0], &bytes).map_err(|error| {
+                        named_values::PAIRS_RENAME_GOOD.as_sent(error, parts, &bytes, None)
+                    })?;
+                    let result = service.rename_good(id, name, dry_run).await;
+                    ::doudou_rt::codec::Answer::json(200, result)
+                }
+                operation::REMOVE_GOOD => {
+                    let id = ::doudou_rt::codec::path("id", captures[0])?;
+                    let result = service.remove_good(id).await;
+                    ::doudou_rt::codec::Answer::empty(204, result)
+                }
+                operation::DESCRIBE => {
+                    let (id, description) = decode_describe(captures[0], bytes)?;
+                    let result = service.describe(id, description).await;
+                    ::doudou_rt::codec::Answer::json(200, result)
+                }
+                operation::IMPORT => {
+                    let data = decode_import(bytes)?;
+                    let result = service.import(data).await;
+                    ::doudou_rt::codec::Answer::json(200, result)
+                }
+                operation::ADD_PICTURES => {
+                    let id = decode_add_pictures(captures[0])?;
+                    let mut form = const { &::doudou_rt::codec::Decoder::new("add_pictures") }
+                    .during(
+                        named_values::PARTS_ADD_PICTURES.multipart(
+                            &::doudou_rt::codec::Fields::NONE,
+                            parts,
+                            ::std::mem::take(body),
+                            &[
+                                ::doudou_rt::codec::Part {
+                                    name: "cover",
+                                    kind: ::doudou_rt::codec::PartKind::File,
+                                    limit: Some(1048576),
+                                },
+                                ::doudou_rt::codec::Part {
+                                    name: "more",
+                                    kind: ::doudou_rt::codec::PartKind::File,
+                                    limit: Some(1048576),
+                                },
+                                ::doudou_rt::codec::Part {
+                                    name: "licence",
+                                    kind: ::doudou_rt::codec::PartKind::File,
+                                    limit: None,
+                                },
+                                ::doudou_rt::codec::Part {
+                                    name: "caption",
+                                    kind: ::doudou_rt::codec::PartKind::Text,
+                                    limit: None,
+                                },
+                                ::doudou_rt::codec::Part {
+                                    name: "details",
+                                    kind: ::doudou_rt::codec::PartKind::Json,
+                                    limit: None,
+                                },
+                            ],
+                            false,
+                        ),
+                    ).await?;
+                    let (cover, more, licence, caption, details) =
+                        multipart_add_pictures(&mut form).map_err(|error| {
+                        named_values::PARTS_ADD_PICTURES.as_sent(error, parts, &[], Some(&form))
+                    })?;
+                    let result =
+                        service.add_pictures(id, cover, more, licence, caption, details).await;
+                    ::doudou_rt::codec::Answer::json(200, result)
+                }
+                operation::GET_PICTURE => {
+                    let (id, name) = decode_get_picture(captures[0], captures[1])?;
+                    let result = service.get_picture(id, name).await;
+                    return ::doudou_rt::codec::download(
+                        &parts.method,
+                        &parts.headers,
+                        200,
+                        result.map_err(::doudou_rt::codec::failed)?,
+                    );
+                }
+                operation::WATCH => {
+                    let Some(subscriber) = ::doudou_rt::codec::Subscriber::of(&parts.headers) else {
+                        return Ok(::doudou_rt::codec::Subscriber::finished());
+                    };
+                    let count = decode_watch(parts).map_err(|error| {
+                        named_values::PAIRS_WATCH.as_sent(error, parts, &[], None)
+                    })?;
+                    let result = service.watch(count).await;
+                    return subscriber.events(200, result.map_err(::doudou_rt::codec::failed)?);
+                }
+                operation::POST_PAYMENT => {
+                    let payment = decode_post_payment(bytes)?;
+                    let result = service.post_payment(payment).await;
+                    ::doudou_rt::codec::Answer::json(200, result)
+                }
+                operation::POST_SHAPES => {
+                    let shapes = decode_post_shapes(bytes)?;
+                    let result = service.post_shapes(shapes).await;
+                    ::doudou_rt::codec::Answer::json(200, result)
+                }
+                operation::GET_STAFF => {
+                    let context = ::doudou_rt::Context::new(
+                        ::doudou_rt::codec::entry(ROUTES, operation),
+                        parts,
+                        ::doudou_rt::codec::known(caller)?,
+                    );
+                    let result = service.get_staff(context).await;
+                    ::doudou_rt::codec::Answer::json(200, result)
+                }
+                operation::GET_ME => {
+                    let context = ::doudou_rt::Context::new(
+                        ::doudou_rt::codec::entry(ROUTES, operation),
+                        parts,
+                        ::doudou_rt::codec::known(caller)?,
+                    );
+                    let result = service.get_me(context).await;
+                    ::doudou_rt::codec::Answer::json(200, result)
+                }
+                _ => Err(::doudou_rt::codec::RouteError::NotFound.into()),
+            };
+            Ok(answer?.into_response(head.headers))
+        })
+    }
 }
 
-/// Calls one of the methods from `old_goods` to `old_goods`.
-#[allow(deprecated)]
-#[inline]
-fn serve_1<S, A>(
-    server: &ShopServer<S, A>,
-    route: ::core::option::Option<usize>,
-    mut head: ::doudou_rt::http::request::Parts,
-    mut body: ::doudou_rt::Body,
-) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response>
-where
-    S: crate::cases::kitchen_sink::svc::Shop,
-    A: ::doudou_rt::Authenticate<Principal = crate::cases::kitchen_sink::svc::Caller>,
-{
-    let server = ::core::clone::Clone::clone(server);
-    ::doudou_rt::tower::allocate().respond(None, async move {
-        let (service, parts, _body) = (&*server.service, &mut head, &mut body);
-        let mut path = None;
-        let (operation, _captures) = LOOKUP.resolve::<2>(route, parts, &mut path)?;
-        let route = ::doudou_rt::codec::entry(ROUTES, operation);
-        let _caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;
-        let answer = match operation {
-            operation::OLD_GOODS => {
-                let result = service.old_goods().await;
-                ::doudou_rt::codec::Answer::json(200, result)
-            }
-            _ => Err(::doudou_rt::codec::RouteError::NotFound.into()),
-        };
-        Ok(answer?.into_response(head.headers))
-    })
+mod group_1 {
+    ::doudou_rt::use_parent!();
+
+    /// Calls one of the methods from `old_goods` to `old_goods`.
+    #[allow(deprecated)]
+    #[inline]
+    pub(super) fn serve<S, A>(
+        server: &ShopServer<S, A>,
+        route: ::core::option::Option<usize>,
+        mut head: ::doudou_rt::http::request::Parts,
+        mut body: ::doudou_rt::Body,
+    ) -> ::doudou_rt::tower::BoxFuture<::doudou_rt::Response>
+    where
+        S: crate::cases::kitchen_sink::svc::Shop,
+        A: ::doudou_rt::Authenticate<Principal = crate::cases::kitchen_sink::svc::Caller>,
+    {
+        let server = ::core::clone::Clone::clone(server);
+        ::doudou_rt::tower::allocate().respond(None, async move {
+            let (service, parts, _body) = (&*server.service, &mut head, &mut body);
+            let mut path = None;
+            let (operation, _captures) = LOOKUP.resolve::<2>(route, parts, &mut path)?;
+            let route = ::doudou_rt::codec::entry(ROUTES, operation);
+            let _caller = ::doudou_rt::codec::admit(&*server.auth, route, parts).await?;
+            let answer = match operation {
+                operation::OLD_GOODS => {
+                    let result = service.old_goods().await;
+                    ::doudou_rt::codec::Answer::json(200, result)
+                }
+                _ => Err(::doudou_rt::codec::RouteError::NotFound.into()),
+            };
+            Ok(answer?.into_response(head.headers))
+        })
+    }
 }
 
 /// Decodes the arguments of `GET /goods`.
@@ -1126,11 +1136,12 @@ impl ShopClient {
     ///
     /// The struct stands in the query: each field is a key.
     ///
-    /// `GET /goods`
+    /// `GET /goods`, declared by [`Shop::get_goods`](crate::cases::kitchen_sink::svc::Shop::get_goods).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn get_goods(
         &self,
         query: crate::cases::kitchen_sink::svc::catalog::GoodsQuery,
@@ -1147,11 +1158,12 @@ impl ShopClient {
 
     /// Finds what many ask for at once.
     ///
-    /// `GET /goods/by-ids`
+    /// `GET /goods/by-ids`, declared by [`Shop::goods_by_ids`](crate::cases::kitchen_sink::svc::Shop::goods_by_ids).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn goods_by_ids(
         &self,
         ids: Vec<u64>,
@@ -1168,11 +1180,12 @@ impl ShopClient {
 
     /// Finds a good.
     ///
-    /// `GET /goods/{id}`
+    /// `GET /goods/{id}`, declared by [`Shop::get_good`](crate::cases::kitchen_sink::svc::Shop::get_good).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn get_good(
         &self,
         id: u64,
@@ -1194,11 +1207,12 @@ impl ShopClient {
 
     /// Adds a good.
     ///
-    /// `POST /goods`
+    /// `POST /goods`, declared by [`Shop::post_goods`](crate::cases::kitchen_sink::svc::Shop::post_goods).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn post_goods(
         &self,
         good: crate::cases::kitchen_sink::svc::catalog::NewGood,
@@ -1221,11 +1235,12 @@ impl ShopClient {
 
     /// Changes the price.
     ///
-    /// `PUT /goods/{id}/price`
+    /// `PUT /goods/{id}/price`, declared by [`Shop::change_price`](crate::cases::kitchen_sink::svc::Shop::change_price).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn change_price(
         &self,
         id: u64,
@@ -1243,11 +1258,12 @@ impl ShopClient {
 
     /// Renames a good. A form: no struct takes the body.
     ///
-    /// `PATCH /goods/{id}`
+    /// `PATCH /goods/{id}`, declared by [`Shop::rename_good`](crate::cases::kitchen_sink::svc::Shop::rename_good).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn rename_good(
         &self,
         id: u64,
@@ -1269,11 +1285,12 @@ impl ShopClient {
 
     /// Takes a good away.
     ///
-    /// `DELETE /goods/{id}`
+    /// `DELETE /goods/{id}`, declared by [`Shop::remove_good`](crate::cases::kitchen_sink::svc::Shop::remove_good).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn remove_good(
         &self,
         id: u64,
@@ -1287,11 +1304,12 @@ impl ShopClient {
 
     /// Describes a good in plain text.
     ///
-    /// `PUT /goods/{id}/description`
+    /// `PUT /goods/{id}/description`, declared by [`Shop::describe`](crate::cases::kitchen_sink::svc::Shop::describe).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn describe(
         &self,
         id: u64,
@@ -1308,11 +1326,12 @@ impl ShopClient {
 
     /// Imports goods from bytes that only the shop understands.
     ///
-    /// `POST /import`
+    /// `POST /import`, declared by [`Shop::import`](crate::cases::kitchen_sink::svc::Shop::import).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn import(
         &self,
         data: ::bytes::Bytes,
@@ -1326,11 +1345,12 @@ impl ShopClient {
 
     /// Adds pictures.
     ///
-    /// `POST /goods/{id}/pictures`
+    /// `POST /goods/{id}/pictures`, declared by [`Shop::add_pictures`](crate::cases::kitchen_sink::svc::Shop::add_pictures).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn add_pictures(
         &self,
         id: u64,
@@ -1358,11 +1378,12 @@ impl ShopClient {
 
     /// The picture itself, in ranges if need be.
     ///
-    /// `GET /goods/{id}/pictures/{name}`
+    /// `GET /goods/{id}/pictures/{name}`, declared by [`Shop::get_picture`](crate::cases::kitchen_sink::svc::Shop::get_picture).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn get_picture(
         &self,
         id: u64,
@@ -1380,11 +1401,12 @@ impl ShopClient {
 
     /// What happens in the shop, as it happens.
     ///
-    /// `GET /events`
+    /// `GET /events`, declared by [`Shop::watch`](crate::cases::kitchen_sink::svc::Shop::watch).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn watch(
         &self,
         count: u32,
@@ -1401,11 +1423,12 @@ impl ShopClient {
 
     /// Pays in one of several ways.
     ///
-    /// `POST /payment`
+    /// `POST /payment`, declared by [`Shop::post_payment`](crate::cases::kitchen_sink::svc::Shop::post_payment).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn post_payment(
         &self,
         payment: crate::cases::kitchen_sink::svc::catalog::Payment,
@@ -1422,11 +1445,12 @@ impl ShopClient {
 
     /// Sends any of several shapes back.
     ///
-    /// `POST /shapes`
+    /// `POST /shapes`, declared by [`Shop::post_shapes`](crate::cases::kitchen_sink::svc::Shop::post_shapes).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn post_shapes(
         &self,
         shapes: Vec<crate::cases::kitchen_sink::svc::catalog::Shape>,
@@ -1443,11 +1467,12 @@ impl ShopClient {
 
     /// What the staff sees: its `User` is another than the shop's.
     ///
-    /// `GET /staff`
+    /// `GET /staff`, declared by [`Shop::get_staff`](crate::cases::kitchen_sink::svc::Shop::get_staff).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn get_staff(
         &self,
     ) -> ::doudou_rt::client::Call<
@@ -1462,11 +1487,12 @@ impl ShopClient {
 
     /// Who I am.
     ///
-    /// `GET /me`
+    /// `GET /me`, declared by [`Shop::get_me`](crate::cases::kitchen_sink::svc::Shop::get_me).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
+    #[inline]
     pub fn get_me(
         &self,
     ) -> ::doudou_rt::client::Call<crate::cases::kitchen_sink::svc::User, ::doudou_rt::Error> {
@@ -1478,12 +1504,13 @@ impl ShopClient {
 
     /// Replaced by `get_goods`.
     ///
-    /// `GET /v0/goods`
+    /// `GET /v0/goods`, declared by [`Shop::old_goods`](crate::cases::kitchen_sink::svc::Shop::old_goods).
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
     #[allow(deprecated)]
     #[deprecated]
+    #[inline]
     pub fn old_goods(
         &self,
     ) -> ::doudou_rt::client::Call<

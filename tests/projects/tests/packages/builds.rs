@@ -69,12 +69,14 @@ fn a_forbidden_lint_leaves_the_others_of_its_group_allowed() {
         missing_inline_in_public_items = 'deny'
         [lints.rustdoc]
         bare_urls = 'forbid'
+        private_intra_doc_links = 'forbid'
         [workspace]";
     package.edit("Cargo.toml", "[workspace]", lints);
     let attributes = "#![forbid(missing_docs, unused_imports, unused_variables)]\n\
         #![cfg_attr(not(test), forbid(clippy::expect_used))]\n\
         extern crate";
     package.edit("src/lib.rs", "extern crate", attributes);
+    package.edit("src/domain.rs", "pub labels", "pub(crate) labels");
     clean(&package, &["clippy", "--", "-F", "clippy::panic"]);
     clean(&package, &["doc", "--no-deps"]);
 }
@@ -91,6 +93,36 @@ fn a_forbidden_group_accepts_unused_generated_code() {
     package.edit("src/lib.rs", "] pub mod", "] mod");
     let check = package.run(&["clippy"]);
     assert!(check.success, "{}{}", check.errors, check.rendered());
+}
+
+#[test]
+fn the_module_may_be_relative_to_the_generated_code() {
+    let package = Package::with("relative-module", SERVICE);
+    package.edit("build.rs", ".client(false)", ".client(false).module(\"super::svc\")");
+    // The generator can't follow this declaration, so it takes the path as it is written.
+    let declaration = "macro_rules! declare { () => { pub mod svc; } }\ndeclare!();";
+    package.edit("src/lib.rs", "pub mod svc;", declaration);
+    let check = package.check_ok();
+    let generated = fs::read_to_string(check.out_dir().join("svc.rs")).unwrap();
+    assert!(generated.contains("S: super::svc::Usersvc"), "{generated}");
+}
+
+#[test]
+fn a_vendored_service_does_not_watch_the_manifest_around_it() {
+    let package = Package::new("vendoring");
+    package.edit("Cargo.toml", "[dependencies]", "[dependencies]\nusers = \"1\"");
+    package.write("vendor/users/Cargo.toml", "[package]\nname = \"users\"\n[workspace]\n");
+    package.write("vendor/users/src/lib.rs", "pub mod svc;\n");
+    package.write("vendor/users/src/svc.rs", SERVICE);
+    let watches_outer_manifest = || {
+        let builder = package.builder().root(package.dir.join("vendor/users"));
+        builder.try_compile("svc.rs").unwrap().inputs.contains(&package.dir.join("Cargo.toml"))
+    };
+    assert!(!watches_outer_manifest());
+
+    // This package can become the service of its path dependency, by the key `declarations`.
+    package.edit("Cargo.toml", "users = \"1\"", "users = { path = \"vendor/users\" }");
+    assert!(watches_outer_manifest());
 }
 
 #[test]

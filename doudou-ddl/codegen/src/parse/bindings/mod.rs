@@ -41,6 +41,8 @@ pub struct Bindings {
     pub(crate) has_topics: bool,
     /// Whether the package has the edition.
     pub(crate) has_edition: bool,
+    /// Whether the package forbids a lint of rustdoc.
+    pub(crate) forbids_doc_lints: bool,
     /// The patterns of the tables that another program owns.
     pub(crate) external_tables: Vec<String>,
 }
@@ -161,6 +163,7 @@ pub fn read(domain: &Path) -> Result<Bindings, ParseError> {
         has_logins: manifest::has_logins(domain),
         has_topics: manifest::has_topics(domain),
         has_edition: manifest::has_edition(domain),
+        forbids_doc_lints: manifest::forbids_doc_lints(domain),
         external_tables: manifest::external_tables(domain),
         tables,
         values: binder.values.into_values().flatten().collect(),

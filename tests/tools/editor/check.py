@@ -152,7 +152,7 @@ def the_stub_of_a_new_method_compiles(editor):
     method, stub = re.findall(r"```rust,ignore\n(.*?)```", page, re.DOTALL)
     editor.save(SERVICE, editor.texts[SERVICE].replace("    /// Adds a book.", method + "    /// Adds a book."))
     text = editor.fixed(HANDLERS, "impl Ed|ited for App", "Implement missing members")
-    check(" ".join(stub.split()) in " ".join(text.split()), text)
+    check("".join(stub.split()) in "".join(text.split()), text)
     # The server needs `Send`, so this builds only if rustc still sees it.
     editor.save(HANDLERS, text)
     has_no_marks(editor)

@@ -138,5 +138,7 @@ fn the_client_crate_calls_the_service() {
 
     // The code that uses the ORM gets no errors of its own.
     folder.replace("library/src/domain/book.rs", "pk, auto", "pkk, auto");
-    folder.expect(101, "cargo build -p library", &["`pkk`", "due to 1 previous error"]);
+    let output = folder.run(101, "cargo build -p library");
+    let after_mistake = output.split_once("`pkk`").map_or("", |(_, rest)| rest);
+    assert_has(after_mistake, &["can't generate the ORM", "due to 2 previous errors"]);
 }

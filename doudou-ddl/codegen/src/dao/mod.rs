@@ -101,10 +101,10 @@ fn files(bindings: &Bindings, name: &str, out: &Path) -> Vec<(PathBuf, String)> 
             return vec![(file, text + &frame::without_errors(&last))];
         }
     } else {
+        // Inside the macro below, these keep their order, because `doudou_db` is resolved by then.
         for error in diagnostics.for_build() {
-            text += &frame::marked_error("doudou_db", diagnostics, error);
+            for_compiler += &frame::marked_error("doudou_db", diagnostics, error);
         }
-        // Inside a macro, this error is reported after those above.
         for_compiler += &frame::error_count(&product, diagnostics);
     }
 

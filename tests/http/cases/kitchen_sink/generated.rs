@@ -1136,7 +1136,8 @@ impl ShopClient {
     ///
     /// The struct stands in the query: each field is a key.
     ///
-    /// `GET /goods`, declared by [`Shop::get_goods`](crate::cases::kitchen_sink::svc::Shop::get_goods).
+    /// `GET /goods`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::get_goods`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1158,7 +1159,8 @@ impl ShopClient {
 
     /// Finds what many ask for at once.
     ///
-    /// `GET /goods/by-ids`, declared by [`Shop::goods_by_ids`](crate::cases::kitchen_sink::svc::Shop::goods_by_ids).
+    /// `GET /goods/by-ids`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::goods_by_ids`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1180,7 +1182,8 @@ impl ShopClient {
 
     /// Finds a good.
     ///
-    /// `GET /goods/{id}`, declared by [`Shop::get_good`](crate::cases::kitchen_sink::svc::Shop::get_good).
+    /// `GET /goods/{id}`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::get_good`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1207,7 +1210,8 @@ impl ShopClient {
 
     /// Adds a good.
     ///
-    /// `POST /goods`, declared by [`Shop::post_goods`](crate::cases::kitchen_sink::svc::Shop::post_goods).
+    /// `POST /goods`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::post_goods`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1235,7 +1239,8 @@ impl ShopClient {
 
     /// Changes the price.
     ///
-    /// `PUT /goods/{id}/price`, declared by [`Shop::change_price`](crate::cases::kitchen_sink::svc::Shop::change_price).
+    /// `PUT /goods/{id}/price`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::change_price`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1258,7 +1263,8 @@ impl ShopClient {
 
     /// Renames a good. A form: no struct takes the body.
     ///
-    /// `PATCH /goods/{id}`, declared by [`Shop::rename_good`](crate::cases::kitchen_sink::svc::Shop::rename_good).
+    /// `PATCH /goods/{id}`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::rename_good`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1285,7 +1291,8 @@ impl ShopClient {
 
     /// Takes a good away.
     ///
-    /// `DELETE /goods/{id}`, declared by [`Shop::remove_good`](crate::cases::kitchen_sink::svc::Shop::remove_good).
+    /// `DELETE /goods/{id}`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::remove_good`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1304,7 +1311,8 @@ impl ShopClient {
 
     /// Describes a good in plain text.
     ///
-    /// `PUT /goods/{id}/description`, declared by [`Shop::describe`](crate::cases::kitchen_sink::svc::Shop::describe).
+    /// `PUT /goods/{id}/description`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::describe`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1326,7 +1334,8 @@ impl ShopClient {
 
     /// Imports goods from bytes that only the shop understands.
     ///
-    /// `POST /import`, declared by [`Shop::import`](crate::cases::kitchen_sink::svc::Shop::import).
+    /// `POST /import`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::import`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1345,7 +1354,8 @@ impl ShopClient {
 
     /// Adds pictures.
     ///
-    /// `POST /goods/{id}/pictures`, declared by [`Shop::add_pictures`](crate::cases::kitchen_sink::svc::Shop::add_pictures).
+    /// `POST /goods/{id}/pictures`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::add_pictures`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1378,7 +1388,8 @@ impl ShopClient {
 
     /// The picture itself, in ranges if need be.
     ///
-    /// `GET /goods/{id}/pictures/{name}`, declared by [`Shop::get_picture`](crate::cases::kitchen_sink::svc::Shop::get_picture).
+    /// `GET /goods/{id}/pictures/{name}`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::get_picture`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1401,7 +1412,8 @@ impl ShopClient {
 
     /// What happens in the shop, as it happens.
     ///
-    /// `GET /events`, declared by [`Shop::watch`](crate::cases::kitchen_sink::svc::Shop::watch).
+    /// `GET /events`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::watch`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1423,7 +1435,8 @@ impl ShopClient {
 
     /// Pays in one of several ways.
     ///
-    /// `POST /payment`, declared by [`Shop::post_payment`](crate::cases::kitchen_sink::svc::Shop::post_payment).
+    /// `POST /payment`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::post_payment`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1445,7 +1458,8 @@ impl ShopClient {
 
     /// Sends any of several shapes back.
     ///
-    /// `POST /shapes`, declared by [`Shop::post_shapes`](crate::cases::kitchen_sink::svc::Shop::post_shapes).
+    /// `POST /shapes`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::post_shapes`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1467,7 +1481,8 @@ impl ShopClient {
 
     /// What the staff sees: its `User` is another than the shop's.
     ///
-    /// `GET /staff`, declared by [`Shop::get_staff`](crate::cases::kitchen_sink::svc::Shop::get_staff).
+    /// `GET /staff`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::get_staff`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1487,7 +1502,8 @@ impl ShopClient {
 
     /// Who I am.
     ///
-    /// `GET /me`, declared by [`Shop::get_me`](crate::cases::kitchen_sink::svc::Shop::get_me).
+    /// `GET /me`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::get_me`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.
@@ -1504,7 +1520,8 @@ impl ShopClient {
 
     /// Replaced by `get_goods`.
     ///
-    /// `GET /v0/goods`, declared by [`Shop::old_goods`](crate::cases::kitchen_sink::svc::Shop::old_goods).
+    /// `GET /v0/goods`, declared by
+    /// [`crate::cases::kitchen_sink::svc::Shop::old_goods`].
     ///
     /// # Errors
     /// Fails if the service is unreachable or returns an error.

@@ -117,16 +117,6 @@ macro_rules! include_service {
 #[doc(hidden)]
 pub use doudou_macros::{include_generated as __include_generated, report_error as __report_error};
 
-/// Imports all items of the parent module. A program may forbid clippy's `wildcard_imports`, which
-/// doesn't look into this macro.
-#[doc(hidden)]
-#[macro_export]
-macro_rules! use_parent {
-    () => {
-        use super::*;
-    };
-}
-
 /// Keeps the generated table of tools.
 #[cfg(feature = "mcp")]
 #[doc(hidden)]

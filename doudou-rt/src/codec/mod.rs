@@ -132,3 +132,13 @@ pub type Envelope = ErrorFormat;
 pub const fn Envelope(encode: fn(crate::Problem) -> crate::Response) -> ErrorFormat {
     ErrorFormat::Custom(encode)
 }
+
+/// Imports all items of the parent module. A program may forbid clippy's `wildcard_imports`, which
+/// doesn't look into this macro.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! use_parent {
+    () => {
+        use super::*;
+    };
+}

@@ -27,6 +27,8 @@ fn uses<'s>(mut tokens: &[&'s str], module: &[&'s str]) -> Vec<Vec<&'s str>> {
             }
             // The paths in a template belong to the generated code.
             ["quote" | "parse_quote", "!", "{", ..] => length = item_length(tokens),
+            // This macro imports from the parent of the generated module that calls it.
+            ["macro_rules", "!", "use_parent", ..] => length = item_length(tokens),
             // A visibility is no use.
             ["pub", "(", "in", ..] => length = 4,
             ["crate", "::", path @ ..] => found.extend(paths(path)),

@@ -174,8 +174,8 @@ def main():
     parser.add_argument("--command", type=path, help="the `doudou` command of this checkout, if it is built already")
     parser.add_argument("--before", type=path, nargs=2, metavar=("CHECKOUT", "COMMAND"), help="also measure another version")
     options = parser.parse_args()
-    if options.tables < 3:
-        sys.exit(f"the table `{TABLE}` needs at least three tables")
+    if options.tables < 10:
+        sys.exit("`doudou new` writes the measured layout only for ten or more tables")
 
     for name in [name for name in os.environ if name.startswith(("CARGO_PROFILE", "CARGO_INCR"))]:
         del os.environ[name]

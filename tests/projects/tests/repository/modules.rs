@@ -25,10 +25,10 @@ fn uses<'s>(mut tokens: &[&'s str], module: &[&'s str]) -> Vec<Vec<&'s str>> {
                 length = item_length(tokens);
                 found.extend(uses(&tokens[3..length], &[module, &[name]].concat()));
             }
-            // The paths in a template belong to the generated code.
-            ["quote" | "parse_quote", "!", "{", ..] => length = item_length(tokens),
-            // This macro imports from the parent of the generated module that calls it.
-            ["macro_rules", "!", "use_parent", ..] => length = item_length(tokens),
+            // The paths in a template, and in this one macro, belong to the generated code.
+            ["quote" | "parse_quote", "!", "{", ..] | ["macro_rules", "!", "use_parent", ..] => {
+                length = item_length(tokens);
+            }
             // A visibility is no use.
             ["pub", "(", "in", ..] => length = 4,
             ["crate", "::", path @ ..] => found.extend(paths(path)),

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::{Diagnostic, Diagnostics, Span};
 
-/// How the caller of rustc wants to see errors.
+/// The format of the rendered text in rustc's JSON errors, which `--json` selects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Rendering {
     /// With the source lines.

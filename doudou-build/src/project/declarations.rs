@@ -187,7 +187,7 @@ fn check_leftovers(
     let name = service.name().unwrap_or_default();
     let package = declarations.name().unwrap_or_default();
 
-    // A copy is refused too: whoever edits it later would expect an effect.
+    // Even a setting with the same value is refused, because a later edit of it would do nothing.
     if let Some((key, _)) = service.own_settings().iter().find(|(key, _)| key != KEY) {
         return Err(DeclarationsError::new(
             format!("the setting `{key}` has no effect in {name}, which has `{KEY}`"),

@@ -1,7 +1,7 @@
 //! Binds the port of a service, and explains conflicts.
 
 use std::fs;
-use std::io::{self, ErrorKind};
+use std::io::ErrorKind;
 use std::net::{Ipv4Addr, Ipv6Addr, TcpListener};
 
 use crate::outcome::{Result, failure};
@@ -9,7 +9,12 @@ use crate::outcome::{Result, failure};
 /// Listens as the runtime does: an empty host means all interfaces.
 pub(crate) fn listen(host: &str, port: u16) -> Result<TcpListener> {
     let listener = match host {
-        "" => bind_everywhere(port),
+        "" => {
+            TcpListener::bind((Ipv6Addr::UNSPECIFIED, port)).or_else(|error| match error.kind() {
+                ErrorKind::AddrInUse => Err(error),
+                _ => TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)),
+            })
+        }
         host => TcpListener::bind((host.trim_matches(['[', ']']), port)),
     };
     listener.map_err(|error| match error.kind() {
@@ -22,24 +27,6 @@ pub(crate) fn listen(host: &str, port: u16) -> Result<TcpListener> {
         }
         _ => failure!("can't listen on port {port}: {error}").help("check GDD_HOST and GDD_PORT"),
     })
-}
-
-fn bind_everywhere(port: u16) -> io::Result<TcpListener> {
-    // macOS and Windows let `[::]` share its port with an IPv4 listener.
-    if cfg!(any(target_os = "macos", windows)) && port != 0 {
-        for ip in [Ipv4Addr::LOCALHOST, Ipv4Addr::UNSPECIFIED] {
-            match TcpListener::bind((ip, port)) {
-                Err(error) if error.kind() == ErrorKind::AddrInUse => return Err(error),
-                _ => {}
-            }
-        }
-    }
-    match TcpListener::bind((Ipv6Addr::UNSPECIFIED, port)) {
-        Err(error) if error.kind() != ErrorKind::AddrInUse => {
-            TcpListener::bind((Ipv4Addr::UNSPECIFIED, port))
-        }
-        listener => listener,
-    }
 }
 
 /// Names the process that listens on a port. Works on Linux, for processes of the same user.

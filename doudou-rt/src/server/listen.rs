@@ -90,14 +90,12 @@ fn bind_all(addresses: &[SocketAddr], mut port: u16) -> io::Result<Vec<StdListen
 
 /// Binds all IPv4 addresses and, if the system has IPv6, all IPv6 addresses.
 fn bind_everywhere(port: u16) -> io::Result<StdListener> {
-    // macOS and Windows let `[::]` share its port with an IPv4 listener, which then gets the requests.
-    if cfg!(any(target_os = "macos", windows)) && port != 0 {
-        for ip in [Ipv4Addr::LOCALHOST, Ipv4Addr::UNSPECIFIED] {
-            match bind((ip, port).into(), |_| Ok(())) {
-                Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(error),
-                _ => {}
-            }
-        }
+    // Linux refuses the port in this case. These systems let `[::]` share it.
+    if cfg!(any(target_os = "macos", windows)) && is_taken_on_ipv4(port) {
+        tracing::warn!(
+            "another program listens on port {port}, and gets the requests that use IPv4; stop \
+             it, or choose another port"
+        );
     }
     match bind((Ipv6Addr::UNSPECIFIED, port).into(), |socket| socket.set_only_v6(false)) {
         Err(error) if error.kind() != io::ErrorKind::AddrInUse => {
@@ -105,6 +103,14 @@ fn bind_everywhere(port: u16) -> io::Result<StdListener> {
         }
         listener => listener,
     }
+}
+
+/// Whether a program listens on this port at 127.0.0.1 or 0.0.0.0.
+fn is_taken_on_ipv4(port: u16) -> bool {
+    [Ipv4Addr::LOCALHOST, Ipv4Addr::UNSPECIFIED].into_iter().any(|ip| {
+        let probe = bind((ip, port).into(), |_| Ok(()));
+        probe.is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
+    })
 }
 
 fn bind(

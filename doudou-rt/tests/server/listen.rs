@@ -2,6 +2,7 @@
 
 use doudou_rt::{Config, ServeError, Server};
 
+use crate::log::Log;
 use crate::server::service::{Echo, Running, config};
 use crate::server::wire::Wire;
 
@@ -30,12 +31,16 @@ async fn an_invalid_or_taken_address_is_named_in_the_error() {
 }
 
 #[tokio::test]
-async fn all_interfaces_include_a_port_that_is_taken_on_ipv4() {
+async fn a_port_that_is_taken_on_ipv4_is_refused_or_warned_of() {
     for ip in ["127.0.0.1", "0.0.0.0"] {
         let other = std::net::TcpListener::bind((ip, 0)).unwrap();
         let address = format!(":{}", other.local_addr().unwrap().port());
-        let error = Server::new(Echo).config(config()).listen(&address).bind().await.unwrap_err();
-        assert!(matches!(error, ServeError::Listen { .. }), "{error:?}");
+        let log = Log::collect(tracing::Level::WARN);
+        // The system decides whether `[::]` may share the port.
+        match Server::new(Echo).config(config()).listen(&address).bind().await {
+            Ok(_) => assert!(log.text().contains("another program listens on port")),
+            Err(error) => assert!(matches!(error, ServeError::Listen { .. }), "{error:?}"),
+        }
     }
 }
 

@@ -191,7 +191,7 @@ impl<'a> Service<'a> {
         }
         let folder = files::temporary_in(target)?;
         let path = folder.path().join(executable.file_name().unwrap_or_default());
-        // Microsoft's linker may rewrite the file in place, which would change a link too.
+        // A link would change if a linker rewrote the file in place. Microsoft's is untested.
         if cfg!(windows) || fs::hard_link(executable, &path).is_err() {
             fs::copy(executable, &path).context(format!("can't copy {}", executable.display()))?;
         }

@@ -64,7 +64,8 @@ impl Group {
         Ok(Self { child, _job: job })
     }
 
-    /// Kills the child, because Windows has no signal that reaches only one process.
+    /// Kills the child. Sending Ctrl-Break to it alone would need `unsafe`, and a process group of
+    /// its own, which the console's Ctrl-C doesn't reach.
     pub(super) fn terminate(&mut self) {
         let _ = self.child.kill();
     }

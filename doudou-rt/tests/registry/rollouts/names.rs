@@ -98,7 +98,7 @@ async fn published_ports_are_registered_in_place_of_the_listening_ones() {
     // Probes fall back to TCP.
     forward(&host, 7001, 7946).await;
     let stock = || Server::new(Stock::<false>("stock"));
-    // Wine may release a closed UDP port late, so this failed start gets another one.
+    // This start fails after it has bound a gossip port, so it doesn't get that of the next one.
     let any_gossip_port = Config { mem_port: 0, ..inner.clone() };
     let reversed = stock().published_ports("6060:8081").config(any_gossip_port).bind().await;
     assert!(format!("{:?}", reversed.unwrap_err()).contains("write the published port first"));

@@ -56,5 +56,7 @@ fn open_error(envelope: &Envelope, received: &Problem) -> Option<Problem> {
         body: Some(body.clone()),
         is_declared: false,
     };
+    // The router's 404 may have the status and the code of a variant.
+    let envelope = if received.is_unrouted() { envelope.with_variants(&[]) } else { *envelope };
     Some(envelope.problem(Some(received.status), code, &members).with_message(message))
 }

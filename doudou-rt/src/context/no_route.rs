@@ -7,7 +7,7 @@
 use doudou_cluster::hash::fnv1a;
 use http::{HeaderName, HeaderValue, Method, StatusCode};
 
-const X_NO_ROUTE: HeaderName = HeaderName::from_static("x-doudou-no-route");
+pub(crate) const X_NO_ROUTE: HeaderName = HeaderName::from_static("x-doudou-no-route");
 
 /// The extension of the router's own 404 or 405. Unlike a header, it can't come from the network.
 #[derive(Clone, Copy)]

@@ -18,7 +18,7 @@ use serde_json::Value;
 
 #[cfg(feature = "client")]
 pub(crate) use receive::{Members, real_status};
-pub(crate) use send::hide_status;
+pub(crate) use send::{hide_status, keep_status};
 pub use send::{scope, set_message, wrap};
 
 /// The header with the real status of an error that travels with status 200.
@@ -102,12 +102,21 @@ pub struct VariantCode {
     first_status: u16,
     last_status: u16,
     code: Code,
+    /// The fields whose names are reserved in problem details. A problem has them with an
+    /// underscore appended, and the envelope's data without.
+    reserved_fields: &'static [&'static str],
 }
 
 impl VariantCode {
     /// Describes a variant with the statuses from `first_status` to `last_status`.
     pub const fn new(name: &'static str, first_status: u16, last_status: u16, code: Code) -> Self {
-        Self { name, first_status, last_status, code }
+        Self { name, first_status, last_status, code, reserved_fields: &[] }
+    }
+
+    /// Names the variant's fields that problem details reserve, such as `status`.
+    #[must_use]
+    pub const fn with_reserved_fields(self, reserved_fields: &'static [&'static str]) -> Self {
+        Self { reserved_fields, ..self }
     }
 
     fn has_status(&self, status: http::StatusCode) -> bool {

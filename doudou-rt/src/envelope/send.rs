@@ -1,13 +1,15 @@
 //! Puts the results and problems of a server into an envelope.
 
 use std::cell::RefCell;
+use std::mem::discriminant;
 
 use http::StatusCode;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use super::{Code, Envelope, ErrorDefault, NoData, X_STATUS};
+use super::{Code, Envelope, ErrorDefault, NoData, VariantCode, X_STATUS};
+use crate::context::{Current, input};
 use crate::error::ENVELOPE_CODE;
 use crate::{Problem, Response};
 
@@ -66,6 +68,11 @@ pub(crate) fn hide_status(response: &mut Response) {
     }
 }
 
+/// Makes an error travel with its own status, whatever its method declares.
+pub(crate) fn keep_status(response: &mut Response) {
+    response.headers_mut().remove(X_STATUS);
+}
+
 #[cold]
 fn move_status_to_header(response: &mut Response) {
     let status = response.status().as_u16();
@@ -92,7 +99,7 @@ impl Envelope {
             let code = code.map_or_else(|| self.status_as_code(problem.status), Value::from);
             let message = self.default_for(problem.status, |default| default.message);
             if message.is_some() {
-                tracing::debug!(cause = own_message, "the envelope replaces an error's message");
+                log_replaced_message(problem.status, own_message);
             }
             self.body(&code, Some(message.unwrap_or(own_message)), None)
         };
@@ -112,9 +119,22 @@ impl Envelope {
             let is_success = self.success_code.matches(code);
             return (!is_success).then(|| code.clone());
         }
+        Some(self.variant_of(problem)?.code.into())
+    }
+
+    /// Returns the variant that a problem stands for: the one that it was made from, or else the
+    /// method's variant of its name.
+    fn variant_of<'a>(&'a self, problem: &'a Problem) -> Option<&'a VariantCode> {
         let name = problem.code()?;
-        let variant = self.variants.iter().find(|variant| variant.name == name)?;
-        variant.has_status(problem.status).then(|| variant.code.into())
+        // The variant may be one of a service with another envelope.
+        let origin = problem.variant().filter(|origin| self.can_mean_failure(origin.code));
+        let variant = origin.into_iter().chain(self.variants).find(|known| known.name == name)?;
+        // A layer may have changed the status.
+        variant.has_status(problem.status).then_some(variant)
+    }
+
+    fn can_mean_failure(&self, code: Code) -> bool {
+        discriminant(&code) == discriminant(&self.success_code) && code != self.success_code
     }
 
     /// Returns a part of the default for this status, or else of the default for all.
@@ -157,11 +177,35 @@ impl Envelope {
     }
 }
 
+/// Logs the message of an error, because its caller gets another one.
+fn log_replaced_message(status: StatusCode, message: &str) {
+    const TEXT: &str = "the envelope replaces an error's message";
+    let request = Current::get();
+    let cause = input::loggable(message);
+    let status = status.as_u16();
+    // An overloaded service sends many of these, and counts them instead.
+    if RETRY_STATUSES.contains(&status) {
+        tracing::debug!(request_id = request.request_id(), status, cause, "{TEXT}");
+    } else {
+        tracing::info!(request_id = request.request_id(), status, cause, "{TEXT}");
+    }
+}
+
 /// Returns the further members of a problem as a JSON object, if it has any.
 fn fields(problem: &Problem) -> Option<Vec<u8>> {
-    let members = problem.extensions().filter(|(name, _)| !["code", ENVELOPE_CODE].contains(name));
-    let fields: Map<_, _> = members.map(|(name, value)| (name.to_owned(), value.clone())).collect();
-    (!fields.is_empty()).then(|| Value::Object(fields).to_string().into_bytes())
+    let reserved = problem.variant().map_or(&[][..], |variant| variant.reserved_fields);
+    let mut fields = Map::new();
+    for (member, value) in problem.extensions() {
+        if member == "code" || member == ENVELOPE_CODE {
+            continue;
+        }
+        let field = member.strip_suffix('_').filter(|name| reserved.contains(name));
+        fields.insert(field.unwrap_or(member).to_owned(), value.clone());
+    }
+    if fields.is_empty() {
+        return None;
+    }
+    Some(Value::Object(fields).to_string().into_bytes())
 }
 
 fn push_key(object: &mut Vec<u8>, key: &str) {

@@ -1,4 +1,5 @@
-//! The headers and body that a [`Problem`] was declared or received with.
+//! What a [`Problem`] has beside its members: the headers and body that it was declared or received
+//! with, and its variant's code for an envelope.
 //!
 //! The problem carries them so that layers and `Authenticate` can send a variant's own response
 //! too. An error format replaces problem details only afterwards.
@@ -11,6 +12,8 @@ use serde::de::DeserializeOwned;
 
 use super::Problem;
 use crate::context::X_REQUEST_ID;
+use crate::context::no_route::X_NO_ROUTE;
+use crate::envelope::VariantCode;
 
 /// The headers and body of an error response.
 #[derive(Clone, PartialEq)]
@@ -23,17 +26,27 @@ pub(crate) struct Message {
     pub(crate) is_declared: bool,
 }
 
-/// The optional message of a problem.
+/// The optional parts of a problem, boxed to keep a `Result` with a problem small.
 #[derive(Clone, Default)]
-pub(crate) struct Attached(pub(crate) Option<Box<Message>>);
+pub(crate) struct Attached(Option<Box<Parts>>);
+
+#[derive(Clone, Default)]
+struct Parts {
+    message: Option<Message>,
+    variant: Option<VariantCode>,
+}
 
 impl Attached {
+    fn message(&self) -> Option<&Message> {
+        self.0.as_ref()?.message.as_ref()
+    }
+
     pub(super) fn declared(&self) -> Option<&Message> {
-        self.0.as_deref().filter(|message| message.is_declared)
+        self.message().filter(|message| message.is_declared)
     }
 }
 
-/// Compares only the parts that are sent.
+/// Compares only the parts that are sent with problem details.
 impl PartialEq for Attached {
     fn eq(&self, other: &Self) -> bool {
         self.declared() == other.declared()
@@ -50,13 +63,13 @@ impl fmt::Debug for Attached {
 impl Problem {
     /// Returns the headers of the response that a client received, or of an error variant.
     pub fn headers(&self) -> Option<&HeaderMap> {
-        Some(&self.message.0.as_ref()?.headers)
+        Some(&self.message.message()?.headers)
     }
 
     /// Returns the body of the response that a client received, or of an error variant. Returns
     /// `None` if the received body was incomplete or larger than 64 KiB.
     pub fn body(&self) -> Option<&Bytes> {
-        self.message.0.as_ref()?.body.as_ref()
+        self.message.message()?.body.as_ref()
     }
 
     /// Decodes the [`body`](Self::body) as JSON. Returns `None` if it isn't a `T`.
@@ -75,7 +88,26 @@ impl Problem {
     }
 
     pub(crate) fn with_message(mut self, message: Message) -> Self {
-        self.message = Attached(Some(Box::new(message)));
+        self.message.0.get_or_insert_default().message = Some(message);
         self
+    }
+
+    /// Records the error variant that the problem stands for. Only an envelope sends its code.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_variant(mut self, variant: VariantCode) -> Self {
+        self.message.0.get_or_insert_default().variant = Some(variant);
+        self
+    }
+
+    pub(crate) fn variant(&self) -> Option<&VariantCode> {
+        self.message.0.as_ref()?.variant.as_ref()
+    }
+
+    /// Whether a client has received this problem from a server's router, which has no route for
+    /// the request. It is then no variant of the method's error.
+    #[doc(hidden)]
+    pub fn is_unrouted(&self) -> bool {
+        self.headers().is_some_and(|headers| headers.contains_key(X_NO_ROUTE))
     }
 }

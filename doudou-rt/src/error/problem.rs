@@ -129,6 +129,8 @@ impl Problem {
     /// Sets the code, a number or a text, that a trait with `#[envelope(…)]` sends for this problem.
     /// The code of success is ignored. Without an envelope, it is the member `envelopeCode`.
     ///
+    /// The members that [`with`](Self::with) adds become the envelope's data.
+    ///
     /// ```
     /// # use doudou_rt::Problem;
     /// let problem = Problem::new(409).with_envelope_code(1001).with_detail("sold out");

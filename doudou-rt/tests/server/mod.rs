@@ -4,6 +4,7 @@ mod answers;
 #[cfg(feature = "jwt")]
 mod cookies;
 mod direct;
+mod envelopes;
 mod exposition;
 mod fallback;
 mod http2;

@@ -295,6 +295,10 @@ impl State {
         let mut closes_connection = shared.draining.load(Ordering::Relaxed);
         if let Some(special) = &mut self.special {
             closes_connection |= special.is_bad_head;
+            // A route that isn't public must look like a missing one, also in an envelope.
+            if special.is_bad_head && response.status() == StatusCode::NOT_FOUND {
+                envelope::keep_status(response);
+            }
             if let Some(cors) = special.cors.take() {
                 cors.apply(response.headers_mut());
             }

@@ -170,6 +170,9 @@ impl Builder {
     ///   fields.
     /// - The errors of one status: one schema, such as `UserError404`. If the runtime can send that
     ///   status too, `code` and the fields are optional.
+    /// - An envelope that may hold an error: one object. Its `data` is an `anyOf` of the result, an
+    ///   object with the optional fields of the errors, and `null`; for ogen it is raw JSON. If no
+    ///   error variant of the service has a field, the errors' object is left out beside a result.
     /// - `EventStream<T>`: the schema of `T`, which describes the `data` of each event.
     /// - `Download`; bytes of any media type: `*/*` and `application/octet-stream`.
     /// - A list or time in a header; a parameter that is a string or a number: a string.
@@ -383,6 +386,22 @@ impl Builder {
         let path: String = path.into();
         let segments: Vec<_> = path.trim_start_matches("::").split("::").map(escape).collect();
         self.settings.options.externs.insert(segments.join("::"), ty);
+        self
+    }
+
+    /// Declares that an attribute or a derive of another crate changes nothing that is sent. The
+    /// generator expands no macros, so it otherwise warns of those that might.
+    ///
+    /// Only the last segment of `name` counts. Call it once for each macro. It doesn't apply to the
+    /// tables of `doudou_ddl::compile`: there, put the attribute below the derives.
+    ///
+    /// ```no_run
+    /// doudou_build::configure().harmless_macro("typeshare").compile("svc.rs");
+    /// ```
+    pub fn harmless_macro(mut self, name: impl Into<String>) -> Self {
+        let path = name.into();
+        let last = path.rsplit("::").next().unwrap_or_default();
+        self.settings.harmless_macros.push(last.to_owned());
         self
     }
 

@@ -4,7 +4,7 @@
 use std::panic::Location;
 use std::path::{Path, PathBuf};
 
-use crate::diagnostics::{Diagnostics, Severity};
+use crate::diagnostics::Diagnostics;
 use crate::error::Error;
 use crate::handover;
 use crate::model::Package;
@@ -57,7 +57,7 @@ pub(crate) fn report(result: Result<Diagnostics, Error>, call: &Location<'_>) {
     };
     println!("cargo::rustc-env={}=1", handover::MARKER);
     diagnostics.watched().for_each(watch);
-    for warning in diagnostics.iter().filter(|found| found.severity == Severity::Warning) {
+    for warning in diagnostics.warnings_by_cause() {
         let location = diagnostics.locate(warning.primary.0);
         let help = warning.help.as_ref().map(|help| format!(": {help}")).unwrap_or_default();
         println!("cargo::warning={location}: {}{help}", warning.message);

@@ -9,10 +9,9 @@ pub use crate::document::{
     CORRECTIONS, DocumentError, read_document, read_value, schema_name, to_openapi, yaml_documents,
     yaml_events,
 };
-use crate::model::MacroType;
-use crate::model::Service;
 pub use crate::model::formats::{FORMAT_ALIASES, FORMAT_TYPES};
 pub use crate::model::jackson::jackson_schema;
+use crate::model::{MacroType, Method, Service, UnusedCodes};
 use crate::parse::modules::{ItemId, ModuleId, Modules};
 use crate::project::{DeclarationsError, Manifest, Targets, declarations_of};
 #[cfg(feature = "grpc")]
@@ -253,4 +252,44 @@ pub fn unscoped_methods(service: &Service) -> (Vec<&str>, bool) {
 /// Maps changes of the OpenAPI document to the source spans that caused them.
 pub fn locate_changes(service: &Service, changes: &[Change]) -> Vec<Diagnostic> {
     crate::compat::diagnostics(service, changes, "")
+}
+
+/// Whether a compatible change deserves a warning.
+pub fn is_risky(change: &Change) -> bool {
+    change.is_risky
+}
+
+/// Returns the name of a function of the generated client, such as `discover`.
+pub fn client_function(service: &Service, usual: &str) -> String {
+    service.client_function(usual)
+}
+
+/// Returns the path of the principal that the methods of a service take, if any does.
+pub fn principal(service: &Service) -> Option<&str> {
+    service.methods.iter().find_map(Method::principal)
+}
+
+/// Returns an unused code for each status of a new error enum, as a Rust literal. Returns `None` if
+/// the service has no envelope.
+pub fn unused_codes<const N: usize>(service: &Service, statuses: [u16; N]) -> Option<[String; N]> {
+    let mut unused = UnusedCodes::new(service, service.envelope.as_ref()?);
+    Some(statuses.map(|status| unused.take(status).to_string()))
+}
+
+/// Whether a service's envelope has this code of success, and these keys of its code, its message
+/// and its data.
+pub fn has_envelope(
+    service: &Service,
+    success_code: &serde_json::Value,
+    keys: (&str, Option<&str>, &str),
+) -> bool {
+    service.envelope.as_ref().is_some_and(|own| {
+        own.success_code.to_json() == *success_code
+            && (&*own.code_key, own.message_key.as_deref(), &*own.data_key) == keys
+    })
+}
+
+/// Returns the case of the parameters' names.
+pub fn case(builder: &crate::Builder) -> crate::Case {
+    builder.settings.options.case
 }

@@ -13,8 +13,17 @@ use syn::{Expr, ExprLit, ExprMethodCall, Item, Lit, Pat, Stmt};
 
 /// The options that may have a value which can't be evaluated. They change neither the API nor its
 /// document, so they are then ignored.
-const OPTIONAL: &[&str] =
-    &["server", "client", "openapi", "yaml", "mock", "name", "errors", "compatible_with"];
+const OPTIONAL: &[&str] = &[
+    "server",
+    "client",
+    "openapi",
+    "yaml",
+    "mock",
+    "name",
+    "errors",
+    "compatible_with",
+    "harmless_macro",
+];
 
 /// A call of `compile`: the options and the file.
 pub type Invocation = (Builder, String);
@@ -225,6 +234,7 @@ impl Interpreter {
             ("errors", [Flag(yes)]) => builder.errors(*yes),
             ("name", [Text(name)]) => builder.name(name),
             ("compatible_with", [Text(path)]) => builder.compatible_with(path),
+            ("harmless_macro", [Text(name)]) => builder.harmless_macro(name),
             (name, _) if OPTIONAL.contains(&name) => builder,
             ("root", [Text(path)]) => builder.root(path),
             ("cfg", [Text(option), Flag(is_set)]) => builder.cfg(option, *is_set),

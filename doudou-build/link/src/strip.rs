@@ -38,9 +38,9 @@ pub fn for_client(item: &Item) -> Item {
 
 fn strip_enum(item: &mut ItemEnum) {
     let derives = attributes::arguments(&item.attrs, "derive");
+    let derives_trait = |name: &str| attributes::find(&derives, &[name]).is_some();
     // A hand-written `Display` needs all variants.
-    let drops_internal =
-        ["Problem", "Error"].iter().all(|name| attributes::find(&derives, &[name]).is_some());
+    let drops_internal = derives_trait("Problem") && derives_trait("Error");
     item.vis = parse_quote!(pub);
     strip_attributes(&mut item.attrs);
     for mut variant in std::mem::take(&mut item.variants) {
@@ -51,6 +51,20 @@ fn strip_enum(item: &mut ItemEnum) {
             item.variants.push(variant);
         }
     }
+
+    // On an error enum, `derive(Problem)` has declared these attributes, and the copy lacks it.
+    let has_serde = derives_trait("Serialize") || derives_trait("Deserialize");
+    if derives_trait("Problem") && !has_serde {
+        remove_serde(&mut item.attrs);
+        for variant in &mut item.variants {
+            remove_serde(&mut variant.attrs);
+            variant.fields.iter_mut().for_each(|field| remove_serde(&mut field.attrs));
+        }
+    }
+}
+
+fn remove_serde(all: &mut Vec<Attribute>) {
+    all.retain(|attribute| !attribute.path().is_ident("serde"));
 }
 
 fn strip_fields(fields: &mut Fields) {

@@ -244,10 +244,11 @@ fn error(finding: Finding) -> proc_macro2::TokenStream {
 /// Allows `#[status]`, `#[header]`, `#[body]` and `#[from_problem]` in an error enum.
 ///
 /// `#[from_any]` on a variant's `doudou_rt::Error` lets `?` convert every error to that variant.
+/// serde's attributes, such as `rename`, set the names of codes and fields.
 ///
 /// The build script implements `ProblemType` for the enum. The macro `service` has the exact rules,
 /// under "Error enums".
-#[proc_macro_derive(Problem, attributes(status, header, body, from_problem, from_any))]
+#[proc_macro_derive(Problem, attributes(status, header, body, from_problem, from_any, serde))]
 pub fn problem(item: TokenStream) -> TokenStream {
     syn::parse(item).map(|item| problem::derive(&item).into()).unwrap_or_default()
 }

@@ -10,19 +10,12 @@ mod tools;
 mod types;
 mod usage;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 
 pub(crate) use usage::omit_uncompilable;
 
 use crate::diagnostics::{Diagnostic, Severity, Span};
 use crate::model::{Method, Param, Place, Segment, Service, Type, TypeKind, Verb, flat_fields};
-
-/// Names of the generated client's own functions.
-const CLIENT_FUNCTIONS: [&str; 7] =
-    ["new", "from_env", "discover", "with_basic", "with_bearer", "with_api_key", "with_context"];
-
-/// Names of schemas that every document has.
-const OWN_SCHEMAS: [&str; 1] = ["Problem"];
 
 /// Whether the server, the client and the mock of a service are generated.
 #[derive(Clone, Copy)]
@@ -45,8 +38,6 @@ pub(crate) fn check(
     let mut client_only = Vec::new();
     routes::check(service, &mut diagnostics);
     schema_names(service, &mut diagnostics);
-    let setters: BTreeSet<_> =
-        service.credential_setters().into_iter().map(|setter| setter.1).collect();
     for method in &service.methods {
         parameter_names(method, &mut diagnostics);
         query_names(service, method, &mut diagnostics);
@@ -58,15 +49,6 @@ pub(crate) fn check(
         client_only
             .extend(sent.filter_map(|param| headers::date(&param.wire, &param.ty.ty, param.span)));
         idempotency::check(service, method, &mut diagnostics);
-        let is_setter = setters.contains(&method.name);
-        if sides.client && (is_setter || CLIENT_FUNCTIONS.contains(&&*method.name)) {
-            let message =
-                format!("the generated client already has a function named `{}`", method.name);
-            diagnostics.push(
-                Diagnostic::error(message, method.span, "")
-                    .with_help("give the method another name"),
-            );
-        }
         bodies(method, &mut diagnostics);
         output(service, method, &mut diagnostics);
     }
@@ -88,36 +70,19 @@ pub(crate) fn check(
     diagnostics
 }
 
+/// Refuses two types to which the user has given one schema name. Invented names are unique.
 fn schema_names(service: &Service, diagnostics: &mut Vec<Diagnostic>) {
-    let types = service.types.iter().filter(|ty| !matches!(ty.kind, TypeKind::Reply(_)));
-    let types = types.flat_map(|ty| {
-        let variants = match &ty.kind {
-            TypeKind::Enum(item) if item.has_tag() => &item.variants[..],
-            _ => &[],
-        };
-        let variants = variants.iter().map(|variant| (&variant.schema, variant.span));
-        std::iter::once((&ty.name, ty.span)).chain(variants)
-    });
-    let variants = service.errors.iter().flat_map(|error| &error.variants);
-    let errors = variants
-        .filter(|variant| variant.is_problem)
-        .map(|variant| (&variant.schema, variant.span));
     let mut seen: HashMap<&str, Span> = HashMap::new();
-    for (name, span) in types.chain(errors) {
-        if OWN_SCHEMAS.contains(&&**name) {
-            let message = format!("`{name}` is a reserved schema name");
-            diagnostics
-                .push(Diagnostic::error(message, span, "").with_help("give the type another name"));
-        }
-        match seen.get(&**name) {
-            Some(first) => diagnostics.push(
-                Diagnostic::error(format!("two schemas are called `{name}`"), span, "the second")
+    for ty in service.types.iter().filter(|ty| !matches!(ty.kind, TypeKind::Reply(_))) {
+        if let Some(first) = seen.get(&*ty.name) {
+            let message = format!("two schemas are called `{}`", ty.name);
+            diagnostics.push(
+                Diagnostic::error(message, ty.span, "the second")
                     .with_secondary(*first, "the first")
-                    .with_help("rename one of them; a schema name joins the type's name with its type arguments or variant name"),
-            ),
-            None => {
-                seen.insert(name, span);
-            }
+                    .with_help("give one another name with `#[schema(rename = \"…\")]`"),
+            );
+        } else {
+            seen.insert(&ty.name, ty.span);
         }
     }
 }

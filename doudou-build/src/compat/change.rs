@@ -29,6 +29,8 @@ pub struct Change {
     pub(super) sentence: Option<Sentence>,
     /// Whether that schema allows values that it didn't allow before.
     pub(super) is_wider: bool,
+    /// Whether a compatible change deserves a warning, because some clients notice it.
+    pub(crate) is_risky: bool,
 }
 
 /// The effect of a change on clients of the old document.

@@ -2,8 +2,16 @@
 
 use serde_json::Value;
 
+use super::document::{Document, Node};
 use super::endpoint::Operation;
 use super::{ChangeKind, Comparison, Impact};
+
+/// Returns the code of success of a document's envelope, if it has one.
+pub(super) fn success_code<'a>(document: &Document<'a>) -> Option<&'a Value> {
+    let paths = document.root.value["paths"].as_object()?.values();
+    let mut operations = paths.filter_map(Value::as_object).flat_map(|item| item.values());
+    operations.find_map(|operation| operation["x-envelope"].get("success"))
+}
 
 pub(super) fn compare<'a>(
     comparison: &mut Comparison<'a>,
@@ -55,4 +63,45 @@ pub(super) fn compare<'a>(
             _ => {}
         }
     }
+    warn_of_statuses(comparison, &was, &is);
+}
+
+/// Warns of the variants that keep their code but have another status. doudou's clients recognise a
+/// variant by both. Other callers may not notice, so the change counts as compatible.
+fn warn_of_statuses(comparison: &mut Comparison<'_>, was: &Node<'_>, is: &Node<'_>) {
+    let new_variants = variants(is);
+    for old in variants(was) {
+        let same_code: Vec<_> = new_variants.iter().filter(|new| new.code == old.code).collect();
+        let Some(new) = same_code.first() else { continue };
+        if same_code.iter().any(|new| new.status == old.status) {
+            continue;
+        }
+        // Without the operation's name, the warnings of all operations are equal, and count once.
+        let message = format!(
+            "the error `{}` with the code {} has the status {} instead of {}, so older Rust and \
+             TypeScript clients no longer recognise it",
+            new.name, new.code, new.status, old.status
+        );
+        let at = (&was.at, &is.at);
+        let said = (new.name, message);
+        comparison
+            .push_with_help(ChangeKind::Envelope, Impact::Compatible, at, said, None)
+            .is_risky = true;
+    }
+}
+
+/// An error variant as `x-envelope` lists it.
+struct Variant<'a> {
+    name: &'a str,
+    code: &'a Value,
+    status: &'a str,
+}
+
+fn variants<'a>(extension: &Node<'a>) -> Vec<Variant<'a>> {
+    let mut variants = Vec::new();
+    for (name, status) in extension.members_of("statuses") {
+        let code = &extension.value["errors"][name];
+        variants.push(Variant { name, code, status: status.value.as_str().unwrap_or_default() });
+    }
+    variants
 }

@@ -6,9 +6,9 @@ use std::collections::{HashMap, VecDeque};
 use std::rc::Rc;
 
 use super::document::Document;
-use super::normal::Normal;
+use super::normal::{Normal, value_text};
 use super::pair::{Context, Finding, Outcome, Pair, Usage};
-use super::{Impact, constraints, schema, variants};
+use super::{Impact, constraints, envelope, schema, variants};
 
 /// The position of a pair in the graph.
 pub(super) type PairId = usize;
@@ -16,6 +16,8 @@ pub(super) type PairId = usize;
 pub(super) struct Graph<'a> {
     pub(super) old: Document<'a>,
     pub(super) new: Document<'a>,
+    /// The JSON text of the code of success, if the new document has an envelope.
+    pub(super) success_code: Option<String>,
     vertices: Vec<Vertex<'a>>,
     ids: HashMap<([usize; 2], Context), PairId>,
     normals: HashMap<(Vec<usize>, Vec<String>), Rc<Normal<'a>>>,
@@ -39,7 +41,9 @@ struct Requirement {
 
 impl<'a> Graph<'a> {
     pub(super) fn new(old: Document<'a>, new: Document<'a>) -> Self {
-        Self { old, new, vertices: Vec::new(), ids: HashMap::new(), normals: HashMap::new() }
+        let success_code = envelope::success_code(&new).map(value_text);
+        let (vertices, ids, normals) = Default::default();
+        Self { old, new, success_code, vertices, ids, normals }
     }
 
     /// Returns the normal form of a schema in `document`, which is computed once.

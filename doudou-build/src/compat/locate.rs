@@ -22,6 +22,18 @@ pub(crate) fn diagnostics(service: &Service, changes: &[Change], accept: &str) -
         .collect()
 }
 
+/// Converts the risky ones among compatible changes to warnings.
+pub(crate) fn warnings(service: &Service, changes: &[Change]) -> Vec<Diagnostic> {
+    let risky: Vec<_> = changes.iter().filter(|change| change.is_risky).collect();
+    if risky.is_empty() {
+        return Vec::new();
+    }
+    let index = Index::new(service);
+    let help = "keep the status until those clients are updated";
+    let warning = |change: &Change| Diagnostic::warning(&change.message, index.place(change), "");
+    risky.into_iter().map(|change| warning(change).with_help(help)).collect()
+}
+
 /// The elements of a service by their names in the document.
 struct Index<'a> {
     service: &'a Service,
@@ -121,6 +133,10 @@ fn in_method(service: &Service, method: &Method, rest: &[&str], change: &Change)
             let mut form = method.params_in(Place::Form);
             let part = form.find(|param| Some(&*param.wire) == field);
             part.or_else(|| method.params_in(Place::Body).next()).map(|param| param.span)
+        }
+        ["x-envelope"] => {
+            let mut variants = method.error_variants(service).iter();
+            variants.find(|variant| variant.code == change.subject).map(|variant| variant.span)
         }
         ["responses", ..] if change.kind == ChangeKind::SuccessChanged => None,
         ["responses", status, ..] if status.starts_with(['2', '3']) => {

@@ -68,7 +68,7 @@ pub use change::{Change, ChangeKind, Impact};
 use document::{Document, Node, Pointer};
 pub use error::{CompatError, Side};
 use graph::{Graph, PairId};
-pub(crate) use locate::diagnostics;
+pub(crate) use locate::{diagnostics, warnings};
 use pair::{Context, Finding, Medium, Pair};
 pub use summary::{summarise, summarise_stored};
 use words::Sentence;
@@ -313,6 +313,7 @@ impl<'a> Comparison<'a> {
             help: help.filter(|_| impact == Impact::Breaking).map(str::to_owned),
             sentence: None,
             is_wider: false,
+            is_risky: false,
         })
     }
 }

@@ -9,7 +9,7 @@ use super::graph::{Graph, PairId};
 use super::normal::Alternative;
 use super::pair::{Context, Finding, Outcome, Pair};
 use super::variant::{Similarity, Variant};
-use super::{ChangeKind, Effect, Side};
+use super::{ChangeKind, Direction, Effect, Side};
 
 /// A variant of the sender.
 pub(super) struct Sent {
@@ -17,6 +17,41 @@ pub(super) struct Sent {
     pub(super) candidates: Vec<Candidate>,
     /// The finding that applies if the receiver has no such variant.
     unmatched: Finding,
+    role: Role,
+}
+
+/// The meaning of a sent variant in the union of an envelope's answers.
+///
+/// Another program's document describes all those answers as one object, which has the result's
+/// data. A change of that data must be reported for the result, and not as a new variant.
+#[derive(Clone, Copy, PartialEq)]
+enum Role {
+    /// The answer with the code of success. It chooses its counterpart first.
+    Result,
+    /// The answer with any other code. It may share its counterpart.
+    AnyError,
+    /// A declared error, or a variant of any other union.
+    Other,
+}
+
+impl Role {
+    /// `success` has the key of the envelope's code and the code of success, if the union is one.
+    fn of(variant: &Variant<'_>, success: Option<(&str, &str)>) -> Self {
+        let Some((key, code)) = success else { return Self::Other };
+        match variant.enums.get(key) {
+            Some(codes) if codes.contains_key(code) => Self::Result,
+            Some(_) => Self::Other,
+            None => Self::AnyError,
+        }
+    }
+}
+
+/// Returns the field in which the first of `variants` has only the code of success.
+fn code_key<'a>(variants: &[Variant<'a>], success_code: &str) -> Option<&'a str> {
+    let mut fields = variants.first()?.enums.iter();
+    let (key, _) =
+        fields.find(|(_, codes)| codes.len() == 1 && codes.contains_key(success_code))?;
+    Some(key)
 }
 
 /// A variant of the receiver that may accept a sent variant.
@@ -53,6 +88,9 @@ pub(super) fn compare<'a>(
         outcome.received.push(unmatched(receiver, receiver_side, index.tag, context));
     }
 
+    let success_code = graph.success_code.clone().filter(|_| direction == Direction::Response);
+    let success = success_code.as_deref().and_then(|code| Some((code_key(&senders, code)?, code)));
+
     let split_senders = senders.into_iter().flat_map(|sender| index.split(sender));
     for (position, sender) in split_senders.enumerate() {
         let mut candidates = Vec::new();
@@ -62,7 +100,7 @@ pub(super) fn compare<'a>(
             candidates.push(Candidate { pair, receiver, similarity });
         }
         let unmatched = unmatched(&sender, sender_side, index.tag, context);
-        outcome.sent.push(Sent { candidates, unmatched });
+        outcome.sent.push(Sent { candidates, unmatched, role: Role::of(&sender, success) });
     }
     outcome
 }
@@ -136,19 +174,21 @@ pub(super) fn assign(
         let compatible = sent.candidates.iter().find(|candidate| !graph.breaks(candidate.pair));
         choices.push(Choice { sent, compatible });
     }
-    // The best matches choose first: by similarity, and then those that are compatible.
+    // An envelope's result chooses first. The best matches follow: by similarity, and then those
+    // that are compatible.
     choices.sort_by_key(|choice| {
         let preferred = choice.compatible.or(choice.sent.candidates.first());
-        Reverse((preferred.map(|candidate| candidate.similarity), choice.compatible.is_some()))
+        let similarity = preferred.map(|candidate| candidate.similarity);
+        Reverse((choice.sent.role == Role::Result, similarity, choice.compatible.is_some()))
     });
 
     let mut pairs = Vec::new();
     let mut is_free = vec![true; outcome.received.len()];
     for Choice { sent, compatible } in choices {
         // A variant that fits nowhere has changed, unless better matches took all its candidates.
-        let chosen = compatible
-            .or_else(|| sent.candidates.iter().find(|candidate| is_free[candidate.receiver]));
-        match chosen {
+        let free = sent.candidates.iter().find(|candidate| is_free[candidate.receiver]);
+        let shared = if sent.role == Role::AnyError { sent.candidates.first() } else { None };
+        match compatible.or(free).or(shared) {
             Some(candidate) => {
                 is_free[candidate.receiver] = false;
                 pairs.push(candidate.pair);

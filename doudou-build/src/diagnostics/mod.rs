@@ -1,5 +1,6 @@
 //! Errors and warnings with a source location, rendered in rustc's style.
 
+mod causes;
 mod keep;
 pub(crate) mod report;
 
@@ -54,6 +55,8 @@ pub struct Diagnostic {
     subject: Option<Box<str>>,
     /// Whether this warning becomes an error unless that comment covers it.
     is_refused: bool,
+    /// The macro or attribute of another crate that this warning is about.
+    foreign_macro: Option<Box<str>>,
 }
 
 impl Diagnostic {
@@ -71,6 +74,7 @@ impl Diagnostic {
             opt_out: OptOut::Unmentioned,
             subject: None,
             is_refused: false,
+            foreign_macro: None,
         }
     }
 
@@ -108,6 +112,15 @@ impl Diagnostic {
     /// Makes a warning an error unless a comment covers it.
     pub(crate) fn refused(self) -> Self {
         Self { is_refused: true, ..self }
+    }
+
+    /// Lets `Builder::harmless_macro` with this name silence a warning.
+    pub(crate) fn of_macro(self, name: &str) -> Self {
+        Self { foreign_macro: Some(name.into()), ..self }
+    }
+
+    pub(crate) fn is_of_macro(&self, name: &str) -> bool {
+        self.foreign_macro.as_deref() == Some(name)
     }
 
     pub(crate) fn by(self, reporter: Reporter) -> Self {

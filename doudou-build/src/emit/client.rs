@@ -17,6 +17,8 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
     let rust = &service.rust;
     let rivalled = super::rivals::emit(service, code);
     let variable = name.to_uppercase();
+    let [new, from_env, discover] =
+        ["new", "from_env", "discover"].map(|usual| service.client_function(usual));
     let field = if service.has_callers() {
         format!("client: client.calling({:?})", service.callee())
     } else {
@@ -54,7 +56,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
             ///
             /// # Errors
             /// Fails if the URL is invalid.
-            pub fn new(base_url: &str) -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
+            pub fn {new}(base_url: &str) -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
                 ::doudou_rt::client::Client::new(base_url).map(|client| Self {{ {field} }})
             }}
 
@@ -62,7 +64,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
             ///
             /// # Errors
             /// Fails if the variable is missing or contains an invalid URL.
-            pub fn from_env() -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
+            pub fn {from_env}() -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
                 ::doudou_rt::client::Client::from_env({variable:?}).map(|client| Self {{ {field} }})
             }}
 
@@ -70,7 +72,7 @@ pub(super) fn emit(service: &Service, products: &Products, code: &mut Code) {
             ///
             /// # Errors
             /// Fails if the HTTP client cannot be initialized.
-            pub fn discover(
+            pub fn {discover}(
                 provider: impl ::doudou_rt::registry::Discover,
             ) -> ::core::result::Result<Self, ::doudou_rt::client::AddressError> {{
                 ::doudou_rt::client::Client::discover({name:?}, provider).map(|client| Self {{ {field} }})
@@ -91,6 +93,7 @@ fn push_credentials(service: &Service, code: &mut Code) {
         lines!(code, "let client = self.client.{call};\nSelf {{ client }}\n}}");
     };
     for (scheme, function) in service.credential_setters() {
+        let function = service.client_function(&function);
         match scheme {
             Scheme::Basic => push(
                 "uses HTTP Basic authentication",
@@ -116,22 +119,24 @@ fn push_credentials(service: &Service, code: &mut Code) {
             ),
         }
     }
-    // A released service may have a method of this name.
-    let name = "with_client_credentials";
+    let usual = "with_client_credentials";
     let setters = service.credential_setters();
     if setters.iter().any(|(scheme, _)| **scheme == Scheme::Bearer)
-        && setters.iter().all(|(_, function)| function != name)
-        && service.methods.iter().all(|method| method.name != name)
+        && setters.iter().all(|(_, function)| function != usual)
     {
+        let name = service.client_function(usual);
         push(
             "fetches and renews its bearer token at a provider",
             &format!("{name}(self, credentials: ::doudou_rt::client::ClientCredentials)"),
-            &format!("{name}(credentials)"),
+            &format!("{usual}(credentials)"),
         );
     }
     push(
         "propagates the id and the trace of a request",
-        "with_context<P>(self, context: &::doudou_rt::Context<P>)",
+        &format!(
+            "{}<P>(self, context: &::doudou_rt::Context<P>)",
+            service.client_function("with_context")
+        ),
         "with_context(context)",
     );
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::code::{Code, lines};
-use crate::model::{Envelope, EnvelopeCode, ErrorVariant, Method, Service};
+use crate::model::{Envelope, EnvelopeCode, ErrorVariant, Method, PROBLEM_MEMBERS, Service};
 
 const MODULE: &str = "::doudou_rt::envelope";
 
@@ -46,8 +46,9 @@ pub(super) fn emit(service: &Service, code: &mut Code) {
             continue;
         };
         lines!(code, "const {name}: {MODULE}::Envelope = ENVELOPE{status}.with_variants(&[");
-        for variant in &service.errors[error].variants {
-            push_variant(variant, code);
+        // A variant without a code has been reported.
+        for variant in service.errors[error].variants.iter().filter_map(variant_code) {
+            lines!(code, "{variant},");
         }
         code.push("]);");
     }
@@ -78,11 +79,19 @@ fn push_declaration(envelope: &Envelope, code: &mut Code) {
     code.dedent();
 }
 
-fn push_variant(variant: &ErrorVariant, code: &mut Code) {
-    // A variant without a code has been reported.
-    let Some(value) = variant.envelope_code.as_ref().map(code_value) else { return };
+/// Returns the expression for the `VariantCode` of a variant, if it has a code.
+pub(super) fn variant_code(variant: &ErrorVariant) -> Option<String> {
+    let value = code_value(variant.envelope_code.as_ref()?);
     let (first, last) = variant.statuses.range().into_inner();
-    lines!(code, "{MODULE}::VariantCode::new({:?}, {first}, {last}, {value}),", variant.code);
+    let mut expression =
+        format!("{MODULE}::VariantCode::new({:?}, {first}, {last}, {value})", variant.code);
+
+    let fields = variant.fields.iter().map(|field| &*field.wire);
+    let reserved: Vec<_> = fields.filter(|name| PROBLEM_MEMBERS.contains(name)).collect();
+    if !reserved.is_empty() {
+        expression += &format!(".with_reserved_fields(&{reserved:?})");
+    }
+    Some(expression)
 }
 
 fn code_value(code: &EnvelopeCode) -> String {

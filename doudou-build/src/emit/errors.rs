@@ -61,6 +61,13 @@ fn push_error(service: &Service, error: &ErrorDef, serves: bool, code: &mut Code
 
 /// Emits code that tries the variants with a body of their own, the most specific first.
 fn push_read_declared(service: &Service, mut variants: Vec<&ErrorVariant>, code: &mut Code) {
+    // With `#[errors]` or `#[from_problem]`, the router's 404 and 405 may look like a variant.
+    let may_be_unrouted = |variant: &&ErrorVariant| {
+        [404, 405].iter().any(|status| variant.statuses.range().contains(status))
+    };
+    if variants.iter().any(may_be_unrouted) {
+        code.push("if problem.is_unrouted() {\nreturn Err(problem);\n}");
+    }
     variants.sort_by_key(|variant| (variant.statuses, variant.reply.format));
     // The last media type of a status also takes the responses with a wrong one.
     let mut strict = vec![false; variants.len()];
@@ -107,6 +114,9 @@ fn push_write(variant: &ErrorVariant, code: &mut Code) {
     lines!(code, "Self::{ident}{pattern} => {block}::doudou_rt::Problem::new({status})");
     code.indent();
     lines!(code, ".with_code({wire:?})");
+    if let Some(variant_code) = super::envelope::variant_code(variant) {
+        lines!(code, ".with_variant({variant_code})");
+    }
     for field in variant.fields.iter().filter(|field| !field.write_only) {
         lines!(code, ".with({:?}, {})", field.wire, field.ident);
     }

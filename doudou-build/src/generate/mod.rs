@@ -100,6 +100,9 @@ pub(crate) fn run(settings: &Settings, path: &Path, marked: bool) -> Result<Outp
         ),
         None => (modules, None),
     };
+    for name in &settings.harmless_macros {
+        modules.diagnostics.retain(|found| !found.is_of_macro(name));
+    }
     modules.diagnostics.extend(check_edition(&manifest.dir, &mut modules.sources));
     if let Some(service) = &mut service {
         let is_client_used = || !server || foreign || modules.mentions(&emit::client_name(service));
@@ -232,6 +235,7 @@ impl Run<'_> {
         let new = emit::document(service, self.products.version);
         let mut changes = compat::compare_files(&old, new.as_bytes())
             .map_err(|source| Error::Compare { path, source })?;
+        modules.diagnostics.extend(compat::warnings(service, &changes));
         changes.retain(|change| change.impact == Impact::Breaking);
         modules.diagnostics.extend(compat::diagnostics(service, &changes, &accept));
         Ok(())

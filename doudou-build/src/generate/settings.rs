@@ -30,6 +30,7 @@ pub(crate) struct Settings {
     pub(crate) name: Option<String>,
     pub(crate) errors: Option<bool>,
     pub(crate) cfg: Vec<(String, bool)>,
+    pub(crate) harmless_macros: Vec<String>,
     pub(crate) compatible_with: Option<PathBuf>,
     /// The folder of the service's package, if this is not that package's own build.
     pub(crate) package: Option<PathBuf>,

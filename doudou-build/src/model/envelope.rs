@@ -1,11 +1,16 @@
 //! The declaration of `#[envelope(…)]`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::fmt;
 
 use serde_json::Value;
 
 use super::{Method, Service};
+
+/// The members of problem details: those of RFC 9457 §3.1, and doudou's `code` and `errors`. Only in
+/// an envelope's data can a field of an error have such a name.
+pub(crate) const PROBLEM_MEMBERS: [&str; 7] =
+    ["type", "title", "status", "detail", "instance", "code", "errors"];
 
 /// The JSON object around every result and error of a service.
 #[derive(Debug, Clone, PartialEq)]
@@ -26,7 +31,7 @@ pub(crate) struct Envelope {
 }
 
 /// The value of an envelope's code.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum EnvelopeCode {
     Integer(i64),
     Text(String),
@@ -65,10 +70,15 @@ impl Envelope {
     pub(crate) fn default_code(&self, status: u16) -> EnvelopeCode {
         let code_of =
             |status| self.defaults.iter().find(|default| default.status == status)?.code.clone();
-        code_of(Some(status)).or_else(|| code_of(None)).unwrap_or_else(|| match self.success_code {
-            EnvelopeCode::Integer(_) => EnvelopeCode::Integer(status.into()),
-            EnvelopeCode::Text(_) => EnvelopeCode::Text(status.to_string()),
-        })
+        code_of(Some(status)).or_else(|| code_of(None)).unwrap_or_else(|| self.code(status.into()))
+    }
+
+    /// Returns a number in the type that this envelope's codes have.
+    fn code(&self, number: i64) -> EnvelopeCode {
+        match self.success_code {
+            EnvelopeCode::Integer(_) => EnvelopeCode::Integer(number),
+            EnvelopeCode::Text(_) => EnvelopeCode::Text(number.to_string()),
+        }
     }
 
     /// Returns the reason why an error can't have this code, if there is one.
@@ -93,6 +103,32 @@ impl EnvelopeCode {
 impl fmt::Display for EnvelopeCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.to_json().fmt(f)
+    }
+}
+
+/// Hands out the codes that neither a service's envelope nor its error variants have.
+pub(crate) struct UnusedCodes<'a> {
+    envelope: &'a Envelope,
+    taken: HashSet<EnvelopeCode>,
+}
+
+impl<'a> UnusedCodes<'a> {
+    pub(crate) fn new(service: &Service, envelope: &'a Envelope) -> Self {
+        let mut taken = HashSet::from([envelope.success_code.clone()]);
+        taken.extend(envelope.defaults.iter().filter_map(|default| default.code.clone()));
+        for error in &service.errors {
+            taken.extend(error.variants.iter().filter_map(|variant| variant.envelope_code.clone()));
+        }
+        Self { envelope, taken }
+    }
+
+    /// Returns the next code for a variant with this status: 40401, 40402 and so on for a 404.
+    pub(crate) fn take(&mut self, status: u16) -> EnvelopeCode {
+        let mut number = i64::from(status) * 100 + 1;
+        while !self.taken.insert(self.envelope.code(number)) {
+            number += 1;
+        }
+        self.envelope.code(number)
     }
 }
 

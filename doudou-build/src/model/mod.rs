@@ -30,7 +30,9 @@ use std::sync::OnceLock;
 pub use definitions::{Field, Fields, TypeDef, TypeKind};
 pub(crate) use definitions::{Form, GardeOptions, OpenField, Openings};
 pub use enums::{Data, Enum, Tagging, Variant};
-pub(crate) use envelope::{Envelope, EnvelopeCode, ErrorDefault, NoData};
+pub(crate) use envelope::{
+    Envelope, EnvelopeCode, ErrorDefault, NoData, PROBLEM_MEMBERS, UnusedCodes,
+};
 pub(crate) use exposure::Exposure;
 pub use externs::ExternType;
 pub(crate) use externs::MacroType;
@@ -96,6 +98,8 @@ pub struct Service {
     pub(crate) deprecated: OnceLock<bool>,
     /// The names of the methods, collected at first use.
     pub(crate) method_names: OnceLock<BTreeSet<String>>,
+    /// The result of [`Service::problem_schema`].
+    pub(crate) problem_schema: OnceLock<String>,
     /// The result of [`Service::query_keys`].
     pub(crate) query_keys: OnceLock<BTreeSet<String>>,
     /// For each type, a nested type with an optional field, and one with a key that is only written.
@@ -115,6 +119,33 @@ impl Service {
     #[must_use]
     pub fn type_def(&self, id: TypeId) -> &TypeDef {
         &self.types[id.0]
+    }
+
+    /// Returns the name of the schema of problem details: `Problem`, unless a type has that name.
+    pub(crate) fn problem_schema(&self) -> &str {
+        self.problem_schema.get_or_init(|| {
+            let mut taken = BTreeSet::new();
+            for def in self.types.iter().filter(|def| !matches!(def.kind, TypeKind::Reply(_))) {
+                taken.insert(def.name.clone());
+                if let TypeKind::Enum(item) = &def.kind
+                    && item.has_tag()
+                {
+                    taken.extend(item.variants.iter().map(|variant| variant.schema.clone()));
+                }
+            }
+            let usual = if taken.contains("Problem") { "ProblemDetails" } else { "Problem" };
+            names::unique(usual, &mut taken)
+        })
+    }
+
+    /// Returns the name of one of the generated client's own functions, such as `new`. It gets an
+    /// underscore if a method has that name.
+    pub(crate) fn client_function(&self, usual: &str) -> String {
+        let mut name = usual.to_owned();
+        while self.methods.iter().any(|method| method.name == name) {
+            name.push('_');
+        }
+        name
     }
 
     /// Whether the type is a scalar: one string in a path, query or header.

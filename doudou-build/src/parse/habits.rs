@@ -436,6 +436,8 @@ mod tests {
         ("MEMBER", "#[doc(hidden)]", "`#[hidden]`"),
         ("PATTERN", "Path(id): Path<u8>", "the trait's parameter"),
         ("ITEM", "fn helper() -> anyhow::Result<()> { Err(Error::not_found(1).into()) }", "loses its status"),
+        ("ITEM", "impl T for B { async fn n(&self) { dropped().ok(); let _ = dropped(); if let Ok(a) = dropped().map(f) {} } } fn dropped() -> anyhow::Result<()> { Err(Error::not_found(1).into()) }", ""),
+        ("ITEM", "impl T for B { async fn n(&self) { f(passed()?).ok(); } } fn passed() -> anyhow::Result<()> { Err(Error::not_found(1).into()) }", "loses its status"),
         ("BODY", "Err(anyhow!(Error::not_found(1)).into())", "loses its status"),
         ("BODY", "let a = Status::not_found(1);", "Error::not_found"),
         ("HANDLER", "#[axum::debug_handler]", "axum's handlers"),

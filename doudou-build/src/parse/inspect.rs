@@ -55,10 +55,10 @@ fn block_lines(text: &str) -> Vec<String> {
     lines.into_iter().skip_while(|line| line.is_empty()).map(text_of).collect()
 }
 
-/// Returns an attribute macro that runs before a type's derives, and so may change their input.
-pub(super) fn attribute_macro(attributes: &[Attribute]) -> Option<&Attribute> {
-    let first = attributes.iter().position(|attribute| attribute.path().is_ident("derive"))?;
-    attributes[..first].iter().find(|attribute| {
+/// Lists the attribute macros that run before a type's derives, and so may change their input.
+pub(super) fn attribute_macros(attributes: &[Attribute]) -> impl Iterator<Item = &Attribute> {
+    let first = attributes.iter().position(|attribute| attribute.path().is_ident("derive"));
+    attributes[..first.unwrap_or(0)].iter().filter(|attribute| {
         let name = last_name(attribute.path());
         !name.starts_with("serde") && READ_ATTRIBUTES.split(' ').all(|known| known != name)
     })

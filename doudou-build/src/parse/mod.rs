@@ -162,6 +162,7 @@ fn assemble(
         takes_violations: types.takes_violations(),
         deprecated: OnceLock::new(),
         method_names: OnceLock::new(),
+        problem_schema: OnceLock::new(),
         query_keys: OnceLock::new(),
         nested_keys: OnceLock::new(),
         may_lack_garde: false,

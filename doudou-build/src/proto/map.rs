@@ -52,6 +52,23 @@ impl<'a> Mapper<'a> {
         self.schema.types.len() - 1
     }
 
+    /// Renames the messages of variants and wrappers whose names a declared type or an earlier one
+    /// of them has.
+    pub(super) fn free_invented_names(&mut self) {
+        let declared: BTreeSet<usize> = self.declared.values().copied().collect();
+        let mut taken: BTreeSet<String> =
+            declared.iter().map(|index| self.schema.types[*index].name.clone()).collect();
+        for (index, definition) in self.schema.types.iter_mut().enumerate() {
+            // protoc names the entry of a map by itself.
+            if declared.contains(&index) || matches!(definition.form, Form::Entry) {
+                continue;
+            }
+            while !taken.insert(definition.name.clone()) {
+                definition.name += "Data";
+            }
+        }
+    }
+
     /// Maps the declared types that were used since the last call. Fails if these messages contain
     /// one that can't be mapped, also if an earlier method has used it first.
     pub(super) fn complete(&mut self, messages: &[usize]) -> Result<()> {

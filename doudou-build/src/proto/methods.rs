@@ -34,6 +34,7 @@ pub(super) fn map<'a>(service: &'a Service, found: &mut Vec<Diagnostic>) -> Sche
     let defs = results.flat_map(|result| service.defs_in(&result.ty));
     let fields = defs.filter(|def| seen.insert(&def.rust)).flat_map(|def| def.kind.fields());
     found.extend(fields.filter_map(unknown_default));
+    mapper.free_invented_names();
     mapper.schema
 }
 

@@ -61,6 +61,8 @@ pub(super) fn share(service: &mut Service, classes: &[usize], owners: &Owners) {
     let of_types = types.iter().map(|index| owners.types[*index].clone());
     let of_errors = errors.iter().map(|index| owners.errors[*index].clone());
     rename(service, of_types, of_errors);
+    // It was chosen for the types of one member.
+    service.problem_schema.take();
 }
 
 /// Returns the first used member of each class, and the position of each class in that list.

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use doudou_build::Severity;
 use doudou_build::syntax::{declarations_of, service_of};
 use doudou_connect::Target;
 use doudou_ddl::Parsed;
@@ -30,7 +31,9 @@ pub(crate) fn read(folder: &Path, session: &Session<'_>) -> Result<Parsed, Failu
     let parsed =
         declare(folder, &session.prefix, kind).map_err(|error| Failure::new(error.to_string()))?;
     let diagnostics = &parsed.diagnostics;
-    for found in diagnostics.iter() {
+    let warnings = diagnostics.warnings_by_cause();
+    let errors = diagnostics.iter().filter(|found| found.severity == Severity::Error);
+    for found in warnings.iter().chain(errors) {
         output::tell(&format!("{}\n", output::tame(&diagnostics.render(found))));
     }
     if diagnostics.has_errors() {

@@ -55,6 +55,7 @@ case!(routes);
 case!(scalars);
 case!(serde_names);
 case!(snake_case);
+case!(taken_names);
 case!(twins);
 case!(types);
 case!(warned);

@@ -7,7 +7,9 @@ use super::alternatives::{Alternative, merged};
 use super::node::{Node, object};
 use super::responses::{description, successes};
 use super::schema::Schemas;
-use crate::model::{Envelope, EnvelopeCode, ErrorVariant, Fields, Method, NoData, Statuses, Type};
+use crate::model::{
+    Envelope, EnvelopeCode, ErrorDefault, ErrorVariant, Fields, Method, NoData, Statuses, Type,
+};
 
 /// The name of the shared response for errors without a code of their own.
 pub(super) const FAILURE: &str = "EnvelopeFailure";
@@ -66,11 +68,23 @@ pub(super) fn failure(schemas: Schemas<'_>, envelope: &Envelope) -> Node {
     merged(schemas, "Any other failure", &[other_error(schemas, envelope)])
 }
 
-/// Returns the extension `x-envelope` of an operation: the codes on which callers rely. The keys of
-/// `errors` are the names of variants, and the statuses of other errors.
+/// Returns the extension `x-envelope` of an operation: the part of the declaration that the schemas
+/// don't show. `compat` and the import read it.
+///
+/// | member | meaning |
+/// |---|---|
+/// | `success`, `successMessage` | the code and the message of a result |
+/// | `errors` | the code of each variant by its name, and of the usual other errors by their status |
+/// | `statuses` | the real status of each variant, by its name |
+/// | `defaults` | the entries `error(…)` |
+/// | `errorStatus`, `keptStatuses`, `invalidStatus` | `error_status`, `keep_status` and `#[invalid]` |
+///
+/// Documents of 0.1.12 have only `success`, `errors`, `errorStatus` and `keptStatuses`.
 pub(super) fn extension(schemas: Schemas<'_>, envelope: &Envelope, method: &Method) -> Node {
     let mut errors = object();
+    let mut statuses = object();
     for variant in method.error_variants(schemas.service) {
+        statuses.set(&variant.code, variant.statuses.to_string());
         errors.set(
             &variant.code,
             variant.envelope_code.as_ref().map(EnvelopeCode::to_json).unwrap_or_default(),
@@ -81,8 +95,19 @@ pub(super) fn extension(schemas: Schemas<'_>, envelope: &Envelope, method: &Meth
     for status in declared.chain(usual).collect::<BTreeSet<_>>() {
         errors.set(&status.to_string(), envelope.default_code(status).to_json());
     }
-    let mut extension =
-        object().with("success", envelope.success_code.to_json()).with("errors", errors);
+    let mut extension = object()
+        .with("success", envelope.success_code.to_json())
+        .with("successMessage", serde_json::json!(envelope.success_message))
+        .with("errors", errors);
+    if statuses != object() {
+        extension.set("statuses", statuses);
+    }
+    if !envelope.defaults.is_empty() {
+        extension.set("defaults", Node::list(envelope.defaults.iter().map(error_default)));
+    }
+    if schemas.service.invalid_status != 400 {
+        extension.set("invalidStatus", u32::from(schemas.service.invalid_status));
+    }
     if envelope.sends_errors_as_ok {
         extension.set("errorStatus", 200);
     }
@@ -90,6 +115,20 @@ pub(super) fn extension(schemas: Schemas<'_>, envelope: &Envelope, method: &Meth
         extension.set("keptStatuses", serde_json::json!(envelope.kept_statuses));
     }
     extension
+}
+
+fn error_default(default: &ErrorDefault) -> Node {
+    let mut entry = object();
+    if let Some(status) = default.status {
+        entry.set("status", u32::from(status));
+    }
+    if let Some(code) = &default.code {
+        entry.set("code", code.to_json());
+    }
+    if let Some(message) = &default.message {
+        entry.set("message", message);
+    }
+    entry
 }
 
 /// Returns the statuses with which a variant travels.

@@ -62,7 +62,7 @@ fn shared(name: &str) -> Node {
 
 /// Describes an error of the runtime.
 fn generic(schemas: Schemas<'_>, description: &str) -> Node {
-    merged(schemas, description, &[problem(schemas, reference("Problem"))])
+    merged(schemas, description, &[problem(schemas, schemas.problem())])
 }
 
 /// Returns problem details with this schema, or the type of `#[errors]` that replaces them.
@@ -188,7 +188,7 @@ fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
         RUNTIME_STATUSES.iter().chain([&invalid]).any(|status| statuses.range().contains(status))
             || statuses.range().any(|status| idempotency::refusal(method, status).is_some());
     let problems: Vec<_> = variants.iter().copied().filter(|variant| variant.is_problem).collect();
-    let mut union = Some(any_variant(&problems));
+    let mut union = Some(any_variant(schemas, &problems));
     let alternatives = variants.iter().map(|variant| {
         if !variant.is_problem {
             return Alternative::of(schemas, &variant.reply);
@@ -204,7 +204,7 @@ fn failure(schemas: Schemas<'_>, statuses: Statuses, method: &Method) -> Node {
         alternative
     });
     let is_converted = variants.iter().any(|variant| variant.from_problem);
-    let of_runtime = (is_shared && !is_converted).then(|| problem(schemas, reference("Problem")));
+    let of_runtime = (is_shared && !is_converted).then(|| problem(schemas, schemas.problem()));
     let all: Vec<_> = alternatives.chain(of_runtime).collect();
     let response = merged(
         schemas,

@@ -475,7 +475,7 @@ impl Schemas<'_> {
                 all.push((variant.schema.clone(), self.variant_schema(variant)));
             }
         }
-        all.push(("Problem".to_owned(), problem_schema()));
+        all.push((self.service.problem_schema().to_owned(), problem_schema()));
         for (name, schema) in all.iter_mut().filter(|(name, _)| !name.is_ascii()) {
             self.wrap_reference(schema);
             schema.set("title", &*name);
@@ -484,12 +484,17 @@ impl Schemas<'_> {
         referenced(all, rest)
     }
 
+    /// Returns the reference to the schema of problem details.
+    pub(super) fn problem(self) -> Node {
+        reference(self.service.problem_schema())
+    }
+
     /// The schema of a variant of an error: problem details with its code and its fields.
     fn variant_schema(self, variant: &ErrorVariant) -> Node {
         let fields = Fields { fields: variant.fields.clone(), ..Fields::default() };
         let own =
             self.object_schema(&fields, vec![("code".to_owned(), self.constant(&variant.code))]);
-        let mut schema = object().with("allOf", Node::list([reference("Problem"), own]));
+        let mut schema = object().with("allOf", Node::list([self.problem(), own]));
         self.describe(&mut schema, &Metadata { docs: &variant.docs, ..Metadata::default() });
         schema
     }
@@ -569,9 +574,9 @@ fn integer_schema(Integer { bits, signed, nonzero }: Integer) -> Node {
 }
 
 /// Returns a schema for any of the error variants, discriminated by `code`.
-pub(super) fn any_variant(variants: &[&ErrorVariant]) -> Node {
+pub(super) fn any_variant(schemas: Schemas<'_>, variants: &[&ErrorVariant]) -> Node {
     let [_, _, ..] = variants else {
-        return variants.first().map_or_else(|| reference("Problem"), |one| reference(&one.schema));
+        return variants.first().map_or_else(|| schemas.problem(), |one| reference(&one.schema));
     };
     let named = variants.iter().map(|variant| (&*variant.code, &*variant.schema));
     super::enums::one_of("code", named)

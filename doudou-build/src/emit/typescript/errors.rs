@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use super::Emitter;
 use super::results::status;
 use super::syntax::{self, Docs, key, lines, literal, object, object_type, string, strings};
-use crate::model::{BodyFormat, Direction, ErrorVariant, Method, Reply, Tagging, Type, TypeKind};
+use crate::model::{
+    BodyFormat, Direction, ErrorVariant, Method, PROBLEM_MEMBERS, Reply, Tagging, Type, TypeKind,
+};
 
 const UNDECLARED: &str = "UndeclaredError";
 
@@ -32,12 +34,7 @@ impl Emitter<'_> {
                 syntax::union(name, &variants.chain([plain(UNDECLARED)]).collect::<Vec<_>>());
             blocks.push(Docs::of(&self.service.errors[index].docs).on(&union));
         }
-        let problem = if self.service.envelope.is_some() {
-            "Problem & { envelopeCode?: number | string }"
-        } else {
-            "Problem"
-        };
-        let body = self.service.error_format.as_ref().map_or(problem.to_owned(), |format| {
+        let body = self.service.error_format.as_ref().map_or("Problem".to_owned(), |format| {
             let reply = self.service.reply_of(format).map(|reply| self.body_type(reply));
             reply.unwrap_or_else(|| self.type_of(&format.ty, Direction::Response)) + " | undefined"
         });
@@ -53,9 +50,14 @@ impl Emitter<'_> {
 
     fn error_type(&self, variant: &ErrorVariant) -> String {
         // Problem details have every field, whatever its serde attributes are.
-        let fields = variant.fields.iter().filter(|field| !field.write_only);
-        let fields: Vec<_> =
-            fields.map(|field| self.field(field, true, Direction::Response)).collect();
+        let mut fields = Vec::new();
+        for mut field in variant.fields.iter().filter(|field| !field.write_only).cloned() {
+            // `openEnvelope` renames such a field of an envelope's data.
+            if PROBLEM_MEMBERS.contains(&&*field.wire) {
+                field.wire.push('_');
+            }
+            fields.push(self.field(&field, true, Direction::Response));
+        }
         let body = match &fields[..] {
             _ if !variant.is_problem => self.body_type(&variant.reply),
             [] => "Problem".to_owned(),

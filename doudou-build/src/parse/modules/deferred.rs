@@ -42,7 +42,7 @@ impl DeferredFile<'_> {
             Err(error) => (Vec::new(), Some(error)),
         };
         let warnings =
-            items.iter().filter_map(|item| macros::unread(item, self.file, true)).collect();
+            items.iter().flat_map(|item| macros::unread(item, self.file, true)).collect();
         let mut tree = Modules::default();
         let id = tree.add(Module { path: self.path.to_vec(), ..Module::default() }, items);
         let Module { bindings, pending_globs: globs, items, .. } = tree.modules.swap_remove(id.0);

@@ -6,7 +6,7 @@ use syn::{Attribute, Expr, ExprLit, Item, Lit, LitStr, Meta, Token};
 
 use super::tree::Modules;
 use crate::diagnostics::Diagnostic;
-use crate::parse::inspect::{attribute_macro, last_name, words};
+use crate::parse::inspect::{attribute_macros, last_name, words};
 use crate::source::Span;
 
 impl Modules {
@@ -71,32 +71,50 @@ impl Modules {
     }
 }
 
-/// Warns of a macro that may change a serialized type, or declare or change a table.
-pub(super) fn unread(item: &Item, file: usize, for_tables: bool) -> Option<Diagnostic> {
+/// Warns of the macros that may change a serialized type, or declare or change a table.
+pub(super) fn unread(item: &Item, file: usize, for_tables: bool) -> Vec<Diagnostic> {
     let derives: &[&str] = if for_tables { &["Table"] } else { &["Serialize", "Deserialize"] };
     let has_derive = |tokens| words(&tokens).iter().any(|word| derives.contains(&&**word));
-    let path = match item {
-        Item::Struct(syn::ItemStruct { attrs, .. }) | Item::Enum(syn::ItemEnum { attrs, .. }) => {
-            attribute_macro(attrs).filter(|_| has_derive(quote::quote!(#(#attrs)*)))?.path()
+    let paths = match item {
+        Item::Struct(syn::ItemStruct { attrs, .. }) | Item::Enum(syn::ItemEnum { attrs, .. })
+            if attribute_macros(attrs).next().is_some()
+                && has_derive(quote::quote!(#(#attrs)*)) =>
+        {
+            attribute_macros(attrs).map(Attribute::path).collect()
         }
         Item::Macro(item)
             if for_tables
                 && (item.mac.path.is_ident("include") || has_derive(item.mac.tokens.clone())) =>
         {
-            &item.mac.path
+            vec![&item.mac.path]
         }
-        _ => return None,
+        _ => Vec::new(),
     };
+
     let subject = if for_tables { "tables" } else { "wire format" };
-    let message = format!(
-        "macros aren't expanded: the effect of `{}` on the {subject} is unknown",
-        last_name(path)
-    );
-    let help = match item {
-        Item::Macro(_) => "write the structs of tables without a macro",
-        _ => "write its result in its place; if it changes no field, move it below the derives",
-    };
-    Some(
-        Diagnostic::warning(message, Span::new(file, path.span().byte_range()), "").with_help(help),
-    )
+    let mut warnings = Vec::new();
+    for path in paths {
+        let name = last_name(path);
+        let message =
+            format!("macros aren't expanded: the effect of `{name}` on the {subject} is unknown");
+        let help = match item {
+            Item::Macro(_) => "write the structs of tables without a macro".to_owned(),
+            _ if for_tables => {
+                "write its result in its place; if it changes no field, move it below the derives"
+                    .to_owned()
+            }
+            _ => format!(
+                "write its result in its place; if it changes no field, {}",
+                harmless(&name)
+            ),
+        };
+        let span = Span::new(file, path.span().byte_range());
+        warnings.push(Diagnostic::warning(message, span, "").with_help(help).of_macro(&name));
+    }
+    warnings
+}
+
+/// Returns the advice that silences the warnings about a macro.
+pub(in crate::parse) fn harmless(name: &str) -> String {
+    format!("add `.harmless_macro({name:?})` in build.rs")
 }

@@ -8,7 +8,7 @@ mod deferred;
 mod exports;
 mod generated;
 mod load;
-mod macros;
+pub(super) mod macros;
 mod reach;
 mod reexports;
 mod resolve;

@@ -3,7 +3,7 @@
 use syn::spanned::Spanned;
 use syn::{Ident, Item};
 
-use crate::diagnostics::{Diagnostic, Reporter};
+use crate::diagnostics::Reporter;
 use crate::model::{ErrorDef, ErrorVariant, Fields, ident_text};
 use crate::parse::attributes::serde::{self, On, SerdeAttributes};
 use crate::parse::attributes::{self, Target, envelope, statuses};
@@ -15,10 +15,6 @@ use crate::parse::inspect::{self, has, is_marked, last_name, name_span};
 use crate::parse::modules::{ItemId, ModuleId, Resolved, segments_of};
 use crate::parse::state::Types;
 use crate::parse::types::externs::is_builtin;
-
-/// Reserved members of problem details: those of RFC 9457 §3.1, plus `code` and `errors`.
-const PROBLEM_MEMBERS: [&str; 7] =
-    ["type", "title", "status", "detail", "instance", "code", "errors"];
 
 impl Types<'_> {
     /// Reads the error type of a method. `Ok(None)` is the runtime's own error.
@@ -252,13 +248,6 @@ impl Types<'_> {
             if field.ty.is_maybe() || field.ty.never_null {
                 let message = "a field of an error can't distinguish absent from `null`";
                 self.report(field.span, message, "write a plain `Option`");
-            }
-            if PROBLEM_MEMBERS.contains(&&*field.wire) {
-                let message = format!("`{}` is a reserved member of problem details", field.wire);
-                self.modules.diagnostics.push(
-                    Diagnostic::error(message, field.span, "")
-                        .with_help("give the field another name, or send your own JSON: put the fields into a struct and write `#[body] body: MyError`"),
-                );
             }
         }
         Some(ErrorVariant {

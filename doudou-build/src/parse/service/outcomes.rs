@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use syn::visit_mut::{self, VisitMut};
-use syn::{Block, Expr, Ident, ImplItem, ImplItemFn, Item, Path, Signature};
+use syn::{
+    Block, Expr, ExprLet, ExprMethodCall, Ident, ImplItem, ImplItemFn, Item, Local, Pat, Path,
+    Signature,
+};
 
 use crate::parse::habits::{Habit, status_of};
 use crate::parse::inspect::{last_name, words};
@@ -18,8 +21,10 @@ pub(super) fn foreign(
     responders: &BTreeSet<&str>,
 ) -> Vec<(Ident, String, &'static Habit)> {
     let mut search = Search::default();
-    search.visit_block_mut(&mut method.block.clone());
-    let called = words(&method.block);
+    let mut block = method.block.clone();
+    Discarded.visit_block_mut(&mut block);
+    search.visit_block_mut(&mut block);
+    let called = words(&block);
     let mut follow = |signature: &Signature, block: &Block| {
         if called.contains(&signature.ident.to_string()) {
             let known = search.errors.len();
@@ -107,6 +112,64 @@ fn head(value: &Expr) -> Option<&Path> {
             head(last)
         }
         _ => None,
+    }
+}
+
+/// Removes the names of the functions whose errors a method discards, as in `load(id).await.ok()`.
+struct Discarded;
+
+impl Discarded {
+    /// The methods of `Result` that drop the error.
+    const DROPPING: [&str; 8] = [
+        "is_err",
+        "is_ok",
+        "is_ok_and",
+        "map_or",
+        "ok",
+        "unwrap_or",
+        "unwrap_or_default",
+        "unwrap_or_else",
+    ];
+
+    /// The methods of `Result` that pass the error on.
+    const PASSING: [&str; 4] = ["and_then", "inspect", "inspect_err", "map"];
+
+    /// Renames the function that returns `result`. Its arguments stay, because they may have a `?`.
+    fn forget_source(result: &mut Expr) {
+        match result {
+            Expr::Await(inner) => Self::forget_source(&mut inner.base),
+            Expr::MethodCall(call) if Self::PASSING.iter().any(|name| call.method == name) => {
+                Self::forget_source(&mut call.receiver);
+            }
+            Expr::MethodCall(call) => call.method = Ident::new("discarded", call.method.span()),
+            Expr::Call(call) => *call.func = syn::parse_quote!(discarded),
+            _ => {}
+        }
+    }
+}
+
+impl VisitMut for Discarded {
+    fn visit_expr_method_call_mut(&mut self, call: &mut ExprMethodCall) {
+        if Self::DROPPING.iter().any(|name| call.method == name) {
+            Self::forget_source(&mut call.receiver);
+        }
+        visit_mut::visit_expr_method_call_mut(self, call);
+    }
+
+    fn visit_expr_let_mut(&mut self, condition: &mut ExprLet) {
+        if matches!(&*condition.pat, Pat::TupleStruct(pattern) if pattern.path.is_ident("Ok")) {
+            Self::forget_source(&mut condition.expr);
+        }
+        visit_mut::visit_expr_let_mut(self, condition);
+    }
+
+    fn visit_local_mut(&mut self, local: &mut Local) {
+        if let Some(init) = &mut local.init
+            && (matches!(local.pat, Pat::Wild(_)) || init.diverge.is_some())
+        {
+            Self::forget_source(&mut init.expr);
+        }
+        visit_mut::visit_local_mut(self, local);
     }
 }
 

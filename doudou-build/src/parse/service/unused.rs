@@ -8,12 +8,14 @@ use syn::{Attribute, Item, ItemEnum};
 
 use super::nested_errors::wrapped;
 use super::package_files::{Files, code_lines};
+use crate::diagnostics::Diagnostic;
 use crate::model::types::reachable;
 use crate::model::{Method, Type};
 use crate::parse::attributes::example::options;
 use crate::parse::cfg;
 use crate::parse::habits::{Habit, status_of};
 use crate::parse::inspect::{derive_paths, has, last_name, words};
+use crate::parse::modules::macros;
 use crate::parse::modules::{ItemId, ModuleId};
 use crate::parse::state::Types;
 
@@ -141,10 +143,18 @@ impl Types<'_> {
                     continue;
                 }
 
-                let written = if attribute.is_some() { name } else { format!("derive({name})") };
-                let message = format!("`#[{written}]` {}", habit.problem);
+                let message = match attribute {
+                    Some(_) => format!("`#[{name}]` {}", habit.problem),
+                    None => format!("`#[derive({name})]` {}", habit.problem),
+                };
                 let span = self.modules.span(module, path.span());
-                self.warn_unless_kept(span, message, &advice.join("; "));
+                let mut help = advice.join("; ");
+                // The user can't put a comment into another crate.
+                if self.modules.dependency(module).is_some() {
+                    help += &format!(". If it means something else, {}", macros::harmless(&name));
+                }
+                let warning = Diagnostic::error(message, span, "").with_help(help).tolerated();
+                self.push_unless_kept(warning.of_macro(&name));
             }
         }
     }

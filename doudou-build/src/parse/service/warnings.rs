@@ -110,7 +110,8 @@ impl Types<'_> {
                 if !is_known && !is_exempt(attribute) && seen.insert(name.clone()) {
                     let habit = Habit::find(&format!("#{name}")).unwrap_or(Habit::named("+macro"));
                     let message = format!("`#[{}]` {}", path.join("::"), habit.problem);
-                    self.warn_unless_kept(span, message, habit.cure);
+                    let warning = Diagnostic::error(message, span, "").with_help(habit.cure);
+                    self.push_unless_kept(warning.tolerated().of_macro(&name));
                 }
             }
         }

@@ -1,16 +1,12 @@
-//! Generic types: each instantiation gets its own schema and name.
-//!
-//! `Page<User>` is named `PageUser` and `Page<Vec<User>>` is named `PageListUser`. Types that share
-//! a name are all prefixed with the shortest distinguishing module path (`VoUser`, `AdminUser`), so
-//! names do not depend on declaration order.
+//! Generic types: each instantiation gets its own schema.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use proc_macro2::Span as SynSpan;
 use syn::GenericParam;
 use syn::spanned::Spanned;
 
-use crate::model::{Integer, Type, TypeRef, ident_text, pascal};
+use crate::model::{Type, TypeRef, ident_text};
 use crate::parse::inspect::{last_name, types_of};
 use crate::parse::modules::{ItemId, ModuleId};
 use crate::parse::state::Types;
@@ -153,94 +149,5 @@ impl Types<'_> {
         }
         let help = "write a struct for a part of it";
         self.refuse(module, span, "this type is nested too deeply", Some(help.into()))
-    }
-
-    /// Returns the schema name of an instantiated generic type: `PageUser` for `Page<User>`.
-    pub(crate) fn instance_name(&self, name: &str, arguments: &[Type]) -> String {
-        let arguments = arguments.iter().map(|argument| self.spelled(argument));
-        std::iter::once(name.to_owned()).chain(arguments).collect()
-    }
-
-    /// Returns the part of a schema name that stands for a type argument.
-    fn spelled(&self, ty: &Type) -> String {
-        match ty {
-            Type::Bool => "Boolean".into(),
-            Type::Integer(Integer { bits, signed, nonzero }) => format!(
-                "{}{}{bits}",
-                if *nonzero { "NonZero" } else { "" },
-                if *signed { "Int" } else { "Uint" }
-            ),
-            Type::Float(32) => "Float".into(),
-            Type::Float(_) => "Double".into(),
-            Type::Char => "Char".into(),
-            Type::String => "String".into(),
-            Type::Option(inner) => format!("Option{}", self.spelled(inner)),
-            Type::List(item, None) => format!("List{}", self.spelled(item)),
-            Type::List(item, Some(length)) => format!("Array{length}{}", self.spelled(item)),
-            Type::Map(key, value) if **key == Type::String => format!("Map{}", self.spelled(value)),
-            Type::Map(key, value) => format!("Map{}{}", self.spelled(key), self.spelled(value)),
-            Type::Named(id) => self.defs[id.0].name.clone(),
-            Type::Extern(ty) => pascal(&ty.name),
-            Type::Bytes => "Bytes".into(),
-            Type::Upload => "Upload".into(),
-            Type::Download => "Download".into(),
-            Type::Events(event) => format!("Events{}", self.spelled(event)),
-        }
-    }
-
-    /// Assigns the final schema names once all types are known.
-    pub(crate) fn finish_names(&mut self) {
-        let items = self.origins.iter().filter(|origin| origin.renamed.is_none());
-        let items = items.map(|origin| (origin.item, origin.name.clone()));
-        let names = self.distinct_names(items.collect());
-        for number in 0..self.defs.len() {
-            let origin = &self.origins[number];
-            let base = origin.renamed.as_ref().or(names.get(&origin.item)).unwrap_or(&origin.name);
-            // Arguments have lower ids, so their names are already final.
-            self.defs[number].name = self.instance_name(base, &origin.arguments);
-        }
-        for def in &mut self.defs {
-            let crate::model::TypeKind::Enum(item) = &mut def.kind else { continue };
-            for variant in &mut item.variants {
-                variant.schema = format!("{}{}", def.name, ident_text(&variant.ident));
-            }
-        }
-        let errors = self.error_items.iter().zip(&self.errors);
-        let errors = errors.map(|(item, error)| (*item, error.name.clone()));
-        let names = self.distinct_names(errors.collect());
-        for (item, error) in self.error_items.iter().zip(&mut self.errors) {
-            let base = names.get(item).unwrap_or(&error.name);
-            for variant in &mut error.variants {
-                variant.schema = format!("{base}{}", ident_text(&variant.ident));
-            }
-        }
-    }
-
-    /// Returns module-prefixed names for items that share a name.
-    fn distinct_names(&self, items: Vec<(ItemId, String)>) -> BTreeMap<ItemId, String> {
-        let mut groups: BTreeMap<String, BTreeSet<ItemId>> = BTreeMap::new();
-        for (item, name) in items {
-            groups.entry(name).or_default().insert(item);
-        }
-        let mut names = BTreeMap::new();
-        for (name, group) in groups.iter().filter(|(_, group)| group.len() > 1) {
-            let paths = group.iter().map(|item| self.modules.path(item.0));
-            let paths: Vec<Vec<String>> =
-                paths.map(|path| path.iter().map(|part| pascal(part)).collect()).collect();
-            let longest = paths.iter().map(Vec::len).max().unwrap_or(0);
-            let prefixes = |length: usize| -> Vec<String> {
-                let last = |path: &Vec<String>| path[path.len().saturating_sub(length)..].concat();
-                paths.iter().map(last).collect()
-            };
-            let distinct = |prefixes: &Vec<String>| {
-                prefixes.iter().collect::<BTreeSet<_>>().len() == group.len()
-            };
-            let lengths = (1..=longest).map(prefixes);
-            let Some(prefixes) = lengths.into_iter().find(distinct) else { continue };
-            for (item, prefix) in group.iter().zip(prefixes) {
-                names.insert(*item, format!("{prefix}{name}"));
-            }
-        }
-        names
     }
 }

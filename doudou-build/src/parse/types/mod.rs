@@ -10,6 +10,7 @@ pub(super) mod extern_check;
 mod extern_paths;
 pub(super) mod externs;
 mod generics;
+mod schema_names;
 mod unknown;
 
 use syn::Item;

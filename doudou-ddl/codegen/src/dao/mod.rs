@@ -16,7 +16,7 @@ use doudou_build::syntax::{Code, frame, script_error, write_if_changed};
 use doudou_text::stack;
 
 use crate::parse::bindings::{self, Bindings};
-use crate::parse::{Diagnostics, ParseError, Severity};
+use crate::parse::{Diagnostics, ParseError};
 use table::Mention;
 
 /// Generates the ORM for the structs of a domain. Call it from `build.rs`.
@@ -124,7 +124,7 @@ fn files(bindings: &Bindings, name: &str, out: &Path) -> Vec<(PathBuf, String)> 
 /// Returns a `cargo::warning` line for each warning.
 fn cargo_warnings(diagnostics: &Diagnostics) -> String {
     let mut lines = String::new();
-    for warning in diagnostics.iter().filter(|found| found.severity == Severity::Warning) {
+    for warning in diagnostics.warnings_by_cause() {
         let (span, _) = &warning.primary;
         let location = diagnostics.locate(*span);
         let help = warning.help.as_ref().map(|help| format!(": {help}")).unwrap_or_default();

@@ -9,7 +9,6 @@ pub trait Usersvc {
     async fn number(&self, block: Block<3>) -> Result<u8>;
     async fn too_few(&self, page: Page) -> Result<u8>;
     async fn an_argument(&self, page: Page<Nowhere>) -> Result<u8>;
-    async fn same_name(&self, page: Page<User>) -> Result<PageUser>;
     async fn deep(&self, deep: Vec<D4<u8>>) -> Result<u8>;
     async fn borrowed(&self, text: Vec<&'static str>) -> Result<u8>;
     async fn short_lived(&self, text: std::borrow::Cow<'_, str>) -> Result<u8>;
@@ -45,9 +44,6 @@ pub struct Page<T> {
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct User {}
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct PageUser {}
 
 pub type D1<T> = Vec<Vec<Vec<Vec<T>>>>;
 pub type D2<T> = D1<D1<D1<D1<T>>>>;

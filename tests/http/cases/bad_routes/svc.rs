@@ -11,7 +11,6 @@ pub trait Usersvc {
     async fn put_named(&self, name: String) -> Result<u8>;
     #[delete("/users/{user_id}")]
     async fn delete_user(&self, user_id: u64) -> Result<u8>;
-    async fn new(&self) -> Result<u8>;
     #[status(204)]
     async fn lost(&self) -> Result<u8>;
 }

@@ -31,6 +31,10 @@ pub trait Shop {
     #[post("/books")]
     async fn add(&self, envelope: Book) -> Result<Added>;
 
+    /// Cancels an order.
+    #[delete("/orders/{id}")]
+    async fn cancel(&self, id: u64) -> Result<Vec<Book>, OrderError>;
+
     /// Fails as `how` says.
     async fn get_failure(&self, how: String) -> Result<u8>;
 
@@ -77,4 +81,23 @@ pub enum ShopError {
     Closed,
     #[error("the warehouse is unreadable")]
     Warehouse,
+}
+
+#[derive(Debug, PartialEq, thiserror::Error, doudou_rt::Problem)]
+pub enum OrderError {
+    /// The router's 404 has this code too.
+    #[error("no such order")]
+    #[status(404, code = 404)]
+    // doudou: keep
+    NotFound,
+    /// Problem details reserve the names of two fields.
+    #[error("the order is on its way")]
+    #[status(409, code = 2001)]
+    Shipped {
+        status: String,
+        code: u32,
+        #[serde(rename = "parcelIds")]
+        parcel_ids: Vec<u64>,
+        note: Option<String>,
+    },
 }

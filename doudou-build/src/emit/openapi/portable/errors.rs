@@ -13,6 +13,7 @@ use crate::model::Service;
 const LAYER_STATUSES: [&str; 8] = ["404", "405", "412", "414", "416", "429", "431", "504"];
 
 pub(super) fn rewrite(service: &Service, components: &mut Components, document: &mut Node) {
+    let details = service.problem_schema();
     let mut owners = HashMap::new();
     for error in &service.errors {
         owners.extend(
@@ -26,14 +27,14 @@ pub(super) fn rewrite(service: &Service, components: &mut Components, document: 
             let first = schema.variants().first().unwrap_or(schema);
             let Some(owner) = first.target().and_then(|name| owners.get(name)) else { continue };
             // A variant with a body of its own may use this media type too.
-            let is_problem = |name: &str| name == "Problem" || owners.contains_key(name);
+            let is_problem = |name: &str| name == details || owners.contains_key(name);
             if !schema.variants().iter().all(|variant| variant.target().is_some_and(is_problem)) {
                 continue;
             }
             let known = named.entry((status.clone(), schema.to_text())).or_insert_with(|| {
                 let name = format!("{owner}{}", crate::model::pascal(status));
                 if schema.has("anyOf") || LAYER_STATUSES.contains(&&**status) {
-                    components.add(&name, merged(components, schema))
+                    components.add(&name, merged(components, schema, details))
                 } else if schema.has("oneOf") {
                     components.add(&name, schema.clone())
                 } else {
@@ -44,9 +45,9 @@ pub(super) fn rewrite(service: &Service, components: &mut Components, document: 
         }
     });
     // TypeScript can't narrow a union by `code` if one member allows every string.
-    if let Some(mut problem) = components.get("Problem").filter(|_| !named.is_empty()).cloned() {
+    if let Some(mut problem) = components.get(details).filter(|_| !named.is_empty()).cloned() {
         problem.get_mut("properties").and_then(|properties| properties.extract("code"));
-        components.set("Problem", problem);
+        components.set(details, problem);
     }
 }
 
@@ -55,8 +56,8 @@ fn problem_schema(response: &mut Node) -> Option<&mut Node> {
 }
 
 /// Returns problem details with the codes and fields of all variants. They are optional, because
-/// the runtime's own problems have none.
-fn merged(components: &Components, schema: &Node) -> Node {
+/// the runtime's own problems have none. `details` names the schema of problem details.
+fn merged(components: &Components, schema: &Node, details: &str) -> Node {
     let variants =
         if schema.has("$ref") { std::slice::from_ref(schema) } else { schema.variants() };
     let own =
@@ -71,7 +72,7 @@ fn merged(components: &Components, schema: &Node) -> Node {
         }
     }
     object()
-        .with("allOf", Node::list([reference("Problem"), own.into_schema()]))
+        .with("allOf", Node::list([reference(details), own.into_schema()]))
         .with("description", "A declared error, or without `code` another problem of this status")
         .with(EXACT, schema.clone())
 }

@@ -5,6 +5,7 @@
 //! The docs of `Builder::openapi` list the forms.
 
 mod components;
+mod envelopes;
 mod errors;
 mod keywords;
 mod merge;
@@ -42,6 +43,7 @@ pub(super) fn rewrite(schemas: Schemas<'_>, document: &mut Node) {
     });
     errors::rewrite(schemas.service, &mut components, document);
     unions::rewrite(schemas, &mut components, document);
+    envelopes::rewrite(schemas, &mut components, document);
     names::avoid_collisions(&mut components, document);
     recursion::prepare_for_ogen(&mut components, schemas.is_3_1());
     let named = components.into_used(document);

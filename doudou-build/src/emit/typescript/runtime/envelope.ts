@@ -35,17 +35,18 @@ async function openEnvelope(response: Response, declared: ApiEnvelope): Promise<
   // Another kind of server sends its errors with a success status, and hides no other.
   const known = status >= 400 ? status : undefined;
   const candidates = declared.variants.filter((it) => isCode(it.code) && (!known || (it.first <= known && known <= it.last)));
-  const variant = candidates.length === 1 ? candidates[0] : undefined;
+  const variant = candidates.length === 1 && !headers.has("x-doudou-no-route") ? candidates[0] : undefined;
   const usual = declared.defaults.find((it) => isCode(it.code));
   const implied = usual ? (usual.status ?? 400) : /^[45]\d\d$/.test(String(code)) ? Number(code) : 400;
   const message = declared.message === undefined ? undefined : members[declared.message];
+  // A field with the name of a member of problem details gets an underscore.
+  const reserved = ["type", "title", "status", "detail", "instance", "code", "errors"];
+  const fields = Object.entries(fits(data, {}) ? (data as object) : {});
   const problem = {
-    ...(fits(data, {}) ? (data as object) : {}),
-    type: undefined,
+    ...Object.fromEntries(fields.map(([key, value]) => [reserved.includes(key) ? `${key}_` : key, value])),
     title: "Error",
     detail: typeof message === "string" ? message : undefined,
     code: variant?.name,
-    errors: undefined,
     envelopeCode: code,
   };
   headers.set("content-type", "application/problem+json");

@@ -1,4 +1,5 @@
-//! The documents that commit 3a76ae0 wrote for the golden cases, in `documents/`.
+//! The documents that commit 3a76ae0 wrote for the golden cases, in `documents/`. Those of
+//! `envelope` are from 0.1.12.
 
 use std::path::Path;
 
@@ -16,5 +17,5 @@ fn new_spellings_are_no_breaking_changes() {
         assert!(breaking.is_empty(), "{name}: {breaking:#?}");
         compared += 1;
     }
-    assert_eq!(compared, 34);
+    assert_eq!(compared, 36);
 }

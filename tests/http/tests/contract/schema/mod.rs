@@ -147,7 +147,8 @@ fn every_type_of_the_documents_is_tried() {
         let case = entry.unwrap().file_name().into_string().unwrap();
         // `agreement` tests the wire format of these cases.
         if case.starts_with("api_")
-            || ["envelope", "one_way", "ordinary", "requests", "responses"].contains(&&*case)
+            || ["envelope", "one_way", "ordinary", "requests", "responses", "taken_names"]
+                .contains(&&*case)
         {
             continue;
         }

@@ -134,3 +134,12 @@ async fn the_client() {
     let error = declared(reactions(None).await.unwrap_err());
     assert!(matches!(error, ChatError::Limited { retry_after: 65, .. }));
 }
+
+#[tokio::test]
+async fn a_missing_route_is_no_variant_although_it_has_the_same_body() {
+    let server = Running::start(ChatServer::new(Guild, Guild)).await;
+    let misplaced = ChatClient::new(&format!("{}/nowhere", server.url())).unwrap();
+    let error = misplaced.reactions(Snowflake(1), Snowflake(2), "a".into(), None).await;
+    let Err(doudou_rt::client::ClientError::Problem(problem)) = error else { panic!("{error:?}") };
+    assert_eq!(problem.status, 404);
+}

@@ -5,12 +5,15 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use doudou_http_tests::cases::envelope::api::{ShopClient, ShopMock, ShopServer};
-use doudou_http_tests::cases::envelope::svc::{Added, Book, Shop, ShopError};
+use doudou_http_tests::cases::envelope::svc::{Added, Book, OrderError, Shop, ShopError};
 use doudou_http_tests::shop::Door;
 use doudou_rt::client::{Client, ClientError};
 use doudou_rt::layer::{self, Rate};
 use doudou_rt::registry::StaticList;
-use doudou_rt::{Download, Error, EventStream, Problem, Result, Server, Service, testing};
+use doudou_rt::{
+    Authenticate, Caller, Credentials, Download, Error, EventStream, Problem, ProblemType, Result,
+    Server, Service, testing,
+};
 use futures_util::stream;
 
 use super::{Raw, declared, with_json};
@@ -25,6 +28,12 @@ struct Books {
 fn book(id: u64) -> Book {
     Book { id, title: "Emma".into() }
 }
+
+fn shipped() -> OrderError {
+    OrderError::Shipped { status: "sent".into(), code: 7, parcel_ids: vec![1], note: None }
+}
+
+const SHIPPED: &str = r#"200 (409) {"code":2001,"msg":"the order is on its way","data":{"code":7,"note":null,"parcelIds":[1],"status":"sent"}}"#;
 
 impl Shop for Books {
     async fn get_book(&self, id: u64) -> Result<Book, ShopError> {
@@ -53,11 +62,21 @@ impl Shop for Books {
         Ok(if id == 1 { Added::Known } else { Added::New { location: format!("/books/{id}"), id } })
     }
 
+    async fn cancel(&self, id: u64) -> Result<Vec<Book>, OrderError> {
+        match id {
+            1 => Ok(vec![book(id)]),
+            2 => Err(shipped()),
+            _ => Err(OrderError::NotFound),
+        }
+    }
+
     async fn get_failure(&self, how: String) -> Result<u8> {
         match &*how {
             "panic" => panic!("a secret"),
             "endless" => std::future::pending().await,
             "coded" => Err(Problem::new(409).with_envelope_code(7).with_detail("late").into()),
+            "data" => Err(Problem::new(409).with_envelope_code(7).with("left", 1).into()),
+            "variant" => Err(shipped().to_problem().into()),
             "success" => Err(Problem::new(409).with_envelope_code(0).into()),
             _ => Err(Error::forbidden("not yours")),
         }
@@ -126,6 +145,9 @@ async fn results_and_errors_have_the_envelope_that_the_document_describes() {
         (remove(), "delete /books/{id}", r#"200 (401) {"code":4010,"msg":"请先登录","data":null}"#),
         (get("/failure?how=other"), failure, r#"403 {"code":403,"msg":"not yours","data":null}"#),
         (get("/failure?how=coded"), failure, r#"200 (409) {"code":7,"msg":"late","data":null}"#),
+        (get("/failure?how=data"), failure, r#"200 (409) {"code":7,"msg":"Conflict","data":{"left":1}}"#),
+        (get("/failure?how=variant"), failure, SHIPPED),
+        (server.raw("DELETE", "/orders/2"), "delete /orders/{id}", SHIPPED),
         (get("/failure?how=success"), failure, r#"200 (409) {"code":409,"#),
         (get("/failure?how=panic"), failure, r#"200 (500) {"code":500,"msg":"the service failed; its log has the cause","data":null}"#),
         (get("/failure?how=endless"), failure, r#"200 (504) {"code":504,"#),
@@ -134,6 +156,68 @@ async fn results_and_errors_have_the_envelope_that_the_document_describes() {
         let found = summary(&Raw::of(request).await.documented(document(), operation));
         assert!(found.starts_with(expected), "{found} instead of {expected}");
     }
+}
+
+/// Refuses everyone with a variant of another enum than the method's.
+struct Refusing(fn() -> OrderError);
+
+impl Authenticate for Refusing {
+    type Principal = ();
+
+    async fn authenticate(&self, _: Credentials<'_>, _: &Caller<'_>) -> Result<()> {
+        Err(self.0().to_problem().into())
+    }
+}
+
+#[tokio::test]
+async fn a_variant_keeps_its_code_and_data_in_an_authenticator() {
+    // The method's own enum has a `NotFound` too.
+    let not_found = r#"200 (404) {"code":404,"msg":"no such order","data":null}"#;
+    for (refusing, expected) in
+        [(Refusing(shipped), SHIPPED), (Refusing(|| OrderError::NotFound), not_found)]
+    {
+        let server = Running::start(ShopServer::new(Books::default(), refusing)).await;
+        let raw = Raw::of(server.raw("DELETE", "/books/1").bearer_auth("any")).await;
+        assert_eq!(summary(&raw.documented(document(), "delete /books/{id}")), expected);
+    }
+}
+
+#[tokio::test]
+async fn a_variant_keeps_its_code_and_data_in_a_layer() {
+    let refuse = |_: http::Response<_>| std::future::ready(shipped().to_problem().into_response());
+    let server = Server::new(service()).layer(axum::middleware::map_response(refuse));
+    let server = Running::with(server, &[]).await;
+    let raw = Raw::of(server.raw("GET", "/tip")).await.documented(document(), "get /tip");
+    assert_eq!(summary(&raw), SHIPPED);
+}
+
+#[test]
+fn the_code_of_a_variant_is_no_member_of_problem_details() {
+    let by_hand = Problem::new(404).with_code("NotFound").with_detail("no such book");
+    let problem = ShopError::NotFound.to_problem();
+    assert_eq!(serde_json::json!(problem), serde_json::json!(by_hand));
+    assert_eq!(problem, by_hand);
+    assert!(problem.headers().is_none() && problem.envelope_code().is_none());
+}
+
+#[tokio::test]
+async fn a_missing_route_is_no_variant() {
+    let server = start().await;
+    let client = ShopClient::new(&server.url()).unwrap();
+    assert_eq!(declared(client.cancel(9).await.unwrap_err()), OrderError::NotFound);
+    assert_eq!(declared(client.cancel(2).await.unwrap_err()), shipped());
+
+    let misplaced = ShopClient::new(&format!("{}/api", server.url())).unwrap();
+    let Err(ClientError::Problem(problem)) = misplaced.cancel(1).await else { panic!() };
+    assert_eq!(problem.status, 404);
+    assert_eq!(problem.envelope_code().unwrap(), 404);
+}
+
+#[tokio::test]
+async fn a_route_that_is_not_public_has_status_404() {
+    let server = start().await;
+    let raw = Raw::of(server.raw("GET", "/tip").header("x-doudou-public", "1")).await;
+    assert_eq!(summary(&raw), r#"404 {"code":404,"msg":"this route is not public","data":null}"#);
 }
 
 #[tokio::test]

@@ -11,6 +11,7 @@ mod meilisearch;
 mod omicron;
 mod realworld;
 mod registry;
+mod taken_names;
 mod telegram;
 
 use doudou_rt::client::{ClientError, reqwest};

@@ -57,6 +57,7 @@ fn document_client(file: PathBuf, client: &HttpClient) -> Result<Client> {
         file,
         only: Vec::new(),
         infer: false,
+        envelope: false,
         jackson: Vec::new(),
         name: None,
         out: Some(out),

@@ -39,7 +39,7 @@ pub(crate) enum Command {
     New(New),
     /// Add CRUD methods for a table to this service
     Crud(crud::Crud),
-    /// Add more operations of an OpenAPI document to a service from `doudou new --from`
+    /// Add operations of an OpenAPI document to this service
     Import(import::Import),
     /// Let a service of the workspace call another
     Link(Link),
@@ -194,6 +194,9 @@ pub(crate) struct Client {
     /// Infer what the document lacks: the types of a Spring service, and an envelope
     #[arg(long)]
     pub(crate) infer: bool,
+    /// Take results and errors out of the envelope of a doudou service
+    #[arg(long)]
+    pub(crate) envelope: bool,
     /// Jackson's settings in the server, which its document doesn't show
     #[arg(long, value_name = "SETTINGS", value_delimiter = ',')]
     pub(crate) jackson: Vec<import::Jackson>,

@@ -216,6 +216,10 @@ impl Tally {
         let (breaking, compatible): (Vec<Change>, Vec<Change>) =
             changes.into_iter().partition(|change| change.impact == Impact::Breaking);
         self.compatible += compatible.len();
+        let risky: Vec<_> = compatible.into_iter().filter(tooling::is_risky).collect();
+        for change in self.describe(&risky, source) {
+            output::line(format_args!("{change} [warning]"));
+        }
         self.name_wider_access(before, (new, source), &breaking)?;
         if let Some((old, new)) = before.1.zip(source) {
             self.compare_editions(old, new);

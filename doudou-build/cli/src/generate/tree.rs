@@ -8,6 +8,7 @@ use doudou_build::model::Service;
 use doudou_build::syntax::{ModuleId, Modules, Resolved, Sources, ident_text};
 use doudou_build::{Diagnostics, tooling};
 use doudou_link::tooling::paths;
+use regex::Regex;
 use syn::{Item, ItemTrait, ItemUse, UseTree, Visibility};
 
 use crate::outcome::{Result, failure};
@@ -79,15 +80,21 @@ impl Crates {
         })
     }
 
+    /// Returns the modules of all crates.
+    pub(crate) fn modules(&self) -> Vec<Scope> {
+        let mut all = Vec::new();
+        for (tree, modules) in self.trees.iter().enumerate() {
+            all.extend(modules.ids().map(|module| Scope { tree, module }));
+        }
+        all
+    }
+
     /// Returns all items outside of `#[cfg(test)]`.
     pub(crate) fn items(&self) -> Vec<(Scope, Rc<Item>)> {
         let mut all = Vec::new();
-        for (tree, modules) in self.trees.iter().enumerate() {
-            for module in modules.ids() {
-                all.extend(
-                    modules.items(module).iter().map(|item| (Scope { tree, module }, item.clone())),
-                );
-            }
+        for scope in self.modules() {
+            let items = self.trees[scope.tree].items(scope.module);
+            all.extend(items.iter().map(|item| (scope, item.clone())));
         }
         all
     }
@@ -235,7 +242,36 @@ impl Crates {
 
     /// Whether a module declares or imports a type or a module of this name.
     pub(crate) fn is_in_scope(&self, scope: Scope, name: &str) -> bool {
-        self.trees[scope.tree].names_in_scope(scope.module).any(|own| own == name)
+        let tree = &self.trees[scope.tree];
+        let is_module =
+            |item: &Rc<Item>| matches!(&**item, Item::Mod(child) if child.ident == name);
+        tree.names_in_scope(scope.module).any(|own| own == name)
+            || tree.items(scope.module).iter().any(is_module)
+    }
+
+    /// Whether a module imports all names of a child of the crate's root, as with
+    /// `use crate::types::*`.
+    pub(crate) fn has_glob_of(&self, scope: Scope, module: &str) -> bool {
+        let is_root = |first: &String| {
+            ["crate", "self", "super"].contains(&first.as_str()) || self.libraries.contains(first)
+        };
+        self.imports(scope, |_| true).iter().any(|path| match &path[..] {
+            [child, glob] => child == module && glob == GLOB,
+            [first, child, glob] => is_root(first) && child == module && glob == GLOB,
+            _ => false,
+        })
+    }
+
+    /// Whether a module can get a child of this name without a collision.
+    pub(crate) fn can_declare_module(&self, scope: Scope, name: &str) -> bool {
+        // The child would hide a crate, or a name that a glob imports.
+        let starts_path = Regex::new(&format!(r"[^\w:]{}::", regex::escape(name)))
+            .is_ok_and(|start| start.is_match(self.text(scope)));
+        let file = self.child_file(scope, name);
+        // clippy refuses a module with the name of its parent.
+        let is_parent = file.parent().is_some_and(|folder| folder.ends_with(name));
+        let has_file = file.exists() || file.with_extension("").join("mod.rs").exists();
+        !(starts_path || is_parent || has_file || self.is_in_scope(scope, name))
     }
 
     pub(crate) fn file(&self, scope: Scope) -> PathBuf {

@@ -69,8 +69,8 @@ fn shape(api: &Api, id: usize, depth: usize) -> String {
         };
         format!("{wire:?} {place:?} {required} {} ({base})", ty.nullable)
     };
-    let variant = |Variant { name, wire, fields, .. }: &Variant| {
-        format!("{name} {wire:?} ({})", fields.iter().map(field).collect::<String>())
+    let variant = |Variant { name, wire, fields, code, .. }: &Variant| {
+        format!("{name} {wire:?} {code:?} ({})", fields.iter().map(field).collect::<String>())
     };
     let variants: BTreeSet<_> = api.types[id].variants.iter().map(variant).collect();
     format!("{:?} {}", api.types[id].kind, variants.into_iter().collect::<String>())
@@ -101,7 +101,8 @@ fn move_descriptions(api: &mut Api, group: &[(usize, usize)]) {
     let shared = group[0].1;
     for (position, variant) in api.types[shared].variants.clone().iter().enumerate() {
         let own = |id: usize| {
-            api.types[id].variants.iter().find(|candidate| candidate.wire == variant.wire)
+            let mut candidates = api.types[id].variants.iter();
+            candidates.find(|other| other.wire == variant.wire && other.code == variant.code)
         };
         let texts = group.iter().filter_map(|(index, id)| Some((*index, &own(*id)?.docs)));
         if texts.clone().any(|(_, text)| *text != variant.docs) {

@@ -9,7 +9,8 @@ use doudou_ddl::parse::IMPORT_JACKSON;
 use serde_json::{Value, json};
 
 use super::document::members;
-use super::model::{Envelope, JACKSON, Notes};
+use super::envelope::Envelope;
+use super::model::{JACKSON, Notes};
 use super::schemas::{self, Role, remove};
 use crate::arguments::import::Jackson;
 use crate::outcome::{Result, failure};

@@ -21,6 +21,7 @@
 //! - The body of a rejection: `#[errors]` for the most common one, and `#[from_problem]` on the
 //!   variants with another.
 //! - A code, a message and data around most results, in a document of Spring or Go: `#[envelope]`.
+//! - `x-envelope`, in a document of doudou: `#[envelope]`, and error enums with its codes.
 //! - 422 responses, and no 400: `#[invalid(422)]`.
 //! - Bounds, lengths, patterns, `uniqueItems`, `email`, `uri`: garde rules.
 //! - `date-time`, `date`, `uuid`, `byte`, `ip`, `ipv4`, `ipv6`: types of chrono, uuid, doudou and
@@ -66,6 +67,7 @@ mod client;
 mod client_forms;
 mod client_methods;
 mod document;
+mod envelope;
 mod errors;
 mod habits;
 mod jackson;
@@ -93,8 +95,9 @@ use crate::arguments::import::Jackson;
 use crate::outcome::{Result, failure};
 pub(crate) use add::add;
 pub(crate) use client::client;
+use envelope::Envelope;
 use habits::Author;
-use model::{Api, Envelope, Notes, Target};
+use model::{Api, Notes, Target};
 use names::Taken;
 pub(crate) use project::{Database, Project, project};
 use usage::Usage;
@@ -125,6 +128,8 @@ const REGEX: &str = r#"regex = "1""#;
 const NOT_INFERRED: &str = "`--infer` would correct the types of a Spring service, and take results \
     out of their envelope";
 
+const NOT_OPENED: &str = "`--envelope` would take results out of their envelope";
+
 const LARGER_ENVELOPE: &str = "results keep their envelope as a struct, because `#[envelope]` has only \
     a code without an `enum`, a message and data";
 
@@ -137,6 +142,14 @@ struct Options<'a> {
     /// Whether to correct Spring's types and to declare an envelope. A client is generated again
     /// and again, and must keep its types unless it asks.
     infers: bool,
+    /// Whether to declare the envelope that a document of doudou states. A client must ask for that too.
+    opens_envelope: bool,
+}
+
+impl<'a> Options<'a> {
+    fn for_service(only: &'a [String], jackson: &'a [Jackson]) -> Self {
+        Self { target: Target::Service, only, jackson, infers: true, opens_envelope: true }
+    }
 }
 
 /// A corrected document.
@@ -163,9 +176,17 @@ fn load(path: &Path, options: &Options<'_>) -> Result<Loaded> {
     } else if envelope.is_none() && read::has_larger_envelope(&document, author) {
         notes.add("all operations", LARGER_ENVELOPE);
     }
-    if let Some(envelope) = &mut envelope {
-        envelope.omits_data = options.jackson.contains(&Jackson::NonNull);
+    if let Some(envelope) = &mut envelope
+        && options.jackson.contains(&Jackson::NonNull)
+    {
+        envelope.no_data = Some("absent");
     }
+    let stated = read::stated(&document);
+    if stated.is_some() && !options.opens_envelope {
+        crate::output::note(NOT_OPENED);
+    }
+
+    // Only a guessed envelope needs corrections.
     let corrector = Corrector { author, is_spring, envelope: envelope.as_ref(), options };
     // Jackson writes a schema differently if any response has it, even one of a later import.
     let mut whole = None;
@@ -176,6 +197,9 @@ fn load(path: &Path, options: &Options<'_>) -> Result<Loaded> {
     corrector.correct(&mut document, &mut notes)?;
     if let Some(components) = whole.as_mut().and_then(|whole| whole.get_mut("components")) {
         document["components"] = components.take();
+    }
+    if options.opens_envelope {
+        envelope = stated.or(envelope);
     }
     Ok(Loaded { document, corrections: notes, envelope })
 }
@@ -221,7 +245,7 @@ fn import(
     overlap::keep_values(&mut api);
     let used = Usage::of(&api).used;
     names::assign(&mut api, &used, taken);
-    errors::merge(&mut api, &taken.types);
+    errors::merge(&mut api, &(&taken.types | &taken.reserved));
     usage::add_boxes(&mut api.types);
     let product = if target == Target::Service { "svc.openapi.json" } else { "svc.rs" };
     let verified = verify::verify(&mut api, builder, product)?;

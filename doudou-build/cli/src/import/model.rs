@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use super::envelope::Envelope;
+
 pub(super) const ANY: &str = "serde_json::Value";
 pub(super) const STRING: &str = "String";
 pub(super) const UPLOAD: &str = "doudou_rt::Upload";
@@ -20,6 +22,10 @@ pub(super) const FORM: &str = "application/x-www-form-urlencoded";
 pub(super) const MULTIPART: &str = "multipart/form-data";
 pub(super) const BYTES: &str = "bytes::Bytes";
 pub(super) const DOWNLOAD: &str = "doudou_rt::Download";
+
+/// The principal that the import declares in `src/auth.rs`, and its path.
+pub(super) const PRINCIPAL: &str = "Principal";
+pub(super) const PRINCIPAL_PATH: &str = "crate::auth::Principal";
 
 /// Number of query parameters or form fields from which a method takes them as one struct.
 pub(super) const GROUP_FROM: usize = 4;
@@ -43,6 +49,7 @@ pub(super) struct Api {
     pub(super) envelope: Option<Envelope>,
     /// Whether an optional field that may be `null` is always written.
     pub(super) writes_null: bool,
+    pub(super) spelling: Spelling,
     pub(super) notes: Notes,
     /// The number of places among the notes at which the document itself was changed.
     pub(super) corrections: usize,
@@ -53,43 +60,35 @@ impl Api {
     pub(super) fn rejects_with_422(&self) -> bool {
         let errors = self.methods.iter().filter_map(|method| method.error);
         let variants = errors.flat_map(|id| &self.types[id].variants);
+        // A variant with a code is a business error, and says nothing of rejections.
+        let variants = variants.filter(|variant| variant.code.is_none());
         let declares = |status: &str| variants.clone().any(|variant| variant.wire == status);
         declares("422") && !declares("400")
     }
+
+    /// Returns the status of `#[invalid]`, if the trait needs that attribute.
+    pub(super) fn invalid_status(&self) -> Option<u64> {
+        let declared = self.envelope.as_ref().and_then(|envelope| envelope.invalid_status);
+        if declared.is_none() && self.rejects_with_422() { Some(422) } else { declared }
+    }
 }
 
-/// The JSON object around the results and errors of an API.
-#[derive(Clone)]
-pub(super) struct Envelope {
-    pub(super) keys: EnvelopeKeys,
-    pub(super) success_code: Value,
-    pub(super) success_message: String,
-    pub(super) sends_errors_as_ok: bool,
-    /// Whether an answer without data lacks that key.
-    pub(super) omits_data: bool,
+/// The way in which the written code names what it doesn't declare. A project that wasn't imported
+/// may need another one.
+pub(super) struct Spelling {
+    /// Whether the generator sends a parameter's name in snake case, so that it needn't be stated.
+    pub(super) is_snake: bool,
+    /// `Result` and `Context` of doudou-rt, or their paths.
+    pub(super) result: &'static str,
+    pub(super) context: &'static str,
+    /// The type of an authenticated caller. Without one, methods take no context.
+    pub(super) principal: Option<String>,
 }
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct EnvelopeKeys {
-    pub(super) code: String,
-    pub(super) message: String,
-    pub(super) data: String,
-}
-
-impl Envelope {
-    /// Returns the trait's attribute, without `#[…]`.
-    pub(super) fn attribute(&self) -> String {
-        let Self { keys: EnvelopeKeys { code, message, data }, success_message, .. } = self;
-        let success_code = match &self.success_code {
-            Value::String(text) => format!("{text:?}"),
-            number => number.to_string(),
-        };
-        let status = if self.sends_errors_as_ok { ",\n    error_status = 200" } else { "" };
-        let no_data = if self.omits_data { ",\n    no_data = \"absent\"" } else { "" };
-        format!(
-            "envelope(\n    keys(code = {code:?}, message = {message:?}, data = {data:?}),\n    \
-             success(code = {success_code}, message = {success_message:?}){status}{no_data}\n)"
-        )
+impl Default for Spelling {
+    fn default() -> Self {
+        let principal = Some(PRINCIPAL.to_owned());
+        Self { is_snake: true, result: "Result", context: "Context", principal }
     }
 }
 
@@ -323,6 +322,8 @@ pub(super) struct Variant {
     pub(super) fields: Vec<Field>,
     /// Whether the runtime's own errors with this status get this variant's body.
     pub(super) from_problem: bool,
+    /// The code of an error in an envelope.
+    pub(super) code: Option<Value>,
 }
 
 impl Variant {

@@ -6,7 +6,7 @@ use std::collections::{BTreeSet, HashMap};
 use doudou_build::syntax::escape;
 use heck::{ToSnakeCase, ToUpperCamelCase};
 
-use super::model::{Api, Field, Kind};
+use super::model::{Api, Field, Kind, Target};
 
 /// Names of the prelude and of the items that the written code imports or declares.
 #[rustfmt::skip]
@@ -104,7 +104,10 @@ fn name_fields(fields: &mut [Field], reserved: &[&str]) {
 #[derive(Default)]
 pub(super) struct Taken {
     pub(super) methods: Vec<String>,
+    /// The types of earlier imports. A schema with such a name is that type.
     pub(super) types: BTreeSet<String>,
+    /// The names that mean something else where the new types are in scope.
+    pub(super) reserved: BTreeSet<String>,
 }
 
 /// Gives the methods and the `used` types, with all their members, their final names.
@@ -122,6 +125,7 @@ pub(super) fn assign(api: &mut Api, used: &BTreeSet<usize>, taken: &Taken) {
     for suffix in ["", "Client", "Server", "Mock", "ErrorResponse"] {
         scope.take(&format!("{}{suffix}", api.name), None);
     }
+    scope.0.extend(taken.reserved.iter().map(|name| (name.clone(), 1)));
     let reserved: BTreeSet<String> = scope.0.keys().cloned().collect();
     scope.0.extend(taken.types.iter().map(|name| (name.clone(), 1)));
     let mut reused = BTreeSet::new();
@@ -145,6 +149,10 @@ pub(super) fn assign(api: &mut Api, used: &BTreeSet<usize>, taken: &Taken) {
         let ty = &mut api.types[*id];
         // In garde's derive, `Self::Context` would be ambiguous.
         let mut own = Scope::with(&["Self", "Context"]);
+        if ty.kind == Kind::Errors && api.target == Target::Service {
+            // The variant for any other error.
+            own.take("Internal", None);
+        }
         for variant in &mut ty.variants {
             let name = with_letter(pascal(&variant.name), "V");
             variant.name = own.take(&name, Some(format!("{name}Value")));

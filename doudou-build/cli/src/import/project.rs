@@ -70,8 +70,7 @@ pub(crate) fn project(
     database: Option<&Database<'_>>,
 ) -> Result<Project> {
     let New { only, jackson, .. } = arguments;
-    let loaded =
-        super::load(path, &Options { target: Target::Service, only, jackson, infers: true })?;
+    let loaded = super::load(path, &Options::for_service(only, jackson))?;
     let document = &loaded.document;
     let version = openapi_version(document);
     let builder = doudou_build::configure().openapi_version(version);

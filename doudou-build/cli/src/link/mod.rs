@@ -29,7 +29,8 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
     }
     enter_build_environment(Some(caller))?;
     let services = Declared::read(callee.folder(), arguments.service.as_deref())?;
-    let service = &Declared::only(&services)?.model.name;
+    let model = &Declared::only(&services)?.model;
+    let service = &model.name;
 
     // All edits are prepared before the first is saved.
     let name = client::name(callee);
@@ -67,6 +68,7 @@ pub(crate) fn link(arguments: &Link) -> Result<Outcome> {
         ["jobs", "logins", "quotas", "topics"].into_iter().any(|name| caller.has_feature(name));
     let client = Callee {
         client: format!("{library}::{service}Client"),
+        discover: doudou_build::tooling::client_function(model, "discover"),
         field: identifier(&service.to_snake_case()),
         runtime: source.as_ref().map_or_else(|| "doudou_rt".to_owned(), OtherPackage::runtime),
         outbox: has_jobs.then(|| format!("{}.{}", caller.name, service.to_snake_case())),
@@ -104,7 +106,8 @@ fn find<'a>(workspace: &'a Workspace, name: &str) -> Result<&'a Package> {
     })
 }
 
-fn explain(caller: &Package, Callee { client, field, runtime, .. }: &Callee, wiring: &Wiring) {
+fn explain(caller: &Package, callee: &Callee, wiring: &Wiring) {
+    let Callee { client, discover, field, runtime, .. } = callee;
     let caller = &caller.name;
     let mock = format!("{client}Mock::new()");
     output::line(match wiring {
@@ -119,7 +122,7 @@ fn explain(caller: &Package, Callee { client, field, runtime, .. }: &Callee, wir
              pub {field}: {client},\n\n    \
              // In `main`. All clients share one registry:\n    \
              let registry = {runtime}::registry::Registry::new();\n    \
-             let {field} = {client}::discover(registry.clone())?;\n    \
+             let {field} = {client}::{discover}(registry.clone())?;\n    \
              let server = Server::new(…).registry(registry);\n\n    \
              // In tests:\n    \
              let {field} = {mock}.into();"

@@ -26,6 +26,8 @@ use crate::project::{Declared, Package};
 pub(super) struct Callee {
     /// The path of its type.
     pub(super) client: String,
+    /// The name of the function that creates it for a registry.
+    pub(super) discover: String,
     /// The name of its field.
     pub(super) field: String,
     /// The caller's name for doudou-rt.
@@ -260,10 +262,10 @@ fn discover(
         }
         _ => return None,
     };
-    let Callee { client, field, .. } = callee;
+    let Callee { client, discover, field, .. } = callee;
     let can_fail = tokens::mentions(function.sig.output.to_token_stream(), "Result");
     let check = if can_fail { "?" } else { ".expect(\"can't create the HTTP client\")" };
-    let value = format!("{client}::discover({registry}.clone()){check}");
+    let value = format!("{client}::{discover}({registry}.clone()){check}");
     let is_taken = tokens::mentions(function.to_token_stream(), field) || *field == registry;
     if let Some(pair) = callee.with_outbox(&value) {
         let variable = if is_taken { format!("{field}_client") } else { field.clone() };

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use doudou_build::tooling::OtherPackage;
+use doudou_ddl::parse::bindings;
 use regex::Regex;
 
 /// Returns the arguments of `doudou_ddl::compile` in a package's build script.
@@ -16,4 +17,23 @@ pub(crate) fn domains(package: &Path) -> Vec<PathBuf> {
     let call =
         Regex::new(r#"doudou_ddl\s*::\s*compile\s*\(\s*"([^"]*)""#).expect("the pattern is valid");
     call.captures_iter(&code).map(|found| found[1].into()).collect()
+}
+
+/// Returns the file or folder that an argument of `doudou_ddl::compile` means.
+pub(crate) fn domain_path(package: &Path, given: &Path) -> PathBuf {
+    let in_src = package.join("src").join(given);
+    let is_in_src = in_src.exists() || in_src.with_extension("rs").exists();
+    if is_in_src { in_src } else { package.join(given) }
+}
+
+/// Returns the names of the modules that the ORM generates for a package's tables. The build
+/// reports a domain that can't be read.
+pub(crate) fn table_modules(package: &Path) -> Vec<String> {
+    let mut modules = Vec::new();
+    for given in domains(package) {
+        if let Ok(parsed) = bindings::read(&domain_path(package, &given)) {
+            modules.extend(parsed.tables.into_iter().map(|table| table.module));
+        }
+    }
+    modules
 }

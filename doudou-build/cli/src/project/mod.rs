@@ -12,7 +12,7 @@ mod source;
 mod workspace;
 
 pub(crate) use declarations::{declaring_package, has_service};
-pub(crate) use domain::domains;
+pub(crate) use domain::{domain_path, domains, table_modules};
 pub(crate) use journal::Journal;
 pub(crate) use proto::ProtoFile;
 pub(crate) use revision::Revision;

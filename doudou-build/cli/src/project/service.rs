@@ -29,6 +29,8 @@ pub(crate) struct Declared {
     pub(crate) proto: Option<ProtoFile>,
     /// Whether build.rs generates its server.
     pub(crate) has_server: bool,
+    /// Whether its parameters are sent in snake case.
+    pub(crate) is_snake: bool,
     builder: Builder,
     file: String,
 }
@@ -58,8 +60,9 @@ impl Declared {
                 Err(Error::Service(diagnostics)) => *diagnostics,
                 Err(error) => return Err(failure!("{error}")),
             };
-            let warnings = diagnostics.iter().filter(|found| found.severity == Severity::Warning);
-            warnings.for_each(|warning| output::diagnostic(diagnostics.render(warning)));
+            for warning in diagnostics.warnings_by_cause() {
+                output::diagnostic(diagnostics.render(&warning));
+            }
             if diagnostics.has_errors() { Err(report(&diagnostics)) } else { Ok(()) }
         })
     }
@@ -109,6 +112,7 @@ impl Declared {
                     .map(|path| root.join(path)),
                 proto,
                 has_server,
+                is_snake: doudou_build::tooling::case(&builder) == doudou_build::Case::Snake,
                 builder,
                 file,
             });

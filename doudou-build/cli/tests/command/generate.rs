@@ -67,8 +67,36 @@ fn the_findings_of_a_build_are_reported() {
     );
     let output = folder.run(0, "doudou generate --check");
     assert!(output.contains("`:id`") && output.contains("swapped"), "{output}");
-    folder.write("src/svc.rs", &service.replace("get_sum", "new"));
-    assert!(folder.run(2, "doudou generate").contains("already has a function named `new`"));
+}
+
+#[test]
+fn one_cause_gets_one_warning_and_a_macro_can_be_declared_harmless() {
+    let folder = shop();
+    let mut service = "#[doudou_rt::service]
+        pub trait Shop { async fn get_all(&self) -> doudou_rt::Result<T7>; }
+        pub type T0 = u8;\n"
+        .to_owned();
+    for number in 1..=7 {
+        let other = if number == 7 { "#[other] #[response(A)]" } else { "" };
+        service += &format!(
+            "#[typeshare::typeshare] {other} #[derive(serde::Serialize, serde::Deserialize)] \
+             pub struct T{number} {{ pub a: T{} }}\n",
+            number - 1
+        );
+    }
+    folder.write("src/svc.rs", &service);
+    let output = folder.run(0, "doudou generate");
+    assert_eq!(output.matches("the effect of `typeshare`").count(), 1, "{output}");
+    let places =
+        "(7 places; also src/svc.rs:5:3, src/svc.rs:6:3, src/svc.rs:7:3, src/svc.rs:8:3, …)";
+    assert_has(&output, &[places, r#"add `.harmless_macro("typeshare")` in build.rs"#]);
+
+    let harmless =
+        r#"configure().harmless_macro("typeshare::typeshare").harmless_macro("response")"#;
+    folder.replace("build.rs", "configure()", harmless);
+    let output = folder.run(0, "doudou generate");
+    assert_eq!(output.matches("warning:").count(), 1, "{output}");
+    assert_has(&output, &["the effect of `other`"]);
 }
 
 #[test]

@@ -276,6 +276,44 @@ fn a_failed_addition_changes_no_file() {
     folder.expect(2, "doudou import ../api.yaml --only 订单接口", &["no file was changed"]);
     assert_eq!(folder.run(0, "cat Cargo.toml IMPORT.md $(find src -type f | sort)"), before);
 
-    folder.run(0, "rm src/original.json");
-    folder.expect(2, "doudou import ../api.yaml", &["layout of an imported service"]);
+    folder.replace("src/shop.rs", "for App", "for Other");
+    folder.expect(2, "doudou import ../api.yaml", &["no `impl Shop for App`"]);
+}
+
+const PETS: &str = "openapi: 3.1.0
+info: {title: Pets, version: '1'}
+paths:
+  /pet:
+    get: &operation
+      tags: [pet]
+      security: [{token: []}]
+      responses:
+        '200': {description: '', content: {application/json: {schema: {$ref: '#/components/schemas/Pet'}}}}
+    delete: {<<: *operation, operationId: remove}
+components:
+  securitySchemes: {token: {type: http, scheme: bearer}}
+  schemas: {Pet: {type: object, properties: {nick: {type: string}}}}
+";
+
+#[test]
+fn an_addition_respects_the_modules_and_types_of_any_project() {
+    let folder = crate::support::Folder::project("shop");
+    folder.write("pets.yaml", PETS);
+    folder.replace("src/lib.rs", "pub mod svc;", "pub mod auth;\npub mod svc;\npub mod types;");
+    folder.write("src/auth/mod.rs", "pub fn hash() {}\n");
+    folder.write("src/types.rs", "pub struct Pet {\n    pub secret: String,\n}\n");
+    folder.replace(
+        "src/shop.rs",
+        "use doudou_rt",
+        "mod pet {}\n\nuse other_types::*;\nuse doudou_rt",
+    );
+
+    folder.expect(0, "doudou import pets.yaml --only get_pet", &["implement `Authenticate`"]);
+    assert!(!folder.has("src/auth.rs"));
+    let handlers = ["mod pet2;", "use crate::types::*;", "get_pet(&self) -> Result<PetModel>"];
+    assert_code(&folder, "src/shop.rs", &handlers);
+
+    folder.run(0, "doudou import pets.yaml");
+    assert_code(&folder, "src/svc.rs", &["remove(&self) -> Result<PetModel>"]);
+    assert_eq!(folder.run(0, "ls src/types"), "pet2.rs\n");
 }

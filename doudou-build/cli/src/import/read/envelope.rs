@@ -1,4 +1,5 @@
-//! Recognises an envelope such as `{code, msg, data}`, and takes results out of it.
+//! Guesses the envelope of a Spring or Go service, such as `{code, msg, data}`, and takes results out
+//! of it.
 
 use serde_json::{Value, json};
 
@@ -6,8 +7,9 @@ use super::merged::{Merged, Merger};
 use super::operations::Operation;
 use super::{Reader, VERBS};
 use crate::import::document::{members, resolve, text};
+use crate::import::envelope::{Envelope, EnvelopeKeys};
 use crate::import::habits::Author;
-use crate::import::model::{Envelope, EnvelopeKeys, Method, Type, most_frequent};
+use crate::import::model::{Method, Type, most_frequent};
 use crate::import::schemas::{self, Role, allow_null, is_json};
 
 /// The usual keys, in lower case and without underscores.
@@ -33,7 +35,7 @@ pub(in crate::import) fn recognise(document: &Value, author: Author) -> Option<E
     }
     let sample = results.iter().find(has_keys)?;
     let code = merger.of(&sample["properties"][&keys.code]);
-    let message = merger.of(&sample["properties"][&keys.message]);
+    let message = merger.of(&sample["properties"][keys.message.as_ref()?]);
     // Any of the listed values may mean success.
     if code.has("enum") {
         return None;
@@ -49,11 +51,9 @@ pub(in crate::import) fn recognise(document: &Value, author: Author) -> Option<E
     };
     let success_message = example.and(message["example"].as_str());
     Some(Envelope {
-        success_code,
-        success_message: success_message.unwrap_or("success").to_owned(),
+        success_message: Some(success_message.unwrap_or("success").to_owned()),
         sends_errors_as_ok: !errors.iter().any(|body| has_keys(&body)),
-        omits_data: false,
-        keys,
+        ..Envelope::new(keys, success_code)
     })
 }
 
@@ -126,7 +126,8 @@ fn json_body(document: &Value, response: &Value, merger: &mut Merger<'_>) -> Opt
 fn has_only(body: &Merged, keys: &EnvelopeKeys) -> bool {
     let has = |key: &String| body["properties"].get(key).is_some();
     let count = members(&body["properties"]).count();
-    has(&keys.code) && has(&keys.message) && count == 2 + usize::from(has(&keys.data))
+    let has_message = keys.message.as_ref().is_some_and(has);
+    has(&keys.code) && has_message && count == 2 + usize::from(has(&keys.data))
 }
 
 /// Returns the keys of an object that has a code, a message and data.
@@ -136,15 +137,16 @@ fn keys_of(body: &Merged) -> Option<EnvelopeKeys> {
         let is_usual = |key: &&String| usual.contains(&&*key.to_lowercase().replace('_', ""));
         properties.keys().find(is_usual).cloned()
     };
-    Some(EnvelopeKeys { code: find(CODES)?, message: find(MESSAGES)?, data: find(DATA)? })
+    Some(EnvelopeKeys { code: find(CODES)?, message: Some(find(MESSAGES)?), data: find(DATA)? })
 }
 
 impl<'a> Reader<'a> {
     /// Sets the result of a method, if it has the API's envelope. Otherwise exempts the method, and
     /// returns `false`.
     pub(super) fn unwrap_result(&mut self, operation: &Operation<'a>, method: &mut Method) -> bool {
-        if self.api.envelope.is_none() {
-            return false;
+        let Some(envelope) = &self.api.envelope else { return false };
+        if envelope.is_stated {
+            return self.read_stated_answers(operation, method);
         }
         let Some((status, data)) = self.enveloped_data(operation) else {
             method.attributes.push("envelope(false)".to_owned());

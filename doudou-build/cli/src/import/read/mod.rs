@@ -12,6 +12,7 @@ mod pattern;
 mod responses;
 mod scalars;
 mod security;
+mod stated_envelope;
 mod types;
 mod unions;
 
@@ -21,16 +22,20 @@ use serde_json::Value;
 
 use super::Loaded;
 use super::document::{resolve, text};
-use super::model::{Api, Definition, Target, WRITES_NULL};
+use super::model::{Api, Definition, Spelling, Target, WRITES_NULL};
 use super::names::pascal;
 use direction::OneWay;
 pub(super) use envelope::{allow_null_data, has_larger_envelope, recognise};
 use merged::{Merged, Merger};
 pub(super) use operations::{VERBS, method_name};
+pub(super) use stated_envelope::stated;
 
 /// Returns the API of a document. `name` is the name of the trait.
 pub(super) fn api(loaded: &Loaded, name: &str, target: Target) -> Api {
     let Loaded { document, corrections, envelope } = loaded;
+    let stated = envelope.as_ref().filter(|envelope| envelope.is_stated);
+    let opened = stated.map(|envelope| stated_envelope::open(document, envelope));
+    let document = opened.as_ref().unwrap_or(document);
     let info = &document["info"];
     let mut reader = Reader {
         document,
@@ -47,6 +52,7 @@ pub(super) fn api(loaded: &Loaded, name: &str, target: Target) -> Api {
             error_format: None,
             envelope: envelope.clone(),
             writes_null: document[WRITES_NULL] == true,
+            spelling: Spelling::default(),
             corrections: corrections.count(),
             notes: corrections.clone(),
         },

@@ -84,7 +84,7 @@ impl<'a> Reader<'a> {
             }
         }
         variants.extend(self.other_success(&variants));
-        self.result(variants, method, &site.part("Reply"));
+        self.result(variants, method, operation);
         if !errors.is_empty() {
             let variants = errors
                 .iter()
@@ -112,17 +112,20 @@ impl<'a> Reader<'a> {
                 Field::new("status", Place::Whole("status".into()), Type::plain("u16")),
                 Field::new("body", body, Type::plain(BYTES)),
             ],
-            from_problem: false,
+            ..Variant::default()
         })
     }
 
-    fn result(&mut self, variants: Vec<Variant>, method: &mut Method, site: &Site) {
+    fn result(&mut self, variants: Vec<Variant>, method: &mut Method, operation: &Operation<'a>) {
+        let site = &operation.site.part("Reply");
+        // In an envelope, even `()` has a body.
+        let status_of_nothing = if operation.is_opened() { "200" } else { "204" };
         let mut kind = Kind::Replies;
         if let [Variant { wire, fields, .. }] = &variants[..]
             && !wire.ends_with('X')
         {
             let is_default = if fields.is_empty() {
-                wire == "204"
+                wire == status_of_nothing
             } else {
                 wire == "200" && fields.iter().any(Field::is_body)
             };
@@ -203,7 +206,7 @@ impl<'a> Reader<'a> {
             wire: status.to_owned(),
             docs: text(&node["description"]).to_owned(),
             fields,
-            from_problem: false,
+            ..Variant::default()
         }
     }
 

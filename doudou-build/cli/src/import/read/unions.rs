@@ -309,7 +309,7 @@ impl Reader<'_> {
             wire: value.to_owned(),
             docs: docs.to_owned(),
             fields,
-            from_problem: false,
+            ..Variant::default()
         }
     }
 

@@ -155,7 +155,8 @@ impl Writer<'_> {
         match &field.place {
             Place::Whole(attribute) => written.attributes.push(attribute.clone()),
             Place::Text(place, separator) => {
-                written.attributes.extend(location(field, place, *separator));
+                let is_snake = self.api.spelling.is_snake;
+                written.attributes.extend(location(field, place, *separator, is_snake));
             }
             Place::Part => written.attributes.push(format!("form({:?}, multipart)", field.wire)),
             Place::Flattened => {
@@ -283,11 +284,11 @@ fn with_format(format: &str, field: &Field, wrapper: &str) -> String {
 }
 
 /// Returns the attribute of a value that is sent as text. It omits a name that the generator derives.
-fn location(field: &Field, place: &str, separator: Option<char>) -> Option<String> {
+fn location(field: &Field, place: &str, separator: Option<char>, is_snake: bool) -> Option<String> {
     let name = renamed(field, "");
     let is_derived = field.wire == name
         && name.split('_').all(|word| !word.is_empty())
-        && (place != "header" || !name.contains('_'));
+        && (is_snake && place != "header" || !name.contains('_'));
     let mut arguments: Vec<_> =
         (!is_derived).then(|| format!("{:?}", field.wire)).into_iter().collect();
     arguments.extend(separator.map(|separator| format!("separator = \"{separator}\"")));

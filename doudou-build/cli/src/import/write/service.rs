@@ -3,7 +3,7 @@
 use super::fields::Written;
 use super::{GeneratedFile, Part, Writer, with_declarations};
 use crate::import::client_forms::is_grouped;
-use crate::import::model::{Field, Method, most_frequent};
+use crate::import::model::{Field, Method, PRINCIPAL, PRINCIPAL_PATH, Spelling, most_frequent};
 use crate::import::modules::Modules;
 
 /// The path that imports all declared types.
@@ -82,8 +82,8 @@ impl Writer<'_> {
         if let Some(id) = api.error_format {
             source.attribute(0, &format!("errors({})", api.types[id].name));
         }
-        if self.is_service() && api.rejects_with_422() {
-            source.attribute(0, "invalid(422)");
+        if let Some(status) = api.invalid_status().filter(|_| self.is_service()) {
+            source.attribute(0, &format!("invalid({status})"));
         }
     }
 
@@ -216,7 +216,7 @@ impl Writer<'_> {
     fn stub_parameters<'m>(&self, method: &'m Method) -> StubParameters<'m> {
         let mut parameters = StubParameters::default();
         if let Some(ty) = self.context_type(method) {
-            parameters.push("context", ty);
+            parameters.push("context", &ty);
         }
         for parameter in &method.parameters {
             parameters.push(&parameter.name, &self.parameter(parameter).ty);
@@ -237,8 +237,10 @@ impl Writer<'_> {
             ("BTreeMap<", "std::collections::BTreeMap"),
             ("Context<", "doudou_rt::Context"),
             ("Result<", "doudou_rt::Result"),
-            ("Context<", "crate::auth::Principal"),
         ];
+        if self.api.spelling.principal.as_deref() == Some(PRINCIPAL) {
+            imports.push(("Principal>", PRINCIPAL_PATH));
+        }
         if !self.usage.used.is_empty() {
             // Any function may name one of the types.
             imports.push(("fn", ALL_TYPES));
@@ -267,12 +269,18 @@ impl Writer<'_> {
 
     /// Returns the type of the parameter `context`, which gives a secured method of a service its
     /// caller. Other methods have no such parameter.
-    fn context_type(&self, method: &Method) -> Option<&'static str> {
+    fn context_type(&self, method: &Method) -> Option<String> {
         if !self.is_service() {
             return None;
         }
+        let Spelling { context, principal, .. } = &self.api.spelling;
+        let principal = principal.as_ref()?;
         let allows_anonymous = method.security.first()? == "none";
-        Some(if allows_anonymous { "Context<Option<Principal>>" } else { "Context<Principal>" })
+        Some(if allows_anonymous {
+            format!("{context}<Option<{principal}>>")
+        } else {
+            format!("{context}<{principal}>")
+        })
     }
 
     /// Returns a method's `Result` type. It names an error type only if the method declares one.
@@ -281,9 +289,10 @@ impl Writer<'_> {
             Some(output) => self.rust(output),
             None => "()".to_owned(),
         };
+        let result = self.api.spelling.result;
         match method.error {
-            Some(id) => format!("Result<{output}, {}>", self.api.types[id].name),
-            None => format!("Result<{output}>"),
+            Some(id) => format!("{result}<{output}, {}>", self.api.types[id].name),
+            None => format!("{result}<{output}>"),
         }
     }
 }

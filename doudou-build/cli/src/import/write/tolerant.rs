@@ -26,6 +26,10 @@ impl Writer<'_> {
         owner: Option<usize>,
         wrapper: &str,
     ) -> Option<String> {
+        // serde doesn't read the fields of an error.
+        if owner.is_some_and(|id| self.api.types[id].kind == Kind::Errors) {
+            return None;
+        }
         let described =
             containers(&field.ty).filter(|_| self.is_tolerant && field.place == Place::Json)?;
         let described = match wrapper {

@@ -6,6 +6,7 @@ use heck::ToSnakeCase;
 
 use super::fields::{Written, attribute, renamed};
 use super::{GeneratedFile, Part, Writer, mentions, tolerant, with_declarations};
+use crate::import::envelope::code_literal;
 use crate::import::model::{BYTES, Definition, Field, Kind, Variant};
 use crate::import::modules::Modules;
 
@@ -263,8 +264,14 @@ fn needs_rename(variant: &Variant, rule: &str) -> bool {
 fn variant_attributes(kind: &Kind, variant: &Variant, rule: &str) -> Vec<String> {
     let wire = &variant.wire;
     let is_exact = wire.parse::<u16>().is_ok();
-    let status = if is_exact { format!("status({wire})") } else { format!("status({wire:?})") };
+    let statuses = if is_exact { wire.clone() } else { format!("{wire:?}") };
+    let status = format!("status({statuses})");
     match kind {
+        Kind::Errors if let Some(code) = &variant.code => {
+            let message = variant.name.to_snake_case().replace('_', " ");
+            let status = format!("status({statuses}, code = {})", code_literal(code));
+            vec![format!("error({message:?})"), status]
+        }
         Kind::Strings | Kind::Tagged(_) if needs_rename(variant, rule) => {
             vec![format!("serde(rename = {wire:?})")]
         }

@@ -4,6 +4,9 @@ use doudou_build::syntax::identifier;
 use doudou_ddl::parse::snake_case;
 use doudou_schema::declared::Type;
 
+use doudou_build::model::Service;
+use doudou_build::tooling;
+
 use super::handlers::{self, Handlers, Imports, Layout};
 use super::resource::{Field, Resource, Role};
 use crate::new::application::Files;
@@ -149,7 +152,7 @@ pub(super) fn service(resources: &mut [Resource], names: &Names, layout: Layout)
         ("Page", &page),
         ("modules", &for_all_tables("pub mod @module@;\n")),
         ("declarations", &with_short_paths(&declarations)),
-        ("shared", &fill(template!("tables/shared.rs.in"), &shared)),
+        ("shared", &shared_types(&shared, None)),
         ("paging", &fill(template!("tables/page.rs.in"), &shared)),
         ("handlers", &handler_modules),
         ("methods", &with_short_paths(&methods)),
@@ -206,6 +209,8 @@ pub(super) fn for_table(template: &str, resource: &Resource, shared: &[(&str, &s
     fill(
         &text,
         &[
+            // Unless `shared` has it, the methods inherit their access from the trait.
+            ("access", ""),
             ("name", &resource.name),
             ("module", &resource.module),
             ("row", &resource.row),
@@ -378,4 +383,22 @@ fn update_assignments(resource: &Resource) -> String {
 fn set_to_now(field: &Field) -> Option<String> {
     let now = field.now.as_ref()?;
     Some(format!("{}.set({now})", field.constant()))
+}
+
+/// Returns the page and the error enum that all tables share. In a `service` with an envelope, the
+/// variants get codes that it doesn't use yet.
+pub(super) fn shared_types(values: &[(&str, &str)], service: Option<&Service>) -> String {
+    const VARIANTS: [(&str, u16); 4] =
+        [("NotFound", 404), ("Duplicate", 409), ("ForeignKey", 409), ("Invalid", 422)];
+
+    let statuses = VARIANTS.map(|(_, status)| status);
+    let arguments = match service.and_then(|service| tooling::unused_codes(service, statuses)) {
+        Some(codes) => codes.map(|code| format!(", code = {code}")),
+        None => Default::default(),
+    };
+    let mut values = values.to_vec();
+    for ((name, _), argument) in VARIANTS.iter().zip(&arguments) {
+        values.push((name, argument));
+    }
+    fill(template!("tables/shared.rs.in"), &values)
 }

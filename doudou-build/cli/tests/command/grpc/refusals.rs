@@ -100,3 +100,15 @@ fn an_omitted_default_that_the_build_cannot_compute_is_a_warning() {
     );
     folder.expect(0, "doudou generate", &["gRPC callers read `pid` as zero"]);
 }
+
+#[test]
+fn the_message_of_a_variant_gives_way_to_a_declared_type() {
+    let folder = project(
+        TAKES_ITEM,
+        "pub enum Item { Paid { cents: u32 }, Other(ItemPaid) }\npub struct ItemPaid { pub at: u32 }",
+    );
+    folder.write(PROTO, "");
+    let proto = build(&folder).unwrap();
+    assert!(proto.contains("message ItemPaid {\n  uint32 at"), "{proto}");
+    assert!(proto.contains("message ItemPaidData {\n  uint32 cents"), "{proto}");
+}

@@ -1,7 +1,6 @@
 //! Recognises where a project keeps its handlers.
 
 use doudou_build::syntax::{ident_text, segments_of};
-use regex::Regex;
 use syn::{Expr, ImplItem, ImplItemFn, Item, ItemImpl, Stmt};
 
 use crate::generate::tree::{Crates, Scope};
@@ -35,15 +34,5 @@ fn forwarded_to(method: &ImplItemFn) -> Option<String> {
 
 /// Whether a new module of handlers can't have this name in the implementation's module `scope`.
 pub(super) fn is_taken(crates: &Crates, scope: Scope, name: &str) -> bool {
-    // The module would hide a crate, or a name that a glob imports.
-    let starts_path = Regex::new(&format!(r"[^\w:]{}::", regex::escape(name)))
-        .is_ok_and(|start| start.is_match(crates.text(scope)));
-    let file = crates.child_file(scope, name);
-    // clippy refuses a module with the name of its parent.
-    let is_parent = file.parent().is_some_and(|folder| folder.ends_with(name));
-    starts_path
-        || is_parent
-        || file.exists()
-        || crates.is_in_scope(scope, name)
-        || handlers::RESERVED.contains(&name)
+    !crates.can_declare_module(scope, name) || handlers::RESERVED.contains(&name)
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use doudou_build::model::{Method, Segment, Service, Verb};
-use doudou_build::syntax::segments_of;
+use doudou_build::syntax::{ident_text, segments_of};
 use doudou_ddl::parse::bindings::TableBinding;
 use doudou_link::tooling::attributes::ends_with;
 use doudou_link::tooling::paths;
@@ -11,13 +11,13 @@ use doudou_schema::declared::{Table, Type};
 use quote::ToTokens;
 use regex::{Captures, Regex};
 use syn::spanned::Spanned;
-use syn::{Item, ItemImpl, ItemTrait};
+use syn::{Attribute, Item, ItemImpl, ItemTrait, TraitItem};
 
 use super::layout;
 use crate::files::TextFile;
 use crate::generate::methods::implementations;
 use crate::generate::tree::{Crates, Definition, Scope};
-use crate::new::database::code::{for_table, requests};
+use crate::new::database::code::{for_table, requests, shared_types};
 use crate::new::database::handlers::{Handlers, Imports, Layout};
 use crate::new::database::resource::{Field, Resource, Role};
 use crate::outcome::{Result, failure};
@@ -39,6 +39,11 @@ pub(super) fn ident(item: &Item) -> Option<String> {
         _ => return None,
     };
     Some(ident.to_string())
+}
+
+/// Whether an attribute says who may call a method.
+fn is_guard(attribute: &Attribute) -> bool {
+    ends_with(attribute.path(), &["security", "callers"])
 }
 
 fn pattern(text: &str) -> Regex {
@@ -114,10 +119,35 @@ impl<'a> Site<'a> {
     }
 
     pub(super) fn is_protected(&self) -> bool {
-        self.declaration
-            .attrs
-            .iter()
-            .any(|attribute| ends_with(attribute.path(), &["security", "callers"]))
+        self.declaration.attrs.iter().any(is_guard) || !self.access().is_empty()
+    }
+
+    /// Returns the attributes with which the new methods state their access, each on a new line.
+    ///
+    /// If only methods have guards, a method without one would be public. The new ones then get
+    /// the guards of the first method that refuses anonymous callers.
+    fn access(&self) -> String {
+        if self.declaration.attrs.iter().any(is_guard) {
+            return String::new();
+        }
+        let mut guarded: Vec<_> = self.service.methods.iter().collect();
+        guarded.retain(|method| !method.security.is_empty() || !method.callers.is_empty());
+        let Some(model) = guarded.into_iter().min_by_key(|method| method.anonymous) else {
+            return String::new();
+        };
+
+        let mut lines = String::new();
+        for item in &self.declaration.items {
+            if let TraitItem::Fn(function) = item
+                && ident_text(&function.sig.ident) == model.name
+            {
+                for guard in function.attrs.iter().filter(|attribute| is_guard(attribute)) {
+                    let written = self.crates.text(self.home).get(guard.span().byte_range());
+                    lines.extend(["\n    ", written.unwrap_or_default()]);
+                }
+            }
+        }
+        lines
     }
 
     /// Describes the methods that a table lacks. Returns `None` if an earlier run has added them.
@@ -277,10 +307,8 @@ impl<'a> Site<'a> {
                 .iter()
                 .map(|case| format!("\n#[serde(rename_all = {case:?})]"))
                 .collect();
-            let types = fill(
-                template!("tables/shared.rs.in"),
-                &[("Page", &page), ("Error", &error), ("case", &case)],
-            );
+            let values = [("Page", &*page), ("Error", &error), ("case", &case)];
+            let types = shared_types(&values, Some(self.service));
             edits.push((
                 home,
                 vec![(self.declaration.span().byte_range().end, format!("\n{}", types.trim_end()))],
@@ -321,8 +349,14 @@ impl<'a> Site<'a> {
     ) -> Result<()> {
         let [method, page, error] =
             self.paging().ok_or_else(|| failure!("can't find the types of a page and an error"))?;
-        let values =
-            [("svc", self.module()), ("page", &method), ("Page", &page), ("Error", &error)];
+        let access = self.access();
+        let values = [
+            ("svc", self.module()),
+            ("page", &method),
+            ("Page", &page),
+            ("Error", &error),
+            ("access", &access),
+        ];
         let declarations = for_table(template!("tables/declarations.rs.in"), resource, &values);
         let end_of_trait = self.declaration.brace_token.span.close().byte_range().start;
         let in_trait = vec![(end_of_trait, self.localise(&declarations, self.home))];

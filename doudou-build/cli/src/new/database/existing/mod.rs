@@ -8,7 +8,6 @@ mod methods;
 mod structs;
 
 use doudou_build::model::Method;
-use quote::ToTokens;
 use toml_edit::Item;
 
 use super::conventions::Recogniser;
@@ -16,7 +15,6 @@ use super::resource::Resource;
 use super::{UNPROTECTED, code};
 use crate::arguments::crud::{Conventions, Crud};
 use crate::files::TextFile;
-use crate::link::tokens::mentions;
 use crate::outcome::{Failure, Outcome, Result, failure};
 use crate::output;
 use crate::project::{Declared, Journal, Workspace, enter_build_environment, manifest};
@@ -43,11 +41,6 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
     let mut recogniser = Recogniser::new(options, source, domain.zone());
     domain.mark_structs(&names, given, &mut recogniser, &mut journal)?;
 
-    let mut is_snake = false;
-    for script in package.declarations().targets_of("custom-build") {
-        is_snake |=
-            mentions(TextFile::read(&script.src_path)?.parse_rust()?.to_token_stream(), "Snake");
-    }
     let mut resources = Vec::new();
     for binding in names.iter().filter_map(|name| domain.find(name)) {
         let failed =
@@ -57,7 +50,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
             output::line(format_args!("`{}` has its methods already", binding.table.name));
             continue;
         };
-        resource.case = (!is_snake).then(|| "camelCase".to_owned());
+        resource.case = (!declared.is_snake).then(|| "camelCase".to_owned());
         structs::check_soft_delete(binding, &mut recogniser).map_err(failed)?;
         structs::add_serde(&mut resource, &mut journal).map_err(failed)?;
         recogniser.note_tenants(&binding.table);
@@ -76,7 +69,7 @@ pub(crate) fn crud(arguments: &Crud) -> Result<Outcome> {
             Declared::read(package.folder(), Some(&service.name)).map_err(|failure| {
                 failure.help("no file was changed; remove the cause, then try again")
             })?;
-        // All new methods have the access of the trait.
+        // All new methods have the same access.
         let is_new = |new: &&Method| service.methods.iter().all(|old| old.name != new.name);
         match extended.iter().flat_map(|declared| &declared.model.methods).find(is_new) {
             Some(new) if !new.callers.is_empty() || !new.roles.is_empty() => {}

@@ -30,7 +30,7 @@ use crate::new::database::{attributes, find_table, keep_with_references, name, o
 use crate::outcome::{Context, Failure, Result, failure};
 use crate::output;
 use crate::project::Journal;
-use crate::project::{Package, domains};
+use crate::project::{Package, domain_path, domains};
 
 /// The structs of a package's tables.
 pub(super) struct Domain {
@@ -55,12 +55,10 @@ impl Domain {
             )
             .help("docs/guides/data-layer.md shows how to add the ORM"));
         };
-        let path = folder.join("src").join(given);
-        let is_in_src = path.exists() || path.with_extension("rs").exists();
         let mut domain = Self {
             name: given.file_stem().unwrap_or_default().display().to_string(),
             tables: Vec::new(),
-            path: if is_in_src { path } else { folder.join(given) },
+            path: domain_path(folder, given),
             settings: package.in_folder(Files::find)?.checked().context("invalid settings")?,
             added: Vec::new(),
             code: String::new(),

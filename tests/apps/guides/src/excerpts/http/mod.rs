@@ -78,3 +78,15 @@ async fn serve_with_middleware(service: impl Service) -> Result<()> {
     }));
     Ok(server.run().await?)
 }
+
+#[tokio::test]
+async fn an_envelope_sends_the_violations_as_data() {
+    use doudou_rt::http::Request;
+    use http_body_util::BodyExt;
+
+    let server = wallet_api::WalletServer::new(wallet_api::WalletMock::new().unwrap());
+    let request = Request::post("/pay?cents=0").body(doudou_rt::Body::empty()).unwrap();
+    let body = server.call(request).await.into_body().collect().await.unwrap().to_bytes();
+    let expected = r#"{"code":"A0400","message":"some fields are invalid","result":{"fields":{"cents":"lower than 1"}}}"#;
+    assert_eq!(body, expected);
+}

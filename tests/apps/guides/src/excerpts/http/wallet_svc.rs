@@ -1,5 +1,7 @@
 //! Excerpts of `envelope.md`.
 
+use std::collections::BTreeMap;
+
 use doudou_rt::Result;
 
 #[doudou_rt::service]
@@ -12,4 +14,23 @@ use doudou_rt::Result;
 )]
 pub trait Wallet {
     async fn get_balance(&self) -> Result<u64>;
+
+    async fn pay(&self, #[garde(range(min = 1))] cents: u64) -> Result<(), FormError>;
+}
+
+#[derive(Debug, thiserror::Error, doudou_rt::Problem)]
+pub enum FormError {
+    #[error("some fields are invalid")]
+    #[status(422, code = "A0400")]
+    Invalid { fields: BTreeMap<String, String> },
+}
+
+impl From<doudou_rt::Violations> for FormError {
+    fn from(violations: doudou_rt::Violations) -> Self {
+        let mut fields = BTreeMap::new();
+        for violation in violations.all() {
+            fields.insert(violation.field(), violation.detail().to_owned());
+        }
+        Self::Invalid { fields }
+    }
 }

@@ -44,7 +44,8 @@ impl Target {
         match Self::kind_of(url).ok_or_else(unknown)? {
             #[cfg(feature = "mysql")]
             Kind::MySql => {
-                let (options, ignored) = ConnectOptions::parse_url(url)?;
+                let (options, mut ignored) = ConnectOptions::parse_url(url)?;
+                ignored.retain(|name| !crate::mysql::only_tunes_java(name));
                 let warning = |name| format!("ignoring the parameter `{name}`");
                 Ok((Self::MySql(Box::new(options)), ignored.iter().map(warning).collect()))
             }

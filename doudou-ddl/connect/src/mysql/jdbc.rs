@@ -15,6 +15,23 @@ const KEY_STORES: [(&str, &str); 2] = [
     ("clientcertificatekeystoreurl", "`tls-cert` and `tls-key`"),
 ];
 
+/// Whether a parameter only tunes Java's driver. Ignoring it changes neither the stored data nor
+/// the connection's security, so it needs no warning.
+pub(crate) fn only_tunes_java(name: &str) -> bool {
+    const NAMES: [&str; 9] = [
+        "allowMultiQueries",
+        "autoReconnect",
+        "cachePrepStmts",
+        "characterEncoding",
+        "prepStmtCacheSize",
+        "prepStmtCacheSqlLimit",
+        "rewriteBatchedStatements",
+        "useServerPrepStmts",
+        "useUnicode",
+    ];
+    NAMES.iter().any(|known| known.eq_ignore_ascii_case(name))
+}
+
 /// Returns the rest of a URL that begins with `jdbc:`.
 pub(super) fn without_prefix(url: &str) -> Option<&str> {
     let (prefix, rest) = url.trim().split_at_checked("jdbc:".len())?;
@@ -131,6 +148,14 @@ mod tests {
     fn read(parameters: &str) -> Result<(ConnectOptions, Vec<String>), String> {
         let url = format!("jdbc:mysql://db:3307/shop?{parameters}");
         ConnectOptions::parse_url(&url).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn the_tuning_of_javas_driver_causes_no_warning() {
+        let url = "jdbc:mysql://db/shop?useUnicode=true&characterEncoding=utf8&autoReconnect=true\
+                   &allowMultiQueries=true&tinyInt1isBit=false";
+        let (_, warnings) = crate::Target::parse(url).unwrap();
+        assert_eq!(warnings, ["ignoring the parameter `tinyInt1isBit`"]);
     }
 
     #[test]

@@ -16,6 +16,7 @@ mod variables;
 pub mod zone;
 
 pub use hosts::{Opened, SetUp, open};
+pub(crate) use jdbc::only_tunes_java;
 pub use login::connect_with_keepalives;
 pub use mismatch::zone_mismatch;
 pub use node::{Galera, Node};

@@ -4,6 +4,7 @@
 //! packages, `files` edits their files, and `tools` starts other programs.
 
 mod arguments;
+mod compare;
 mod diff;
 mod doctor;
 mod files;
@@ -62,6 +63,7 @@ fn execute(command: Command) -> Result<Outcome> {
         Command::Generate(arguments) => generate::generate(&arguments),
         Command::Client(arguments) => import::client(&arguments),
         Command::Diff(arguments) => diff::diff(&arguments),
+        Command::Compare(arguments) => compare::compare(&arguments),
         Command::Name(arguments) => name::name(&arguments),
         Command::Production(command) => production::execute(&command),
         Command::Ddl { arguments } => {

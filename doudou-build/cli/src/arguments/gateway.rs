@@ -24,9 +24,12 @@ pub(crate) struct Routes {
     /// Replicas of a service, for nginx and Traefik [default: 127.0.0.1 and its `GDD_PORT`]
     #[arg(long, value_name = "SERVICE=HOST:PORT,…")]
     pub(crate) upstream: Vec<String>,
-    /// Server of the front end, which gets all other requests; for nginx and Traefik
+    /// Server that gets all other requests, such as a front end or an old service; for nginx and Traefik
     #[arg(long, value_name = "URL")]
     pub(crate) web: Option<String>,
+    /// Load balancers in front of nginx or Traefik, whose forwarding headers pass
+    #[arg(long, value_name = "IP[/BITS],…", value_delimiter = ',')]
+    pub(crate) balancer: Vec<String>,
     /// Address of nginx [default: 8080]
     #[arg(long, value_name = "[HOST:]PORT")]
     pub(crate) listen: Option<String>,

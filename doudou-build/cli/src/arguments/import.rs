@@ -17,6 +17,9 @@ pub(crate) struct Import {
     /// Tags or operation ids to add, separated by commas [default: all that the service lacks]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(crate) only: Vec<String>,
+    /// Header with the caller's token, which becomes #[security] [default: that of earlier imports]
+    #[arg(long, value_name = "NAME")]
+    pub(crate) token_header: Option<String>,
     #[command(flatten)]
     pub(crate) selection: Selection,
     /// Service trait, if the package has several

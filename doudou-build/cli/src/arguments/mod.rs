@@ -3,6 +3,7 @@
 //! The rules of each command are in `help/`, with one line per paragraph, which clap wraps. `-h`
 //! doesn't show them. In `--help`, the file replaces `after_help`, so it begins with the examples.
 
+pub(crate) mod compare;
 pub(crate) mod crud;
 pub(crate) mod gateway;
 pub(crate) mod import;
@@ -63,6 +64,8 @@ pub(crate) enum Command {
     Client(Client),
     /// Show the breaking changes of the API
     Diff(Diff),
+    /// Send real requests to an old and a new service, and show where their answers differ
+    Compare(compare::Compare),
     /// Add serde names to the fields of structs
     Name(Name),
     #[command(flatten)]
@@ -146,6 +149,9 @@ pub(crate) struct New {
     /// Jackson's settings in the old server, which its document doesn't show
     #[arg(long, value_name = "SETTINGS", value_delimiter = ',', requires = "from")]
     pub(crate) jackson: Vec<import::Jackson>,
+    /// Header with the caller's token, which becomes #[security] instead of a parameter
+    #[arg(long, value_name = "NAME", requires = "from")]
+    pub(crate) token_header: Option<String>,
     /// Checkout or git repository of the doudou crates [default: the source of this command]
     #[arg(long, value_name = "PATH|URL")]
     pub(crate) doudou: Option<String>,

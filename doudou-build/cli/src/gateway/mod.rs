@@ -4,9 +4,12 @@
 //! which the service itself refuses its private routes.
 
 mod conflicts;
+pub(crate) mod forwarding;
 pub(crate) mod kubernetes;
+mod nginx;
 mod pattern;
 pub(crate) mod proxies;
+mod traefik;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -15,6 +18,7 @@ use doudou_build::OpenApiVersion;
 use doudou_build::model::Method;
 use doudou_build::tooling::{Member, PublicApi};
 use doudou_rt::Config;
+use doudou_rt::http::{self, HeaderMap};
 use regex::Regex;
 
 use crate::outcome::{Failure, Result, failure};
@@ -26,6 +30,8 @@ pub(crate) use pattern::{Escapes, Pattern};
 pub(crate) const PORT: u16 = 8080;
 /// The header that marks a request of the public address.
 pub(crate) const HEADER: &str = "x-doudou-public";
+/// The header in which a CORS preflight names the method that it asks for.
+pub(crate) const PREFLIGHT_METHOD: &str = "Access-Control-Request-Method";
 const TOOL_METADATA: &str = "/.well-known/oauth-protected-resource";
 
 /// The services that expose methods, and their routes.
@@ -56,7 +62,7 @@ pub(crate) struct Route {
     pub(crate) is_secured: bool,
     /// Whether the path is that of a gRPC method, which needs HTTP/2.
     pub(crate) is_rpc: bool,
-    is_public: bool,
+    pub(crate) is_public: bool,
     /// The name of the trait; empty for a route that the runtime adds.
     service: String,
     /// The line that declares it, as `file:line:column`.
@@ -72,6 +78,21 @@ impl Route {
             .chain(["OPTIONS"])
             .collect()
     }
+}
+
+/// Returns the method by which a request is routed. A CORS preflight follows the one that it asks for.
+pub(crate) fn routed_method<'a>(method: &'a http::Method, headers: &'a HeaderMap) -> &'a str {
+    match headers.get(PREFLIGHT_METHOD).and_then(|asked| asked.to_str().ok()) {
+        Some(asked) if method == http::Method::OPTIONS => asked,
+        _ => method.as_str(),
+    }
+}
+
+/// Returns the HTTP routes of the methods that a package serves below `root`, public or not.
+pub(crate) fn method_routes(package: &Package, root: String) -> Result<Vec<Route>> {
+    let mut routes = Server::read(package, root, &[])?.routes(package)?;
+    routes.retain(|route| !route.is_rpc && !route.service.is_empty());
+    Ok(routes)
 }
 
 /// Whether a package may expose a method. The others aren't read, so their build scripts may do
@@ -101,11 +122,7 @@ impl Table {
                 continue;
             }
             let (config, options) = build(package)?;
-            let mut services = Declared::read_with(package.folder(), None, &options)?;
-            services.retain(|service| service.has_server);
-            let root = config.route_root_path.to_string();
-            let server =
-                Server { package: name.clone(), version: package.version.clone(), root, services };
+            let server = Server::read(package, config.route_root_path.to_string(), &options)?;
             let routes = server.routes(package)?;
             if !routes.iter().any(|route| route.is_public) {
                 continue;
@@ -154,6 +171,13 @@ impl Table {
 }
 
 impl Server {
+    /// Reads the services of a package as they are with these `cfg` options.
+    fn read(package: &Package, root: String, options: &[String]) -> Result<Self> {
+        let mut services = Declared::read_with(package.folder(), None, options)?;
+        services.retain(|service| service.has_server);
+        Ok(Self { package: package.name.clone(), version: package.version.clone(), root, services })
+    }
+
     fn members(&self) -> impl Iterator<Item = Member<'_>> {
         let Self { package, root, services, .. } = self;
         services.iter().map(move |declared| Member { package, root, service: &declared.model })

@@ -85,7 +85,7 @@ impl Pattern {
     }
 
     /// Whether a trait with both paths gives a request that matches both to this one.
-    pub(super) fn precedes(&self, other: &Self) -> bool {
+    pub(crate) fn precedes(&self, other: &Self) -> bool {
         self.ranks() > other.ranks()
     }
 

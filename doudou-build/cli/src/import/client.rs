@@ -29,6 +29,7 @@ pub(crate) fn client(arguments: &Client) -> Result<Outcome> {
         target: Target::Client,
         only: &arguments.only,
         jackson: &arguments.jackson,
+        token_header: None,
         infers: arguments.infer,
         opens_envelope: arguments.envelope,
     };

@@ -1,6 +1,6 @@
 //! Imports an OpenAPI document, for `doudou new --from`, `doudou import` and `doudou client`.
 //!
-//! `document` loads it, `habits`, `spring` and `jackson` correct it, `read` translates it to the
+//! `document` loads it, `habits`, `spring`, `springfox`, `jackson` and `token_header` correct it, `read` translates it to the
 //! `model`, `overlap` completes unions, `names` assigns identifiers, `errors` merges equal error enums,
 //! `write` produces the source, and `verify` simplifies what the generator refuses.
 //!
@@ -82,6 +82,8 @@ mod report;
 mod schemas;
 mod selection;
 mod spring;
+mod springfox;
+mod token_header;
 mod usage;
 mod verify;
 mod write;
@@ -139,6 +141,8 @@ struct Options<'a> {
     /// The tags and ids of the operations to keep. None keep all.
     only: &'a [String],
     jackson: &'a [Jackson],
+    /// The header that carries the token of a caller.
+    token_header: Option<&'a str>,
     /// Whether to correct Spring's types and to declare an envelope. A client is generated again
     /// and again, and must keep its types unless it asks.
     infers: bool,
@@ -147,8 +151,13 @@ struct Options<'a> {
 }
 
 impl<'a> Options<'a> {
-    fn for_service(only: &'a [String], jackson: &'a [Jackson]) -> Self {
-        Self { target: Target::Service, only, jackson, infers: true, opens_envelope: true }
+    fn for_service(
+        only: &'a [String],
+        jackson: &'a [Jackson],
+        token_header: Option<&'a str>,
+    ) -> Self {
+        let target = Target::Service;
+        Self { target, only, jackson, token_header, infers: true, opens_envelope: true }
     }
 }
 
@@ -166,6 +175,10 @@ fn load(path: &Path, options: &Options<'_>) -> Result<Loaded> {
     // Each part of an API gets the same treatment, so these look at all of it.
     let author = Author::of(&document);
     let mut envelope = read::recognise(&document, author);
+    let is_springfox = springfox::has_written(&document);
+    if let Some(header) = options.token_header {
+        token_header::apply(&mut document, header)?;
+    }
     let mut is_spring = author == Author::Spring;
     if !options.infers {
         if is_spring || envelope.is_some() {
@@ -187,7 +200,8 @@ fn load(path: &Path, options: &Options<'_>) -> Result<Loaded> {
     }
 
     // Only a guessed envelope needs corrections.
-    let corrector = Corrector { author, is_spring, envelope: envelope.as_ref(), options };
+    let corrector =
+        Corrector { author, is_spring, is_springfox, envelope: envelope.as_ref(), options };
     // Jackson writes a schema differently if any response has it, even one of a later import.
     let mut whole = None;
     if !options.only.is_empty() && (is_spring || !options.jackson.is_empty()) {
@@ -209,6 +223,7 @@ struct Corrector<'a> {
     author: Author,
     /// Whether to correct Spring's habits.
     is_spring: bool,
+    is_springfox: bool,
     envelope: Option<&'a Envelope>,
     options: &'a Options<'a>,
 }
@@ -217,6 +232,12 @@ impl Corrector<'_> {
     fn correct(&self, document: &mut Value, notes: &mut Notes) -> Result<()> {
         let Options { target, jackson, .. } = *self.options;
         habits::correct(document, self.author, target, notes);
+        if self.options.token_header.is_some() {
+            token_header::note(document, notes);
+        }
+        if self.is_spring && self.is_springfox {
+            springfox::correct(document, target, notes);
+        }
         if self.is_spring {
             spring::correct(document, target, notes);
         }

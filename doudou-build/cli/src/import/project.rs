@@ -69,8 +69,9 @@ pub(crate) fn project(
     source: &CrateSource,
     database: Option<&Database<'_>>,
 ) -> Result<Project> {
-    let New { only, jackson, .. } = arguments;
-    let loaded = super::load(path, &Options::for_service(only, jackson))?;
+    let New { only, jackson, token_header, .. } = arguments;
+    let token_header = token_header.as_deref();
+    let loaded = super::load(path, &Options::for_service(only, jackson, token_header))?;
     let document = &loaded.document;
     let version = openapi_version(document);
     let builder = doudou_build::configure().openapi_version(version);
@@ -111,9 +112,9 @@ pub(crate) fn project(
     values.extend(WITH_DATABASE.map(|(key, text)| (key, only_if(database.is_some(), text))));
     let mut files: BTreeMap<_, _> =
         TEMPLATES.iter().map(|(path, text)| ((*path).to_owned(), fill(text, &values))).collect();
-    files.extend(
-        is_secured.then(|| ("src/auth.rs".into(), template!("document/auth.rs.in").into())),
-    );
+    if is_secured {
+        files.insert("src/auth.rs".into(), super::token_header::authenticator(token_header));
+    }
     let mut app = "pub struct App;";
     if database.is_some() {
         app = "pub struct App {\n    pub db: doudou_rt::db::Db,\n}";
@@ -132,7 +133,10 @@ pub(crate) fn project(
     let modules = Modules::of(&api);
     files
         .extend(writer.stubs(module, app, &modules).into_iter().chain(writer.type_files(&modules)));
-    let metadata = super::jackson::metadata(jackson);
+    let mut metadata = super::jackson::metadata(jackson);
+    if let Some(header) = token_header {
+        metadata += &(super::token_header::metadata(header) + "\n");
+    }
     Ok(Project { files, dependencies, metadata, root: root.to_owned() })
 }
 

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::document::{items, members, members_mut, reference_name, text};
 use super::model::{ALSO_IN_QUERY, FORM, JACKSON, JSON, MULTIPART, Notes, Target, WRITES_NULL};
 use super::schemas::{self, Role, allow_null, is_bare_object, remove};
+use super::springfox;
 
 const BYTE: &str = "an `i8` instead of base64, which is how Java's `Byte` is described; for a \
     `byte[]`, change it to `doudou_rt::Base64`";
@@ -49,17 +50,16 @@ const JDK_CLASSES: [(&str, &str, &str); 4] = [
 
 /// Whether a document has a default name of springdoc or springfox.
 pub(super) fn has_written(document: &Value) -> bool {
-    let is_own_server = |server: &Value| {
-        ["Generated server url", "Inferred Url"].contains(&text(&server["description"]))
-    };
-    let is_own_operation = |(verb, operation): (&String, &Value)| {
+    let is_own_operation = |(_, operation): (&String, &Value)| {
         let result = &operation["responses"]["200"]["content"]["*/*"]["schema"];
-        text(&operation["operationId"]).contains(&format!("Using{}", verb.to_uppercase()))
-            || items(&operation["tags"]).iter().any(|tag| text(tag).ends_with("-controller"))
+        items(&operation["tags"]).iter().any(|tag| text(tag).ends_with("-controller"))
             || ["3.0.1", "3.1.0"].contains(&text(&document["openapi"]))
                 && result["$ref"].is_string()
     };
-    items(&document["servers"]).iter().any(is_own_server)
+    springfox::has_written(document)
+        || items(&document["servers"])
+            .iter()
+            .any(|own| own["description"] == "Generated server url")
         || members(&document["paths"]).flat_map(|(_, item)| members(item)).any(is_own_operation)
 }
 

@@ -10,7 +10,7 @@ use super::service::{Service, System};
 use super::settings::PRODUCTION;
 use crate::arguments::gateway::{Format, Routes};
 use crate::gateway::proxies::{self, Proxy, Upstream};
-use crate::gateway::{self, Table};
+use crate::gateway::{self, Table, forwarding};
 use crate::outcome::{Context, Result, failure};
 use crate::project::Workspace;
 use crate::{files, output};
@@ -19,10 +19,13 @@ use crate::{files, output};
 const SHUTDOWN_DELAY: Duration = Duration::from_secs(3);
 
 pub(super) fn routes(arguments: &Routes) -> Result<()> {
-    let Routes { format, out, profile, upstream, web, listen } = arguments;
+    let Routes { format, out, profile, upstream, web, listen, balancer } = arguments;
     if !matches!(format, Format::Nginx | Format::Traefik) && (web.is_some() || !upstream.is_empty())
     {
         return Err(failure!("--upstream and --web need `--format nginx` or `--format traefik`"));
+    }
+    if !matches!(format, Format::Nginx | Format::Traefik) && !balancer.is_empty() {
+        return Err(failure!("--balancer needs `--format nginx` or `--format traefik`"));
     }
     if *format != Format::Nginx && listen.is_some() {
         return Err(failure!("--listen needs `--format nginx`"));
@@ -45,7 +48,16 @@ pub(super) fn routes(arguments: &Routes) -> Result<()> {
             }
             own_proxy(&system, &table, arguments)?.nginx(&listen)
         }
-        Format::Traefik => own_proxy(&system, &table, arguments)?.traefik(),
+        Format::Traefik => {
+            let proxy = own_proxy(&system, &table, arguments)?;
+            if !proxy.balancers.is_empty() {
+                output::note(format_args!(
+                    "start Traefik with --entrypoints.NAME.forwardedheaders.trustedips={}",
+                    proxy.balancers.join(",")
+                ));
+            }
+            proxy.traefik()
+        }
         Format::Kubernetes => {
             let mut documents = Vec::new();
             for service in exposing(&system, &table) {
@@ -128,7 +140,7 @@ pub(super) fn proxy<'a>(
         let health = has_check.then_some((path, service.manage_port()));
         Upstream { package: &service.package.name, addresses: addresses(service), health }
     });
-    Ok(Proxy { table, upstreams: upstreams.collect(), host: None, web })
+    Ok(Proxy { table, upstreams: upstreams.collect(), host: None, web, balancers: Vec::new() })
 }
 
 /// Describes a proxy that the user runs, and warns of the settings that the services lack for it.
@@ -157,6 +169,9 @@ fn own_proxy<'a>(
         let own: Vec<_> = own.map(|(_, address)| address.clone()).collect();
         if own.is_empty() { vec![format!("127.0.0.1:{}", service.port())] } else { own }
     })?;
+    for text in &arguments.balancer {
+        proxy.balancers.push(forwarding::network(text).context(format_args!("--balancer {text}"))?);
+    }
     let mut owners = std::collections::HashMap::new();
     for Upstream { package, addresses, .. } in &proxy.upstreams {
         if let Some(other) = addresses.iter().find_map(|address| owners.insert(address, package)) {

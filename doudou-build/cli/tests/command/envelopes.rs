@@ -114,8 +114,9 @@ fn an_import_opens_only_the_envelope_that_the_trait_has() {
         let folder =
             with_service(&format!("#[doudou_rt::service]\n{envelope}\npub trait Shop {{}}\n"));
         folder.write("api.json", &read(DOCUMENT));
-        folder.run(0, "doudou import api.json --only get_tip");
+        let notes = folder.run(0, "doudou import api.json --only get_tip && cat IMPORT.md");
         assert_code(&folder, "src/svc.rs", &[expected]);
+        assert_eq!(notes.contains("the trait lacks that"), !expected.contains("Book"), "{notes}");
     }
 }
 

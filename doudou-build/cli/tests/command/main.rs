@@ -5,6 +5,7 @@
 
 mod access;
 mod built;
+mod compare;
 mod compose;
 mod crud;
 mod database;
@@ -31,6 +32,7 @@ mod requests;
 mod run;
 mod source;
 mod status;
+mod stub;
 mod support;
 mod tables;
 mod web;

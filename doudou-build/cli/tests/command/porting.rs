@@ -317,3 +317,72 @@ fn an_addition_respects_the_modules_and_types_of_any_project() {
     assert_code(&folder, "src/svc.rs", &["remove(&self) -> Result<PetModel>"]);
     assert_eq!(folder.run(0, "ls src/types"), "pet2.rs\n");
 }
+
+/// A document of springfox 3, with a tag for each operation.
+fn springfox_document() -> String {
+    let file = json!({"schema": {"type": "string", "format": "binary"}});
+    let long = json!({"type": "integer", "format": "int64"});
+    let token = json!({"name": "Token", "in": "header", "schema": {"type": "string"}});
+    let operation = |name: &str, verb: &str, parameters| {
+        let id = format!("{name}Using{verb}");
+        json!({"operationId": id, "tags": [name], "parameters": parameters, "responses": {"200": {"description": "OK"}}})
+    };
+    let mut upload = operation("upload", "POST", json!([token]));
+    upload["requestBody"] =
+        json!({"content": {"application/json": file, "application/octet-stream": file}});
+    let lists = json!([
+        {"name": "ids", "in": "query", "required": true, "style": "form", "explode": true, "schema": long},
+        {"name": "kinds", "in": "query", "required": true, "style": "pipeDelimited", "schema": {"type": "array", "items": long}},
+        {"name": "page", "in": "query", "required": true, "style": "form", "schema": long},
+        token,
+    ]);
+    let paths = json!({
+        "/login": {"get": operation("login", "GET", json!([]))},
+        "/settle": {"get": operation("settle", "GET", lists)},
+        "/upload": {"post": upload},
+    });
+    json!({"openapi": "3.0.3", "info": {"title": "Shop", "version": "1"}, "paths": paths})
+        .to_string()
+}
+
+#[test]
+fn the_uploads_and_lists_of_springfox_are_corrected_and_named() {
+    let mut folder = with_document(&springfox_document());
+    folder.expect(0, "doudou new shop --from api.yaml", &["\n0 breaking changes"]);
+    folder.enter("shop");
+    assert_code(
+        &folder,
+        "src/svc.rs",
+        &["ids: Vec<i64>", "kinds: Vec<i64>", "page: i64", "file: doudou_rt::Upload"],
+    );
+    assert!(!folder.read("src/svc.rs").contains("separator"));
+    assert_has(
+        &folder.read("IMPORT.md"),
+        &["MultipartFile", "GET /settle > ids", "GET /settle > kinds"],
+    );
+}
+
+#[test]
+fn the_header_of_the_token_becomes_security_in_every_import() {
+    let mut folder = with_document(&springfox_document());
+    folder.expect(
+        2,
+        "doudou new shop --from api.yaml --token-header 'token: a'",
+        &["no name of a header"],
+    );
+    folder.run(0, "doudou new shop --from api.yaml --only login,settle --token-header token");
+    folder.enter("shop");
+    assert_has(&folder.read("IMPORT.md"), &["needs no token", "GET /login"]);
+    folder.run(0, "doudou import ../api.yaml");
+    assert_has(&folder.read("src/auth.rs"), &["the header `token` is missing"]);
+    assert!(!folder.read("src/svc.rs").contains("#[header"));
+
+    folder.replace("src/svc.rs", "pub trait", "#[expose] pub trait");
+    let routes = folder.run(0, "doudou routes");
+    let open: Vec<_> = routes.lines().filter(|line| line.contains("anyone")).collect();
+    assert!(
+        routes.lines().count() == 3 && open.len() == 1 && open[0].contains("/login"),
+        "{routes}"
+    );
+    folder.run(0, "cargo check");
+}

@@ -24,6 +24,8 @@ pub const CRUD_LIVE: &str = "crud-live";
 pub const CRUD_PREFIX: &str = "crud-prefix";
 /// The key that remembers `--jackson` for `doudou import`, which checks its value.
 pub const IMPORT_JACKSON: &str = "import-jackson";
+/// The setting in which `doudou import` keeps its `--token-header`.
+pub const IMPORT_TOKEN_HEADER: &str = "import-token-header";
 
 /// Returns the names that the domain's package gives to the crates that export `Table`.
 pub(super) fn derive_crates(domain: &Path) -> Vec<String> {
@@ -162,7 +164,7 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
                     .with_help("write a list of names in which `*` stands for any text: `[\"old_*\"]`")
             }
             (WIDE_COLUMNS | DISTRIBUTE_TENANTS, "true" | "false")
-            | (IGNORE_TABLES | EXTERNAL_TABLES | CRUD_DELETED | CRUD_LIVE | CRUD_PREFIX | IMPORT_JACKSON, _) => continue,
+            | (IGNORE_TABLES | EXTERNAL_TABLES | CRUD_DELETED | CRUD_LIVE | CRUD_PREFIX | IMPORT_JACKSON | IMPORT_TOKEN_HEADER, _) => continue,
             (WIDE_COLUMNS | DISTRIBUTE_TENANTS, _) => Diagnostic::error(format!("`{key}` is `{value}`"), span, "")
                 .with_help("write `true` or `false`"),
             // After a mere warning, `--prune` would drop the tables.
@@ -176,7 +178,7 @@ pub(super) fn check(domain: &Path, modules: &mut Modules) {
                     .with_help(format!("write `{EXTERNAL_TABLES}`"))
             }
             _ => Diagnostic::warning(
-                format!("unknown setting `{key}`: the settings are `{CRUD_DELETED}`, `{CRUD_LIVE}`, `{CRUD_PREFIX}`, `{DISTRIBUTE_TENANTS}`, `edition`, `{EXTERNAL_TABLES}`, `{IGNORE_TABLES}`, `{IMPORT_JACKSON}` and `{WIDE_COLUMNS}`"),
+                format!("unknown setting `{key}`: the settings are `{CRUD_DELETED}`, `{CRUD_LIVE}`, `{CRUD_PREFIX}`, `{DISTRIBUTE_TENANTS}`, `edition`, `{EXTERNAL_TABLES}`, `{IGNORE_TABLES}`, `{IMPORT_JACKSON}`, `{IMPORT_TOKEN_HEADER}` and `{WIDE_COLUMNS}`"),
                 span,
                 "",
             ),

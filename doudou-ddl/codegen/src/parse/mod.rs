@@ -100,8 +100,8 @@ pub use doudou_build::{Diagnostic, Diagnostics, Severity};
 pub use files::ParseError;
 #[doc(hidden)]
 pub use manifest::{
-    CRUD_DELETED, CRUD_LIVE, CRUD_PREFIX, EXTERNAL_TABLES, IMPORT_JACKSON, depends_on,
-    external_tables, has_edition, manifest_path, mapping, runtime_name,
+    CRUD_DELETED, CRUD_LIVE, CRUD_PREFIX, EXTERNAL_TABLES, IMPORT_JACKSON, IMPORT_TOKEN_HEADER,
+    depends_on, external_tables, has_edition, manifest_path, mapping, runtime_name,
 };
 pub use manifest::{database, has_jobs, has_logins, has_topics, has_wide_columns, ignored_tables};
 pub use mysql::parse;

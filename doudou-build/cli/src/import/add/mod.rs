@@ -17,13 +17,16 @@ use super::report::{REPORT, TITLE, report};
 use super::schemas::{references, with_parts};
 use super::verify::Verified;
 use super::write::mentions;
-use super::{Options, jackson, selection};
+use super::{Options, jackson, selection, token_header};
 use crate::arguments::import::Import;
 use crate::files::{self, TextFile};
 use crate::outcome::{Context, Outcome, Result};
 use crate::project::{Declared, Journal, Workspace, enter_build_environment, manifest};
 use crate::{output, tools};
 use site::Site;
+
+const OTHER_ENVELOPE: &str = "results keep their envelope as a struct, because the trait lacks that \
+    `#[envelope]`; `doudou new --from` shows the one to declare before the import";
 
 /// The operations of all imports so far.
 const ORIGINAL: &str = "src/original.json";
@@ -40,7 +43,10 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
     let mut site = Site::read(package, declared)?;
 
     let jackson = &jackson::remembered(package.declarations().folder())?;
-    let mut loaded = super::load(&arguments.file, &Options::for_service(&arguments.only, jackson))?;
+    let remembered = token_header::remembered(package.declarations().folder());
+    let header = arguments.token_header.as_deref().or(remembered.as_deref());
+    let options = Options::for_service(&arguments.only, jackson, header);
+    let mut loaded = super::load(&arguments.file, &options)?;
     let served = serde_json::from_str(&declared.document).context("invalid document")?;
     let kept = selection::remove_served(&mut loaded.document, &served);
     if kept > 0 {
@@ -49,7 +55,9 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
             return Ok(Outcome::Done);
         }
     }
-    loaded.envelope.take_if(|envelope| !site.has_envelope(envelope));
+    if loaded.envelope.take_if(|envelope| !site.has_envelope(envelope)).is_some() {
+        loaded.corrections.add("all operations", OTHER_ENVELOPE);
+    }
     let builder = doudou_build::configure().openapi_version(openapi_version(&loaded.document));
     let name = &declared.model.name;
     let path = package.declarations().folder().join(ORIGINAL);
@@ -62,7 +70,13 @@ pub(crate) fn add(arguments: &Import) -> Result<Outcome> {
     site.adapt(&mut api);
 
     let mut journal = Journal::new(package);
-    let handlers = site.insert(&api, &mut journal)?;
+    let handlers = site.insert(&api, header, &mut journal)?;
+    // Another header than the remembered one is meant for these operations alone.
+    if let Some(header) = header.filter(|_| remembered.is_none()) {
+        journal.edit(&package.declarations().manifest_path, |file| {
+            manifest::add_lines(file, "package.metadata.doudou", &token_header::metadata(header))
+        })?;
+    }
     add_dependencies(&code, &handlers, &mut journal)?;
     let (original, known) = match earlier {
         Some(earlier) => {

@@ -13,17 +13,17 @@ use crate::generate::methods::implementations;
 use crate::generate::tree::{Crates, Scope};
 use crate::import::envelope::{Envelope, EnvelopeKeys};
 use crate::import::model::{Api, Method};
+use crate::import::token_header;
 use crate::import::write::{Additions, Writer};
 use crate::outcome::{Result, failure};
 use crate::project::{Declared, Journal, Package, table_modules};
-use crate::template::template;
 use crate::{files, output};
 
 /// The module of new operations without a usable tag, and of the new types of several tags.
 pub(super) const UNTAGGED: &str = "more";
 
 const INHERITS_SECURITY: &str = "has the trait's `#[security]`, although the document names no \
-    credentials; if it is public, add `#[security(none)]`";
+    credentials; if it is public, add `#[security(none)]`, and if it is for administrators, `#[roles]`";
 const EXPOSED: &str = "the trait has `#[expose]`, so the next `doudou routes` sends callers to the \
     new `todo!` handlers";
 const STRICT: &str = "the trait has no `#[lenient]`, so it refuses sloppy requests that the old \
@@ -123,7 +123,13 @@ impl<'a> Site<'a> {
     }
 
     /// Inserts the declarations, the handlers and the types. Returns the code of the handlers.
-    pub(super) fn insert(&self, api: &Api, journal: &mut Journal<'_>) -> Result<String> {
+    /// `header` is that of `--token-header`.
+    pub(super) fn insert(
+        &self,
+        api: &Api,
+        header: Option<&str>,
+        journal: &mut Journal<'_>,
+    ) -> Result<String> {
         let modules = self.new_modules(api);
         let needs_security = api.methods.iter().any(|method| !method.security.is_empty());
         // Documents often lack the authentication, so a silent one opens no method.
@@ -150,21 +156,21 @@ impl<'a> Site<'a> {
             (self.declaration.brace_token.span.close().byte_range().start, declarations),
         ];
         if needs_security && !self.is_secured {
-            self.add_authenticator(journal)?;
+            self.add_authenticator(header, journal)?;
             if !self.has("security") {
                 // The methods that were public stay so.
                 let start = self.declaration.vis.span().byte_range().start;
                 in_trait.push((start, "#[security(none)]\n".to_owned()));
             }
         }
-        let mut header = String::new();
+        let mut start = String::new();
         for (name, text) in &handlers {
-            header.extend(["mod ", name, ";\n"]);
+            start.extend(["mod ", name, ";\n"]);
             journal.write(&self.handlers_file(name), text)?;
         }
-        header.extend(["\n", &self.missing_imports(self.scope, &imports)]);
+        start.extend(["\n", &self.missing_imports(self.scope, &imports)]);
         let in_implementation = vec![
-            (self.start_of(self.scope), header),
+            (self.start_of(self.scope), start),
             (self.block.brace_token.span.close().byte_range().start, calls),
         ];
         journal.insert(vec![
@@ -260,12 +266,12 @@ impl<'a> Site<'a> {
             || root.is_some_and(|root| self.crates.is_in_scope(root, "auth"))
     }
 
-    fn add_authenticator(&self, journal: &mut Journal<'_>) -> Result<()> {
+    fn add_authenticator(&self, header: Option<&str>, journal: &mut Journal<'_>) -> Result<()> {
         let server = format!("the second argument of `{}Server::new`", self.declaration.ident);
         let steps = if self.has_auth_module() {
             format!("implement `Authenticate`, and pass it as {server}")
         } else {
-            self.add_module("auth", template!("document/auth.rs.in"), journal)?;
+            self.add_module("auth", &token_header::authenticator(header), journal)?;
             let path = files::relative(&self.sources.join("auth.rs"), journal.package.folder());
             format!("implement {path}, and pass `auth::Auth` as {server}")
         };

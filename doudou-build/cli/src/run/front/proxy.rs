@@ -86,7 +86,7 @@ async fn answer(request: Request<Incoming>, mut current: Current) -> Result<Answ
 impl Routing {
     async fn answer(&self, request: Request<Incoming>) -> Answer {
         let path = request.uri().path();
-        let method = request.method().as_str();
+        let method = crate::gateway::routed_method(request.method(), request.headers());
         let matches = |target: &&Target| {
             target.route.methods().contains(&method) && target.path.is_match(path)
         };

@@ -1,7 +1,9 @@
 //! The public address. `tests/run deploy` gives its routes to a Kubernetes API server.
 
+pub(crate) mod proxies;
 mod running;
 mod source;
+mod unmoved;
 
 use crate::support::Folder;
 

@@ -7,24 +7,15 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
-use std::{env, fs, thread};
+use std::{env, thread};
 
 use rustix::process::Signal;
 
+use super::proxies::{send, start_nginx, start_traefik};
 use super::workspace;
 use crate::support::{Folder, Running, assert_has, free_ports, get, repository, wait_until};
 
 const TOOL_CALL: &str = r#"{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"me"}}"#;
-
-/// Sends `METHOD PATH` as it is written.
-fn send(port: u16, line: &str, header: &str, body: &str) -> io::Result<TcpStream> {
-    let mut stream = TcpStream::connect(("127.0.0.1", port))?;
-    stream.set_read_timeout(Some(Duration::from_secs(120)))?;
-    let kind = if body.starts_with('{') { "application/json" } else { "text/plain" };
-    let head = format!("host: localhost\r\ncontent-type: {kind}\r\ncontent-length: {}", body.len());
-    stream.write_all(format!("{line} HTTP/1.1\r\n{head}\r\n{header}\r\n\r\n{body}").as_bytes())?;
-    Ok(stream)
-}
 
 /// Returns the response, or the error as text.
 fn call(port: u16, line: &str, body: &str) -> String {
@@ -175,21 +166,6 @@ fn one_client_and_one_page_have_both_services() {
     folder.expect(0, &open, &["/card", "/shop", "\"console_errors\": []"]);
 }
 
-/// Runs nginx with the file `routes.conf`.
-fn start_nginx(folder: &Folder) -> Running {
-    let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
-        .map(|kind| format!("{kind}_temp_path tmp;"))
-        .concat();
-    let http = format!("http {{ access_log off; {temporary} include routes.conf; }}");
-    folder.write(
-        "nginx.conf",
-        &format!("daemon off; master_process off; pid pid; events {{}} {http}"),
-    );
-    let line = "PATH=\"$PATH:/usr/sbin\" nginx -e stderr -p \"$PWD\" -c nginx.conf";
-    folder.run(0, &format!("{line} -t"));
-    folder.start(line)
-}
-
 /// Checks `routes` with shorter times, before two servers that never answer.
 fn nginx_repeats_no_slow_request(folder: &Folder, routes: impl Fn([u16; 2]) -> String, port: u16) {
     let silent = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
@@ -260,17 +236,7 @@ fn nginx_and_traefik_pass_the_public_routes_and_lose_none_in_a_restart() {
     folder.run(0, &format!("{routes} traefik --env other > routes/other.yaml"));
     folder.run(0, &format!("{routes} nginx --env other --listen 127.0.0.1:{nginx} >> routes.conf"));
     let mut proxies = vec![(nginx, start_nginx(&folder))];
-    if folder.run(0, "command -v traefik || true").is_empty() {
-        let skips = env::var_os("DOUDOU_SKIPS").unwrap_or("/dev/stderr".into());
-        let mut skips = fs::File::options().append(true).open(skips).unwrap();
-        skips.write_all(b"gateway::running::traefik\tTraefik is not installed\n").unwrap();
-    } else {
-        let line = format!(
-            "traefik --global.checknewversion=false --global.sendanonymoususage=false \
-             --entrypoints.public.address=127.0.0.1:{traefik} --providers.file.directory=routes"
-        );
-        proxies.push((traefik, folder.start(&line)));
-    }
+    proxies.extend(start_traefik(&folder, traefik, "").map(|running| (traefik, running)));
     let ports: Vec<_> = proxies.iter().map(|(port, _)| *port).collect();
     for &port in &ports {
         wait_until(|| process(port).is_ok());

@@ -1,10 +1,16 @@
 //! The gRPC paths of the public address.
 
+use std::convert::Infallible;
+use std::net::TcpStream;
+
 use doudou_build::tooling::yaml_documents;
+use hyper::server::conn::http2;
+use hyper_util::rt::{TokioExecutor, TokioIo};
 use serde_json::{Value, json};
 
 use super::SCRIPT;
-use crate::support::{Folder, assert_has};
+use crate::gateway::proxies::start_nginx;
+use crate::support::{Folder, assert_has, free_ports, wait_until};
 
 const PATH: &str = "/shop.v1.ShopService/Find";
 const SERVICE: &str = "use doudou_rt::Result; #[doudou_rt::service] pub trait Shop {
@@ -64,6 +70,32 @@ fn each_form_passes_only_the_exposed_rpcs_and_uses_http2() {
 
     folder.write("wares/build.rs", "fn main() { doudou_build::compile(\"svc.rs\"); }");
     assert!(!forms().concat().to_lowercase().contains("grpc"));
+}
+
+#[test]
+fn a_call_through_a_balancer_and_nginx_keeps_its_path() {
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
+    let service = listener.local_addr().unwrap();
+    runtime.spawn(async move {
+        let echo = hyper::service::service_fn(|request: hyper::Request<_>| async move {
+            Ok::<_, Infallible>(hyper::Response::new(format!("got {}", request.uri().path())))
+        });
+        let stream = TokioIo::new(listener.accept().await.unwrap().0);
+        http2::Builder::new(TokioExecutor::new()).serve_connection(stream, echo).await
+    });
+
+    let folder = workspace(&["wares"]);
+    let address = format!("127.0.0.1:{}", free_ports(14_000));
+    let options = format!("--upstream wares={service} --web 127.0.0.1:1 --balancer 127.0.0.1");
+    folder.run(
+        0,
+        &format!("doudou routes {options} --format nginx --listen {address} --out routes.conf"),
+    );
+    let _nginx = start_nginx(&folder);
+    wait_until(|| TcpStream::connect(&address).is_ok());
+    let call = format!("curl -s -X POST -H 'content-type: application/grpc' {address}{PATH}");
+    assert_eq!(folder.run(0, &call), format!("got {PATH}"));
 }
 
 #[test]

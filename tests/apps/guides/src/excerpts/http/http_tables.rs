@@ -1,4 +1,4 @@
-//! The tables of `from-axum.md` and `moving-an-api.md`.
+//! The tables of `from-axum.md`, `moving-an-api.md` and `replacing-a-service.md`.
 
 use doudou_rt::Table;
 
@@ -16,4 +16,20 @@ pub struct Types {
     #[dd(pk, auto)]
     pub id: u32,
     pub name: Option<String>,
+}
+
+#[derive(Debug, Table)]
+pub struct AdminToken {
+    #[dd(pk)]
+    pub admin_id: i64,
+    pub token: String,
+    pub expires: chrono::DateTime<chrono::Utc>,
+}
+
+#[derive(Debug, Table)]
+pub struct ShopperToken {
+    #[dd(pk)]
+    pub shopper_id: i64,
+    pub token: String,
+    pub expires: chrono::DateTime<chrono::Utc>,
 }

@@ -17,6 +17,7 @@ pub mod pages_svc;
 pub mod parameters_svc;
 pub mod parcels_svc;
 pub mod reviews_svc;
+mod two_accounts;
 pub mod wallet_svc;
 
 use doudou_rt::{Context, Result, Server, Service};

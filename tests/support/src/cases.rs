@@ -17,6 +17,7 @@ pub fn builder(cases: &std::path::Path, name: &str) -> doudou_build::Builder {
         "responses",
         "results",
         "scalars",
+        "taken_names",
         "types",
     ];
     let builder = builder.mock(mocked.contains(&name));

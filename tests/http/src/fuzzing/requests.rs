@@ -19,7 +19,6 @@ const HANG_TIMEOUT: Duration = Duration::from_mins(3);
 /// Defines the fuzz entry point for the listed cases, each served by its mock.
 macro_rules! services {
     ($($number:literal $case:ident $server:ident $mock:ident $($door:ident)?)*) => {
-        /// Names of the fuzzed cases.
         /// The cases, which the first byte of an input selects.
         pub const NAMES: &[&str] = &[$(stringify!($case)),*];
 
@@ -58,6 +57,7 @@ services! {
     10 responses ResponsesServer ResponsesMock
     11 ordinary OrdinaryServer OrdinaryMock
     12 envelope ShopServer ShopMock Door
+    13 taken_names TillServer TillMock Door
 }
 
 thread_local! {

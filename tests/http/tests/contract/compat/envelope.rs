@@ -59,8 +59,10 @@ fn other_messages_and_a_new_error_break_no_caller() {
 #[test]
 fn another_status_of_a_variant_is_a_warning_at_its_line() {
     let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("old.json"), document(SERVICE)).unwrap();
-    let changed = SERVICE.replace("status(409, code = 1002)", "status(422, code = 1002)");
+    // Outside of the envelope, another status is a breaking change.
+    let service = SERVICE.replace("    #[envelope(false)]\n", "");
+    std::fs::write(folder.path().join("old.json"), document(&service)).unwrap();
+    let changed = service.replace("status(409, code = 1002)", "status(422, code = 1002)");
     std::fs::write(folder.path().join("svc.rs"), changed).unwrap();
 
     let out = tempfile::tempdir().unwrap();

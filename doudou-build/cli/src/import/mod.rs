@@ -1,7 +1,8 @@
 //! Imports an OpenAPI document, for `doudou new --from`, `doudou import` and `doudou client`.
 //!
-//! `document` loads it, `habits`, `spring`, `springfox`, `jackson` and `token_header` correct it, `read` translates it to the
-//! `model`, `overlap` completes unions, `names` assigns identifiers, `errors` merges equal error enums,
+//! `document` loads it, and `habits`, `spring`, `springfox`, `jackson` and `token_header` correct it.
+//! `read` translates it to the `model`, `overlap` completes unions, `names` assigns identifiers, and
+//! `errors` merges equal error enums.
 //! `write` produces the source, and `verify` simplifies what the generator refuses.
 //!
 //! # Translation

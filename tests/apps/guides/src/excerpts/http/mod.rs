@@ -85,7 +85,19 @@ async fn an_envelope_sends_the_violations_as_data() {
     use doudou_rt::http::Request;
     use http_body_util::BodyExt;
 
-    let server = wallet_api::WalletServer::new(wallet_api::WalletMock::new().unwrap());
+    struct App;
+
+    impl wallet_svc::Wallet for App {
+        async fn get_balance(&self) -> Result<u64> {
+            Ok(0)
+        }
+
+        async fn pay(&self, _: u64) -> Result<(), wallet_svc::FormError> {
+            Ok(())
+        }
+    }
+
+    let server = wallet_api::WalletServer::new(App);
     let request = Request::post("/pay?cents=0").body(doudou_rt::Body::empty()).unwrap();
     let body = server.call(request).await.into_body().collect().await.unwrap().to_bytes();
     let expected = r#"{"code":"A0400","message":"some fields are invalid","result":{"fields":{"cents":"lower than 1"}}}"#;

@@ -1,5 +1,5 @@
-//! What a [`Problem`] has beside its members: the headers and body that it was declared or received
-//! with, and its variant's code for an envelope.
+//! The HTTP message of a [`Problem`]: the headers and body that it was declared or received with,
+//! and its variant's code for an envelope.
 //!
 //! The problem carries them so that layers and `Authenticate` can send a variant's own response
 //! too. An error format replaces problem details only afterwards.

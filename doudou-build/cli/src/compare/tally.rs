@@ -20,7 +20,7 @@ pub(super) struct Compared {
     pub(super) proof: Proof,
 }
 
-/// What two equal answers would prove about their route.
+/// The evidence that two equal answers give about their route.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Proof {
     /// They are successes, and all their parts were compared.

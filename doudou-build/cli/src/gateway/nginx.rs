@@ -7,9 +7,10 @@ use super::proxies::Proxy;
 use super::{Escapes, HEADER};
 use crate::template::{fill, template};
 
+/// It follows the user's directives, so that nginx reports a duplicate at the line with the cure.
 const UNDERSCORES: &str = "
     # The server of `--web` may read headers such as `access_token`.
-    underscores_in_headers on;";
+    underscores_in_headers on; # If nginx calls this a duplicate, remove the one in doudou.d.";
 
 /// The `location` that passes each request on to that of its peer.
 const BY_PEER: &str = r#"

@@ -172,6 +172,12 @@ fn own_proxy<'a>(
     for text in &arguments.balancer {
         proxy.balancers.push(forwarding::network(text).context(format_args!("--balancer {text}"))?);
     }
+    if proxy.balancers.is_empty() {
+        output::note(
+            "the proxy replaces or removes forwarding headers such as X-Forwarded-Prefix; if a \
+             load balancer in front of it sets them, name it with --balancer",
+        );
+    }
     let mut owners = std::collections::HashMap::new();
     for Upstream { package, addresses, .. } in &proxy.upstreams {
         if let Some(other) = addresses.iter().find_map(|address| owners.insert(address, package)) {

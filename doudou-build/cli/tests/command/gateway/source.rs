@@ -143,8 +143,10 @@ fn wrong_options_of_a_proxy_are_explained() {
     folder.expect(
         0,
         "doudou routes --format nginx",
-        &["GDD_SHUTDOWN_DELAY=3s", "GDD_TRUSTED_PROXIES"],
+        &["GDD_SHUTDOWN_DELAY=3s", "GDD_TRUSTED_PROXIES", "name it with --balancer"],
     );
+    let behind_balancer = folder.run(0, "doudou routes --format nginx --balancer 10.0.0.9");
+    assert!(!behind_balancer.contains("name it with --balancer"), "{behind_balancer}");
     for (options, message) in [
         ("nginx --upstream other=a:1", "one of: people, wares"),
         ("nginx --upstream 'people=a;b:1'", "HOST:PORT"),

@@ -232,3 +232,18 @@ fn a_page_of_another_origin_uses_both_services_and_a_websocket() {
     let open = format!("{open:?} --allow http://{proxy} --read p {}", page.url());
     folder.expect(0, &open, &["new 7 a, old b, hello", "\"console_errors\": []"]);
 }
+
+#[test]
+fn nginx_reports_a_repeated_directive_at_the_line_with_the_cure() {
+    let folder = Folder::project("shop");
+    folder.write("src/svc.rs", SERVICE);
+    folder.run(0, "doudou routes --format nginx --web 127.0.0.1:1 --out routes.conf");
+    folder.write("doudou.d/own.conf", "underscores_in_headers on;");
+    folder.write("nginx.conf", "events {} http { include routes.conf; }");
+
+    let error =
+        folder.run(1, "PATH=\"$PATH:/usr/sbin\" nginx -e stderr -p \"$PWD\" -c nginx.conf -t");
+    let routes = folder.read("routes.conf");
+    let cure = routes.lines().position(|line| line.contains("remove the one in doudou.d")).unwrap();
+    assert_has(&error, &[&format!("routes.conf:{}", cure + 1)]);
+}

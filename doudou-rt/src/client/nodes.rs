@@ -162,7 +162,7 @@ impl Nodes {
     fn no_node(&self) -> ClientError<Problem> {
         let provider = &self.provider;
         let question = "is one running, reachable from here, and registered under this name?";
-        let reason = match self.join_problem() {
+        let reason = match self.join_problem().or_else(|| self.outage()) {
             Some(problem) => problem,
             None if self.registry.is_some() => format!(
                 "{provider:?} has none; {question} Both services need GDD_MODE=micro, and one \
@@ -181,7 +181,7 @@ impl Nodes {
         ClientError::NoNode { service: self.service.to_string(), reason }
     }
 
-    /// Explains a missing list of nodes by the provider's last error.
+    /// Explains the lack of nodes by the provider's last error.
     fn outage(&self) -> Option<String> {
         let is_own = |service: &String| service.eq_ignore_ascii_case(&self.service);
         let outage =

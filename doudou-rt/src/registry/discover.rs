@@ -93,8 +93,8 @@
 #[cfg(feature = "srv")]
 pub use doudou_cluster::discover::Srv;
 pub use doudou_cluster::discover::{
-    Announce, Combined, Discover, Dns, InvalidEndpoint, ListError, NameError, OwnEndpoint, Polled,
-    Register, Resolve, Resolved, first_of, union,
+    AccessDenied, Announce, Combined, Discover, Dns, InvalidEndpoint, ListError, NameError,
+    OwnEndpoint, Polled, Register, Resolve, Resolved, first_of, union,
 };
 #[cfg(feature = "etcd")]
 pub use doudou_cluster::discover::{EtcdError, EtcdFormat, Registration};

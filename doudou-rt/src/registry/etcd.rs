@@ -77,7 +77,8 @@ use crate::config::{Config, Secret};
 /// under two names: as written (`Usersvc`) and in lower case (`usersvc`). If the etcd provider is
 /// wrapped in `first_of` or `union`, it looks up only the lower-case name.
 ///
-/// go-doudou's clients can call these services only over plain HTTP.
+/// go-doudou's clients can call these services only over plain HTTP. The format is taken from
+/// go-doudou's source; go-doudou itself has never run beside doudou.
 #[derive(Clone)]
 pub struct Etcd(pub(crate) discover::Etcd);
 

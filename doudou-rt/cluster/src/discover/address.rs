@@ -19,6 +19,14 @@ pub struct InvalidEndpoint {
     pub(super) reason: &'static str,
 }
 
+impl InvalidEndpoint {
+    /// Describes an entry that a provider can't use. `reason` is logged with the address.
+    #[must_use]
+    pub fn new(host: &str, port: u16, reason: &'static str) -> Self {
+        Self { host: host.chars().take(100).collect(), port, reason }
+    }
+}
+
 impl Endpoint {
     /// Creates an endpoint from the parts of its base URL. `host` is a name or an IP address, with
     /// or without brackets. `root_path` is empty, or a path such as `/api`.
@@ -33,8 +41,7 @@ impl Endpoint {
         port: u16,
         root_path: &str,
     ) -> Result<Self, InvalidEndpoint> {
-        let invalid =
-            |reason| Err(InvalidEndpoint { host: host.chars().take(100).collect(), port, reason });
+        let invalid = |reason| Err(InvalidEndpoint::new(host, port, reason));
         if !matches!(scheme, "http" | "https") {
             return invalid("the scheme isn't `http` or `https`");
         }

@@ -39,6 +39,11 @@ impl LastKnown {
         self.nodes = nodes;
     }
 
+    /// Ends the grace period of a node that must get no calls.
+    pub(super) fn dismiss(&mut self, key: &str) {
+        self.suspects.remove(key);
+    }
+
     /// Gives the suspects more time, for an outage in which they couldn't register.
     pub(super) fn extend_grace(&mut self, outage: Duration) {
         for (_, until) in self.suspects.values_mut() {

@@ -32,7 +32,7 @@ pub use etcd::{Etcd, EtcdError, EtcdFormat, Registration};
 pub use failures::{Outage, failure_counter, outages};
 pub use list::{ListError, StaticList};
 pub use own::{Announce, OwnEndpoint, announce_until};
-pub use poll::{Polled, Resolve, Resolved};
+pub use poll::{AccessDenied, Polled, Resolve, Resolved};
 pub use register::Register;
 #[cfg(feature = "srv")]
 pub use srv::Srv;

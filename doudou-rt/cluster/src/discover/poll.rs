@@ -13,6 +13,7 @@ use super::failures::{self, OutageReporter};
 use super::last_known::LastKnown;
 use super::watched::{Publisher, Watched};
 use super::{BoxError, Discover, Endpoint, Endpoints, InvalidEndpoint};
+use crate::EndpointState;
 
 const TARGET: &str = "doudou_rt::registry::discover::poll";
 
@@ -44,7 +45,8 @@ pub trait Resolve: Send + Sync + fmt::Debug + 'static {
     type State: Default + Send;
 
     /// Queries the endpoints of a service, whose name is as the client wrote it. An error is logged
-    /// and shown in the overview, so it must have no secret.
+    /// and shown in the overview, so it must have no secret. Return [`AccessDenied`] if the source
+    /// refuses the credentials.
     fn resolve(
         &self,
         service: &str,
@@ -52,13 +54,30 @@ pub trait Resolve: Send + Sync + fmt::Debug + 'static {
     ) -> impl Future<Output = Result<Resolved, BoxError>> + Send;
 }
 
+/// The error of a query whose credentials the source has refused. Waiting wouldn't help, so calls
+/// fail at once while no endpoint is known. After any other error, they wait for the first list.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct AccessDenied(String);
+
+impl AccessDenied {
+    /// Creates the error. The message must have no secret.
+    #[must_use]
+    pub fn new(message: String) -> Self {
+        Self(message)
+    }
+}
+
 /// The result of one query. Collect it from endpoints, or from results of [`Endpoint::at`]; invalid
 /// entries are then logged and skipped.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Resolved {
-    /// The listed endpoints.
+    /// The listed endpoints. A base URL that is listed twice counts once, by its healthiest entry.
     pub endpoints: Vec<Endpoint>,
+    /// Entries that are listed, but must get no calls. Unlike a missing node, they get no grace
+    /// period. Default: none.
+    pub excluded: Vec<Endpoint>,
     /// The pause before the next query, from 100 ms to the polling interval. Default: that
     /// interval.
     pub pause: Option<Duration>,
@@ -95,7 +114,8 @@ impl FromIterator<Result<Endpoint, InvalidEndpoint>> for Resolved {
                 Err(error) => invalid.push(error),
             }
         }
-        Self { may_be_incomplete: endpoints.is_empty(), endpoints, pause: None, invalid }
+        let may_be_incomplete = endpoints.is_empty();
+        Self { endpoints, excluded: Vec::new(), pause: None, may_be_incomplete, invalid }
     }
 }
 
@@ -193,6 +213,7 @@ impl<R: Resolve> Poller<R> {
             let query = timeout(R::TIMEOUT, self.source.resolve(&self.service, &mut state));
             let pause = match query.await {
                 Ok(Ok(resolved)) => self.accept(resolved),
+                Ok(Err(error)) if error.is::<AccessDenied>() => self.deny(error.to_string()),
                 Ok(Err(error)) => self.fail(error.to_string()),
                 Err(_) => self.fail("the query timed out".to_owned()),
             };
@@ -208,15 +229,15 @@ impl<R: Resolve> Poller<R> {
         self.was_empty = resolved.endpoints.is_empty();
         self.invalid = resolved.invalid;
 
-        let mut nodes = BTreeMap::new();
-        for endpoint in resolved.endpoints {
-            nodes.entry(endpoint.base_url.to_string()).or_insert(endpoint);
-        }
+        let nodes = healthiest_by_url(resolved.endpoints);
         let now = Instant::now();
         if follows_outage || resolved.may_be_incomplete {
             self.known.replace(nodes, now);
         } else {
             self.known.update(nodes);
+        }
+        for endpoint in &resolved.excluded {
+            self.known.dismiss(&endpoint.base_url);
         }
         self.known.expire(now);
         self.publisher.publish(self.known.endpoints());
@@ -255,6 +276,36 @@ impl<R: Resolve> Poller<R> {
         self.outage.report(error);
         self.backoff.failed()
     }
+
+    /// Like [`fail`](Self::fail), and ends the wait of calls for a first list.
+    fn deny(&mut self, error: String) -> Duration {
+        let delay = self.fail(error);
+        self.publisher.publish(self.known.endpoints());
+        delay
+    }
+}
+
+/// Keeps one entry for each base URL, whatever their order. A registry lists an address twice if a
+/// killed process has restarted under a new id.
+fn healthiest_by_url(mut endpoints: Vec<Endpoint>) -> BTreeMap<String, Endpoint> {
+    endpoints
+        .sort_by_key(|endpoint| (health(endpoint.state), endpoint.weight, endpoint.id.clone()));
+    let mut nodes = BTreeMap::new();
+    for endpoint in endpoints {
+        // A later entry is at least as healthy.
+        nodes.insert(endpoint.base_url.to_string(), endpoint);
+    }
+    nodes
+}
+
+/// Ranks the states. A higher number is healthier.
+fn health(state: EndpointState) -> u8 {
+    match state {
+        EndpointState::Draining => 0,
+        EndpointState::Unready => 1,
+        EndpointState::Suspect => 2,
+        EndpointState::Alive => 3,
+    }
 }
 
 #[cfg(test)]
@@ -263,7 +314,6 @@ mod tests {
     use std::sync::{Mutex, PoisonError};
 
     use super::*;
-    use crate::EndpointState;
     use crate::discover::outages;
 
     /// A scripted source that records the time of each query.

@@ -26,6 +26,8 @@ pub struct Current {
     pub tenant: Option<Arc<str>>,
     /// The state of read-your-writes. A request has none unless read replicas are involved.
     pub caller: Option<Arc<Caller>>,
+    /// The headers that calls pass on, if the request has any. They are never stored.
+    pub propagated: Option<Arc<HeaderMap>>,
 }
 
 thread_local! {
@@ -34,8 +36,14 @@ thread_local! {
 
 impl Current {
     /// The empty context, outside of handlers.
-    pub const NOTHING: Self =
-        Self { id: None, trace: None, deadline: None, tenant: None, caller: None };
+    pub const NOTHING: Self = Self {
+        id: None,
+        trace: None,
+        deadline: None,
+        tenant: None,
+        caller: None,
+        propagated: None,
+    };
 
     /// Returns the context of the request whose handler runs on this thread.
     #[inline]
@@ -116,6 +124,12 @@ impl Current {
     /// Returns the field `caller` of the current request or job.
     pub fn caller() -> Option<Arc<Caller>> {
         CURRENT.try_with(|current| current.try_borrow().ok()?.caller.clone()).ok().flatten()
+    }
+
+    /// Returns the field `propagated` of the current request.
+    #[inline]
+    pub fn propagated() -> Option<Arc<HeaderMap>> {
+        CURRENT.try_with(|current| current.try_borrow().ok()?.propagated.clone()).ok().flatten()
     }
 
     /// Notes a commit that the later reads of the current caller must see, also on read replicas.

@@ -144,6 +144,7 @@ impl Context {
             deadline,
             tenant: self.tenant.as_deref().map(Into::into),
             caller: Some(Caller::of_job()),
+            propagated: None,
         }
     }
 }

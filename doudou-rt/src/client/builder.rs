@@ -275,13 +275,14 @@ impl ClientBuilder {
         nodes.registry = registry;
         let nodes = Arc::new(nodes);
         metrics::watch(&nodes);
-        Ok(Client {
+        let client = Client {
             base_url: Arc::default(),
             has_slash: false,
             mock: None,
             outbox: None,
             transport: Transport::Nodes(nodes),
             identity: Arc::default(),
-        })
+        };
+        Ok(client.with_propagated_headers(true))
     }
 }

@@ -35,11 +35,22 @@ pub(super) struct Connections {
     unpooled: OnceLock<reqwest::Client>,
 }
 
+#[derive(Default)]
 struct Settings {
     connect_timeout: Duration,
     uses_proxy: bool,
     pings: bool,
     http2: bool,
+    #[cfg(feature = "client-tls")]
+    certificates: Certificates,
+}
+
+/// The parsed certificates of a client. The default trusts the system's, and shows none.
+#[cfg(feature = "client-tls")]
+#[derive(Default)]
+struct Certificates {
+    authorities: Option<Vec<reqwest::Certificate>>,
+    identity: Option<reqwest::Identity>,
 }
 
 impl Connections {
@@ -56,6 +67,10 @@ impl Connections {
 }
 
 impl Settings {
+    fn of_url(base_url: &str, connect_timeout: Duration) -> Self {
+        Self { uses_proxy: !is_local(base_url), connect_timeout, ..Self::default() }
+    }
+
     /// Returns a reqwest builder without redirects and retries, which this crate handles itself.
     /// reqwest's redirect policy cannot see the method, and its retries would go to the same node
     /// and bypass the budget.
@@ -69,6 +84,8 @@ impl Settings {
             .redirect(Policy::none())
             // With a limit of 0, reqwest does not clone the request.
             .retry(reqwest::retry::never().max_retries_per_request(0));
+        #[cfg(feature = "client-tls")]
+        let builder = self.certificates.add_to(builder);
         let builder = if self.uses_proxy { builder } else { builder.no_proxy() };
         if self.http2 { builder.http2_prior_knowledge() } else { builder }
     }
@@ -79,13 +96,40 @@ impl Settings {
     }
 }
 
+#[cfg(feature = "client-tls")]
+impl Certificates {
+    fn add_to(&self, mut builder: ClientBuilder) -> ClientBuilder {
+        if let Some(authorities) = &self.authorities {
+            builder = builder.tls_certs_only(authorities.clone());
+        }
+        if let Some(identity) = &self.identity {
+            builder = builder.identity(identity.clone());
+        }
+        builder
+    }
+}
+
 /// Builds the HTTP clients for one base URL. Proxy variables apply unless the host is local.
 pub(super) fn to_url(
     base_url: &str,
     connect_timeout: Duration,
 ) -> reqwest::Result<Arc<Connections>> {
-    Settings { connect_timeout, uses_proxy: !is_local(base_url), pings: false, http2: false }
-        .build()
+    Settings::of_url(base_url, connect_timeout).build()
+}
+
+/// Like [`to_url`], with certificates in PEM.
+#[cfg(feature = "client-tls")]
+pub(super) fn with_certificates(
+    base_url: &str,
+    connect_timeout: Duration,
+    authorities: Option<&[u8]>,
+    identity: Option<&[u8]>,
+) -> reqwest::Result<Arc<Connections>> {
+    let certificates = Certificates {
+        authorities: authorities.map(reqwest::Certificate::from_pem_bundle).transpose()?,
+        identity: identity.map(reqwest::Identity::from_pem).transpose()?,
+    };
+    Settings { certificates, ..Settings::of_url(base_url, connect_timeout) }.build()
 }
 
 /// Builds the HTTP clients for load balancing. They ignore proxy variables.
@@ -93,7 +137,7 @@ pub(super) fn to_nodes(
     connect_timeout: Duration,
     http2: bool,
 ) -> reqwest::Result<Arc<Connections>> {
-    Settings { connect_timeout, uses_proxy: false, pings: true, http2 }.build()
+    Settings { connect_timeout, pings: true, http2, ..Settings::default() }.build()
 }
 
 pub(super) fn is_local(base_url: &str) -> bool {

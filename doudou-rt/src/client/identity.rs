@@ -12,6 +12,7 @@ use http::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
 use std::fmt;
+use std::sync::Arc;
 use std::time::Instant;
 
 /// Credentials, and the context inherited from a parent request.
@@ -22,13 +23,17 @@ pub(super) struct Identity {
     pub(super) tokens: Option<ClientCredentials>,
     /// The source of the header that names this service.
     #[cfg(feature = "identity")]
-    pub(super) signer: Option<std::sync::Arc<crate::identity::signer::Signer>>,
+    pub(super) signer: Option<Arc<crate::identity::signer::Signer>>,
     /// The parent trace. Each request gets its own span.
     pub(super) trace: Option<TraceContext>,
     /// The parent request's deadline.
     pub(super) deadline: Option<Instant>,
     /// Whether no deadline is inherited, not even that of the current handler.
     pub(super) outlasts_parent: bool,
+    /// Whether calls pass on the headers that `GDD_PROPAGATE_HEADERS` names.
+    pub(super) propagates_headers: bool,
+    /// Those headers of the parent request. `None` stands for those of the current handler.
+    pub(super) propagated: Option<Arc<HeaderMap>>,
     pub(super) query: Vec<(String, String)>,
     pub(super) cookies: Vec<(String, String)>,
     /// Invalid credentials as header name and reason. Requests fail until they are replaced.
@@ -109,6 +114,7 @@ impl Identity {
             self.headers.insert(X_REQUEST_ID, id.clone());
         }
         self.deadline = context.deadline();
+        self.propagated = Some(context.propagated.clone().unwrap_or_default());
         self.trace = context.trace();
         // Only the current request's context knows whether its span is recorded.
         #[cfg(feature = "otel")]

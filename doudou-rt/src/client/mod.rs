@@ -186,6 +186,25 @@ impl Client {
         Ok(Self { base_url, has_slash, transport, identity, mock: None, outbox: None })
     }
 
+    /// Like [`new`](Self::new), for doudou-registries. The client trusts only `authorities`, and
+    /// shows `identity`, a certificate with its key. Both are in PEM.
+    #[doc(hidden)]
+    #[cfg_attr(not(feature = "client-tls"), expect(unused_variables))]
+    pub fn with_certificates(
+        base_url: &str,
+        authorities: Option<&[u8]>,
+        identity: Option<&[u8]>,
+    ) -> Result<Self, AddressError> {
+        #[cfg(not(feature = "client-tls"))]
+        return Err(AddressError::Url(NEEDS_TLS.to_owned()));
+        #[cfg(feature = "client-tls")]
+        {
+            let http =
+                connections::with_certificates(base_url, CONNECT_TIMEOUT, authorities, identity);
+            Self::direct(base_url, Channel::Default(http.map_err(AddressError::System)?))
+        }
+    }
+
     /// Starts building a load-balanced client. `service` is the trait's name. Most providers ignore
     /// its case.
     ///
@@ -240,7 +259,8 @@ impl Client {
         if list.contains("https:") && !cfg!(feature = "client-tls") {
             return Err(AddressError::Url(NEEDS_TLS.to_owned()));
         }
-        Self::discover(service, nodes)
+        // Like a single URL, the list may name a third party.
+        Ok(Self::discover(service, nodes)?.with_propagated_headers(false))
     }
 
     /// Creates a client that uses a custom [`reqwest::Client`], with its timeouts, proxies,
@@ -268,7 +288,11 @@ impl Client {
     ///
     /// [`AddressError::Url`] if the base URL is invalid.
     pub fn with_http(base_url: &str, http: reqwest::Client) -> Result<Self, AddressError> {
-        let transport = Transport::Direct(Channel::Custom(http));
+        Self::direct(base_url, Channel::Custom(http))
+    }
+
+    fn direct(base_url: &str, channel: Channel) -> Result<Self, AddressError> {
+        let transport = Transport::Direct(channel);
         let has_slash = base_url.ends_with('/');
         let (base_url, identity) = parse(base_url)?;
         Ok(Self { base_url, has_slash, transport, identity, mock: None, outbox: None })
@@ -331,8 +355,27 @@ impl Client {
         self.identified(|identity| identity.api_key(place, name, key))
     }
 
-    /// Returns a client that propagates the request id, trace (`traceparent` and `tracestate`) and
-    /// [deadline](Context::deadline) of `context`. Each request gets its own span.
+    /// Sets whether calls pass on the headers that `GDD_PROPAGATE_HEADERS` names, from the request
+    /// that is being handled. A call's own header of that name takes precedence.
+    ///
+    /// Default: `true` for a client from [`discover`](Self::discover) or the
+    /// [builder](Self::builder). `false` for a client with URLs, which may be a third party's.
+    ///
+    /// ```
+    /// use doudou_rt::client::Client;
+    ///
+    /// let prices = Client::new("http://prices:8080")?.with_propagated_headers(true);
+    /// # Ok::<(), doudou_rt::client::AddressError>(())
+    /// ```
+    #[must_use]
+    pub fn with_propagated_headers(mut self, propagates: bool) -> Self {
+        Arc::make_mut(&mut self.identity).propagates_headers = propagates;
+        self
+    }
+
+    /// Returns a client that propagates the request id, trace (`traceparent` and `tracestate`),
+    /// [deadline](Context::deadline) and [named headers](Self::with_propagated_headers) of
+    /// `context`. Each request gets its own span.
     ///
     /// Use it in spawned tasks; calls made directly by a handler do this automatically. A method's
     /// own header parameters take precedence.

@@ -5,6 +5,7 @@
 
 mod dotenv;
 mod error;
+mod headers;
 mod host;
 mod network;
 mod notice;

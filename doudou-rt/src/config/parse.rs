@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use doudou_cluster::syntax::is_host_name;
+use doudou_cluster::syntax::{is_host_name, is_root_path};
 pub(crate) use doudou_text::{parse_duration as duration, parse_size as size};
 use tracing::Level;
 
@@ -59,6 +59,12 @@ pub(super) fn public_url(text: &str) -> Option<http::Uri> {
     let url: http::Uri = text.parse().ok()?;
     let is_plain = text.is_ascii() && !text.contains(['@', '?', '#', '"', '\\']);
     (is_plain && matches!(url.scheme_str(), Some("http" | "https"))).then_some(url)
+}
+
+/// Parses a path that every client sends as it is, and removes a trailing slash.
+pub(super) fn probe_path(text: &str) -> Option<String> {
+    let path = text.strip_suffix('/').unwrap_or(text);
+    if !path.is_empty() && is_root_path(path) { Some(path.to_owned()) } else { None }
 }
 
 pub(super) fn is_go_doudou(text: &str) -> Option<bool> {

@@ -10,12 +10,15 @@ use super::{Origin, Setting, VARIABLES, all_settings, own};
 
 /// Prefixes of the variables of go-doudou 2 and of other packages, with advice. The first match
 /// applies.
-const REPLACED: [(&str, &str); 16] = [
+const REPLACED: [(&str, &str); 19] = [
     ("GDD_REGISTER_HOST", "GDD_MEM_HOST"),
     (
         "GDD_SERVICE_DISCOVERY_MODE",
         "GDD_MODE=micro for gossip, or `Server::announce` for a registry",
     ),
+    ("GDD_CONFIG_REMOTE_TYPE", FETCHED_FILE),
+    ("GDD_NACOS_CONFIG_", FETCHED_FILE),
+    ("GDD_APOLLO_", FETCHED_FILE),
     ("GDD_NACOS_SERVER_ADDR", "`Nacos::from_env` of the package doudou-registries, which reads it"),
     ("GDD_CONSUL_ADDR", "`Consul::from_env` of the package doudou-registries, which reads it"),
     ("GDD_GRPC_PORT", "GDD_PORT, which also serves gRPC"),
@@ -31,6 +34,9 @@ const REPLACED: [(&str, &str); 16] = [
     ("GDD_DB_PROMETHEUS_", "GDD_MANAGE_ENABLE"),
     ("GDD_DB_", "DATABASE_URL and the DB_* variables"),
 ];
+
+const FETCHED_FILE: &str =
+    "a `.env` file that is fetched before the start; see docs/guides/configuration-centre.md";
 
 const STATEMENT_LOG: &str = "RUST_LOG=info,doudou_db::statements=debug";
 
@@ -143,6 +149,8 @@ mod tests {
     fn variables_of_go_doudou_name_their_replacement() {
         for (name, advice) in [
             ("GDD_REGISTER_HOST", "; use GDD_MEM_HOST"),
+            ("GDD_CONFIG_REMOTE_TYPE", "guides/configuration-centre.md"),
+            ("GDD_APOLLO_ADDR", "guides/configuration-centre.md"),
             ("GDD_DB_DSN", "; use DATABASE_URL"),
             ("GDD_DB_POOL_MAXOPENCONNS", "; use DB_POOL_SIZE"),
             ("GDD_DB_LOG_SLOWTHRESHOLD", "; use DB_SLOW_MS"),

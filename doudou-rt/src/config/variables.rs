@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::setting::Show;
-use super::{Config, origin, parse, process};
+use super::{Config, headers, origin, parse, process};
 use crate::path::root;
 
 /// A variable that the runtime reads.
@@ -182,6 +182,8 @@ variables! {
         "prefix of all paths, including `/go-doudou/`; with `/api`, the route `/users` is served at `/api/users`"),
     ("GDD_TRUSTED_PROXIES", "addresses and networks like `10.0.0.0/8,::1`, with no empty item", "", trusted_proxies = parse::networks,
         "proxies whose `Forwarded` and `X-Forwarded-For` headers are trusted"),
+    ["GDD_PROPAGATE_HEADERS", "header names like `sw8,baggage`, without wildcards, credentials, headers of one connection or message, and those that doudou sets, such as `traceparent`", "", PROPAGATE_HEADERS: Vec<http::HeaderName> = headers::propagated,
+        "headers of a request that its calls pass on to the services that discovery finds"],
     ["GDD_CORS_ORIGINS", "origins like `https://app.example.org,http://localhost:5173` without paths or wildcards, or `*` alone", "", CORS_ORIGINS: Option<origin::Origins> = |value| parse::optional(value, origin::origins),
         "origins whose pages may call the service from a browser (CORS); `*` allows all; never applies to `/go-doudou/`"],
     ["GDD_CORS_CREDENTIALS", SWITCH, "off", CORS_CREDENTIALS: bool = parse::switch,
@@ -222,6 +224,8 @@ variables! {
         "serves the management pages and metrics under `/go-doudou/`"),
     ["GDD_HEALTH_ENABLE", SWITCH, "on", HEALTH_ENABLE: bool = parse::switch,
         "serves the health checks under `/go-doudou/health/`, with or without the management pages"],
+    ["GDD_READY_PATH", "a path like `/actuator/health`, outside `/go-doudou`, without parameters", "", READY_PATH: Option<String> = |value| parse::optional(value, parse::probe_path),
+        "second path of the readiness check, which answers as Spring Boot's does"],
     ("GDD_MANAGE_USER", TEXT, "", manage_user = text,
         "user name for `/go-doudou/`; requires `GDD_MANAGE_PASS`"),
     ("GDD_MANAGE_PASS", TEXT, "", manage_pass = |value: &str| Some(value.into()),

@@ -11,6 +11,7 @@ pub(crate) mod forwarded;
 pub(crate) mod idempotency_key;
 pub(crate) mod input;
 pub(crate) mod no_route;
+pub(crate) mod propagation;
 pub(crate) mod redact;
 pub(crate) mod request_id;
 pub(crate) mod secrets;
@@ -56,6 +57,9 @@ pub struct Context<P = ()> {
     /// The exported span of the request, which no header names.
     #[cfg(feature = "otlp")]
     own_trace: Option<Box<TraceContext>>,
+    /// The headers that calls pass on.
+    #[cfg(feature = "client")]
+    pub(crate) propagated: Option<std::sync::Arc<HeaderMap>>,
     calling_service: Option<&'static str>,
     principal: P,
 }
@@ -69,6 +73,8 @@ impl<P> Context<P> {
             deadline: Current::deadline(&parts.headers),
             #[cfg(feature = "otlp")]
             own_trace: Current::own_trace(),
+            #[cfg(feature = "client")]
+            propagated: Current::propagated(),
             method: parts.method.clone(),
             uri: parts.uri.clone(),
             headers: std::mem::take(&mut parts.headers),

@@ -11,9 +11,10 @@ use super::Current;
 
 /// Starts a task like [`tokio::spawn`], as a part of the current request or job.
 ///
-/// The task's log lines and calls have the request's id and trace. Its spans are recorded until
-/// the request is answered. It doesn't inherit the deadline, because it may outlive the request.
-/// The request isn't [shed](crate::overload) afterwards.
+/// The task's log lines and calls have the request's id and trace, and its calls pass on the headers
+/// of `GDD_PROPAGATE_HEADERS`. Its spans are recorded until the request is answered. It doesn't
+/// inherit the deadline, because it may outlive the request. The request isn't
+/// [shed](crate::overload) afterwards.
 ///
 /// ```
 /// # #[tokio::main] async fn main() {

@@ -7,18 +7,43 @@ use http::Method;
 use http::request::Parts;
 
 use super::{Health, JOBS, Manage, json_response, method_not_allowed, not_found, protect};
-use crate::Response;
+use crate::config::variables::READY_PATH;
+use crate::config::{ConfigError, Overrides, WrongValue};
+use crate::{Response, Route};
 
 const LIVE: &str = "/go-doudou/health/live";
-const READY: &str = "/go-doudou/health/ready";
+pub(crate) const READY: &str = "/go-doudou/health/ready";
 
-/// The enabled paths under `/go-doudou/`.
+/// The enabled paths under `/go-doudou/`, and that of `GDD_READY_PATH`.
 pub(crate) struct Endpoints {
     pub(crate) pages: Option<Manage>,
     pub(crate) health: Option<Arc<Health>>,
+    /// The second path of the readiness check. It is set only together with `health`.
+    pub(crate) ready_path: Option<String>,
 }
 
 impl Endpoints {
+    /// Reads `GDD_READY_PATH`. Fails if the path would hide a route, or couldn't be served.
+    pub(crate) fn ready_path(
+        overrides: &Overrides,
+        mut routes: impl Iterator<Item = &'static Route>,
+        serves_health: bool,
+    ) -> Result<Option<String>, ConfigError> {
+        let Some(path) = overrides.read(&READY_PATH)? else { return Ok(None) };
+        let accepts = if !serves_health {
+            "unset while the server's health checks are off"
+        } else if routes.any(|route| route.path == path) {
+            "a path that no method of the service has"
+        } else {
+            return Ok(Some(path));
+        };
+        Err(ConfigError::Values(vec![WrongValue { name: READY_PATH.name, value: path, accepts }]))
+    }
+
+    fn is_ready_path(&self, path: &str) -> bool {
+        self.ready_path.as_deref() == Some(path)
+    }
+
     /// Whether `path` is that of a health check.
     pub(crate) fn is_health(path: &str) -> bool {
         matches!(path, LIVE | READY)
@@ -26,7 +51,8 @@ impl Endpoints {
 
     /// Whether a request for `path` bypasses the service.
     pub(crate) fn owns(&self, path: &str) -> bool {
-        Manage::owns(path) && (self.pages.is_some() || self.serves(path))
+        let is_page = Manage::owns(path) && (self.pages.is_some() || self.serves(path));
+        is_page || self.is_ready_path(path)
     }
 
     /// Whether the management route `path` is enabled.
@@ -43,11 +69,13 @@ impl Endpoints {
     /// Health checks need no password, but show errors only to callers with access to the pages.
     pub(crate) async fn answer(&self, head: Parts, peer: IpAddr) -> Response {
         let path = head.uri.path();
+        let is_health = Self::is_health(path) || self.is_ready_path(path);
         let mut response = match (&self.pages, &self.health) {
-            (Some(pages), _) if !Self::is_health(path) => return pages.answer(head, peer).await,
+            (Some(pages), _) if !is_health => return pages.answer(head, peer).await,
             (_, None) => not_found("GDD_HEALTH_ENABLE is off"),
             _ if !matches!(head.method, Method::GET | Method::HEAD) => method_not_allowed(),
             _ if path == LIVE => json_response(&serde_json::json!({ "state": "alive" })),
+            (_, Some(health)) if self.is_ready_path(path) => health.actuator_response().await,
             (pages, Some(health)) => {
                 let has_access = |pages: &Manage| pages.access.refuse(&head, peer).is_none();
                 health.response(pages.as_ref().is_some_and(has_access)).await

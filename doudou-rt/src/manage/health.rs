@@ -8,6 +8,7 @@ use std::sync::atomic::AtomicU8;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use http::StatusCode;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 use tokio::task::{Id, JoinSet};
@@ -201,6 +202,20 @@ impl Health {
             }
         };
         problem.with("state", state.name()).into_response()
+    }
+
+    /// Answers a readiness probe as Spring Boot's Actuator does.
+    pub(super) async fn actuator_response(&self) -> Response {
+        let (code, status) = match self.verdict().await.state {
+            State::Ready => (StatusCode::OK, "UP"),
+            State::Failing => (StatusCode::SERVICE_UNAVAILABLE, "DOWN"),
+            State::Starting | State::Stopping => {
+                (StatusCode::SERVICE_UNAVAILABLE, "OUT_OF_SERVICE")
+            }
+        };
+        let mut response = json_response(&json!({ "status": status }));
+        *response.status_mut() = code;
+        response
     }
 
     /// Renders the results as a table; empty if there are none.

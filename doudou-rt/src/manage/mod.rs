@@ -32,7 +32,7 @@ use access::Access;
 use cluster::Cluster;
 use document::Document;
 use documentation::TryOut;
-pub(crate) use endpoints::Endpoints;
+pub(crate) use endpoints::{Endpoints, READY};
 use frame::Frame;
 pub(crate) use health::{Check, Health};
 use html::Html;

@@ -36,6 +36,7 @@ use super::{Options, ServeError, Stack, worker};
 use crate::Config;
 use crate::config::Overrides;
 use crate::config::variables::{HEALTH_ENABLE, HTTP2_STREAMS, LOAD_SHEDDING, REGISTER_AS};
+use crate::context::propagation;
 use crate::manage::{self, Endpoints};
 use crate::recording::Records;
 use crate::service::BoxFuture;
@@ -144,6 +145,7 @@ impl Listening {
         let sheds_load = overrides.read(&LOAD_SHEDDING)?;
         let http2_streams = overrides.read(&HTTP2_STREAMS)?;
         overrides.read(&REGISTER_AS)?;
+        let propagated = propagation::names(&overrides, services.routes())?;
         let reads_ids = layered || fallback.is_some() || services.need_peer();
         // Without the pages, a service may implement the health checks itself.
         let has_own_health = services.routes().any(|route| Endpoints::is_health(route.path));
@@ -157,6 +159,7 @@ impl Listening {
             serves_health: overrides.read(&HEALTH_ENABLE)?
                 && (config.manage_enable || !has_own_health),
         };
+        let ready_path = Endpoints::ready_path(&overrides, services.routes(), usage.serves_health)?;
         #[cfg(feature = "grpc")]
         let rpcs = crate::grpc::endpoint::Endpoint::new(
             &services.router.rpcs,
@@ -201,6 +204,7 @@ impl Listening {
         let manage = Some(Endpoints {
             pages: observers.pages(observed, address),
             health: usage.serves_health.then(|| health.clone()),
+            ready_path: ready_path.clone(),
         });
         let pipeline = || {
             let metrics = metrics.clone();
@@ -214,6 +218,8 @@ impl Listening {
                 manage::routes(descriptions),
                 timeouts.clone(),
             );
+            pipeline.propagated.clone_from(&propagated);
+            pipeline.ready_path.clone_from(&ready_path);
             pipeline.failures.clone_from(&observers.failures);
             if let Some(records) = records {
                 pipeline.record_to(records.recorder.clone());

@@ -356,6 +356,41 @@ impl<S> Server<S> {
         self
     }
 
+    /// Serves the readiness check under a second path too, such as `/actuator/health`. Overrides
+    /// `GDD_READY_PATH`. Default: none.
+    ///
+    /// It answers as Spring Boot does: 200 with `{"status":"UP"}`, or 503 with `DOWN` while a check
+    /// fails and with `OUT_OF_SERVICE` during the shutdown. Like the other health checks, it is below
+    /// `GDD_ROUTE_ROOT_PATH`, and on `GDD_MANAGE_PORT` if the server has one.
+    ///
+    /// Startup fails with [`ServeError::Config`] if a method has this path, or if the health checks
+    /// are off.
+    #[must_use]
+    pub fn ready_path(mut self, path: impl Into<String>) -> Self {
+        self.options.overrides.set(&variables::READY_PATH, path.into());
+        self
+    }
+
+    /// Names the headers of a request that its calls pass on, such as `sw8` or `baggage`. Overrides
+    /// `GDD_PROPAGATE_HEADERS`. Default: none.
+    ///
+    /// They pass from a handler and from [`spawn`](crate::spawn) to the services that discovery
+    /// finds. A client with a URL needs `with_propagated_headers(true)`. Jobs, events and calls
+    /// through the outbox never have them.
+    ///
+    /// Startup fails with [`ServeError::Config`] for these names:
+    ///
+    /// - a credential, such as `authorization`, `cookie`, `x-token` or a header of `#[security]`;
+    /// - a header of one connection or message, such as `connection`, `host`, `content-type` or
+    ///   `x-forwarded-for`;
+    /// - a header that doudou sets, such as `traceparent`, `x-request-id` or `idempotency-key`.
+    #[must_use]
+    pub fn propagate_headers(mut self, names: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        let names: Vec<String> = names.into_iter().map(Into::into).collect();
+        self.options.overrides.set(&variables::PROPAGATE_HEADERS, names.join(","));
+        self
+    }
+
     /// Sets the maximum number of concurrent requests and streams on one HTTP/2 connection.
     /// Overrides `GDD_HTTP2_STREAMS`. Default: 4,096.
     ///
@@ -507,6 +542,9 @@ impl<S> Server<S> {
 
     /// Advertises application data as JSON. Other nodes read it from
     /// [`Record::data`](crate::registry::Record::data).
+    ///
+    /// Only gossip carries it. Nacos and Consul get the pairs of `GDD_NACOS_METADATA` and
+    /// `GDD_CONSUL_METADATA` instead.
     ///
     /// In a cluster, startup fails if the data cannot be serialized or the record exceeds 64 KiB.
     #[must_use]

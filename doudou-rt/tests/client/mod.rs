@@ -9,6 +9,7 @@ mod http2;
 mod imported;
 mod metrics;
 pub(crate) mod node;
+mod propagation;
 mod retries;
 mod reused_addresses;
 mod secrets;

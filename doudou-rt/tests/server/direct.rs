@@ -160,3 +160,11 @@ async fn a_request_is_recorded_with_its_route_and_status() {
         assert!(found["request"]["route"].as_str().unwrap().starts_with("GET /"), "{found}");
     }
 }
+
+#[tokio::test]
+async fn the_second_path_of_the_readiness_check_precedes_a_route_with_parameters() {
+    let server = Server::new(Generated).config(config()).ready_path("/actuator/health");
+    let server = Running::run(server).await;
+    assert_eq!(get(&server, "/actuator/health", "").await.text(), r#"{"status":"UP"}"#);
+    assert!(get(&server, "/actuator/other", "").await.text().starts_with("127.0.0.1"));
+}

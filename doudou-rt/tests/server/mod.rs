@@ -19,6 +19,7 @@ mod own_settings;
 mod panics;
 mod peer;
 mod per_core;
+mod ready_path;
 mod recording;
 mod root_path;
 pub(crate) mod service;

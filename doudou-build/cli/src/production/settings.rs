@@ -17,7 +17,7 @@ pub(super) const PRODUCTION: &str = "prod";
 pub(super) const GOSSIP_KEY: &str = "GDD_MEM_SECRET_KEY";
 
 /// The variables of `.env` that describe the service itself, and so apply in every profile.
-const INHERITED: [&str; 16] = [
+const INHERITED: [&str; 18] = [
     "DB_PREFIX",
     "DB_TIMEOUT_MS",
     "DB_TIME_ZONE",
@@ -30,6 +30,8 @@ const INHERITED: [&str; 16] = [
     "GDD_MODE",
     "GDD_PORT",
     "GDD_PREFER_ZONE",
+    "GDD_PROPAGATE_HEADERS",
+    "GDD_READY_PATH",
     "GDD_REGISTER_AS",
     "GDD_ROUTE_ROOT_PATH",
     "GDD_SERVICE_NAME",

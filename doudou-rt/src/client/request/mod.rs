@@ -19,7 +19,7 @@ use super::transport::Transport;
 use crate::codec::text::{self, TextError};
 use crate::codec::{Place, header_out};
 use crate::context::bookmark::{self, Bookmark};
-use crate::context::{Current, TRACEPARENT, X_REQUEST_ID};
+use crate::context::{Current, TRACEPARENT, X_REQUEST_ID, propagation};
 use doudou_cluster::syntax::redact_url;
 use http::Method;
 use http::header::{
@@ -474,8 +474,8 @@ impl Request {
         }
     }
 
-    /// Propagates the request id and trace of the explicit context, or else of the current handler,
-    /// and the bookmark of the latest write.
+    /// Propagates the request id, trace and named headers of the explicit context, or else of the
+    /// current handler, and the bookmark of the latest write.
     fn join(&mut self) {
         let current = Current::get();
         if let Some(bookmark) = Bookmark::of_caller(current.caller.as_deref()) {
@@ -489,6 +489,12 @@ impl Request {
             && !self.inner.headers.contains_key(TRACEPARENT)
         {
             trace.for_call().write(&mut self.inner.headers);
+        }
+        let Inner { identity, headers, .. } = &mut *self.inner;
+        if identity.propagates_headers
+            && let Some(inherited) = identity.propagated.as_ref().or(current.propagated.as_ref())
+        {
+            propagation::add(inherited, headers);
         }
     }
 

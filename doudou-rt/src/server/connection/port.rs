@@ -92,7 +92,10 @@ impl Shared {
         // A copy slows down files, and the access log would count copied bytes as sent.
         let has_files = !pipeline.router.sends_only_json || fallback.is_some();
         let may_copy = (per_core || !has_files) && !config.access_log;
+        // The second path of the readiness check precedes routes with parameters.
+        let is_route = |path: &str| pipeline.router.has_path(&http::Method::GET, path);
         let is_direct = pipeline.router.is_generated()
+            && !pipeline.ready_path.as_deref().is_some_and(is_route)
             && !pipeline.has_optional_steps()
             && config.route_root_path.is_empty()
             && cors.is_none()

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use doudou_context::overload::{Ticket, Verdict};
 use doudou_context::random;
 use doudou_context::recording::Recorder;
-use http::header::{CONTENT_LENGTH, HeaderMap, USER_AGENT};
+use http::header::{CONTENT_LENGTH, HeaderMap, HeaderName, USER_AGENT};
 use http::{Method, Request, StatusCode};
 use tracing::Level;
 
@@ -27,6 +27,7 @@ use crate::context::bookmark;
 use crate::context::deadline;
 use crate::context::forwarded::{Forwarded, Origin};
 use crate::context::input::Input;
+use crate::context::propagation;
 use crate::context::redact::Redactor;
 use crate::context::request_id::RequestIds;
 use crate::context::secrets::SecretNames;
@@ -49,6 +50,8 @@ pub(super) struct Pipeline {
     /// Whether a generated id is added to the request headers.
     adds_id_header: bool,
     trusted_proxies: Vec<Network>,
+    /// The names of the headers that calls pass on.
+    pub(super) propagated: Box<[HeaderName]>,
     logs: Option<Box<Logs>>,
     recorder: Option<Arc<Recorder>>,
     pub(super) failures: Option<Arc<Failures>>,
@@ -69,6 +72,8 @@ pub(super) struct Pipeline {
     service_route_count: usize,
     /// The management routes.
     pages: &'static [Route],
+    /// The second path of the readiness check.
+    pub(super) ready_path: Option<String>,
     /// Each route's `timeout` annotation; empty if no route has one.
     pub(super) timeouts: Box<[Option<Duration>]>,
 }
@@ -160,6 +165,7 @@ impl Pipeline {
             ids: defaults.request_id.then(RequestIds::new),
             adds_id_header: true,
             trusted_proxies,
+            propagated: Box::default(),
             logs,
             recorder: None,
             failures: None,
@@ -171,6 +177,7 @@ impl Pipeline {
             service_route_count: services.len(),
             routes: services.into_iter().chain(pages).collect(),
             pages,
+            ready_path: None,
             timeouts,
         }
     }
@@ -399,13 +406,20 @@ impl Pipeline {
         );
     }
 
-    /// Reads the id, trace, deadline and bookmark from the headers.
+    /// Reads the id, trace, deadline, bookmark and propagated headers of a request.
     #[inline(always)]
     fn current(&self, headers: &mut HeaderMap, present: Present) -> Current {
         let needs_bookmark = present.bookmark || bookmark::is_used();
         let caller = if needs_bookmark { Some(bookmark::caller(headers)) } else { None };
+        let propagated = if self.propagated.is_empty() {
+            None
+        } else {
+            propagation::take(&self.propagated, headers)
+        };
         // The step of request ids also reads the trace and the deadline.
-        let Some(ids) = &self.ids else { return Current { caller, ..Current::NOTHING } };
+        let Some(ids) = &self.ids else {
+            return Current { caller, propagated, ..Current::NOTHING };
+        };
 
         let id = if present.request_id {
             ids.keep(headers)
@@ -420,7 +434,7 @@ impl Pipeline {
             None
         };
         let deadline = if present.request_timeout { deadline::of(headers) } else { None };
-        Current { id, trace, deadline, tenant: None, caller }
+        Current { id, trace, deadline, tenant: None, caller, propagated }
     }
 
     /// Counts a connection as open until the returned guard is dropped.
@@ -461,6 +475,8 @@ impl Pipeline {
 
     /// Like [`index`](Self::index), for a path without the root path.
     fn index_below_root(&self, method: &Method, path: &str) -> Option<usize> {
+        // Both paths of the readiness check count as one route.
+        let path = if self.ready_path.as_deref() == Some(path) { manage::READY } else { path };
         if Manage::owns(path) {
             let page = manage::route(self.pages, path)?;
             return Some(self.service_route_count + page);

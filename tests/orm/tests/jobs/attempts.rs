@@ -122,13 +122,8 @@ async fn the_request_id_and_the_trace_continue(url: &str) {
     let jobs = TestWorker::new(worker(Kind::new("work", report)), &db).await;
     let trace = TraceContext::of_recorded_span([1; 16], [2; 8], 1, "a=b".parse().ok()).unwrap();
     let expected = format!("request-7 {trace} a=b");
-    let mut current = Current {
-        tenant: None,
-        caller: None,
-        id: "request-7".parse().ok(),
-        trace: Some(trace.into()),
-        deadline: None,
-    };
+    let mut current =
+        Current { id: "request-7".parse().ok(), trace: Some(trace.into()), ..Current::NOTHING };
     let mut store = job(1).later(&db).into_future();
     std::future::poll_fn(|context| current.during(|| store.as_mut().poll(context))).await.unwrap();
     assert_eq!(errors(&jobs.run_due().await), [expected]);

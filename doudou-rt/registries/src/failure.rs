@@ -15,8 +15,12 @@ struct JsonError {
     data: Option<String>,
 }
 
-/// Returns the server and the cause, without the `token` that the request had.
-pub(crate) fn describe(error: &ClientError, url: &str, token: Option<&Secret>) -> String {
+/// Returns the server and the cause, without the `secrets` that the request had.
+pub(crate) fn describe<'a>(
+    error: &ClientError,
+    url: &str,
+    secrets: impl IntoIterator<Item = &'a Secret>,
+) -> String {
     let (Some(status), Some(body)) = (error.status(), error.body()) else {
         return match error {
             // This one has the URL itself.
@@ -30,8 +34,8 @@ pub(crate) fn describe(error: &ClientError, url: &str, token: Option<&Secret>) -
         Err(_) => String::from_utf8_lossy(body).into_owned(),
     };
     // A proxy's error page may repeat the headers of the request.
-    if let Some(token) = token.map(Secret::expose).filter(|token| !token.is_empty()) {
-        text = text.replace(token, "…");
+    for secret in secrets.into_iter().map(Secret::expose).filter(|secret| !secret.is_empty()) {
+        text = text.replace(secret, "…");
     }
     let words: Vec<&str> = text.split(char::is_control).filter(|part| !part.is_empty()).collect();
     let quote: String = words.join(" ").chars().take(QUOTED).collect();

@@ -15,7 +15,7 @@
 //! }
 //! ```
 //!
-//! Both use only the public API of [`doudou_rt::registry::discover`], so they also show how to add
+//! Both implement the traits of [`doudou_rt::registry::discover`], so they also show how to add
 //! another registry. A registry behind HTTPS needs the feature `client-tls` of doudou-rt.
 //!
 #![doc = include_str!("entries.md")]
@@ -23,8 +23,12 @@
 mod address;
 mod consul;
 mod failure;
+mod listing;
 mod metadata;
 mod nacos;
+mod selection;
+mod source;
+mod tls;
 
 pub use consul::Consul;
 pub use nacos::Nacos;

@@ -3,9 +3,12 @@
 
 use std::collections::BTreeMap;
 
+use doudou_rt::ConfigError;
 use doudou_rt::registry::discover::{InvalidEndpoint, OwnEndpoint};
 use doudou_rt::registry::{Endpoint, EndpointState};
 use serde::{Deserialize, Serialize};
+
+use crate::source::wrong_value;
 
 const ROOT_PATH: &str = "rootPath";
 const WEIGHT: &str = "weight";
@@ -22,8 +25,40 @@ const REGISTER_AT: &str = "registerAt";
 pub(crate) struct Metadata(BTreeMap<String, Option<String>>);
 
 impl Metadata {
-    pub(crate) fn of(own: &OwnEndpoint) -> Self {
+    /// Parses the items `key=value` of a variable.
+    pub(crate) fn parse(variable: &'static str, items: &[String]) -> Result<Self, ConfigError> {
         let mut metadata = Self::default();
+        for item in items {
+            let (key, value) = item.split_once('=').unwrap_or_default();
+            let key = key.trim();
+            // An error quotes no value, which may be confidential.
+            if key.is_empty() {
+                return Err(wrong_value(variable, "…", "pairs like `version=v2,lane=blue`"));
+            }
+            if is_reserved(key) {
+                let accepts = "pairs without doudou's own keys: `rootPath`, `weight`, `secure`, \
+                               `zone`, `registerAt`, and those that begin with `doudou`";
+                return Err(wrong_value(variable, &format!("{key}=…"), accepts));
+            }
+            if metadata.get(key).is_some() {
+                return Err(wrong_value(
+                    variable,
+                    &format!("{key}=…"),
+                    "pairs with different keys",
+                ));
+            }
+            metadata.set(key, &value.trim());
+        }
+        Ok(metadata)
+    }
+
+    pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().map(|(key, value)| (key.as_str(), value.as_deref().unwrap_or_default()))
+    }
+
+    /// Returns these pairs together with doudou's own for a server.
+    pub(crate) fn with_server(&self, own: &OwnEndpoint) -> Self {
+        let mut metadata = self.clone();
         metadata.set(ROOT_PATH, &own.root_path);
         metadata.set(WEIGHT, &own.weight);
         metadata.set(SECURE, &(own.scheme == "https"));
@@ -64,6 +99,11 @@ impl Metadata {
         Ok(endpoint)
     }
 
+    /// Whether a doudou server has registered the instance.
+    pub(crate) fn is_of_doudou(&self) -> bool {
+        self.get(STARTED_AT).is_some()
+    }
+
     /// Whether the instance has `GDD_WEIGHT=0`.
     pub(crate) fn is_fallback(&self) -> bool {
         self.get(WEIGHT) == Some("0")
@@ -76,7 +116,7 @@ impl Metadata {
 
     /// Returns a key whose value keeps the calls of clients from reaching this server.
     pub(crate) fn misleading_key(&self, own: &OwnEndpoint) -> Option<&'static str> {
-        let registered = Self::of(own);
+        let registered = Self::default().with_server(own);
         [ROOT_PATH, SECURE, CALLEE].into_iter().find(|key| self.get(key) != registered.get(key))
     }
 
@@ -84,11 +124,18 @@ impl Metadata {
         self.0.insert(key.to_owned(), Some(value.to_string()));
     }
 
-    fn get(&self, key: &str) -> Option<&str> {
+    pub(crate) fn get(&self, key: &str) -> Option<&str> {
         self.0.get(key)?.as_deref()
     }
 
     fn is_true(&self, key: &str) -> bool {
         self.get(key).is_some_and(|value| value.eq_ignore_ascii_case("true"))
     }
+}
+
+/// Whether doudou's clients read a key. Another letter case is refused too, as a likely mistake.
+fn is_reserved(key: &str) -> bool {
+    let is_key = |own: &&str| own.eq_ignore_ascii_case(key);
+    [ROOT_PATH, WEIGHT, SECURE, ZONE, REGISTER_AT].iter().any(is_key)
+        || key.to_ascii_lowercase().starts_with("doudou")
 }

@@ -18,7 +18,7 @@ use tracing::Level;
 
 use super::{alone, listed};
 use crate::log::Log;
-use crate::registry::node::{Node, Ping};
+use crate::registry::node::{Node, Ping, WAIT_TIMEOUT};
 use crate::registry::rollouts::system::*;
 
 #[derive(Clone, Copy, Default, PartialEq)]
@@ -44,6 +44,9 @@ struct Script {
     login_time: Duration,
     logins: usize,
     writes_of_v3: usize,
+    /// The servers behind the address, which take turns. Each has the sessions that it has opened.
+    sessions: Vec<Vec<String>>,
+    requests: usize,
 }
 
 struct Imitation {
@@ -55,7 +58,7 @@ struct Imitation {
 impl Imitation {
     async fn start(script: Script) -> Self {
         let script = Arc::new(Mutex::new(script));
-        let router = axum::Router::new().fallback(respond).with_state(script.clone());
+        let router = axum::Router::new().fallback(respond_in_session).with_state(script.clone());
         let server = Node::run(Server::new(Ping).fallback(router), alone("nacos")).await;
         Self { address: server.address.to_string(), script, _server: server }
     }
@@ -72,6 +75,31 @@ impl Imitation {
 fn provider(addresses: &str) -> Nacos {
     let login = [("GDD_NACOS_USERNAME", "app"), ("GDD_NACOS_PASSWORD", "hunter2")];
     Nacos::from_values([("GDD_NACOS_SERVER_ADDR", addresses)].into_iter().chain(login)).unwrap()
+}
+
+/// Opens a session unless the request names one of the server whose turn it is, as Tomcat does.
+async fn respond_in_session(
+    State(script): State<Arc<Mutex<Script>>>,
+    method: Method,
+    uri: Uri,
+    headers: HeaderMap,
+    body: String,
+) -> (StatusCode, HeaderMap, String) {
+    let cookies = headers.get("cookie").map_or("", |value| value.to_str().unwrap()).to_owned();
+    let (status, body) = respond(State(script.clone()), method, uri, headers, body).await;
+    let mut script = script.lock().unwrap();
+    script.requests += 1;
+    let number = script.requests;
+    let turn = number.checked_rem(script.sessions.len());
+    let mut headers = HeaderMap::new();
+    if let Some(own) = turn.map(|turn| &mut script.sessions[turn])
+        && !cookies.split("; ").any(|cookie| own.iter().any(|known| known == cookie))
+    {
+        let cookie = format!("JSESSIONID=5E55105{number}");
+        headers.insert("set-cookie", format!("{cookie}; Path=/nacos; HttpOnly").parse().unwrap());
+        own.push(cookie);
+    }
+    (status, headers, body)
 }
 
 async fn respond(
@@ -101,7 +129,7 @@ async fn respond(
         script.writes_of_v3 += 1;
     }
     let bearer = headers.get("authorization").map(|value| value.to_str().unwrap());
-    let echo = format!("{bearer:?} {body}");
+    let echo = format!("{bearer:?} {:?} {body}", headers.get("cookie"));
     if path.ends_with("/login") {
         script.logins += 1;
         if script.refuses_login {
@@ -210,6 +238,7 @@ async fn foreign_instances_keep_their_weights_and_a_broken_one_is_skipped() {
         with(3, "healthy", false.into()),
         with(4, "ip", "a/b".into()),
         with(5, "port", (-1).into()),
+        with(6, "healthy", "maybe".into()),
     ];
     let nacos = Imitation::start(Script { instances, ..Script::default() }).await;
     let fallback = StaticList::new(["http://unused"]).unwrap();
@@ -223,7 +252,6 @@ async fn foreign_instances_keep_their_weights_and_a_broken_one_is_skipped() {
         found,
         [
             ("http://127.0.0.1:1", 25, "DEFAULT", EndpointState::Alive),
-            ("http://127.0.0.1:3", 100, "DEFAULT", EndpointState::Unready),
             ("https://127.0.0.1:2/api", 100, "z", EndpointState::Alive),
         ]
     );
@@ -296,10 +324,13 @@ async fn a_node_that_the_next_server_does_not_know_yet_gets_a_grace_period() {
         instances: ports.iter().map(|port| instance("stock_rest", *port)).collect(),
         ..Script::default()
     };
-    let first = Imitation::start(with_ports(&[1, 2])).await;
-    let second = Imitation::start(with_ports(&[1, 3])).await;
+    let first = Imitation::start(with_ports(&[1, 2, 4])).await;
+    let second = Imitation::start(Script { is_broken: true, ..with_ports(&[1, 3, 4]) }).await;
     let mut endpoints = provider(&format!("{},{}", first.address, second.address)).watch("stock");
-    listed(&mut endpoints, |all| all.len() == 2).await;
+    listed(&mut endpoints, |all| all.len() == 3).await;
+    // The next server knows this one, so it gets no grace period.
+    second.script().instances[2]["healthy"] = false.into();
+    second.script().is_broken = false;
     first.script().is_broken = true;
     let found =
         listed(&mut endpoints, |all| all.iter().any(|endpoint| endpoint.base_url.ends_with(":3")))
@@ -324,6 +355,7 @@ async fn no_password_or_token_reaches_a_log_a_page_or_an_error() {
         token: Some("t0ken-t0ken"),
         refuses_login: true,
         is_broken: true,
+        sessions: vec![Vec::new()],
         ..Script::default()
     };
     let nacos = Imitation::start(script).await;
@@ -347,4 +379,99 @@ async fn no_password_or_token_reaches_a_log_a_page_or_an_error() {
     shown += &log.text();
     assert!(shown.contains("GDD_NACOS_SERVER_ADDR") && shown.contains("the registration failed"));
     assert!(!shown.contains("hunter2") && !shown.contains("t0ken"), "{shown}");
+    assert!(!shown.contains("5E55105"), "{shown}");
+}
+
+#[tokio::test]
+async fn each_server_behind_an_address_opens_one_session() {
+    let nacos =
+        Imitation::start(Script { sessions: vec![Vec::new(); 3], ..Script::default() }).await;
+    let _endpoints = nacos.provider().watch("stock");
+    until("each server has had two turns", async || nacos.script().requests >= 6).await;
+    assert_eq!(nacos.script().sessions.concat().len(), 3);
+}
+
+#[tokio::test]
+async fn processes_begin_with_different_servers() {
+    let first = Imitation::start(Script::default()).await;
+    let second = Imitation::start(Script::default()).await;
+    // All would choose the same server once in 500 billion runs.
+    for _ in 0..40 {
+        let provider = provider(&format!("{},{}", first.address, second.address));
+        listed(&mut provider.watch("stock"), <[_]>::is_empty).await;
+    }
+    assert!(first.script().requests > 0 && second.script().requests > 0);
+}
+
+#[tokio::test]
+async fn a_longer_polling_interval_saves_requests() {
+    let slow = Imitation::start(Script::default()).await;
+    let usual = Imitation::start(Script::default()).await;
+    let values = [("GDD_NACOS_SERVER_ADDR", &*slow.address), ("GDD_NACOS_POLL_INTERVAL", "1m")];
+    let mut slow_endpoints = Nacos::from_values(values).unwrap().watch("stock");
+    listed(&mut slow_endpoints, <[_]>::is_empty).await;
+    let _usual_endpoints = usual.provider().watch("stock");
+    // That takes longer than the longest retry delay.
+    until("the default has polled often", async || usual.script().requests >= 8).await;
+    assert_eq!(slow.script().requests, 1);
+}
+
+#[tokio::test]
+async fn a_call_does_not_wait_after_a_refused_login() {
+    let script = Script { token: Some("t"), refuses_login: true, ..Script::default() };
+    let nacos = Imitation::start(script).await;
+    let client = Client::builder("denied").discover(nacos.provider()).timeout(Duration::MAX);
+    let client = client.build().unwrap();
+    let result = tokio::time::timeout(WAIT_TIMEOUT, call(&client, "/price")).await.unwrap();
+    let error = result.unwrap_err().to_string();
+    assert!(error.contains("the login of `app` failed"), "{error}");
+}
+
+#[tokio::test]
+async fn one_rule_says_which_entries_get_calls() {
+    use EndpointState::{Alive, Unready};
+
+    let entry = |port, weight: f64, healthy: bool, metadata: &Value| {
+        let mut entry = instance("stock_rest", port);
+        entry["weight"] = weight.into();
+        entry["healthy"] = healthy.into();
+        entry["metadata"] = metadata.clone();
+        entry
+    };
+    let foreign = json!({ "version": "v1" });
+    let foreign_fallback = json!({ "version": "v1", "weight": "0" });
+    let other = json!({ "version": "v2" });
+    let own = json!({ "version": "v1", "doudouStartedAt": "1", "weight": "1" });
+    let own_fallback = json!({ "version": "v1", "doudouStartedAt": "1", "weight": "0" });
+    let cases = [
+        // An address counts once, by its healthiest entry.
+        (vec![entry(1, 9.0, false, &own), entry(1, 2.0, true, &own)], vec![(1, 2, Alive)]),
+        (vec![entry(1, 2.0, true, &foreign), entry(1, 3.0, true, &foreign)], vec![(1, 3, Alive)]),
+        (vec![entry(1, 1.0, false, &foreign), entry(1, 1.0, true, &other)], vec![]),
+        (vec![entry(1, 1.0, false, &own), entry(1, 0.0, true, &own)], vec![]),
+        // An unhealthy foreign entry is a fallback only while none is healthy.
+        (vec![entry(1, 1.0, true, &own), entry(2, 1.0, false, &foreign)], vec![(1, 1, Alive)]),
+        (vec![entry(1, 1.0, false, &foreign)], vec![(1, 1, Unready)]),
+        (vec![entry(1, 1.0, false, &foreign), entry(2, 1.0, true, &other)], vec![(1, 1, Unready)]),
+        (
+            vec![entry(1, 1.0, true, &foreign), entry(2, 1.0, false, &own)],
+            vec![(1, 1, Alive), (2, 1, Unready)],
+        ),
+        // A weight of 0 is a fallback only if it comes from `GDD_WEIGHT`.
+        (vec![entry(1, 0.0, true, &foreign), entry(2, 0.0, true, &foreign_fallback)], vec![]),
+        (vec![entry(1, 0.0, true, &own), entry(2, 0.0, true, &own_fallback)], vec![(2, 0, Alive)]),
+    ];
+    let nacos = Imitation::start(Script::default()).await;
+    for (mut entries, expected) in cases {
+        for _ in 0..2 {
+            entries.reverse();
+            nacos.script().instances.clone_from(&entries);
+            let mut endpoints = nacos.provider().having("version", "v1").watch("stock");
+            let mut found = listed(&mut endpoints, |_| true).await;
+            found.sort_by_key(|one| one.base_url.clone());
+            let port = |url: &str| url.rsplit(':').next().unwrap().parse::<u16>().unwrap();
+            let found = found.iter().map(|one| (port(&one.base_url), one.weight, one.state));
+            assert_eq!(found.collect::<Vec<_>>(), expected, "{entries:#?}");
+        }
+    }
 }

@@ -45,3 +45,43 @@ fn the_variables_are_known_once_the_program_has_read_them() {
     let expected = "GDD_NACOS_GROUP is not a known variable; did you mean GDD_NACOS_GROUP_NAME?";
     assert_eq!(warnings(), [expected]);
 }
+
+#[test]
+fn a_wrong_setting_says_what_is_accepted() {
+    const TLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/fixtures/tls");
+    let certificate = format!("{TLS}/client.cert.pem");
+    let key = format!("{TLS}/client.key.pem");
+    let key_text = std::fs::read_to_string(&key).unwrap();
+    for (setting, value, expected) in [
+        ("METADATA", "version", "pairs like `version=v2"),
+        ("METADATA", "a=hunter2,a=2", "`a=…`, but must be pairs with different keys"),
+        ("METADATA", "a=1, rootPath=/hunter2", "`rootPath=…`, but must be pairs without doudou's"),
+        ("METADATA", "Weight=1", "without doudou's own keys"),
+        ("METADATA", "doudouCallee=1", "without doudou's own keys"),
+        ("CA_CERT", "missing.pem", "_CA_CERT is `missing.pem`, but must be a file that this"),
+        ("CA_CERT", &key, "must be a PEM file with a certificate"),
+        ("CA_CERT", &certificate, "a URL with https, because a certificate is set"),
+        ("CLIENT_CERT", &certificate, "_CLIENT_KEY is ``, but must be the file"),
+        ("CLIENT_KEY", &key, "_CLIENT_CERT is ``, but must be the file"),
+        ("CLIENT_KEY", &key_text, "`…`, but must be the name of a PEM file"),
+    ] {
+        let nacos = [("GDD_NACOS_SERVER_ADDR", "a"), (&format!("GDD_NACOS_{setting}"), value)];
+        let consul = [("GDD_CONSUL_ADDR", "a"), (&format!("GDD_CONSUL_{setting}"), value)];
+        for error in [Nacos::from_values(nacos).err(), Consul::from_values(consul).err()] {
+            let error = error.unwrap().to_string();
+            assert!(error.contains(expected) && !error.contains("hunter2"), "{error}");
+        }
+    }
+
+    let nacos = |name, value| Nacos::from_values([("GDD_NACOS_SERVER_ADDR", "a"), (name, value)]);
+    let consul = |name, value| Consul::from_values([("GDD_CONSUL_ADDR", "a"), (name, value)]);
+    for (error, expected) in [
+        (nacos("GDD_NACOS_SERVER_ADDR", "u:hunter2,x@a").err(), "set GDD_NACOS_USERNAME"),
+        (nacos("GDD_NACOS_POLL_INTERVAL", "10ms").err(), "from `1s` to `1m`"),
+        (consul("GDD_CONSUL_ADDR", "http://u:hunter2@a").err(), "set GDD_CONSUL_TOKEN"),
+        (consul("GDD_CONSUL_METADATA", "app.version=1").err(), "pairs that Consul takes"),
+    ] {
+        let error = error.unwrap().to_string();
+        assert!(error.contains(expected) && !error.contains("hunter2"), "{error}");
+    }
+}

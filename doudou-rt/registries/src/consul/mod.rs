@@ -3,16 +3,18 @@
 mod agent;
 mod registration;
 mod resolver;
+mod settings;
 
 use std::fmt;
 use std::time::Duration;
 
 use doudou_rt::registry::discover::{OwnEndpoint, Polled, Register};
 use doudou_rt::registry::{Discover, Endpoints};
-use doudou_rt::{BoxError, ConfigError, Settings};
+use doudou_rt::{BoxError, ConfigError};
 use tokio::sync::watch;
 
-use self::agent::{Agent, ConsulSettings};
+use self::agent::Agent;
+use crate::source::Source;
 
 /// The longest delay before a failed query is repeated.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
@@ -32,8 +34,11 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 /// | Variable | Default | Meaning |
 /// |---|---|---|
 /// | `GDD_CONSUL_ADDR` | required | one agent, and no load balancer: `host`, `host:8500` or `https://host:8501` |
-/// | `GDD_CONSUL_TOKEN` | none | the ACL token; `GDD_CONSUL_TOKEN_FILE` names a file instead |
+/// | `GDD_CONSUL_TOKEN` | none | the ACL token; `GDD_CONSUL_TOKEN_FILE` names a file instead, which is read again when Consul refuses the token |
 /// | `GDD_CONSUL_TAGS` | none | the tags of this server, with commas |
+/// | `GDD_CONSUL_METADATA` | none | pairs that this server registers, like `version=v2,lane=blue` |
+/// | `GDD_CONSUL_CA_CERT` | the system's | the PEM file of the only CA that is trusted for https |
+/// | `GDD_CONSUL_CLIENT_CERT`, `GDD_CONSUL_CLIENT_KEY` | none | the PEM files of a client certificate and its key |
 ///
 /// Name one agent, and no load balancer, because an instance belongs to the agent that registered
 /// it. A server has a TTL check of 15 s, which it updates itself. Clients follow changes with
@@ -44,7 +49,8 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 /// - A server updates its own TTL check, so the agent never connects to it.
 /// - The token needs `service:write` for the server's names. For the services that it calls, it
 ///   needs `service:read` and `node:read`; without them, Consul returns an empty list and no error.
-/// - An instance with a check in the state `warning` is called with its warning weight.
+/// - An instance with a check in the state `warning` is called with its warning weight, and not
+///   at all if that is 0.
 /// - Clients find only the services of the agent's datacenter.
 #[derive(Clone)]
 pub struct Consul(Polled<Agent>);
@@ -56,7 +62,7 @@ impl Consul {
     ///
     /// Fails if `GDD_CONSUL_ADDR` is unset, or if a setting is invalid.
     pub fn from_env() -> Result<Self, ConfigError> {
-        ConsulSettings::from_env().map(Agent::new).map(Self::new)
+        Agent::new(Source::Environment).map(Self::new)
     }
 
     /// Reads the settings only from these names and values.
@@ -67,7 +73,7 @@ impl Consul {
     pub fn from_values<'a>(
         values: impl IntoIterator<Item = (&'a str, &'a str)>,
     ) -> Result<Self, ConfigError> {
-        ConsulSettings::from_values(values).map(Agent::new).map(Self::new)
+        Agent::new(Source::of_values(values)).map(Self::new)
     }
 
     /// Returns a provider that finds only the instances with this tag, and with those of earlier
@@ -76,6 +82,15 @@ impl Consul {
     pub fn tagged(&self, tag: &str) -> Self {
         let mut agent = self.0.source().clone();
         agent.required_tags.push(tag.to_owned());
+        Self::new(agent)
+    }
+
+    /// Returns a provider that finds only the instances with this pair in their metadata, and with
+    /// those of earlier calls. It doesn't change the metadata that a server registers.
+    #[must_use]
+    pub fn having(&self, key: &str, value: &str) -> Self {
+        let mut agent = self.0.source().clone();
+        agent.selection.require(key, value);
         Self::new(agent)
     }
 

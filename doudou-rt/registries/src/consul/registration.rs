@@ -25,7 +25,7 @@ impl Agent {
             "Tags": self.own_tags,
             "Address": own.host,
             "Port": own.port,
-            "Meta": Metadata::of(own),
+            "Meta": self.own_metadata.with_server(own),
             "Weights": { "Passing": weight, "Warning": 1 },
             "Check": {
                 "CheckID": check_id(own),
@@ -61,7 +61,8 @@ impl Agent {
         }
 
         let request = self.request(Method::GET, "/v1/agent/service/").path("id", &service_id(own));
-        let service = request.send::<Service, doudou_rt::Error>().await;
+        let Ok(answer) = self.send(request).await else { return false };
+        let service = serde_json::from_slice::<Service>(&answer.into_bytes());
         service.is_ok_and(|service| service.metadata.is_newer_than(own))
     }
 

@@ -4,19 +4,21 @@ use std::time::Duration;
 
 use doudou_rt::BoxError;
 use doudou_rt::http::Method;
-use doudou_rt::registry::Endpoint;
 use doudou_rt::registry::discover::{InvalidEndpoint, Resolve, Resolved};
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::agent::{Agent, PROVIDER, REQUEST_TIMEOUT};
+use crate::listing;
 use crate::metadata::Metadata;
+use crate::selection::Entry;
 
 /// Time for which a query blocks. It is short, so that a frozen agent is soon noticed.
 const BLOCKING_QUERY_WAIT: Duration = Duration::from_secs(5);
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct Entry {
+struct Instance {
     node: Node,
     service: Service,
     /// Those of the node, and those of the instance.
@@ -33,8 +35,10 @@ struct Node {
 #[serde(rename_all = "PascalCase")]
 struct Service {
     /// Empty if the instance has the address of its node.
+    #[serde(default)]
     address: String,
-    /// Consul accepts any number.
+    /// Consul omits a port of 0 since 1.10.
+    #[serde(default)]
     port: i64,
     meta: Option<Metadata>,
     weights: Option<Weights>,
@@ -76,22 +80,23 @@ impl Resolve for Agent {
         let header = answer.headers.get("x-consul-index").and_then(|value| value.to_str().ok());
         let new_index: u64 =
             header.and_then(|text| text.parse().ok()).ok_or_else(not_understood)?;
-        let entries: Vec<Entry> =
+        let values: Vec<Value> =
             serde_json::from_slice(&answer.into_bytes()).map_err(|_| not_understood())?;
+        let instances = listing::read::<Instance>(&values, ["/Service/Address", "/Service/Port"])
+            .ok_or_else(not_understood)?;
         // With an index of 0, the next query would return at once.
         *last_index = new_index.max(1);
 
+        let entries = instances.into_iter().map(|instance| instance?.into_entry());
+        let mut resolved = self.selection.apply(entries.collect());
         // An index that goes back shows a new or restored cluster.
-        let may_be_incomplete = entries.is_empty() || new_index < index;
-        let in_service = entries.into_iter().filter(|entry| !entry.is_in_maintenance());
-        let mut resolved: Resolved = in_service.map(Entry::into_endpoint).collect();
-        resolved.may_be_incomplete = may_be_incomplete;
+        resolved.may_be_incomplete = values.is_empty() || new_index < index;
         resolved.pause = Some(Duration::ZERO);
         Ok(resolved)
     }
 }
 
-impl Entry {
+impl Instance {
     fn checks(&self) -> impl Iterator<Item = &Check> {
         self.checks.iter().flatten()
     }
@@ -107,20 +112,21 @@ impl Entry {
         })
     }
 
-    fn into_endpoint(self) -> Result<Endpoint, InvalidEndpoint> {
+    fn into_entry(self) -> Result<Entry, InvalidEndpoint> {
+        let is_disabled = self.is_in_maintenance();
         let is_healthy = !self.has_check("critical");
         let has_warning = self.has_check("warning");
         let Service { address, port, meta, weights } = self.service;
         let host = if address.is_empty() { self.node.address } else { address };
-        let metadata = meta.unwrap_or_default();
-        let mut endpoint =
-            metadata.endpoint(&host, port.try_into().unwrap_or_default(), is_healthy)?;
-        endpoint.weight = match weights {
-            _ if metadata.is_fallback() => 0,
+        let weight = match weights {
             Some(weights) if has_warning => weights.warning,
             Some(weights) => weights.passing,
             None => 1,
         };
-        Ok(endpoint)
+
+        let metadata = meta.unwrap_or_default();
+        let mut endpoint = metadata.endpoint(&host, listing::as_port(port), is_healthy)?;
+        endpoint.weight = if metadata.is_fallback() { 0 } else { weight };
+        Ok(Entry { endpoint, metadata, is_disabled, has_no_weight: weight == 0 })
     }
 }

@@ -1,14 +1,18 @@
 //! Sends each request to a Nacos server that answers.
 
 use std::fmt;
+use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
-use doudou_rt::BoxError;
+use doudou_rt::registry::discover::AccessDenied;
+use doudou_rt::{BoxError, ConfigError};
 
 use super::server::{Login, Operation, Parameters, Server};
 use super::settings::{NacosSettings, Naming};
+use crate::metadata::Metadata;
+use crate::source::Source;
 
 pub(super) const PROVIDER: &str = "nacos";
 
@@ -18,10 +22,14 @@ pub(super) struct Api {
     /// the lists of two may differ for a moment.
     current: AtomicUsize,
     pub(super) naming: Naming,
-    namespace: String,
+    pub(super) namespace: String,
     group: String,
     pub(super) cluster: String,
-    pub(super) has_compared_metadata: AtomicBool,
+    pub(super) poll_interval: Duration,
+    /// The user's pairs with which a server is registered.
+    pub(super) own_metadata: Metadata,
+    /// Whether the first heartbeat has looked for mistakes that Nacos accepts silently.
+    pub(super) has_checked_entry: AtomicBool,
 }
 
 /// A successful response.
@@ -32,20 +40,25 @@ pub(super) struct Reply {
 }
 
 impl Api {
-    pub(super) fn new(settings: NacosSettings) -> Self {
+    pub(super) fn new(source: &Source) -> Result<Self, ConfigError> {
+        let settings: NacosSettings = source.read()?;
         let timeout = Duration::from_millis(settings.gdd_nacos_timeout_ms.get().into());
-        let password = settings.gdd_nacos_password.unwrap_or_default();
-        let login = settings.gdd_nacos_username.map(|user| Login { user, password });
-        let clients = settings.gdd_nacos_server_addr.0.into_iter();
-        Self {
-            servers: clients.map(|client| Server::new(client, timeout, login.clone())).collect(),
-            current: AtomicUsize::new(0),
+        let login = Login::new(&settings, source);
+        let clients = settings.clients()?.into_iter();
+        let servers: Vec<_> =
+            clients.map(|client| Server::new(client, timeout, login.clone())).collect();
+        Ok(Self {
+            // Otherwise all processes would load the first server.
+            current: AtomicUsize::new(random_below(servers.len())),
+            servers,
+            poll_interval: settings.poll_interval()?,
+            own_metadata: settings.metadata()?,
             naming: settings.gdd_nacos_naming,
             namespace: settings.gdd_nacos_namespace_id,
             group: settings.gdd_nacos_group_name,
             cluster: settings.gdd_nacos_cluster_name,
-            has_compared_metadata: AtomicBool::new(false),
-        }
+            has_checked_entry: AtomicBool::new(false),
+        })
     }
 
     /// Returns the parameters that select a service by its name in Nacos.
@@ -87,6 +100,9 @@ impl Api {
                     return Ok(Reply { server, body });
                 }
                 Err(failure) if failure.is_of_server() => causes.push(failure.message),
+                Err(denial) if denial.is_denial() => {
+                    return Err(AccessDenied::new(denial.message).into());
+                }
                 Err(refusal) => return Err(refusal.message.into()),
             }
         }
@@ -100,11 +116,17 @@ impl Api {
     }
 }
 
-/// Clients quote this if they find no node, so it has all that selects a service.
-impl fmt::Debug for Api {
+/// Writes all that selects a service.
+impl fmt::Display for Api {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let urls: Vec<&str> = self.servers.iter().map(Server::url).collect();
         let names = self.naming.apply("*");
-        write!(f, "Nacos({names} in {}/{} at {})", self.namespace, self.group, urls.join(", "))
+        write!(f, "{names} in {}/{} at {}", self.namespace, self.group, urls.join(", "))
     }
+}
+
+/// Each `RandomState` has other keys, so its hash of a constant is a random number.
+#[expect(clippy::cast_possible_truncation, reason = "any part of the bits will do")]
+fn random_below(limit: usize) -> usize {
+    RandomState::new().hash_one(()) as usize % limit
 }

@@ -4,20 +4,24 @@ mod api;
 mod registration;
 mod resolver;
 mod server;
+mod sessions;
 mod settings;
 
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use doudou_rt::registry::discover::{OwnEndpoint, Polled, Register};
 use doudou_rt::registry::{Discover, Endpoints};
-use doudou_rt::{BoxError, ConfigError, Settings};
+use doudou_rt::{BoxError, ConfigError};
 use tokio::sync::watch;
 
 use self::api::Api;
-use self::settings::NacosSettings;
+use self::resolver::Resolver;
+use crate::selection::Selection;
+use crate::source::Source;
 
-/// The longest delay before a failed query is repeated.
+/// The longest delay before a failed query is repeated, unless the polling interval is longer.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 
 /// Finds services in Nacos, and lists a server there through
@@ -40,11 +44,14 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 /// | `GDD_NACOS_NAMESPACE_ID` | `public` | the id of the namespace, not its name |
 /// | `GDD_NACOS_GROUP_NAME` | `DEFAULT_GROUP` | the group of this service and of those that it calls |
 /// | `GDD_NACOS_CLUSTER_NAME` | `DEFAULT` | the cluster in which this server is listed |
-/// | `GDD_NACOS_USERNAME`, `GDD_NACOS_PASSWORD` | none | the login, if Nacos asks for one; `GDD_NACOS_PASSWORD_FILE` names a file instead |
+/// | `GDD_NACOS_USERNAME`, `GDD_NACOS_PASSWORD` | none | the login, if Nacos asks for one; `GDD_NACOS_PASSWORD_FILE` names a file instead, which each login reads again |
 /// | `GDD_NACOS_TIMEOUT_MS` | 3000 | the time after which a request goes to the next server; a login has at least 15 s |
+/// | `GDD_NACOS_POLL_INTERVAL` | `1s` | the pause between two queries of a service, up to `1m` |
+/// | `GDD_NACOS_METADATA` | none | pairs that this server registers, like `version=v2,lane=blue` |
+/// | `GDD_NACOS_CA_CERT` | the system's | the PEM file of the only CA that is trusted for https |
+/// | `GDD_NACOS_CLIENT_CERT`, `GDD_NACOS_CLIENT_KEY` | none | the PEM files of a client certificate and its key |
 ///
-/// Names are case-sensitive in Nacos, so a service is registered and looked up exactly as written.
-/// Each watched service is queried every second.
+/// A process begins with a random one of the servers, and stays with it until it fails.
 ///
 /// # Names and permissions
 ///
@@ -61,8 +68,10 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 ///   as far as it has the capacity.
 /// - To call services of another group or namespace, create a second provider with
 ///   `Nacos::from_values`. It reads no variables, so repeat the address and the login.
-/// - doudou uses the HTTP API, so each process sends one request per second for each service that
-///   it calls.
+/// - doudou uses the HTTP API, which can neither push changes nor list several services at once. So
+///   each process sends one request per second for each service that it calls. All use one session.
+/// - A longer `GDD_NACOS_POLL_INTERVAL` saves requests, and delays each change by as much. Give the
+///   called services a `GDD_SHUTDOWN_DELAY` that is 2 s longer, or a rollout may lose calls.
 ///
 /// # Changes in the console
 ///
@@ -78,7 +87,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 /// (<https://github.com/alibaba/nacos/issues/14992>), so it needs v1 switched on, which is the
 /// default before 3.2.
 #[derive(Clone)]
-pub struct Nacos(Polled<Api>);
+pub struct Nacos(Polled<Resolver>);
 
 impl Nacos {
     /// Reads the settings from the environment and the `.env` files. It doesn't connect yet.
@@ -87,7 +96,7 @@ impl Nacos {
     ///
     /// Fails if `GDD_NACOS_SERVER_ADDR` is unset, or if a setting is invalid.
     pub fn from_env() -> Result<Self, ConfigError> {
-        NacosSettings::from_env().map(Self::new)
+        Self::read(&Source::Environment)
     }
 
     /// Reads the settings only from these names and values, as for a second namespace.
@@ -98,11 +107,36 @@ impl Nacos {
     pub fn from_values<'a>(
         values: impl IntoIterator<Item = (&'a str, &'a str)>,
     ) -> Result<Self, ConfigError> {
-        NacosSettings::from_values(values).map(Self::new)
+        Self::read(&Source::of_values(values))
     }
 
-    fn new(settings: NacosSettings) -> Self {
-        Self(Polled::new(Api::new(settings)).every(MAX_RETRY_DELAY))
+    /// Returns a provider that finds only the instances with this pair in their metadata, and with
+    /// those of earlier calls. It doesn't change the metadata that a server registers.
+    ///
+    /// ```
+    /// # let nacos = doudou_registries::Nacos::from_values([("GDD_NACOS_SERVER_ADDR", "nacos")])?;
+    /// let canaries = nacos.having("version", "v2");
+    /// # Ok::<(), doudou_rt::ConfigError>(())
+    /// ```
+    #[must_use]
+    pub fn having(&self, key: &str, value: &str) -> Self {
+        let mut resolver = self.0.source().clone();
+        resolver.selection.require(key, value);
+        Self::new(resolver)
+    }
+
+    fn read(source: &Source) -> Result<Self, ConfigError> {
+        let api = Arc::new(Api::new(source)?);
+        Ok(Self::new(Resolver { api, selection: Selection::default() }))
+    }
+
+    fn new(resolver: Resolver) -> Self {
+        let longest_pause = resolver.api.poll_interval.max(MAX_RETRY_DELAY);
+        Self(Polled::new(resolver).every(longest_pause))
+    }
+
+    fn api(&self) -> &Api {
+        &self.0.source().api
     }
 }
 
@@ -120,19 +154,19 @@ impl Register for Nacos {
     const PROVIDER: &'static str = api::PROVIDER;
 
     async fn register(&self, own: &OwnEndpoint) -> Result<(), BoxError> {
-        self.0.source().register(own).await
+        self.api().register(own).await
     }
 
     async fn renew(&self, own: &OwnEndpoint) -> Result<(), BoxError> {
-        self.0.source().renew(own).await
+        self.api().renew(own).await
     }
 
     async fn deregister(&self, own: &OwnEndpoint) -> Result<(), BoxError> {
-        self.0.source().deregister(own).await
+        self.api().deregister(own).await
     }
 
     async fn is_replaced(&self, own: &OwnEndpoint) -> bool {
-        self.0.source().is_replaced(own).await
+        self.api().is_replaced(own).await
     }
 }
 

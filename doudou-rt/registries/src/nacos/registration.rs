@@ -9,7 +9,6 @@ use serde::Deserialize;
 
 use super::api::Api;
 use super::server::{Operation, Parameters};
-use crate::metadata::Metadata;
 
 /// Nacos refuses a higher weight.
 const MAX_WEIGHT: u32 = 10_000;
@@ -33,7 +32,7 @@ impl Api {
             query.push(("weight", own.weight.min(MAX_WEIGHT).to_string()));
             // `enabled` belongs to the operator: once it is set in the console, ours is ignored.
             query.push(("healthy", (own.state == EndpointState::Alive).to_string()));
-            query.push(("metadata", serde_json::to_string(&Metadata::of(own))?));
+            query.push(("metadata", serde_json::to_string(&self.own_metadata.with_server(own))?));
             self.write(Operation::Register, &query).await?.into_result()?;
         }
         Ok(())
@@ -51,8 +50,9 @@ impl Api {
             }
         }
         // By the first heartbeat, the list shows the registration.
-        if !self.has_compared_metadata.swap(true, Relaxed) {
+        if !self.has_checked_entry.swap(true, Relaxed) {
             self.warn_of_old_metadata(own).await;
+            self.warn_of_namespace_name().await;
         }
         Ok(())
     }
@@ -66,6 +66,40 @@ impl Api {
                 "Nacos lists this server with another `{key}` than it has registered, so calls to \
                  it fail; remove the instance's metadata in the console, or stop the server for \
                  two minutes"
+            );
+        }
+    }
+
+    /// Nacos registers a server under any namespace id, also if that is the name of a namespace.
+    /// Nothing is logged for a user who may not list the namespaces.
+    async fn warn_of_namespace_name(&self) {
+        #[derive(Deserialize)]
+        struct Body {
+            data: Vec<Namespace>,
+        }
+
+        #[derive(Deserialize)]
+        struct Namespace {
+            #[serde(rename = "namespace")]
+            id: String,
+            #[serde(rename = "namespaceShowName")]
+            name: String,
+        }
+
+        // Nacos 2 lists this one with an empty id.
+        if self.namespace == "public" {
+            return;
+        }
+        let Ok(reply) = self.send(Operation::Namespaces, &Parameters::new()).await else { return };
+        let Ok(Body { data: namespaces }) = serde_json::from_slice(&reply.body) else { return };
+        if namespaces.iter().any(|namespace| namespace.id == self.namespace) {
+            return;
+        }
+        if let Some(meant) = namespaces.iter().find(|namespace| namespace.name == self.namespace) {
+            tracing::warn!(
+                id = meant.id,
+                "GDD_NACOS_NAMESPACE_ID is the name of a namespace, so that namespace doesn't list \
+                 this server; set it to the id"
             );
         }
     }

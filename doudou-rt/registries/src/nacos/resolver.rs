@@ -1,24 +1,31 @@
 //! Lists the instances of a service in Nacos.
 
+use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use doudou_rt::BoxError;
-use doudou_rt::registry::Endpoint;
 use doudou_rt::registry::discover::{InvalidEndpoint, OwnEndpoint, Resolve, Resolved};
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::api::{Api, PROVIDER};
 use super::server::{Operation, Parameters};
+use crate::listing;
 use crate::metadata::Metadata;
+use crate::selection::{Entry, Selection};
 
-/// The HTTP API has no long poll for instances.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The query of one provider. It polls, because the HTTP API has no long poll for instances.
+#[derive(Clone)]
+pub(super) struct Resolver {
+    pub(super) api: Arc<Api>,
+    pub(super) selection: Selection,
+}
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Instance {
     ip: String,
-    /// Nacos accepts any number.
     port: i64,
     weight: f64,
     healthy: bool,
@@ -28,7 +35,7 @@ struct Instance {
 }
 
 struct Listing {
-    instances: Vec<Instance>,
+    instances: Vec<Result<Instance, InvalidEndpoint>>,
     origin: Origin,
 }
 
@@ -41,35 +48,41 @@ pub(super) struct Origin {
     sample: Option<Parameters>,
 }
 
-impl Resolve for Api {
+impl Resolve for Resolver {
     const PROVIDER: &'static str = PROVIDER;
     // Each request has its own timeout, and a query may need one for each server.
     const TIMEOUT: Duration = Duration::MAX;
     type State = Origin;
 
     async fn resolve(&self, service: &str, previous: &mut Origin) -> Result<Resolved, BoxError> {
-        let mut listing = self.list(service).await?;
+        let mut listing = self.api.list(service).await?;
         let mut may_be_incomplete = listing.instances.is_empty();
         // The list omits disabled instances. If a missing one still exists, nothing was lost.
-        if may_be_incomplete && self.has_sample(previous).await {
+        if may_be_incomplete && self.api.has_sample(previous).await {
             // Or it was lost, and is the first to have registered again.
-            listing = self.list(service).await?;
+            listing = self.api.list(service).await?;
             may_be_incomplete = !listing.instances.is_empty();
         }
         // Another server may not know yet what the last one knew.
         may_be_incomplete |= listing.origin.server != previous.server;
         *previous = listing.origin;
 
-        let enabled: Vec<_> =
-            listing.instances.into_iter().filter(|instance| instance.enabled).collect();
         // Nacos has weights from 0.01, but an endpoint's is a whole number.
-        let has_fractions = enabled.iter().any(|instance| instance.weight.fract() != 0.0);
+        let mut readable = listing.instances.iter().flatten();
+        let has_fractions = readable.any(|instance| instance.weight.fract() != 0.0);
         let scale = if has_fractions { 100.0 } else { 1.0 };
-        let mut resolved: Resolved =
-            enabled.into_iter().map(|instance| instance.into_endpoint(scale)).collect();
+        let entries = listing.instances.into_iter().map(|instance| instance?.into_entry(scale));
+        let mut resolved = self.selection.apply(entries.collect());
         resolved.may_be_incomplete = may_be_incomplete;
-        resolved.pause = Some(POLL_INTERVAL);
+        resolved.pause = Some(self.api.poll_interval);
         Ok(resolved)
+    }
+}
+
+/// Clients quote this if they find no node, so it has all that selects an instance.
+impl fmt::Debug for Resolver {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Nacos({}{})", self.api, self.selection)
     }
 }
 
@@ -83,7 +96,7 @@ impl Api {
                 && instance.port() == own.port
                 && instance.cluster_name == self.cluster
         };
-        listing.instances.into_iter().find(is_own)?.metadata
+        listing.instances.into_iter().flatten().find(is_own)?.metadata
     }
 
     async fn list(&self, service: &str) -> Result<Listing, BoxError> {
@@ -91,7 +104,7 @@ impl Api {
         struct Body {
             /// v1 has `hosts`, and v3 has `data`.
             #[serde(alias = "data")]
-            hosts: Vec<Instance>,
+            hosts: Vec<Value>,
         }
 
         let name = self.naming.apply(service);
@@ -103,10 +116,12 @@ impl Api {
         let Ok(Body { hosts }) = serde_json::from_slice(&reply.body) else {
             return Err(self.not_understood(&reply));
         };
-        let sample = hosts.first().map(|instance| {
+        let instances = listing::read::<Instance>(&hosts, ["/ip", "/port"])
+            .ok_or_else(|| self.not_understood(&reply))?;
+        let sample = instances.iter().flatten().next().map(|instance| {
             self.instance_query(&name, &instance.cluster_name, &instance.ip, instance.port())
         });
-        Ok(Listing { instances: hosts, origin: Origin { server: Some(reply.server), sample } })
+        Ok(Listing { instances, origin: Origin { server: Some(reply.server), sample } })
     }
 
     /// Whether Nacos confirms that an instance of an earlier listing exists. Version 3 tells that
@@ -118,20 +133,20 @@ impl Api {
 }
 
 impl Instance {
-    /// Returns 0 for a number that is no port.
     fn port(&self) -> u16 {
-        self.port.try_into().unwrap_or_default()
+        listing::as_port(self.port)
     }
 
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "`as` saturates")]
-    fn into_endpoint(self, weight_scale: f64) -> Result<Endpoint, InvalidEndpoint> {
+    fn into_entry(self, weight_scale: f64) -> Result<Entry, InvalidEndpoint> {
         let port = self.port();
-        let mut endpoint =
-            self.metadata.unwrap_or_default().endpoint(&self.ip, port, self.healthy)?;
+        let metadata = self.metadata.unwrap_or_default();
+        let mut endpoint = metadata.endpoint(&self.ip, port, self.healthy)?;
         endpoint.weight = (self.weight * weight_scale).round() as u32;
         if endpoint.zone.is_empty() {
             endpoint.zone = self.cluster_name.into();
         }
-        Ok(endpoint)
+        let has_no_weight = self.weight <= 0.0;
+        Ok(Entry { endpoint, metadata, is_disabled: !self.enabled, has_no_weight })
     }
 }

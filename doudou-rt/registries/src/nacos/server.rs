@@ -16,7 +16,10 @@ use serde::Deserialize;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
+use super::sessions::{self, Sessions};
+use super::settings::NacosSettings;
 use crate::failure::describe;
+use crate::source::Source;
 
 /// Minimum time between two logins. Without it, a missing permission would cause one per request.
 const LOGIN_INTERVAL: Duration = Duration::from_secs(5);
@@ -34,6 +37,8 @@ pub(super) enum Operation {
     List,
     /// Returns one instance, even a disabled one.
     Describe,
+    /// Lists the namespaces.
+    Namespaces,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -50,12 +55,14 @@ impl Operation {
             (Version::V1, Self::Deregister) => (Method::DELETE, "/v1/ns/instance"),
             (Version::V1, Self::List) => (Method::GET, "/v1/ns/instance/list"),
             (Version::V1, Self::Describe) => (Method::GET, "/v1/ns/instance"),
+            (Version::V1, Self::Namespaces) => (Method::GET, "/v1/console/namespaces"),
             (Version::V3, Self::Register | Self::Heartbeat) => {
                 (Method::POST, "/v3/client/ns/instance")
             }
             (Version::V3, Self::Deregister) => (Method::DELETE, "/v3/client/ns/instance"),
             (Version::V3, Self::List) => (Method::GET, "/v3/client/ns/instance/list"),
             (Version::V3, Self::Describe) => (Method::GET, "/v3/admin/ns/instance"),
+            (Version::V3, Self::Namespaces) => (Method::GET, "/v3/admin/core/namespace/list"),
         }
     }
 }
@@ -65,8 +72,27 @@ pub(super) type Parameters = Vec<(&'static str, String)>;
 
 #[derive(Clone)]
 pub(super) struct Login {
-    pub(super) user: String,
-    pub(super) password: Secret,
+    user: String,
+    first_password: Secret,
+    source: Source,
+}
+
+impl Login {
+    /// Returns `None` if the settings name no user.
+    pub(super) fn new(settings: &NacosSettings, source: &Source) -> Option<Self> {
+        Some(Self {
+            user: settings.gdd_nacos_username.clone()?,
+            first_password: settings.gdd_nacos_password.clone().unwrap_or_default(),
+            source: source.clone(),
+        })
+    }
+
+    /// Reads the password again, because its file may have been renewed.
+    fn password(&self) -> Secret {
+        let settings = self.source.read::<NacosSettings>().ok();
+        let renewed = settings.and_then(|settings| settings.gdd_nacos_password);
+        renewed.unwrap_or_else(|| self.first_password.clone())
+    }
 }
 
 /// A failed request.
@@ -93,7 +119,7 @@ impl Failure {
         matches!(self.status, Some(Code::NOT_FOUND | Code::GONE | Code::NOT_IMPLEMENTED))
     }
 
-    fn is_denial(&self) -> bool {
+    pub(super) fn is_denial(&self) -> bool {
         matches!(self.status, Some(StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN))
     }
 }
@@ -112,6 +138,7 @@ pub(super) struct Server {
     prefers_v1: AtomicBool,
     /// A login holds the lock, so that concurrent requests share its token.
     last_login: Mutex<Option<LoginResult>>,
+    sessions: Sessions,
 }
 
 impl Server {
@@ -122,6 +149,7 @@ impl Server {
             login,
             prefers_v1: AtomicBool::new(true),
             last_login: Mutex::default(),
+            sessions: Sessions::default(),
         }
     }
 
@@ -142,8 +170,8 @@ impl Server {
             // The server may also have been upgraded since the last request.
             Err(failure) if failure.lacks_route() => {
                 let body = self.send_with_login(operation, second, query).await?;
-                // Nacos 3.0 lacks only that operation of v1.
-                if operation != Operation::Describe {
+                // Nacos 3.0 lacks only these operations of v1.
+                if !matches!(operation, Operation::Describe | Operation::Namespaces) {
                     self.prefers_v1.store(!prefers_v1, Relaxed);
                 }
                 Ok(body)
@@ -210,10 +238,21 @@ impl Server {
         for (name, value) in query {
             request = request.query(name, value);
         }
+        let session_ids = self.sessions.ids();
+        for id in &session_ids {
+            request = request.cookie(sessions::COOKIE, id.expose());
+        }
         match request.send_empty::<doudou_rt::Error>().raw().await {
-            Ok(answer) => Ok(answer.into_bytes().into()),
+            Ok(answer) => {
+                self.sessions.remember(&answer.headers);
+                Ok(answer.into_bytes().into())
+            }
             Err(error) => {
-                let message = describe(&error, self.url(), token);
+                // A request without the permission opens a session too.
+                if let Some(headers) = error.headers() {
+                    self.sessions.remember(headers);
+                }
+                let message = describe(&error, self.url(), session_ids.iter().chain(token));
                 Err(Failure { status: error.status(), message })
             }
         }
@@ -233,7 +272,7 @@ impl Server {
         let timeout = self.timeout.max(LOGIN_TIMEOUT);
         let request = self.client.request(Method::POST).literal(path).timeout(timeout);
         let request =
-            request.form("username", &login.user).form("password", login.password.expose());
+            request.form("username", &login.user).form("password", login.password().expose());
         let error = match request.send::<Session, doudou_rt::Error>().await {
             Ok(session) => return Ok(session.access_token.into()),
             Err(error) => error,

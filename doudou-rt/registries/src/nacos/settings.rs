@@ -1,19 +1,32 @@
 //! The `GDD_NACOS_*` variables.
 
 use std::num::NonZeroU32;
+use std::path::PathBuf;
 use std::str::FromStr;
+use std::time::Duration;
 
-use doudou_rt::Settings;
 use doudou_rt::client::Client;
 use doudou_rt::config::Secret;
+use doudou_rt::{ConfigError, Settings};
 
-use crate::address;
+use crate::address::AddressVariable;
+use crate::metadata::Metadata;
+use crate::source::wrong_value;
+use crate::tls::{PemFile, Tls};
+
+const ADDRESS: AddressVariable = AddressVariable {
+    name: "GDD_NACOS_SERVER_ADDR",
+    default_port: 8848,
+    default_path: "/nacos",
+    without_credentials: "addresses without a user, password or query; set GDD_NACOS_USERNAME and \
+                          GDD_NACOS_PASSWORD instead",
+};
 
 #[derive(Settings)]
 #[expect(clippy::struct_field_names, reason = "a field has the name of its variable")]
 pub(super) struct NacosSettings {
     /// The servers of Nacos, like `nacos-0:8848,nacos-1:8848` or `http://nacos:8848/nacos`.
-    pub(super) gdd_nacos_server_addr: AddressList,
+    gdd_nacos_server_addr: String,
     /// `go-doudou` appends `_rest` to the names of services; `spring` doesn't.
     #[default("go-doudou")]
     pub(super) gdd_nacos_naming: Naming,
@@ -33,17 +46,45 @@ pub(super) struct NacosSettings {
     /// Milliseconds after which a request goes to the next server.
     #[default("3000")]
     pub(super) gdd_nacos_timeout_ms: NonZeroU32,
+    /// The pause between two queries of a service that this process calls.
+    #[default("1s")]
+    gdd_nacos_poll_interval: Duration,
+    /// Further metadata of this server in Nacos, like `version=v2,lane=blue`.
+    gdd_nacos_metadata: Vec<String>,
+    /// The PEM file of the CA that has signed the certificates of Nacos.
+    gdd_nacos_ca_cert: Option<PathBuf>,
+    /// The PEM file of the certificate that this process shows to Nacos.
+    gdd_nacos_client_cert: Option<PathBuf>,
+    /// The PEM file of that certificate's key.
+    gdd_nacos_client_key: Option<PathBuf>,
 }
 
-/// A client for each server. There is at least one.
-pub(super) struct AddressList(pub(super) Vec<Client>);
+impl NacosSettings {
+    /// Returns a client for each server. There is at least one.
+    pub(super) fn clients(&self) -> Result<Vec<Client>, ConfigError> {
+        let addresses = &self.gdd_nacos_server_addr;
+        // The whole list is checked first, because a password may have a comma.
+        ADDRESS.refuse_credentials(addresses)?;
+        let file = |variable, path: &Option<PathBuf>| PemFile { variable, path: path.clone() };
+        let tls = Tls {
+            authority: file("GDD_NACOS_CA_CERT", &self.gdd_nacos_ca_cert),
+            certificate: file("GDD_NACOS_CLIENT_CERT", &self.gdd_nacos_client_cert),
+            key: file("GDD_NACOS_CLIENT_KEY", &self.gdd_nacos_client_key),
+        };
+        addresses.split(',').map(|address| tls.client(&ADDRESS, address.trim())).collect()
+    }
 
-impl FromStr for AddressList {
-    type Err = String;
+    pub(super) fn metadata(&self) -> Result<Metadata, ConfigError> {
+        Metadata::parse("GDD_NACOS_METADATA", &self.gdd_nacos_metadata)
+    }
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let clients = text.split(',').map(|item| address::client(item.trim(), 8848, "/nacos"));
-        clients.collect::<Result<_, _>>().map(Self)
+    pub(super) fn poll_interval(&self) -> Result<Duration, ConfigError> {
+        let interval = self.gdd_nacos_poll_interval;
+        if (Duration::from_secs(1)..=Duration::from_secs(60)).contains(&interval) {
+            return Ok(interval);
+        }
+        let accepts = "a duration from `1s` to `1m`";
+        Err(wrong_value("GDD_NACOS_POLL_INTERVAL", &format!("{interval:?}"), accepts))
     }
 }
 

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::instance::{Instance, answering, count_alive, standalone};
 use crate::registries::listed;
-use crate::registry::rollouts::system::{Stock, findings_from, until};
+use crate::registry::rollouts::system::{Stock, call, findings_from, until};
 
 const TOKEN: &str = "7f3d1c52-0b6e-4a89-9c41-5e2a8d60b713";
 
@@ -62,6 +62,12 @@ impl Agent {
         let id = format!("stock-{}-6060", instance.node.address.ip());
         let request = self.client().request(Method::PUT).literal("/v1/agent/service/maintenance/");
         request.path("id", &id).query("enable", &enable).send_empty::<Error>().await.unwrap();
+    }
+
+    /// Registers an instance as another framework would.
+    async fn register(&self, service: &Value) {
+        let request = self.client().request(Method::PUT).literal("/v1/agent/service/register");
+        request.json(service).send_empty::<Error>().await.unwrap();
     }
 
     fn kill(&mut self) {
@@ -133,8 +139,7 @@ async fn a_foreign_instance_is_found_by_a_query_that_blocks() {
         "Name": "orderService", "Port": 8080, "Weights": { "Passing": 9, "Warning": 2 },
         "Check": { "TTL": "1h", "Status": "warning" },
     });
-    let request = agent.client().request(Method::PUT).literal("/v1/agent/service/register");
-    request.json(&foreign).send_empty::<Error>().await.unwrap();
+    agent.register(&foreign).await;
     let found = listed(&mut endpoints, |all| all.len() == 1 && all[0].weight == 2).await;
     assert_eq!(*found[0].base_url, format!("http://{}:8080", agent.address.ip()));
     assert_eq!(found[0].state, EndpointState::Alive);
@@ -149,4 +154,63 @@ async fn a_wrong_token_is_the_first_finding_of_the_overview() {
     let stock = Instance::stock("stock", agent.provider(&[("GDD_CONSUL_TOKEN", "hunter2")])).await;
     let outage = findings_from(&stock.node, "discovery").await[0].to_string();
     assert!(outage.contains("GDD_CONSUL_TOKEN") && !outage.contains("hunter2"), "{outage}");
+}
+
+#[tokio::test]
+async fn metadata_selects_instances() {
+    let agent = Agent::start().await;
+    let with = |pairs| agent.provider(&[("GDD_CONSUL_METADATA", pairs)]);
+    let _old = Instance::stock("old", with("version=v1,lane=blue")).await;
+    let _new = Instance::stock("new", with("version = v2, lane=blue")).await;
+    let blue = agent.provider(&[]).having("lane", "blue");
+    listed(&mut blue.watch("Stock"), |all| count_alive(all) == 2).await;
+    assert_eq!(answering(&blue.having("version", "v2")).await, ["new"]);
+    assert_eq!(listed(&mut blue.having("version", "v3").watch("Stock"), |_| true).await, []);
+}
+
+#[tokio::test]
+async fn stale_foreign_entries_hide_no_instance_and_get_no_calls() {
+    let agent = Agent::start().await;
+    for (id, port, status) in [
+        ("a", 1, "critical"),
+        ("b", 1, "passing"),
+        ("c", 2, "passing"),
+        ("d", 2, "critical"),
+        ("dead", 3, "critical"),
+        ("without-port", 0, "passing"),
+        ("without-weight", 4, "warning"),
+    ] {
+        let weights = json!({ "Passing": 1, "Warning": 0 });
+        let check = json!({ "TTL": "1h", "Status": status });
+        let service =
+            json!({ "ID": id, "Name": "prices", "Port": port, "Weights": weights, "Check": check });
+        agent.register(&service).await;
+    }
+    let last = json!({ "ID": "last", "Name": "prices", "Port": 5 });
+    agent.register(&last).await;
+
+    let mut endpoints = agent.provider(&[]).watch("prices");
+    let found =
+        listed(&mut endpoints, |all| all.iter().any(|one| one.base_url.ends_with(":5"))).await;
+    let ports: Vec<_> = found.iter().map(|one| one.base_url.rsplit(':').next().unwrap()).collect();
+    assert_eq!((ports, count_alive(&found)), (vec!["1", "2", "5"], 3));
+}
+
+#[tokio::test]
+async fn a_missing_token_is_named_and_a_renewed_one_is_read() {
+    let agent = Agent::start().await;
+    let _stock = Instance::stock("stock", agent.provider(&[])).await;
+    let address = agent.address.to_string();
+    let anonymous = Consul::from_values([("GDD_CONSUL_ADDR", &*address)]).unwrap();
+    let error = call(&Client::discover("Stock", anonymous).unwrap(), "/price").await.unwrap_err();
+    assert!(error.to_string().contains("without GDD_CONSUL_TOKEN"), "{error}");
+
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "00000000-0000-4000-8000-000000000000").unwrap();
+    let path = file.path().to_str().unwrap();
+    let values = [("GDD_CONSUL_ADDR", &*address), ("GDD_CONSUL_TOKEN_FILE", path)];
+    let mut endpoints = Consul::from_values(values).unwrap().watch("Stock");
+    assert_eq!(listed(&mut endpoints, |_| true).await, []);
+    std::fs::write(&file, format!("{TOKEN}\r\n")).unwrap();
+    listed(&mut endpoints, |all| count_alive(all) == 1).await;
 }

@@ -97,6 +97,19 @@ impl Group {
         request.query("ephemeral", &true).send_empty::<Error>().raw().await.unwrap();
     }
 
+    async fn create_namespace(&self, id: &str, name: &str) {
+        let (client, path, parameter) = match self.log_in("/v3/auth/user/login").await {
+            Ok(client) => (client, "/v3/admin/core/namespace", "namespaceId"),
+            Err(_) => {
+                let client = self.log_in("/v1/auth/users/login").await.unwrap();
+                (client, "/v1/console/namespaces", "customNamespaceId")
+            }
+        };
+        let request = client.request(Method::POST).literal(path).form(parameter, id);
+        let request = request.form("namespaceName", name).form("namespaceDesc", "test");
+        request.send_empty::<Error>().raw().await.unwrap();
+    }
+
     async fn log_in(&self, path: &str) -> Result<Client, ClientError> {
         let client = Client::new(&self.url_at(self.address))?;
         let request = client.request(Method::POST).literal(path);
@@ -180,6 +193,7 @@ async fn requests_go_to_the_next_server_when_one_is_down_or_hangs() {
     // It accepts no connection, so requests get no answer.
     let hanging = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let servers = [down.address, hanging.local_addr().unwrap(), group.address];
+    // Each provider begins with a random server. Only the last one answers after the cut.
     let old = Instance::stock("old", group.provider_at(&servers, &[])).await;
     let nacos = group.provider_at(&servers, &[]);
     let mut endpoints = nacos.watch("Stock");
@@ -204,4 +218,47 @@ async fn a_wrong_password_is_the_first_finding_of_the_overview() {
         Instance::stock("stock", group.provider(&[("GDD_NACOS_PASSWORD", "hunter2")])).await;
     let outage = findings_from(&stock.node, "discovery").await[0].to_string();
     assert!(outage.contains("GDD_NACOS_PASSWORD") && !outage.contains("hunter2"), "{outage}");
+}
+
+#[tokio::test]
+async fn metadata_selects_instances_and_a_weight_of_zero_from_the_console_stops_calls() {
+    let Some(group) = Group::new_or_skip() else { return };
+    let with = |pairs| group.provider(&[("GDD_NACOS_METADATA", pairs)]);
+    let _old = Instance::stock("old", with("version=v1")).await;
+    let new = Instance::stock("new", with("version=v2,team.name=书店 & co")).await;
+    let nacos = group.provider(&[]);
+    listed(&mut nacos.watch("Stock"), |all| count_alive(all) == 2).await;
+    let canaries = nacos.having("version", "v2").having("team.name", "书店 & co");
+    assert_eq!(answering(&canaries).await, ["new"]);
+
+    let mut endpoints = canaries.watch("Stock");
+    listed(&mut endpoints, |all| count_alive(all) == 1).await;
+    group.operate(Method::PUT, "Stock", new.node.address, &[("weight", "0")]).await;
+    assert_eq!(listed(&mut endpoints, |all| count_alive(all) == 0).await, []);
+}
+
+#[tokio::test]
+async fn a_server_warns_of_the_name_of_a_namespace() {
+    let Some(group) = Group::new_or_skip() else { return };
+    let id = format!("{}-id", group.name);
+    group.create_namespace(&id, &group.name).await;
+    let log = Log::collect(Level::WARN);
+    let provider = group.provider(&[("GDD_NACOS_NAMESPACE_ID", &group.name)]);
+    let server = Server::new(Stock::<true>("stock")).announce(provider);
+    let _stock = Node::run(server, standalone("stock")).await;
+    until("the warning", async || log.text().contains(&id)).await;
+}
+
+#[tokio::test]
+async fn a_renewed_password_file_is_read() {
+    let Some(group) = Group::new_or_skip() else { return };
+    let _stock = Instance::stock("stock", group.provider(&[])).await;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "expired").unwrap();
+    let path = file.path().to_str().unwrap();
+    let nacos = group.provider(&[("GDD_NACOS_PASSWORD", ""), ("GDD_NACOS_PASSWORD_FILE", path)]);
+    let mut endpoints = nacos.watch("Stock");
+    assert_eq!(listed(&mut endpoints, |_| true).await, []);
+    std::fs::write(&file, &group.password).unwrap();
+    listed(&mut endpoints, |all| count_alive(all) == 1).await;
 }

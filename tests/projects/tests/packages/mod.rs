@@ -7,6 +7,7 @@ mod layouts;
 mod marks;
 mod mistakes;
 mod pages;
+mod registry_tls;
 mod uncompilable;
 
 use std::collections::BTreeSet;

@@ -1,0 +1,102 @@
+//! Creates the client of a registry, with a private CA and a client certificate if they are set.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use doudou_rt::ConfigError;
+use doudou_rt::client::{AddressError, Client};
+
+use crate::address::AddressVariable;
+use crate::source::wrong_value;
+
+/// A variable that may name a PEM file.
+pub(crate) struct PemFile {
+    pub(crate) variable: &'static str,
+    pub(crate) path: Option<PathBuf>,
+}
+
+/// The files for HTTPS connections to a registry.
+pub(crate) struct Tls {
+    pub(crate) authority: PemFile,
+    pub(crate) certificate: PemFile,
+    pub(crate) key: PemFile,
+}
+
+impl Tls {
+    /// Returns a client for one address. It doesn't connect yet.
+    pub(crate) fn client(
+        &self,
+        variable: &AddressVariable,
+        address: &str,
+    ) -> Result<Client, ConfigError> {
+        let url = variable.url(address)?;
+        let authority = self.authority.read("CERTIFICATE")?;
+        let identity = self.identity()?;
+        if authority.is_none() && identity.is_none() {
+            return variable.client(&url);
+        }
+
+        // Otherwise the token would travel in the clear, although the settings ask for TLS.
+        if !url.starts_with("https:") {
+            let accepts = "a URL with https, because a certificate is set";
+            return Err(wrong_value(variable.name, address, accepts));
+        }
+        match Client::with_certificates(&url, authority.as_deref(), identity.as_deref()) {
+            Ok(client) => Ok(client),
+            Err(AddressError::System(_)) => Err(self.unusable(&url, authority.as_deref())),
+            Err(_) => {
+                let accepts = "a URL with http, unless doudou-rt has the feature `client-tls`";
+                Err(wrong_value(variable.name, address, accepts))
+            }
+        }
+    }
+
+    /// Returns the client certificate, followed by its key.
+    fn identity(&self) -> Result<Option<Vec<u8>>, ConfigError> {
+        match (self.certificate.read("CERTIFICATE")?, self.key.read("PRIVATE KEY")?) {
+            (Some(certificate), Some(key)) => Ok(Some([certificate, key].join(&b'\n'))),
+            (Some(_), None) => Err(self.key.wrong("the file with the client certificate's key")),
+            (None, Some(_)) => Err(self.certificate.wrong("the file with the key's certificate")),
+            (None, None) => Ok(None),
+        }
+    }
+
+    /// Finds out which file TLS has refused, by trying the CA alone.
+    fn unusable(&self, url: &str, authority: Option<&[u8]>) -> ConfigError {
+        if Client::with_certificates(url, authority, None).is_err() {
+            self.authority.wrong("a PEM file with the valid certificate of a CA")
+        } else {
+            self.certificate.wrong("a PEM file with a valid certificate that matches its key")
+        }
+    }
+}
+
+impl PemFile {
+    /// Returns the file from its first section on. `label` is the end of a section's name that the
+    /// file must have.
+    fn read(&self, label: &str) -> Result<Option<Vec<u8>>, ConfigError> {
+        let Some(path) = &self.path else { return Ok(None) };
+        if path.to_string_lossy().contains("-----BEGIN") {
+            return Err(wrong_value(self.variable, "…", "the name of a PEM file, not its content"));
+        }
+        let bytes = fs::read(path).map_err(|_| self.wrong("a file that this process can read"))?;
+        let text = String::from_utf8_lossy(&bytes);
+        if text.contains("ENCRYPTED") {
+            return Err(self.wrong("a PEM file without a passphrase"));
+        }
+        match text.find("-----BEGIN") {
+            Some(start) if text.contains(&format!("{label}-----")) => {
+                Ok(Some(text[start..].into()))
+            }
+            _ if label == "CERTIFICATE" => Err(self.wrong("a PEM file with a certificate")),
+            _ => Err(self.wrong("a PEM file with a private key")),
+        }
+    }
+
+    fn wrong(&self, accepts: &'static str) -> ConfigError {
+        let path = self.path.as_deref().unwrap_or(Path::new("")).to_string_lossy();
+        // A long text without an extension may be a key in base64.
+        let is_path = path.contains('.') || path.len() < 64;
+        wrong_value(self.variable, if is_path { &path } else { "…" }, accepts)
+    }
+}

@@ -12,7 +12,7 @@ doudou-rt/cluster/src/*: runtime processes apps doc timed
 doudou-rt/db/src/* doudou-rt/jobs/src/* tests/fixtures/tables/*: orm orm-sqlx releases migrations distributed runtime contract processes apps command doc timed
 doudou-rt/src/grpc/* doudou-build/src/proto/* tests/grpc/*: grpc runtime command doc
 doudou-rt/src/* doudou-rt/context/src/*: runtime contract processes distributed orm apps tokens grpc command typescript clients schemathesis defaults doc timed
-doudou-rt/registries/src/*: runtime apps doc
+doudou-rt/registries/src/*: runtime apps packages doc
 doudou-rt/tests/*: runtime timed
 doudou-ddl/connect/src/* doudou-ddl/schema/src/* doudou-ddl/src/*: migrations releases lower-case growth orm orm-sqlx distributed contract processes command doc timed
 doudou-build/src/emit/typescript/*: typescript

@@ -9,6 +9,7 @@ declare -A PACKAGES=(
     [pg_createcluster]=postgresql [pgbouncer]=pgbouncer [protoc]='protobuf-compiler libprotobuf-dev'
     [pt-online-schema-change]=percona-toolkit [python3]='python3 python3-venv' [script]=bsdutils
     [galera]=galera-4 [patroni]='patroni python3-etcd' [pgpool]=pgpool2 [rsync]=rsync
+    [redis-server]=redis-server
     [javac]=default-jdk-headless [mvn]=maven [c++]=g++ [mariadb_config]=libmariadb-dev [pkg-config]=pkgconf
     [sqlite3]=sqlite3 [unshare]=util-linux [valgrind]=valgrind [wrk]=wrk
     [wine]='wine wine64' [x86_64-w64-mingw32-gcc]=gcc-mingw-w64-x86-64-win32

@@ -31,8 +31,8 @@ programs_of() {
     documents) echo python3 ;;
     site) echo "$build chromium python3" ;;
     growth | soak-growth) echo "$build valgrind" ;;
-    clients | editor | http | import | packages | readme | repository | schemathesis) echo "$build $basic" ;;
-    grpc) echo "$build $basic nginx" ;;
+    clients | editor | http | import | readme | repository | schemathesis) echo "$build $basic" ;;
+    grpc | packages) echo "$build $basic nginx" ;;
     runtime) echo "$build $basic etcd" ;;
     lower-case | migrations) echo "$servers pt-online-schema-change" ;;
     mysql-* | orm | orm-sqlx | random-sample | releases) echo "$servers" ;;
@@ -40,7 +40,8 @@ programs_of() {
     upgrade) echo "$build $basic faketime mariadb-install-db nginx pg_createcluster pgbouncer pt-online-schema-change" ;;
     timed) echo "$servers wrk" ;;
     command) echo "$servers nginx" ;;
-    apps | distributed | tokens | typescript) echo "$servers chromium nginx" ;;
+    apps) echo "$servers chromium nginx redis-server" ;;
+    distributed | tokens | typescript) echo "$servers chromium nginx" ;;
     processes) echo "$servers chromium etcd nginx wrk" ;;
     deploy) ((EUID != 0)) || echo "$build $basic buildah busybox etcd mariadb-install-db" ;;
     soak-benches) echo "$build c++ mariadb_config pkg-config" ;;

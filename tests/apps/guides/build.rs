@@ -1,8 +1,8 @@
 fn main() {
     for service in [
         "svc", "accounts", "apps", "billing", "catalog", "checkout", "chores", "covers", "desk",
-        "greeter", "offers", "orders", "quotes", "reports", "sales", "shelves", "stock", "store",
-        "visits", "wishes",
+        "greeter", "offers", "orders", "prices", "quotes", "reports", "sales", "shelves", "stock",
+        "store", "visits", "wishes",
     ] {
         doudou_build::compile(format!("{service}.rs"));
     }

@@ -16,6 +16,7 @@ mod excerpts;
 pub mod greeter;
 pub mod offers;
 pub mod orders;
+pub mod prices;
 pub mod quotes;
 pub mod reports;
 pub mod sales;

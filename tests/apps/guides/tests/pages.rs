@@ -31,7 +31,12 @@ const PAGES: [&str; 18] = [
 
 /// Returns the pages that show files of this package.
 pub(crate) fn pages_with_files() -> impl Iterator<Item = &'static str> {
-    let others = ["docs/guides/registries.md", "docs/guides/tenants.md", "docs/guides/webhooks.md"];
+    let others = [
+        "docs/guides/redis.md",
+        "docs/guides/registries.md",
+        "docs/guides/tenants.md",
+        "docs/guides/webhooks.md",
+    ];
     PAGES.into_iter().chain(others)
 }
 
@@ -46,7 +51,7 @@ pub(crate) fn read(file: &str) -> String {
 }
 
 /// Returns the code blocks of a page that have this language.
-fn blocks(page: &str, language: &str) -> Vec<String> {
+pub(crate) fn blocks(page: &str, language: &str) -> Vec<String> {
     let page = read(&format!("../../../{page}"));
     let blocks = page.split("```").skip(1).step_by(2);
     blocks

@@ -1,4 +1,5 @@
 //! Excerpts from the pages on running services.
 
 mod monitoring;
+mod platform;
 mod registries;

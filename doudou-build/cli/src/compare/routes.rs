@@ -89,12 +89,17 @@ impl Routes {
 }
 
 /// Replaces the segments that look like ids: numbers, and long texts with a digit, such as UUIDs.
+/// Drops the parameters of a segment, such as `;jsessionid=…`.
 fn without_ids(path: &str) -> String {
     const SHORTEST_TEXT_ID: usize = 16;
     let is_id = |segment: &str| {
         let digits = segment.bytes().filter(u8::is_ascii_digit).count();
         digits > 0 && (digits == segment.len() || segment.len() >= SHORTEST_TEXT_ID)
     };
-    let segments = path.split('/').map(|segment| if is_id(segment) { "{id}" } else { segment });
-    segments.collect::<Vec<_>>().join("/")
+    let mut segments = Vec::new();
+    for segment in path.split('/') {
+        let (name, _parameters) = segment.split_once(';').unwrap_or((segment, ""));
+        segments.push(if is_id(name) { "{id}" } else { name });
+    }
+    segments.join("/")
 }

@@ -13,6 +13,17 @@ const SHORTEST_SEARCHED: usize = 6;
 /// Maximum number of characters of a text in an example.
 const MAX_SHOWN: usize = 160;
 
+/// Words that mark a secret anywhere in a name, as in `passwordMd5` or `user[pwd]`.
+const SECRET_WORDS: [&str; 8] =
+    ["credential", "jwt", "passwd", "password", "pwd", "secret", "session", "token"];
+
+/// Whether the value of a field or a parameter is hidden. The rule is wider than that of the logs:
+/// the old service has names of its own, and the report still says that the field differs.
+pub(super) fn may_be_secret(name: &str) -> bool {
+    let lower = name.to_ascii_lowercase();
+    is_secret_name(name) || SECRET_WORDS.iter().any(|word| lower.contains(word))
+}
+
 /// The credentials of one request, which an answer may repeat.
 pub(super) struct Secrets(Vec<String>);
 
@@ -20,7 +31,7 @@ impl Secrets {
     pub(super) fn of(request: &Request) -> Self {
         let mut values = Vec::new();
         for (name, value) in &request.headers {
-            if value.is_sensitive() || is_secret_name(name.as_str()) {
+            if value.is_sensitive() || may_be_secret(name.as_str()) {
                 // The parts of `Bearer abc`, and of `a=1; b=2`.
                 let text = String::from_utf8_lossy(value.as_bytes());
                 values.extend(text.split([' ', ';', '=']).map(str::to_owned));
@@ -28,8 +39,7 @@ impl Secrets {
         }
         let query = request.target.query().unwrap_or_default().as_bytes();
         for pairs in [query, &request.body] {
-            let secret =
-                url::form_urlencoded::parse(pairs).filter(|(name, _)| is_secret_name(name));
+            let secret = url::form_urlencoded::parse(pairs).filter(|(name, _)| may_be_secret(name));
             values.extend(secret.map(|(_, value)| value.into_owned()));
         }
         if let Ok(body) = serde_json::from_slice(&request.body) {
@@ -57,7 +67,7 @@ fn collect_secret_members(value: &Value, is_secret: bool, texts: &mut Vec<String
     match value {
         Value::Object(members) => {
             for (name, member) in members {
-                collect_secret_members(member, is_secret || is_secret_name(name), texts);
+                collect_secret_members(member, is_secret || may_be_secret(name), texts);
             }
         }
         Value::Array(items) => {
@@ -75,7 +85,7 @@ fn hide_parameters(text: &str) -> String {
     for piece in text.split_inclusive(['?', '&', '#', ';']) {
         let pair = piece.trim_end_matches(['?', '&', '#', ';']);
         match pair.split_once('=') {
-            Some((name, _)) if is_secret_name(&percent_decode_str(name).decode_utf8_lossy()) => {
+            Some((name, _)) if may_be_secret(&percent_decode_str(name).decode_utf8_lossy()) => {
                 hidden.extend([name, "=", HIDDEN, &piece[pair.len()..]]);
             }
             _ => hidden += piece,

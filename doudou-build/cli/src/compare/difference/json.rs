@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use doudou_text::secret::{HIDDEN, is_secret_name};
+use doudou_text::secret::HIDDEN;
 use serde_json::{Number, Value};
 
 use super::{ABSENT, Difference, Ignored, Kind};
+use crate::compare::secrets::may_be_secret;
 
 pub(super) fn find(bodies: [Value; 2], ignored: &Ignored) -> Vec<Difference> {
     let [old, new] = bodies.map(|body| normal_form(&body, &mut Vec::new(), ignored));
@@ -64,7 +65,7 @@ impl Field {
         Self {
             name: format!("{}.{}", self.name, if is_id { "*" } else { key }),
             place: format!("{}.{key}", self.place),
-            is_secret: self.is_secret || is_secret_name(key),
+            is_secret: self.is_secret || may_be_secret(key),
         }
     }
 

@@ -152,6 +152,9 @@ fn the_report_has_no_secret() {
             let rejected = format!("{side} hunter-body");
             let body = json!({
                 "accessToken": format!("hunter-{side}"),
+                "passwordMd5": format!("hunter-{side}"),
+                "sessionId": format!("hunter-{side}"),
+                "tokens": [format!("hunter-{side}")],
                 "echo": echo,
                 "rejected": if seen.body.is_empty() { "" } else { &rejected },
                 seen.header("x-who").unwrap(): side,
@@ -161,8 +164,8 @@ fn the_report_has_no_secret() {
     };
     let pair = Pair::new(answer("old"), answer("new"));
     let login = "POST /login\n\n{\"user\": {\"password\": [\"hunter-body\"]}}";
-    pair.folder
-        .write("all.http", &requests(&["GET /me?password=hunter-query", "GET /text", login]));
+    let own = "GET /me;jsessionid=hunter?password=hunter-query&user[pwd]=hunter";
+    pair.folder.write("all.http", &requests(&[own, "GET /text", login]));
     for format in ["text", "json"] {
         let arguments = format!(
             "all.http --writes -H 'X-Who: hunter-header-with-a-long-hunter-end' --format {format}"

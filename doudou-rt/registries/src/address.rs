@@ -1,12 +1,10 @@
 //! Parses the address of a registry's server.
 
 use doudou_rt::ConfigError;
-use doudou_rt::client::Client;
+use doudou_rt::client::reqwest::Url;
 use doudou_rt::http::Uri;
 
 use crate::source::wrong_value;
-
-const ACCEPTS: &str = "an address like `host`, `host:port` or `http://host:port/path`";
 
 /// The variable with the address of a registry, and the parts that its value may omit.
 pub(crate) struct AddressVariable {
@@ -17,40 +15,50 @@ pub(crate) struct AddressVariable {
     pub(crate) without_credentials: &'static str,
 }
 
+/// The parsed value of such a variable.
+pub(crate) enum Addresses {
+    /// The base URLs. There is at least one.
+    Urls(Vec<String>),
+    /// A value that may have a password. It is refused only after the settings are read, because
+    /// their reader omits the reason for a value that it must hide.
+    WithCredentials,
+}
+
 impl AddressVariable {
-    /// Returns the base URL for a URL, or for a host with an optional port.
-    pub(crate) fn url(&self, address: &str) -> Result<String, ConfigError> {
-        self.refuse_credentials(address)?;
-        self.complete(address).ok_or_else(|| wrong_value(self.name, address, ACCEPTS))
-    }
-
-    /// Fails if a value may have a credential. The error doesn't quote it.
-    pub(crate) fn refuse_credentials(&self, value: &str) -> Result<(), ConfigError> {
-        if value.contains(['@', '?', '#']) {
-            return Err(wrong_value(self.name, "…", self.without_credentials));
+    /// Parses URLs, or hosts with optional ports, with commas between them.
+    pub(crate) fn parse(&self, text: &str) -> Result<Addresses, String> {
+        if text.contains(['@', '?', '#']) {
+            return Ok(Addresses::WithCredentials);
         }
-        Ok(())
+        let urls = text.split(',').map(|address| self.url(address.trim()));
+        urls.collect::<Result<_, _>>().map(Addresses::Urls)
     }
 
-    /// Returns a client that trusts the system's certificates.
-    pub(crate) fn client(&self, url: &str) -> Result<Client, ConfigError> {
-        Client::new(url).map_err(|_| {
-            let accepts = if url.starts_with("https:") {
-                "a URL with http, unless doudou-rt has the feature `client-tls` and the system has \
-                 CA certificates"
-            } else {
-                ACCEPTS
-            };
-            wrong_value(self.name, url, accepts)
-        })
+    /// Returns the base URLs, or the error about credentials.
+    pub(crate) fn urls<'a>(&self, addresses: &'a Addresses) -> Result<&'a [String], ConfigError> {
+        match addresses {
+            Addresses::Urls(urls) => Ok(urls),
+            Addresses::WithCredentials => {
+                Err(wrong_value(self.name, "…", self.without_credentials))
+            }
+        }
     }
 
-    fn complete(&self, address: &str) -> Option<String> {
+    fn url(&self, address: &str) -> Result<String, String> {
+        if address.is_empty() {
+            return Err("an address is empty".to_owned());
+        }
         let has_scheme = address.contains("://");
         let url = if has_scheme { address.to_owned() } else { format!("http://{address}") };
-        let uri: Uri = url.parse().ok()?;
-        let scheme = uri.scheme()?;
-        let authority = uri.authority()?;
+        // Only `Url` checks the port, and only `Uri` tells whether the text has one.
+        Url::parse(&url).map_err(|error| error.to_string())?;
+        let uri: Uri = url.parse().map_err(|_| "it isn't a URL")?;
+        let (Some(scheme @ ("http" | "https")), Some(authority)) =
+            (uri.scheme_str(), uri.authority())
+        else {
+            return Err("it should begin with http:// or https://".to_owned());
+        };
+
         let port = if has_scheme || authority.as_str() != authority.host() {
             String::new()
         } else {
@@ -60,6 +68,6 @@ impl AddressVariable {
             "" => self.default_path,
             path => path,
         };
-        Some(format!("{scheme}://{authority}{port}{path}"))
+        Ok(format!("{scheme}://{authority}{port}{path}"))
     }
 }

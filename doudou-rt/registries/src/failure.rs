@@ -15,15 +15,20 @@ struct JsonError {
     data: Option<String>,
 }
 
-/// Returns the server and the cause, without the `secrets` that the request had.
+/// Returns the server and the cause, without the `secrets` that the request had. `prefix` begins
+/// the names of the registry's variables.
 pub(crate) fn describe<'a>(
     error: &ClientError,
     url: &str,
+    prefix: &str,
     secrets: impl IntoIterator<Item = &'a Secret>,
 ) -> String {
     let (Some(status), Some(body)) = (error.status(), error.body()) else {
         return match error {
-            // This one has the URL itself.
+            // These have the URL themselves. A refused certificate may look like any closed connection.
+            ClientError::Transport(_) if url.starts_with("https:") => format!(
+                "{error}; if the server is up, check {prefix}_CA_CERT and {prefix}_CLIENT_CERT"
+            ),
             ClientError::Transport(_) => error.to_string(),
             ClientError::Problem(problem) => format!("{url}: status {}", problem.status),
             _ => format!("{url}: {error}"),

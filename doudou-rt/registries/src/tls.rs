@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use doudou_rt::ConfigError;
 use doudou_rt::client::{AddressError, Client};
 
-use crate::address::AddressVariable;
 use crate::source::wrong_value;
 
 /// A variable that may name a PEM file.
@@ -23,32 +22,33 @@ pub(crate) struct Tls {
 }
 
 impl Tls {
-    /// Returns a client for one address. It doesn't connect yet.
-    pub(crate) fn client(
-        &self,
-        variable: &AddressVariable,
-        address: &str,
-    ) -> Result<Client, ConfigError> {
-        let url = variable.url(address)?;
+    /// Returns a client for a URL of the variable `name`. It doesn't connect yet.
+    pub(crate) fn client(&self, name: &'static str, url: &str) -> Result<Client, ConfigError> {
         let authority = self.authority.read("CERTIFICATE")?;
         let identity = self.identity()?;
-        if authority.is_none() && identity.is_none() {
-            return variable.client(&url);
+        let has_certificate = authority.is_some() || identity.is_some();
+        // Otherwise the token would travel in the clear, although the settings ask for TLS.
+        if has_certificate && !url.starts_with("https:") {
+            return Err(wrong_value(name, url, "a URL with https, because a certificate is set"));
         }
 
-        // Otherwise the token would travel in the clear, although the settings ask for TLS.
-        if !url.starts_with("https:") {
-            let accepts = "a URL with https, because a certificate is set";
-            return Err(wrong_value(variable.name, address, accepts));
-        }
-        match Client::with_certificates(&url, authority.as_deref(), identity.as_deref()) {
-            Ok(client) => Ok(client),
-            Err(AddressError::System(_)) => Err(self.unusable(&url, authority.as_deref())),
-            Err(_) => {
-                let accepts = "a URL with http, unless doudou-rt has the feature `client-tls`";
-                Err(wrong_value(variable.name, address, accepts))
+        let client = if has_certificate {
+            Client::with_certificates(url, authority.as_deref(), identity.as_deref())
+        } else {
+            Client::new(url)
+        };
+        client.map_err(|error| match error {
+            AddressError::System(_) if has_certificate => self.unusable(url, authority.as_deref()),
+            AddressError::System(_) => {
+                self.authority.wrong("the file of a CA, because the system has no CA certificates")
             }
-        }
+            // The URL is well-formed, so only its scheme can be refused.
+            _ => wrong_value(
+                name,
+                url,
+                "a URL with http, unless doudou-rt has the feature `client-tls`",
+            ),
+        })
     }
 
     /// Returns the client certificate, followed by its key.
@@ -66,7 +66,7 @@ impl Tls {
         if Client::with_certificates(url, authority, None).is_err() {
             self.authority.wrong("a PEM file with the valid certificate of a CA")
         } else {
-            self.certificate.wrong("a PEM file with a valid certificate that matches its key")
+            self.certificate.wrong("a PEM file with an X.509 v3 certificate that matches its key")
         }
     }
 }

@@ -162,8 +162,11 @@ impl Nodes {
     fn no_node(&self) -> ClientError<Problem> {
         let provider = &self.provider;
         let question = "is one running, reachable from here, and registered under this name?";
-        let reason = match self.join_problem().or_else(|| self.outage()) {
+        let reason = match self.join_problem() {
             Some(problem) => problem,
+            None if let Some(cause) = self.outage() => {
+                format!("{provider:?} has none, and service discovery fails: {cause}")
+            }
             None if self.registry.is_some() => format!(
                 "{provider:?} has none; {question} Both services need GDD_MODE=micro, and one \
                  needs the other in GDD_MEM_SEED; `doudou run --all` sets both"
@@ -175,18 +178,19 @@ impl Nodes {
 
     #[cold]
     fn unknown(&self) -> ClientError<Problem> {
-        let reason = self.join_problem().or_else(|| self.outage()).unwrap_or_else(|| {
-            format!("{:?} has no result yet; check the log for errors", self.provider)
+        let reason = self.join_problem().unwrap_or_else(|| match self.outage() {
+            Some(cause) => format!("{:?} has no result yet: {cause}", self.provider),
+            None => format!("{:?} has no result yet; check the log for errors", self.provider),
         });
         ClientError::NoNode { service: self.service.to_string(), reason }
     }
 
-    /// Explains the lack of nodes by the provider's last error.
+    /// Returns the last error of a provider that fails to find this service.
     fn outage(&self) -> Option<String> {
         let is_own = |service: &String| service.eq_ignore_ascii_case(&self.service);
         let outage =
             outages().into_iter().find(|outage| outage.service.as_ref().is_some_and(is_own))?;
-        Some(format!("{:?} has no result yet: {}", self.provider, outage.cause))
+        Some(outage.cause.clone())
     }
 
     /// Explains a missing service by a failed join, of this node or of one that it has rejected.

@@ -475,3 +475,18 @@ async fn one_rule_says_which_entries_get_calls() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_process_that_begins_with_a_wrong_address_moves_on() {
+    let instances = vec![instance("stock_rest", 1)];
+    let nacos = Imitation::start(Script { instances, ..Script::default() }).await;
+    for status in [StatusCode::OK, StatusCode::BAD_REQUEST, StatusCode::FORBIDDEN] {
+        let page = axum::Router::new().fallback(async move || (status, "<html>"));
+        let proxy = Node::run(Server::new(Ping).fallback(page), alone("proxy")).await;
+        let addresses = format!("{},{}", nacos.address, proxy.address);
+        let processes: Vec<_> = (0..20).map(|_| provider(&addresses).watch("stock")).collect();
+        for mut endpoints in processes {
+            listed(&mut endpoints, |all| all.len() == 1).await;
+        }
+    }
+}

@@ -77,6 +77,8 @@ fn a_wrong_setting_says_what_is_accepted() {
     let consul = |name, value| Consul::from_values([("GDD_CONSUL_ADDR", "a"), (name, value)]);
     for (error, expected) in [
         (nacos("GDD_NACOS_SERVER_ADDR", "u:hunter2,x@a").err(), "set GDD_NACOS_USERNAME"),
+        (nacos("GDD_NACOS_SERVER_ADDR", "a:8848,").err(), "an address is empty"),
+        (nacos("GDD_NACOS_SERVER_ADDR", "a:99999").err(), "invalid port number"),
         (nacos("GDD_NACOS_POLL_INTERVAL", "10ms").err(), "from `1s` to `1m`"),
         (consul("GDD_CONSUL_ADDR", "http://u:hunter2@a").err(), "set GDD_CONSUL_TOKEN"),
         (consul("GDD_CONSUL_METADATA", "app.version=1").err(), "pairs that Consul takes"),

@@ -254,7 +254,7 @@ impl<R: Resolve> Poller<R> {
         }
         if resolved.endpoints.is_empty() && !self.was_empty {
             tracing::warn!(
-                target: TARGET, provider, service,
+                target: TARGET, provider, service, source = ?self.source,
                 "no node of the service is listed; check its name and that a node is ready"
             );
         }

@@ -67,7 +67,7 @@ impl Agent {
             Ok(answer) => return Ok(answer),
             Err(error) => error,
         };
-        let cause = describe(&error, self.url(), &token);
+        let cause = describe(&error, self.url(), "GDD_CONSUL", &token);
         if error.status() != Some(StatusCode::FORBIDDEN) {
             return Err(cause.into());
         }

@@ -1,12 +1,13 @@
 //! The `GDD_CONSUL_*` variables.
 
 use std::path::PathBuf;
+use std::str::FromStr;
 
 use doudou_rt::client::Client;
 use doudou_rt::config::Secret;
 use doudou_rt::{ConfigError, Settings};
 
-use crate::address::AddressVariable;
+use crate::address::{AddressVariable, Addresses};
 use crate::metadata::Metadata;
 use crate::source::wrong_value;
 use crate::tls::{PemFile, Tls};
@@ -27,7 +28,7 @@ const MAX_PAIRS: usize = 57;
 #[expect(clippy::struct_field_names, reason = "a field has the name of its variable")]
 pub(super) struct ConsulSettings {
     /// The Consul agent, like `127.0.0.1:8500` or `https://consul:8501`.
-    gdd_consul_addr: String,
+    gdd_consul_addr: Address,
     /// The ACL token.
     pub(super) gdd_consul_token: Option<Secret>,
     /// The tags of this server in Consul.
@@ -42,18 +43,30 @@ pub(super) struct ConsulSettings {
     gdd_consul_client_key: Option<PathBuf>,
 }
 
+/// The address of exactly one agent.
+struct Address(Addresses);
+
+impl FromStr for Address {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if text.contains(',') {
+            return Err("name only one agent".to_owned());
+        }
+        ADDRESS.parse(text).map(Self)
+    }
+}
+
 impl ConsulSettings {
     pub(super) fn client(&self) -> Result<Client, ConfigError> {
-        if self.gdd_consul_addr.contains(',') {
-            return Err(wrong_value(ADDRESS.name, "…", "the address of only one agent"));
-        }
         let file = |variable, path: &Option<PathBuf>| PemFile { variable, path: path.clone() };
         let tls = Tls {
             authority: file("GDD_CONSUL_CA_CERT", &self.gdd_consul_ca_cert),
             certificate: file("GDD_CONSUL_CLIENT_CERT", &self.gdd_consul_client_cert),
             key: file("GDD_CONSUL_CLIENT_KEY", &self.gdd_consul_client_key),
         };
-        tls.client(&ADDRESS, &self.gdd_consul_addr)
+        let urls = ADDRESS.urls(&self.gdd_consul_addr.0)?;
+        tls.client(ADDRESS.name, &urls[0])
     }
 
     /// Checks Consul's limits now, because it would refuse the whole registration later.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use doudou_rt::registry::discover::AccessDenied;
 use doudou_rt::{BoxError, ConfigError};
 
-use super::server::{Login, Operation, Parameters, Server};
+use super::server::{Failure, Login, Operation, Parameters, Server};
 use super::settings::{NacosSettings, Naming};
 use crate::metadata::Metadata;
 use crate::source::Source;
@@ -85,6 +85,10 @@ impl Api {
         query
     }
 
+    pub(super) fn current_server(&self) -> &Server {
+        &self.servers[self.current.load(Relaxed)]
+    }
+
     /// Tries each server at most once. An error has the cause of each.
     pub(super) async fn send(
         &self,
@@ -92,25 +96,30 @@ impl Api {
         query: &Parameters,
     ) -> Result<Reply, BoxError> {
         let first = self.current.load(Relaxed);
-        let mut causes = Vec::new();
+        let mut failures = Vec::new();
         for server in (first..self.servers.len()).chain(0..first) {
             match self.servers[server].send(operation, query).await {
                 Ok(body) => {
                     self.current.store(server, Relaxed);
                     return Ok(Reply { server, body });
                 }
-                Err(failure) if failure.is_of_server() => causes.push(failure.message),
-                Err(denial) if denial.is_denial() => {
-                    return Err(AccessDenied::new(denial.message).into());
-                }
-                Err(refusal) => return Err(refusal.message.into()),
+                // A refusal may also be the fault of one server, or of a proxy in front of it.
+                Err(failure) => failures.push(failure),
             }
         }
-        Err(causes.join("; ").into())
+
+        let causes: Vec<&str> = failures.iter().map(|failure| &*failure.message).collect();
+        let causes = causes.join("; ");
+        if failures.iter().all(Failure::is_denial) {
+            return Err(AccessDenied::new(causes).into());
+        }
+        Err(causes.into())
     }
 
-    /// Returns the error for a response that Nacos would never send.
+    /// Returns the error for a response that Nacos would never send. The next request goes to
+    /// another server.
     pub(super) fn not_understood(&self, reply: &Reply) -> BoxError {
+        self.current.store((reply.server + 1) % self.servers.len(), Relaxed);
         let url = self.servers[reply.server].url();
         format!("{url}: the response isn't that of Nacos; check the port and the path").into()
     }

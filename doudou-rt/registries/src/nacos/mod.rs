@@ -69,7 +69,8 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(5);
 /// - To call services of another group or namespace, create a second provider with
 ///   `Nacos::from_values`. It reads no variables, so repeat the address and the login.
 /// - doudou uses the HTTP API, which can neither push changes nor list several services at once. So
-///   each process sends one request per second for each service that it calls. All use one session.
+///   each process sends one request per second for each service that it calls. The requests
+///   reuse their sessions.
 /// - A longer `GDD_NACOS_POLL_INTERVAL` saves requests, and delays each change by as much. Give the
 ///   called services a `GDD_SHUTDOWN_DELAY` that is 2 s longer, or a rollout may lose calls.
 ///

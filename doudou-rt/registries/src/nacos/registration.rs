@@ -90,8 +90,9 @@ impl Api {
         if self.namespace == "public" {
             return;
         }
-        let Ok(reply) = self.send(Operation::Namespaces, &Parameters::new()).await else { return };
-        let Ok(Body { data: namespaces }) = serde_json::from_slice(&reply.body) else { return };
+        let server = self.current_server();
+        let Ok(body) = server.send(Operation::Namespaces, &Parameters::new()).await else { return };
+        let Ok(Body { data: namespaces }) = serde_json::from_slice(&body) else { return };
         if namespaces.iter().any(|namespace| namespace.id == self.namespace) {
             return;
         }

@@ -105,11 +105,6 @@ pub(super) struct Failure {
 }
 
 impl Failure {
-    /// Whether another server may do better.
-    pub(super) fn is_of_server(&self) -> bool {
-        self.status.is_none_or(|status| status.is_server_error()) || self.lacks_route()
-    }
-
     fn advising(self, advice: &str) -> Self {
         Self { message: format!("{}; {advice}", self.message), ..self }
     }
@@ -252,7 +247,8 @@ impl Server {
                 if let Some(headers) = error.headers() {
                     self.sessions.remember(headers);
                 }
-                let message = describe(&error, self.url(), session_ids.iter().chain(token));
+                let message =
+                    describe(&error, self.url(), "GDD_NACOS", session_ids.iter().chain(token));
                 Err(Failure { status: error.status(), message })
             }
         }
@@ -288,6 +284,11 @@ impl Server {
             None => error.to_string(),
         };
         let message = format!("{}: the login of `{}` failed: {cause}", self.url(), login.user);
-        Err(Failure { status: error.status(), message })
+        // Nacos 2.2 answers the login of an unknown user with a 500 that has only this text.
+        let unknown_user = format!("caused: {};", login.user);
+        let is_unknown =
+            error.body().is_some_and(|body| body.trim_ascii() == unknown_user.as_bytes());
+        let status = if is_unknown { Some(StatusCode::FORBIDDEN) } else { error.status() };
+        Err(Failure { status, message })
     }
 }

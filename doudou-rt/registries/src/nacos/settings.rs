@@ -9,7 +9,7 @@ use doudou_rt::client::Client;
 use doudou_rt::config::Secret;
 use doudou_rt::{ConfigError, Settings};
 
-use crate::address::AddressVariable;
+use crate::address::{AddressVariable, Addresses};
 use crate::metadata::Metadata;
 use crate::source::wrong_value;
 use crate::tls::{PemFile, Tls};
@@ -26,7 +26,7 @@ const ADDRESS: AddressVariable = AddressVariable {
 #[expect(clippy::struct_field_names, reason = "a field has the name of its variable")]
 pub(super) struct NacosSettings {
     /// The servers of Nacos, like `nacos-0:8848,nacos-1:8848` or `http://nacos:8848/nacos`.
-    gdd_nacos_server_addr: String,
+    gdd_nacos_server_addr: AddressList,
     /// `go-doudou` appends `_rest` to the names of services; `spring` doesn't.
     #[default("go-doudou")]
     pub(super) gdd_nacos_naming: Naming,
@@ -62,16 +62,14 @@ pub(super) struct NacosSettings {
 impl NacosSettings {
     /// Returns a client for each server. There is at least one.
     pub(super) fn clients(&self) -> Result<Vec<Client>, ConfigError> {
-        let addresses = &self.gdd_nacos_server_addr;
-        // The whole list is checked first, because a password may have a comma.
-        ADDRESS.refuse_credentials(addresses)?;
         let file = |variable, path: &Option<PathBuf>| PemFile { variable, path: path.clone() };
         let tls = Tls {
             authority: file("GDD_NACOS_CA_CERT", &self.gdd_nacos_ca_cert),
             certificate: file("GDD_NACOS_CLIENT_CERT", &self.gdd_nacos_client_cert),
             key: file("GDD_NACOS_CLIENT_KEY", &self.gdd_nacos_client_key),
         };
-        addresses.split(',').map(|address| tls.client(&ADDRESS, address.trim())).collect()
+        let urls = ADDRESS.urls(&self.gdd_nacos_server_addr.0)?;
+        urls.iter().map(|url| tls.client(ADDRESS.name, url)).collect()
     }
 
     pub(super) fn metadata(&self) -> Result<Metadata, ConfigError> {
@@ -85,6 +83,16 @@ impl NacosSettings {
         }
         let accepts = "a duration from `1s` to `1m`";
         Err(wrong_value("GDD_NACOS_POLL_INTERVAL", &format!("{interval:?}"), accepts))
+    }
+}
+
+struct AddressList(Addresses);
+
+impl FromStr for AddressList {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        ADDRESS.parse(text).map(Self)
     }
 }
 

@@ -262,3 +262,10 @@ async fn a_renewed_password_file_is_read() {
     std::fs::write(&file, &group.password).unwrap();
     listed(&mut endpoints, |all| count_alive(all) == 1).await;
 }
+
+#[tokio::test]
+async fn calls_do_not_wait_after_the_login_of_an_unknown_user() {
+    let Some(group) = Group::new_or_skip() else { return };
+    let mut endpoints = group.provider(&[("GDD_NACOS_USERNAME", "nobody")]).watch("Stock");
+    assert_eq!(listed(&mut endpoints, |_| true).await, []);
+}

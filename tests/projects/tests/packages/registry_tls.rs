@@ -101,7 +101,10 @@ fn both_registries_take_a_ca_and_a_client_certificate() {
     for (files, expected) in [
         (["authority", "client.cert", "client.key"], r#"Ok("reached")"#),
         (["authority", "", ""], "status 400"),
-        (["client.cert", "client.cert", "client.key"], "invalid peer certificate"),
+        (
+            ["client.cert", "client.cert", "client.key"],
+            "UnknownIssuer; if the server is up, check GDD_",
+        ),
         (["authority", "client.cert", "first.key"], "certificate that matches its key"),
     ] {
         for (prefix, address) in [("GDD_CONSUL_", "ADDR"), ("GDD_NACOS_", "SERVER_ADDR")] {

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use doudou_rt::{Authenticate, Caller, Context, Credentials, Error, Result, Service, db::Db};
 use redis::aio::{ConnectionManager, ConnectionManagerConfig};
-use redis::{Cmd, FromRedisValue, RedisResult};
+use redis::{Cmd, ConnectionInfo, FromRedisValue, RedisResult};
 use serde::Deserialize;
 
 use crate::{dao::book, domain::Book};
@@ -34,13 +34,26 @@ impl Redis {
             .set_number_of_retries(0)
             .set_connection_timeout(Some(Duration::from_millis(400)))
             .set_response_timeout(Some(Duration::from_millis(400)));
-        Ok(Self(ConnectionManager::new_lazy_with_config(redis::Client::open(url)?, config)?))
+        let address: ConnectionInfo = url.parse()?;
+        // Otherwise the connection to a host that has vanished would be kept for 15 minutes.
+        #[cfg(target_os = "linux")]
+        let address = address.set_tcp_settings(
+            redis::io::tcp::TcpSettings::default().set_user_timeout(Duration::from_secs(5)),
+        );
+        Ok(Self(ConnectionManager::new_lazy_with_config(redis::Client::open(address)?, config)?))
     }
 
     /// Sends a command as a span of the request's trace, and logs a failure.
     #[tracing::instrument(name = "redis", skip_all, err(level = "warn"))]
     async fn run<T: FromRedisValue>(&self, command: Cmd) -> RedisResult<T> {
-        command.query_async(&mut self.0.clone()).await
+        let mut connection = self.0.clone();
+        match command.query_async(&mut connection).await {
+            // Only a failed command reopens a closed connection. All commands here may run twice.
+            Err(error) if error.is_io_error() && !error.is_timeout() => {
+                command.query_async(&mut connection).await
+            }
+            result => result,
+        }
     }
 
     pub async fn ping(self) -> RedisResult<()> {

@@ -38,6 +38,7 @@ async fn imitation() -> String {
     let answer = async |uri: axum::http::Uri| match uri.query().unwrap().split(['=', '&']).nth(1) {
         Some("good") => (StatusCode::OK, "# The shop\r\nSHOP_NAME='$(a) \\n'\r\n"),
         Some("failing") => (StatusCode::BAD_GATEWAY, "A=1"),
+        Some("refused") => (StatusCode::INTERNAL_SERVER_ERROR, "A=1"),
         Some("page") => (StatusCode::OK, "<html>\n<a\nhref=/login>Sign in</a>"),
         Some("yaml") => (StatusCode::OK, "shop:\n  name: a"),
         _ => (StatusCode::NOT_FOUND, "A=1"),
@@ -71,7 +72,8 @@ async fn only_an_outage_falls_back_on_the_last_file() {
 
     assert!(fetch(&home, "good", &down).unwrap().contains("using the last"));
     assert!(fetch(&home, "failing", &up).unwrap().contains("using the last"));
-    for id in ["missing", "page", "yaml"] {
+    fetch(&home, "good", &[("NACOS_URL", &url.replace("http:", "https:"))]).unwrap_err();
+    for id in ["missing", "refused", "page", "yaml"] {
         fetch(&home, id, &up).unwrap_err();
     }
     assert_eq!(fs::read_to_string(&file).unwrap(), fetched);
@@ -101,8 +103,10 @@ async fn the_service_and_the_migration_tool_read_the_values_of_a_real_nacos() {
     while let Err(messages) = fetch(&home, &id, &[("NACOS_USERNAME", &user)]) {
         assert!(messages.contains("404") && start.elapsed() < program::WAIT_TIMEOUT, "{messages}");
     }
-    let wrong = [("NACOS_USERNAME", &*user), ("NACOS_PASSWORD", "hunter2")];
-    assert!(fetch(&home, &id, &wrong).unwrap_err().contains("403"));
+    for user in [&*user, "nobody"] {
+        let wrong = [("NACOS_USERNAME", user), ("NACOS_PASSWORD", "hunter2")];
+        assert!(fetch(&home, &id, &wrong).unwrap_err().contains("check the URL, login"));
+    }
     assert!(fs::read_to_string(home.join(FILE)).unwrap().contains(content));
 
     fs::write(home.join(".env"), crate::pages::read(".env")).unwrap();

@@ -100,6 +100,8 @@ async fn the_cache_is_cleared_by_a_user_with_a_token_of_spring() {
 
     assert_eq!(shop.set_price("t-1", 1250).await, 401);
     shop.redis::<()>(&redis::Cmd::set_ex("login:t-1", LOGIN, 1800));
+    // Redis closes the service's connection, as after its idle timeout.
+    shop.redis::<()>(redis::cmd("CLIENT").arg(&["KILL", "TYPE", "normal"]));
     assert_eq!(shop.set_price("t-1", 1250).await, 204);
     assert_eq!(shop.price().await, 1250);
 
@@ -121,9 +123,9 @@ async fn reads_go_on_while_redis_is_down_or_frozen() {
 
     for (signal, price) in [("KILL", 200), ("STOP", 300)] {
         let mut redis = start_redis(&ip);
-        shop.wait_for_readiness(200).await;
         shop.redis::<()>(&redis::Cmd::set("login:t-1", LOGIN));
         assert_eq!(shop.set_price("t-1", 1).await, 204);
+        shop.wait_for_readiness(200).await;
         redis.signal(signal);
         if signal == "KILL" {
             redis.wait();

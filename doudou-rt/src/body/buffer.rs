@@ -37,7 +37,9 @@ pub(crate) fn take() -> Vec<u8> {
 /// writing the JSON. A single large response, such as an export, leaves no buffer behind.
 #[inline(never)]
 pub(crate) fn freeze_large(buffer: Vec<u8>) -> Bytes {
-    if buffer.len() >= buffer.capacity() / 4 {
+    let is_large_response = buffer.len() >= buffer.capacity() / 4;
+    if is_large_response {
+        // Misses are left only if there was another large response recently.
         let is_repeated = MISSES_LEFT.replace(MAX_MISSES) > 0;
         let is_kept = is_repeated && buffer.capacity() <= LARGE;
         return if is_kept { Bytes::from_owner(Buffer(buffer)) } else { buffer.into() };
@@ -46,6 +48,7 @@ pub(crate) fn freeze_large(buffer: Vec<u8>) -> Bytes {
     let copy = Bytes::copy_from_slice(&buffer);
     MISSES_LEFT.set(MISSES_LEFT.get().saturating_sub(1));
     if MISSES_LEFT.get() > 0 && buffer.capacity() <= LARGE {
+        // Dropping a `Buffer` makes it the spare one.
         drop(Buffer(buffer));
     }
     copy

@@ -36,8 +36,11 @@ pub(crate) struct Opened {
 impl Opened {
     /// Fails if the last bytes have changed since the file was opened.
     fn check_tail(&self) -> io::Result<()> {
-        if self.tail.is_empty() || read_tail(&self.file, self.tail_offset)?.starts_with(&self.tail)
-        {
+        if self.tail.is_empty() {
+            return Ok(());
+        }
+        // A file that has grown may have more bytes after the old tail.
+        if read_tail(&self.file, self.tail_offset)?.starts_with(&self.tail) {
             return Ok(());
         }
         Err(io::Error::other(
@@ -130,17 +133,19 @@ impl Content {
     pub(crate) async fn save_as(&self, path: &Path) -> io::Result<()> {
         let content = self.clone();
         let path = path.to_owned();
-        blocking(move || {
-            replace(&path, |mut target| match &content {
-                Self::Memory(bytes) => io::Write::write_all(&mut target, bytes),
-                Self::File { file, size } => {
-                    let mut reader = Reader { file: file.clone(), offset: 0, remaining: *size };
-                    let copied = io::copy(&mut reader, &mut target)?;
-                    if copied == *size { Ok(()) } else { Err(shorter()) }
-                }
-            })
-        })
-        .await
+        blocking(move || replace(&path, |target| content.write_to(target))).await
+    }
+
+    /// Writes all bytes to `target`, blocking the thread.
+    fn write_to(&self, mut target: &File) -> io::Result<()> {
+        match self {
+            Self::Memory(bytes) => io::Write::write_all(&mut target, bytes),
+            Self::File { file, size } => {
+                let mut reader = Reader { file: file.clone(), offset: 0, remaining: *size };
+                let copied = io::copy(&mut reader, &mut target)?;
+                if copied == *size { Ok(()) } else { Err(file_shrank()) }
+            }
+        }
     }
 }
 
@@ -211,6 +216,7 @@ impl Spool {
         })
     }
 
+    /// Appends the buffer to the temporary file, and creates that file if there is none yet.
     async fn flush(&mut self) -> io::Result<()> {
         let buffer = std::mem::take(&mut self.buffer);
         let file = self.file.take();
@@ -267,7 +273,7 @@ impl Reader {
             vec![0; READ_SIZE.min(usize::try_from(self.remaining).unwrap_or(READ_SIZE))];
         let count = io::Read::read(&mut self, &mut bytes)?;
         if count == 0 {
-            return Err(shorter());
+            return Err(file_shrank());
         }
         bytes.truncate(count);
         Ok((bytes.into(), self))
@@ -302,7 +308,7 @@ fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
     std::os::windows::fs::FileExt::seek_read(file, buffer, offset)
 }
 
-fn shorter() -> io::Error {
+fn file_shrank() -> io::Error {
     io::Error::new(io::ErrorKind::UnexpectedEof, "the file has become shorter")
 }
 
@@ -369,6 +375,7 @@ pub(crate) async fn collect(body: Body) -> io::Result<Bytes> {
     Ok(body.collect().await.map_err(io_error)?.to_bytes())
 }
 
+/// Returns an I/O error as it is, and wraps any other error.
 fn io_error(error: BoxError) -> io::Error {
     error.downcast().map_or_else(io::Error::other, |error| *error)
 }

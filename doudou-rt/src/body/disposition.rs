@@ -40,33 +40,36 @@ impl Disposition {
     /// `filename`. A long name may be split into `filename*0`, `filename*1`, … (RFC 2231).
     pub(crate) fn parse(header: &str) -> Self {
         let (kind, mut rest) = header.split_once(';').unwrap_or((header, ""));
-        let mut found = Self { kind: kind.trim().to_ascii_lowercase(), ..Self::default() };
+        let mut parsed = Self { kind: kind.trim().to_ascii_lowercase(), ..Self::default() };
         let mut extended = None;
-        let mut sections = BTreeMap::new();
+        let mut sections: BTreeMap<Section, String> = BTreeMap::new();
         while let Some((name, tail)) = rest.split_once('=') {
-            let (value, tail) = value(tail.trim_start());
-            let place = match &*name.trim().to_ascii_lowercase() {
-                "name" => &mut found.name,
-                "filename" => &mut found.file_name,
-                "filename*" => &mut extended,
-                "boundary" => &mut found.boundary,
-                "charset" => &mut found.charset,
-                other => match section(other) {
-                    Some(section) => sections.entry(section).or_default(),
-                    None => &mut None,
-                },
-            };
-            if place.is_none() {
-                *place = Some(value);
-            }
+            let (value, tail) = split_value(tail.trim_start());
             rest = tail;
+            let field = match &*name.trim().to_ascii_lowercase() {
+                "name" => &mut parsed.name,
+                "filename" => &mut parsed.file_name,
+                "filename*" => &mut extended,
+                "boundary" => &mut parsed.boundary,
+                "charset" => &mut parsed.charset,
+                other => {
+                    if let Some(section) = Section::parse(other) {
+                        sections.entry(section).or_insert(value);
+                    }
+                    continue;
+                }
+            };
+            if field.is_none() {
+                *field = Some(value);
+            }
         }
-        if let Some(file_name) =
-            extended.or_else(|| joined(sections)).as_deref().and_then(decode_extended)
+
+        if let Some(extended) = extended.or_else(|| join_sections(&sections))
+            && let Some(file_name) = decode_extended(&extended)
         {
-            found.file_name = Some(file_name);
+            parsed.file_name = Some(file_name);
         }
-        found
+        parsed
     }
 
     /// Returns the [sanitized](file_name::sanitize) file name.
@@ -75,24 +78,41 @@ impl Disposition {
     }
 }
 
-/// Returns the number in `filename*1` or `filename*1*`, and whether that section is encoded.
-fn section(name: &str) -> Option<(u16, bool)> {
-    let number = name.strip_prefix("filename*")?;
-    Some((number.trim_end_matches('*').parse().ok()?, number.ends_with('*')))
+/// The name of a parameter that holds one section of a long file name.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Section {
+    number: u16,
+    /// Whether the section is percent-encoded, which a final `*` marks.
+    is_encoded: bool,
 }
 
-/// Joins the sections of a file name to a value of `filename*`.
-fn joined(sections: BTreeMap<(u16, bool), Option<String>>) -> Option<String> {
-    let (&(_, has_charset), _) = sections.first_key_value()?;
-    let mut name = String::from(if has_charset { "" } else { "utf-8''" });
-    for ((_, is_encoded), text) in sections {
-        name += &if is_encoded { text? } else { text?.replace('%', "%25") };
+impl Section {
+    /// Parses a name such as `filename*1` or `filename*1*`.
+    fn parse(name: &str) -> Option<Self> {
+        let suffix = name.strip_prefix("filename*")?;
+        let number = suffix.trim_end_matches('*').parse().ok()?;
+        Some(Self { number, is_encoded: suffix.ends_with('*') })
+    }
+}
+
+/// Joins the sections of a file name to a value of `filename*`. Returns `None` if there are none.
+fn join_sections(sections: &BTreeMap<Section, String>) -> Option<String> {
+    // The first section begins with a charset only if it is encoded.
+    let (first, _) = sections.first_key_value()?;
+    let mut name = String::from(if first.is_encoded { "" } else { "utf-8''" });
+    for (section, text) in sections {
+        if section.is_encoded {
+            name.push_str(text);
+        } else {
+            // The whole value will be percent-decoded.
+            name.push_str(&text.replace('%', "%25"));
+        }
     }
     Some(name)
 }
 
 /// Splits off a parameter value. Also returns the text after its semicolon.
-fn value(text: &str) -> (String, &str) {
+fn split_value(text: &str) -> (String, &str) {
     let Some(quoted) = text.strip_prefix('"') else {
         let (token, rest) = text.split_once(';').unwrap_or((text, ""));
         return (token.trim_end().to_owned(), rest);
@@ -147,8 +167,8 @@ pub(crate) fn of_answer(kind: &str, file_name: Option<&str>) -> String {
 #[cfg(any(feature = "client", test))]
 pub(crate) fn of_part(name: &str, file_name: Option<&str>) -> Option<String> {
     let mut header = String::from("form-data");
-    let names = [("name", Some(name)), ("filename", file_name)];
-    for (key, value) in names.into_iter().filter_map(|(key, value)| Some((key, value?))) {
+    for (key, value) in [("name", Some(name)), ("filename", file_name)] {
+        let Some(value) = value else { continue };
         if value.contains(char::is_control) {
             return None;
         }

@@ -23,13 +23,23 @@ fn sanitize_for(name: &str, system: &str) -> Option<String> {
     // Hidden files such as `.env.local` configure programs. A caller may trim the name, so a dot
     // after spaces counts too.
     let visible = name.trim_start_matches(|letter: char| letter == '.' || letter.is_whitespace());
-    let name = if name.trim_start().starts_with('.') { visible } else { &name };
-    let mut name = (!visible.is_empty()).then(|| with_suffix(name, ""))?;
-    // Shortening can uncover a device or a final dot, and a device's prefix adds a byte.
-    while is_windows && windows::file_name(&name) != name {
-        name = with_suffix(&windows::file_name(&name), "");
+    if visible.is_empty() {
+        return None;
     }
-    (!name.is_empty()).then_some(name)
+    let is_hidden = name.trim_start().starts_with('.');
+    let mut name = shorten(if is_hidden { visible } else { &name });
+
+    // Repeat until the name is stable. Shortening can uncover a device name or a final dot, and the
+    // `_` before a device name can make the name too long again.
+    while is_windows && windows::file_name(&name) != name {
+        name = shorten(&windows::file_name(&name));
+    }
+    if name.is_empty() { None } else { Some(name) }
+}
+
+/// Shortens the stem so that the name fits [`MAX_NAME`].
+fn shorten(name: &str) -> String {
+    with_suffix(name, "")
 }
 
 /// Inserts `suffix` before the extension, and shortens the stem to fit [`MAX_NAME`].

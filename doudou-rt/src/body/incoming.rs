@@ -92,12 +92,19 @@ struct Extra {
     tee: Option<Tee>,
     /// The response to a request that the server has refused.
     refusal: Option<Box<Problem>>,
-    /// The route that the server found, with the method and path for which it is valid.
-    found: Option<(Match, Method, PathAndQuery)>,
+    stored_match: Option<StoredMatch>,
     /// Whether the request goes to the fallback because its path is outside the root path.
     is_outside_root: bool,
     #[cfg(any(feature = "grpc", feature = "mcp"))]
     receiver: Option<Receiver>,
+}
+
+/// The route that the server found, with the method and path for which it is valid.
+#[derive(Clone)]
+struct StoredMatch {
+    route: Match,
+    method: Method,
+    target: PathAndQuery,
 }
 
 impl Incoming {
@@ -109,8 +116,11 @@ impl Incoming {
         tee: Option<Tee>,
     ) -> Self {
         let remaining = connection.config().body_limit;
-        let extra = (client.is_some() || tee.is_some())
-            .then(|| Box::new(Extra { client, tee, ..Extra::default() }));
+        let extra = if client.is_some() || tee.is_some() {
+            Some(Box::new(Extra { client, tee, ..Extra::default() }))
+        } else {
+            None
+        };
         let source = InnerBody::Wire(body);
         Self { source, remaining, pace: None, ended: false, connection: Some(connection), extra }
     }
@@ -121,7 +131,8 @@ impl Incoming {
     where
         B: Body<Data = Bytes, Error = BoxError> + Send + Sync + 'static,
     {
-        let extra = client.is_some().then(|| Box::new(Extra { client, ..Extra::default() }));
+        let extra =
+            client.map(|client| Box::new(Extra { client: Some(client), ..Extra::default() }));
         let source = InnerBody::Layer { body: Box::pin(body), limit: u64::MAX };
         Self { source, remaining: u64::MAX, pace: None, ended: false, connection: None, extra }
     }
@@ -173,21 +184,31 @@ impl Incoming {
     }
 
     /// Stores the route of the request for the layers and the service.
-    pub(crate) fn store_match(&mut self, head: &Parts, found: Match) {
-        let found =
-            head.uri.path_and_query().map(|path| (found, head.method.clone(), path.clone()));
-        self.extra.get_or_insert_default().found = found;
+    pub(crate) fn store_match(&mut self, head: &Parts, route: Match) {
+        let stored = head.uri.path_and_query().map(|target| StoredMatch {
+            route,
+            method: head.method.clone(),
+            target: target.clone(),
+        });
+        self.extra.get_or_insert_default().stored_match = stored;
+    }
+
+    fn stored_match(&self) -> Option<&StoredMatch> {
+        self.extra.as_ref()?.stored_match.as_ref()
     }
 
     /// Returns the matching route. A stored one is used unless a layer has changed the request.
     pub(crate) fn find(&self, router: &Router, method: &Method, path: &str) -> Option<Match> {
-        match self.extra.as_ref().and_then(|extra| extra.found.as_ref()) {
-            Some((found, stored, target)) if stored == method && target.path() == path => {
-                Some(*found)
-            }
-            _ if self.is_outside_root() => None,
-            _ => router.find(method, path),
+        if let Some(stored) = self.stored_match()
+            && stored.method == *method
+            && stored.target.path() == path
+        {
+            return Some(stored.route);
         }
+        if self.is_outside_root() {
+            return None;
+        }
+        router.find(method, path)
     }
 
     /// Returns whether another server received this body.
@@ -207,7 +228,7 @@ impl Incoming {
             client: Some(client),
             tee: None,
             refusal: self.refusal().cloned().map(Box::new),
-            found: self.extra.as_ref().and_then(|extra| extra.found.clone()),
+            stored_match: self.stored_match().cloned(),
             is_outside_root: self.is_outside_root(),
             // A bridged request has no content encoding.
             #[cfg(any(feature = "grpc", feature = "mcp"))]
@@ -220,16 +241,27 @@ impl Incoming {
     /// Returns the address of the client, or of the nearest proxy that is not in
     /// `GDD_TRUSTED_PROXIES`. The port is 0 if a trusted proxy did not report it.
     pub fn peer(&self) -> SocketAddr {
-        let told = self.extra.as_ref().and_then(|extra| extra.client);
-        told.or_else(|| Some(self.connection.as_ref()?.peer())).unwrap_or(([0; 4], 0).into())
+        if let Some(extra) = &self.extra
+            && let Some(client) = extra.client
+        {
+            return client;
+        }
+        match &self.connection {
+            Some(connection) => connection.peer(),
+            None => SocketAddr::from(([0, 0, 0, 0], 0)),
+        }
     }
 
     /// Returns the `timeout` annotation of the matching route.
     pub(crate) fn timeout(&self, method: &Method, path: &str) -> Option<Duration> {
-        let connection =
-            self.connection.as_ref().filter(|connection| !connection.timeouts().is_empty())?;
+        let connection = self.connection.as_ref()?;
+        let timeouts = connection.timeouts();
+        if timeouts.is_empty() {
+            return None;
+        }
         let router = connection.router();
-        *connection.timeouts().get(router.index(self.find(router, method, path)?))?
+        let route = self.find(router, method, path)?;
+        timeouts.get(router.index(route)).copied().flatten()
     }
 
     /// Returns the matching route.
@@ -241,8 +273,10 @@ impl Incoming {
 
     /// Returns the prefix that the server has removed from the path.
     pub(crate) fn root(&self) -> Option<&crate::path::RootPath> {
+        if self.refusal().is_some() || self.is_outside_root() {
+            return None;
+        }
         Some(&self.connection.as_ref()?.config().route_root_path)
-            .filter(|_| self.refusal().is_none() && !self.is_outside_root())
     }
 
     /// Returns the path with the root path and without secret parameters.
@@ -258,12 +292,39 @@ impl Incoming {
         Some(self.connection.as_ref()?.scheme())
     }
 
-    /// Notes that all bytes have been read. The connection hears it only once, because it may have
-    /// its next request by the time of another poll.
-    fn end(&mut self) {
-        if !mem::replace(&mut self.ended, true)
-            && let (InnerBody::Wire(_), Some(connection)) = (&self.source, &self.connection)
+    /// Records a frame that has arrived. Fails if it takes the body over its limit.
+    fn record_frame(&mut self, frame: &Frame<Bytes>) -> Result<(), BodyError> {
+        let length = frame.data_ref().map_or(0, |bytes| bytes.len() as u64);
+        if let Some(pace) = &mut self.pace {
+            pace.received(length);
+        }
+        if let Some(tee) = self.extra.as_mut().and_then(|extra| extra.tee.as_mut())
+            && let Some(bytes) = frame.data_ref()
         {
+            tee.pass(bytes);
+            if self.source.is_end_stream() {
+                tee.inspect();
+            }
+        }
+        if self.source.is_end_stream() {
+            self.end();
+        }
+
+        if length > self.remaining {
+            return Err(self.too_large());
+        }
+        self.remaining -= length;
+        Ok(())
+    }
+
+    /// Records that all bytes have been read. The connection is told only once, because it may be
+    /// serving its next request when this body is polled again.
+    fn end(&mut self) {
+        if self.ended {
+            return;
+        }
+        self.ended = true;
+        if let (InnerBody::Wire(_), Some(connection)) = (&self.source, &self.connection) {
             connection.end_body();
         }
     }
@@ -339,28 +400,10 @@ impl Body for Incoming {
         };
         Ticket::update(|ticket| ticket.waits_harmlessly = poll.is_pending());
         match poll {
-            Poll::Ready(Some(Ok(frame))) => {
-                let length = frame.data_ref().map_or(0, |bytes| bytes.len() as u64);
-                if let Some(pace) = &mut this.pace {
-                    pace.received(length);
-                }
-                if let Some(tee) = this.extra.as_mut().and_then(|extra| extra.tee.as_mut())
-                    && let Some(bytes) = frame.data_ref()
-                {
-                    tee.pass(bytes);
-                    if this.source.is_end_stream() {
-                        tee.inspect();
-                    }
-                }
-                if this.source.is_end_stream() {
-                    this.end();
-                }
-                match this.remaining.checked_sub(length) {
-                    Some(remaining) => this.remaining = remaining,
-                    None => return Poll::Ready(Some(Err(this.too_large().into()))),
-                }
-                Poll::Ready(Some(Ok(frame)))
-            }
+            Poll::Ready(Some(Ok(frame))) => match this.record_frame(&frame) {
+                Ok(()) => Poll::Ready(Some(Ok(frame))),
+                Err(error) => Poll::Ready(Some(Err(error.into()))),
+            },
             Poll::Ready(Some(Err(error))) => {
                 this.ended = true;
                 Poll::Ready(Some(Err(error)))

@@ -80,15 +80,14 @@ impl Body {
     where
         B: http_body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
     {
+        // A downcast only gives a reference. The `Option` allows moving the body out through it.
         let mut body = Some(body);
         let any: &mut dyn Any = &mut body;
-        if let Some(body) = any.downcast_mut::<Option<Incoming>>() {
-            return body
-                .take()
-                .map_or_else(Self::empty, |body| Self(Kind::Incoming(Box::new(body))));
+        if let Some(incoming) = any.downcast_mut::<Option<Incoming>>().and_then(Option::take) {
+            return Self(Kind::Incoming(Box::new(incoming)));
         }
-        if let Some(body) = any.downcast_mut::<Option<Self>>() {
-            return body.take().unwrap_or_default();
+        if let Some(body) = any.downcast_mut::<Option<Self>>().and_then(Option::take) {
+            return body;
         }
         body.map_or_else(Self::empty, Self::stream)
     }

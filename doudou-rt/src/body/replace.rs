@@ -26,12 +26,13 @@ pub(super) fn replace(path: &Path, write: impl Fn(&File) -> io::Result<()>) -> i
         Err(error) => Err(error),
     };
     match result {
-        Err(error) if is_refusal(&error) => write(&File::create(&path)?),
+        Err(error) if prevents_rename(&error) => write(&File::create(&path)?),
         result => result,
     }
 }
 
-fn is_refusal(error: &io::Error) -> bool {
+/// Whether an error means that a rename can't replace the target, so that it is written in place.
+fn prevents_rename(error: &io::Error) -> bool {
     use ErrorKind::{
         InvalidInput, PermissionDenied, ReadOnlyFilesystem, ResourceBusy, Unsupported,
     };
@@ -42,7 +43,8 @@ fn is_refusal(error: &io::Error) -> bool {
     )
 }
 
-/// Writes the successor of the file at `path` into the same folder.
+/// Writes the new content to a temporary file in the folder of `path`, with the old file's owner
+/// and permissions. Fails with `Unsupported` if the old file is read-only or isn't a regular file.
 fn write_beside(path: &Path, write: impl Fn(&File) -> io::Result<()>) -> io::Result<TempPath> {
     let old = fs::symlink_metadata(path).ok();
     if old.as_ref().is_some_and(|old| !old.is_file() || old.permissions().readonly()) {

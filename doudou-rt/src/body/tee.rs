@@ -100,6 +100,7 @@ impl Tee {
 
     /// Searches a request body for secrets once it is complete, before the handler can quote them.
     pub(crate) fn inspect(&self) {
+        // The part that wasn't copied may have a secret too.
         if self.is_truncated() || self.redacted().as_bytes() != self.bytes {
             self.redact.values().mark_body_sensitive();
         }
@@ -131,8 +132,11 @@ impl Drop for Tee {
             Direction::Response => "the body of a response",
         };
         let values = self.redact.values();
-        let body = (self.content != Content::Other)
-            .then(|| values.hide(&self.redacted(), self.is_truncated()));
+        let body = if self.content == Content::Other {
+            None
+        } else {
+            Some(values.hide(&self.redacted(), self.is_truncated()))
+        };
         tracing::debug!(
             target: BODIES,
             request_id = self.request_id.as_ref().and_then(|id| id.to_str().ok()),

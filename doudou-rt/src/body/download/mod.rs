@@ -122,10 +122,14 @@ impl Download {
     }
 
     fn of(source: DownloadBody) -> Self {
-        let file_name = None;
-        let content_type = None;
-        let etag = None;
-        Self { source, file_name, is_inline: false, content_type, etag, modified: None }
+        Self {
+            source,
+            file_name: None,
+            is_inline: false,
+            content_type: None,
+            etag: None,
+            modified: None,
+        }
     }
 
     /// Sets the file name that `Content-Disposition` suggests. A non-ASCII name is encoded.

@@ -45,25 +45,16 @@ impl Download {
 
     /// Saves the download. `advice` ends the error message for an unusable folder.
     async fn store(self, folder: &Path, advice: &str) -> io::Result<PathBuf> {
-        let folder = match folder {
-            folder if folder.as_os_str().is_empty() => PathBuf::from("."),
-            folder => folder.to_owned(),
-        };
+        let folder =
+            if folder.as_os_str().is_empty() { PathBuf::from(".") } else { folder.to_owned() };
         let name = self.file_name().and_then(file_name::sanitize);
         let name = name.unwrap_or_else(|| UNNAMED.to_owned());
-        let unusable = |error: io::Error| {
-            let message =
-                format!("couldn't create a file in `{}`: {error}{advice}", folder.display());
-            io::Error::new(error.kind(), message)
-        };
+
         let mut file = {
-            let folder = folder.clone();
-            blocking(move || {
-                std::fs::create_dir_all(&folder)?;
-                new_file(&folder)
-            })
-            .await
-            .map_err(unusable)?
+            let task_folder = folder.clone();
+            blocking(move || create_in(&task_folder))
+                .await
+                .map_err(|error| unusable_folder(&error, &folder, advice))?
         };
         let mut chunks = self.chunks();
         while let Some(chunk) = chunks.next().await {
@@ -71,6 +62,18 @@ impl Download {
         }
         blocking(move || keep(file, &folder, &name)).await
     }
+}
+
+/// Creates a temporary file in `folder`, and the folder if it is missing.
+fn create_in(folder: &Path) -> io::Result<NamedTempFile> {
+    std::fs::create_dir_all(folder)?;
+    new_file(folder)
+}
+
+/// Adds the folder and `advice` to an error of [`create_in`].
+fn unusable_folder(error: &io::Error, folder: &Path, advice: &str) -> io::Error {
+    let message = format!("couldn't create a file in `{}`: {error}{advice}", folder.display());
+    io::Error::new(error.kind(), message)
 }
 
 async fn append(mut file: NamedTempFile, bytes: Bytes) -> io::Result<NamedTempFile> {

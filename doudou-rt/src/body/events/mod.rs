@@ -220,9 +220,12 @@ impl<T> Stream for EventStream<T> {
 
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         loop {
-            let Some(item) = ready!(self.poll_item(context)) else { return Poll::Ready(None) };
-            if let Some(value) = item.map(|item| item.value).transpose() {
-                return Poll::Ready(Some(value));
+            match ready!(self.poll_item(context)) {
+                Some(Ok(Item { value: Some(value), .. })) => return Poll::Ready(Some(Ok(value))),
+                // The item is only a position in a topic.
+                Some(Ok(Item { value: None, .. })) => {}
+                Some(Err(error)) => return Poll::Ready(Some(Err(error))),
+                None => return Poll::Ready(None),
             }
         }
     }

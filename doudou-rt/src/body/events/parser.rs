@@ -19,6 +19,22 @@ pub(super) struct Event {
     pub(super) origin: Option<String>,
 }
 
+impl Event {
+    /// Applies a line of the form `name: value`. Unknown fields are ignored.
+    fn set_field(&mut self, line: &str) {
+        // A comment is a field without a name.
+        let (name, value) = line.split_once(':').unwrap_or((line, ""));
+        let value = value.strip_prefix(' ').unwrap_or(value);
+        match name {
+            "event" => value.clone_into(&mut self.kind),
+            "data" => self.data.get_or_insert_default().extend([value, "\n"]),
+            "id" => self.id = Some(value.to_owned()),
+            "origin" => self.origin = Some(value.to_owned()),
+            _ => {}
+        }
+    }
+}
+
 /// An incremental event parser.
 #[derive(Debug, Default)]
 pub(super) struct Parser {
@@ -39,9 +55,9 @@ pub(super) struct TooLarge;
 
 impl Parser {
     pub(super) fn feed(&mut self, mut bytes: &[u8]) -> Result<(), TooLarge> {
-        if std::mem::take(&mut self.after_return) {
-            // After an empty chunk, the LF may still follow.
-            self.after_return = bytes.is_empty();
+        // After an empty chunk, the LF may still follow.
+        if self.after_return && !bytes.is_empty() {
+            self.after_return = false;
             bytes = bytes.strip_prefix(b"\n").unwrap_or(bytes);
         }
         while let Some(at) = memchr2(b'\r', b'\n', bytes) {
@@ -59,9 +75,8 @@ impl Parser {
     }
 
     fn extend_line(&mut self, bytes: &[u8]) -> Result<(), TooLarge> {
-        if self.event.data.as_ref().map_or(0, String::len) + self.line.len() + bytes.len()
-            > LARGEST_EVENT
-        {
+        let data_length = self.event.data.as_ref().map_or(0, String::len);
+        if data_length + self.line.len() + bytes.len() > LARGEST_EVENT {
             return Err(TooLarge);
         }
         self.line.extend_from_slice(bytes);
@@ -75,22 +90,17 @@ impl Parser {
         }
         let line = String::from_utf8_lossy(line);
         if line.is_empty() {
+            // An empty line ends the event.
             let mut event = std::mem::take(&mut self.event);
-            // Remove the trailing line break.
-            if event.data.as_mut().and_then(String::pop).is_some() || event.id.is_some() {
+            if let Some(data) = &mut event.data {
+                // Remove the trailing line break.
+                data.pop();
+            }
+            if event.data.is_some() || event.id.is_some() {
                 self.events.push_back(event);
             }
         } else {
-            // A comment is a field without a name.
-            let (name, value) = line.split_once(':').unwrap_or((&line, ""));
-            let value = value.strip_prefix(' ').unwrap_or(value);
-            match name {
-                "event" => value.clone_into(&mut self.event.kind),
-                "data" => self.event.data.get_or_insert_default().extend([value, "\n"]),
-                "id" => self.event.id = Some(value.to_owned()),
-                "origin" => self.event.origin = Some(value.to_owned()),
-                _ => {}
-            }
+            self.event.set_field(&line);
         }
         self.line.clear();
     }

@@ -24,7 +24,7 @@ pub(crate) struct Resumption {
     pub(crate) last_id: String,
     /// Requests the events after an id.
     pub(crate) reopen: Reopen,
-    /// Whether each request gets a current token, so that one can follow an expired one.
+    /// Whether each request gets a current token, so that the stream can be resumed after a 401.
     pub(crate) renews_token: bool,
 }
 
@@ -55,7 +55,10 @@ enum Break {
 
 /// Whether another attempt may succeed.
 fn is_transient(error: &StreamError) -> bool {
-    !matches!(error, StreamError::Problem(problem) if !matches!(problem.status.as_u16(), 429 | 502..=504))
+    match error {
+        StreamError::Problem(problem) => matches!(problem.status.as_u16(), 429 | 502..=504),
+        StreamError::Broken(_) | StreamError::Decode(_) => true,
+    }
 }
 
 impl Receiver {
@@ -67,15 +70,20 @@ impl Receiver {
                 match (&*event.kind, &event.data) {
                     ("" | "message", _) => return Ok(Some(event)),
                     ("position", _) => return Ok(Some(Event { data: None, ..event })),
-                    ("error", Some(data)) => return Err(self.judge(data, event.id.is_some())),
+                    ("error", Some(data)) => {
+                        return Err(self.classify_error(data, event.id.is_some()));
+                    }
                     ("end", _) if self.resumption.is_some() => return Ok(None),
                     // Unknown event types are ignored.
                     _ => {}
                 }
             }
             let Some(frame) = self.body.frame().await else {
-                let cut_off = || Err(broken("the stream broke off before its end".into()));
-                return self.resumption.as_ref().map_or(Ok(None), |_| cut_off());
+                // The stream of a topic is complete only with its `end` event.
+                if self.resumption.is_some() {
+                    return Err(broken("the stream broke off before its end".into()));
+                }
+                return Ok(None);
             };
             if let Ok(data) = frame.map_err(broken)?.into_data() {
                 let too_large = |error| Break::Final(StreamError::Broken(Box::new(error)));
@@ -85,25 +93,30 @@ impl Receiver {
     }
 
     /// Converts an `error` event. The service gives it an id if the stream can't be resumed.
-    fn judge(&self, data: &str, has_id: bool) -> Break {
+    fn classify_error(&self, data: &str, has_id: bool) -> Break {
         let Ok(problem) = serde_json::from_str::<Problem>(data) else {
             return Break::Final(StreamError::Broken(BoxError::from(data)));
         };
-        let renews = self.resumption.as_ref().is_some_and(|resumption| resumption.renews_token);
-        let is_curable = renews && problem.status == 401;
+        let renews_token =
+            self.resumption.as_ref().is_some_and(|resumption| resumption.renews_token);
+        let new_token_may_help = renews_token && problem.status == 401;
         let error = StreamError::Problem(problem);
-        if !has_id && (is_curable || is_transient(&error)) {
+        if !has_id && (new_token_may_help || is_transient(&error)) {
             Break::Resumable(error)
         } else {
             Break::Final(error)
         }
     }
 
+    /// Returns the next event, and resumes the stream if it breaks. Only events of a topic keep
+    /// their ids.
     async fn next(&mut self) -> Result<Option<Event>, StreamError> {
         loop {
             match self.read().await {
                 Ok(Some(mut event)) => {
-                    if !std::mem::take(&mut self.is_at_start) {
+                    let made_progress = !self.is_at_start;
+                    self.is_at_start = false;
+                    if made_progress {
                         self.attempts = 0;
                     }
                     match (&mut self.resumption, &event.id) {
@@ -165,16 +178,25 @@ impl<T: DeserializeOwned> EventStream<T> {
             is_at_start: true,
         };
         Self::of_items(stream::unfold(receiver, move |mut receiver| async move {
-            let item = receiver.next().await.transpose()?.and_then(
-                |Event { data, id, origin, .. }| {
-                    let value = data.map(|data| decode(data.as_bytes(), shape)).transpose()?;
-                    Ok(Item {
-                        value,
-                        source: id.map(|id| Box::new(TopicEntry { id, origin, json: None })),
-                    })
-                },
-            );
+            let item = match receiver.next().await {
+                Ok(Some(event)) => decode_event(event, shape),
+                Ok(None) => return None,
+                Err(error) => Err(error),
+            };
             Some((item, receiver))
         }))
     }
+}
+
+fn decode_event<T: DeserializeOwned>(
+    event: Event,
+    shape: Option<&Shape>,
+) -> Result<Item<T>, StreamError> {
+    let Event { data, id, origin, .. } = event;
+    let value = match data {
+        Some(data) => Some(decode(data.as_bytes(), shape)?),
+        None => None,
+    };
+    let source = id.map(|id| Box::new(TopicEntry { id, origin, json: None }));
+    Ok(Item { value, source })
 }

@@ -62,7 +62,11 @@ impl<T> Maybe<T> {
 
     /// Converts the value, if there is one.
     pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> Maybe<U> {
-        self.into_option().map_or(Maybe::Absent, |value| value.map(convert).into())
+        match self {
+            Self::Absent => Maybe::Absent,
+            Self::Null => Maybe::Null,
+            Self::Value(value) => Maybe::Value(convert(value)),
+        }
     }
 
     /// Sets or clears `target`. An absent field leaves it unchanged.

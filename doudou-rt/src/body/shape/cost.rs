@@ -26,6 +26,11 @@ pub(crate) const TEXT_PER_STEP: usize = 4;
 /// Maximum nesting of shapes, which protects the stack: eight per level of JSON.
 pub(crate) const MAX_DEPTH: u32 = 1024;
 
+/// Position of the tag in a tagged enum that is written as an array.
+const TAG_POSITION: usize = 0;
+/// Position of the content in an adjacently tagged enum that is written as an array.
+const CONTENT_POSITION: usize = 1;
+
 #[derive(Debug, thiserror::Error)]
 #[error(
     "untagged enums or flattened fields are nested too deeply to decode within the work limit; \
@@ -49,21 +54,30 @@ pub(super) fn check(
     let steps = steps_for(bytes) / u64::from(times);
     let copies = BASE_COPIES + bytes * COPIES_PER_BYTE;
     let results = BASE_RESULTS + bytes * RESULTS_PER_BYTE;
-    Budget { steps, results }
-        .visit(shape, node, Scope { borrowed: false, copies, depth: 0 })
-        .map(drop)
+    let scope = Scope { access: Access::Owned, copies, depth: 0 };
+    Budget { steps, results }.visit(shape, node, scope)?;
+    Ok(())
 }
 
 /// State that a value inherits from the values around it.
 #[derive(Clone, Copy)]
 struct Scope {
-    /// Whether serde reads from a borrowed buffer, so that buffering again makes a deep copy.
-    borrowed: bool,
+    access: Access,
     /// Number of values that may still be copied.
     copies: u64,
     depth: u32,
 }
 
+/// The way in which serde reads a value.
+#[derive(Clone, Copy)]
+enum Access {
+    /// serde consumes the value, so buffering it needs no copy.
+    Owned,
+    /// serde reads from a borrowed buffer, so buffering the value again makes a deep copy.
+    Borrowed,
+}
+
+/// Whether a value can be decoded as a shape.
 #[derive(Clone, Copy, PartialEq)]
 enum Match {
     Possible,
@@ -74,7 +88,9 @@ enum Match {
 type Outcome = Result<Match, TooCostly>;
 
 struct Budget {
+    /// Number of steps that are left.
     steps: u64,
+    /// Number of values that the decoded result may still contain.
     results: u64,
 }
 
@@ -96,26 +112,35 @@ impl Budget {
         Ok(node.entries())
     }
 
-    /// Charges for buffering a value. `borrowed` is the way in which serde reads the new buffer.
+    /// Charges for buffering a value. `access` is the way in which serde reads the new buffer.
     fn buffer(
         &mut self,
         node: &Node<'_>,
         scope: Scope,
-        borrowed: bool,
+        access: Access,
     ) -> Result<Scope, TooCostly> {
-        let size = if scope.borrowed { node.size } else { 0 };
-        self.spend(size)?;
-        Ok(Scope { borrowed, copies: scope.copies.checked_sub(size).ok_or(TooCostly)?, ..scope })
+        let copied = match scope.access {
+            Access::Owned => 0,
+            Access::Borrowed => node.size,
+        };
+        self.spend(copied)?;
+        let copies = scope.copies.checked_sub(copied).ok_or(TooCostly)?;
+        Ok(Scope { access, copies, ..scope })
     }
 
+    /// Charges for decoding `node` as `shape`.
     fn visit(&mut self, shape: &Shape, node: &Node<'_>, scope: Scope) -> Outcome {
-        self.spend(1 + node.text().map_or(0, |text| text.len() / TEXT_PER_STEP) as u64)?;
+        let text_steps = node.text().map_or(0, |text| text.len() / TEXT_PER_STEP);
+        self.spend(1 + text_steps as u64)?;
         if scope.depth == MAX_DEPTH {
             return Err(TooCostly);
         }
         let scope = Scope { depth: scope.depth + 1, ..scope };
         match *shape.unrestricted() {
-            Shape::Any => self.spend(node.size).and_then(|()| self.keep(node.size)),
+            Shape::Any => {
+                self.spend(node.size)?;
+                self.keep(node.size)
+            }
             Shape::ObjectOnly(_) if node.entries().is_empty() => Ok(Match::Possible),
             Shape::Newtype(inner) | Shape::ObjectOnly(inner) => self.visit(inner, node, scope),
             Shape::Optional(inner) => self.all([(inner, node)], scope),
@@ -136,11 +161,11 @@ impl Budget {
                 self.adjacent(tag, content, variants, node, scope)
             }
             Shape::Untagged(variants) => {
-                let scope = self.buffer(node, scope, true)?;
+                let scope = self.buffer(node, scope, Access::Borrowed)?;
                 self.any(variants.iter().copied(), node, scope)
             }
-            // The scalars.
-            _ => self.keep(node.text().map_or(0, |_| node.size)),
+            // Among the scalars, only a string adds to the size of the result.
+            _ => self.keep(if node.text().is_some() { node.size } else { 0 }),
         }
     }
 
@@ -165,14 +190,17 @@ impl Budget {
         scope: Scope,
     ) -> Outcome {
         let before = self.results;
+        let mut fewest_left = before;
         for shape in shapes {
-            let least = std::mem::replace(&mut self.results, before);
+            self.results = before;
             self.visit(shape, node, scope)?;
-            self.results = self.results.min(least);
+            fewest_left = fewest_left.min(self.results);
         }
+        self.results = fewest_left;
         Ok(Match::Possible)
     }
 
+    /// Charges for a struct with named and flattened fields.
     fn fields(
         &mut self,
         fields: &[Member],
@@ -183,19 +211,21 @@ impl Budget {
         if flattened.is_empty() {
             return self.named_fields(fields, node, scope);
         }
+
+        // serde buffers the entries that belong to no named field, for the flattened fields.
         let mut rest = node.without(|key| find(fields, key).is_some());
-        let inner = self.buffer(&rest, scope, true)?;
-        let outer = Scope { borrowed: scope.borrowed, ..inner };
-        if self.named_fields(fields, node, outer)? == Match::Impossible {
+        let buffer_scope = self.buffer(&rest, scope, Access::Borrowed)?;
+        let named_scope = Scope { access: scope.access, ..buffer_scope };
+        if self.named_fields(fields, node, named_scope)? == Match::Impossible {
             return Ok(Match::Impossible);
         }
         for shape in flattened {
             if let Shape::Struct(taken, []) = shape {
                 // A plain struct moves its fields out of the buffer.
-                self.visit(shape, &rest, Scope { borrowed: false, ..inner })?;
+                self.visit(shape, &rest, Scope { access: Access::Owned, ..buffer_scope })?;
                 rest = rest.without(|key| find(taken, key).is_some());
             } else {
-                self.visit(shape, &rest, inner)?;
+                self.visit(shape, &rest, buffer_scope)?;
             }
         }
         Ok(Match::Possible)
@@ -214,6 +244,7 @@ impl Budget {
         self.all(fields.iter().map(|(_, shape)| *shape).zip(node.items()), scope)
     }
 
+    /// Charges for an externally tagged enum.
     fn external(&mut self, variants: &[Member], node: &Node<'_>, scope: Scope) -> Outcome {
         if node.text().is_some() && find(variants, node).is_none() {
             return Ok(Match::Impossible);
@@ -223,6 +254,7 @@ impl Budget {
         self.all(entries.filter_map(|(key, value)| Some((find(variants, key)?, value))), scope)
     }
 
+    /// Charges for an internally tagged enum, whose content is all of `node` except the tag.
     fn internal(
         &mut self,
         tag: &str,
@@ -232,14 +264,15 @@ impl Budget {
     ) -> Outcome {
         self.scan(node)?;
         self.spend(node.items().len() as u64)?;
-        let scope = self.buffer(node, scope, false)?;
+        let scope = self.buffer(node, scope, Access::Owned)?;
         let content = match node.items() {
             [_, rest @ ..] => Node::new(Value::Array(rest.into())),
             [] => node.without(|key| key.text() == Some(tag)),
         };
-        self.variant(node.field(tag, 0), variants, &content, scope)
+        self.variant(node.field(tag, TAG_POSITION), variants, &content, scope)
     }
 
+    /// Charges for an adjacently tagged enum. `tag` and `content` are its two keys.
     fn adjacent(
         &mut self,
         tag: &str,
@@ -250,11 +283,14 @@ impl Budget {
     ) -> Outcome {
         self.scan(node)?;
         // serde buffers the content if it precedes the tag.
-        let scope = self.buffer(node, scope, scope.borrowed)?;
-        let Some(content) = node.field(content, 1) else { return Ok(Match::Possible) };
-        self.variant(node.field(tag, 0), variants, content, scope)
+        let scope = self.buffer(node, scope, scope.access)?;
+        let Some(content) = node.field(content, CONTENT_POSITION) else {
+            return Ok(Match::Possible);
+        };
+        self.variant(node.field(tag, TAG_POSITION), variants, content, scope)
     }
 
+    /// Charges for decoding `content` as the variant that `tag` names.
     fn variant(
         &mut self,
         tag: Option<&Node<'_>>,
@@ -268,7 +304,8 @@ impl Budget {
             // In a buffer, serde also accepts the index of a variant or `{"Name": null}`.
             return self.any(variants.iter().map(|(_, shape)| *shape), content, scope);
         }
-        find(variants, tag).map_or(Ok(Match::Impossible), |shape| self.visit(shape, content, scope))
+        let Some(shape) = find(variants, tag) else { return Ok(Match::Impossible) };
+        self.visit(shape, content, scope)
     }
 }
 

@@ -111,8 +111,8 @@ impl Shape {
 
     /// Like [`check`](Self::check), for a text that is decoded several times.
     pub(crate) fn check_times(&self, json: &[u8], times: u32) -> Result<(), serde_json::Error> {
-        cost::check(self, &serde_json::from_slice(without_bom(json))?, json.len() as u64, times)
-            .map_err(Error::custom)
+        let document: node::Node<'_> = serde_json::from_slice(without_bom(json))?;
+        cost::check(self, &document, json.len() as u64, times).map_err(Error::custom)
     }
 }
 

@@ -18,7 +18,7 @@ use super::snapshot::Snapshot;
 /// A node is an outlier if its failure rate exceeds the others' mean by this much.
 const OUTLIER: f64 = 0.25;
 /// Pause after a comparison that found no outlier, in nanoseconds.
-const COMPARED: u64 = 100_000_000;
+const COMPARISON_PAUSE: u64 = 100_000_000;
 
 /// The reason for an ejection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,31 +44,36 @@ impl<E: Environment> Shared<E> {
     /// Rebuilds the snapshot. While one thread does so, others use the old one unless it is empty.
     #[cold]
     pub(super) fn refresh(&self) {
-        let _change = match self.changes.try_lock() {
-            Ok(change) => change,
+        let _guard = match self.changes.try_lock() {
+            Ok(guard) => guard,
             Err(_) if self.snapshot.load().nodes().next().is_some() => return,
-            Err(_) => self.change(),
+            Err(_) => self.lock_changes(),
         };
         let before = self.snapshot.load();
-        if before.is_outdated() {
-            let after = Snapshot::after(&before, self);
-            let kept: HashSet<_> = after.nodes().map(|node| node.id).collect();
-            before
-                .nodes()
-                .filter(|node| !kept.contains(&node.id))
-                .for_each(|node| node.end_epoch());
-            self.enforce_budget(&after);
-            self.recount(&after);
-            self.snapshot.store(Arc::new(after));
+        if !before.is_outdated() {
+            return;
         }
+
+        let after = Snapshot::after(&before, self);
+        // Pending requests to a node that was removed or became a fallback must not eject it.
+        let kept: HashSet<_> = after.nodes().map(|node| node.id).collect();
+        for node in before.nodes() {
+            if !kept.contains(&node.id) {
+                node.end_epoch();
+            }
+        }
+        self.enforce_budget(&after);
+        self.recount(&after);
+        self.snapshot.store(Arc::new(after));
     }
 
     /// Ejects a node, unless the budget is spent or the node was already ejected after `epoch`.
     pub(super) fn eject(&self, node: &Node<E>, epoch: u32, cause: Cause) {
+        // A failed trial extends an ejection, which needs no budget.
         if cause != Cause::Trial && self.ejection_budget.load(Ordering::Relaxed) == 0 {
             return;
         }
-        let _change = self.change();
+        let _guard = self.lock_changes();
         let snapshot = self.snapshot.load();
         if node.epoch() != epoch || !snapshot.nodes().any(|other| other.id == node.id) {
             return;
@@ -89,7 +94,7 @@ impl<E: Environment> Shared<E> {
 
     /// Restores an ejected node after a success in `epoch`.
     pub(super) fn restore(&self, node: &Node<E>, epoch: u32) {
-        let _change = self.change();
+        let _guard = self.lock_changes();
         if node.epoch() != epoch || !node.is_ejected() {
             return;
         }
@@ -121,22 +126,22 @@ impl<E: Environment> Shared<E> {
         }
         let is_outlier = count > 0 && rate >= sum / f64::from(count) + OUTLIER;
         if !is_outlier {
-            self.compare_at.store(now.saturating_add(COMPARED), Ordering::Relaxed);
+            self.compare_at.store(now.saturating_add(COMPARISON_PAUSE), Ordering::Relaxed);
         }
         is_outlier
     }
 
     /// Restores nodes, earliest expiry first, until at most half are ejected.
     fn enforce_budget(&self, snapshot: &Snapshot<E>) {
-        let mut out: Vec<&Node<E>> =
+        let mut ejected: Vec<&Node<E>> =
             snapshot.nodes().map(|node| &**node).filter(|node| node.is_ejected()).collect();
         let allowed = snapshot.nodes().count() / 2;
-        if out.len() <= allowed {
+        if ejected.len() <= allowed {
             return;
         }
-        out.sort_by_key(|node| node.ejected_until());
+        ejected.sort_by_key(|node| node.ejected_until());
         let now = self.env.now();
-        for node in &out[..out.len() - allowed] {
+        for node in &ejected[..ejected.len() - allowed] {
             node.restore(now);
         }
     }
@@ -147,18 +152,18 @@ impl<E: Environment> Shared<E> {
         self.ejection_budget.store(ejection_budget(snapshot), Ordering::Relaxed);
     }
 
-    fn change(&self) -> MutexGuard<'_, ()> {
+    fn lock_changes(&self) -> MutexGuard<'_, ()> {
         self.changes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Returns the number of further nodes that may be ejected.
 fn ejection_budget<E: Environment>(snapshot: &Snapshot<E>) -> usize {
-    let mut all = 0_usize;
-    let mut out = 0_usize;
+    let mut total = 0_usize;
+    let mut ejected = 0_usize;
     for node in snapshot.nodes() {
-        all += 1;
-        out += usize::from(node.is_ejected());
+        total += 1;
+        ejected += usize::from(node.is_ejected());
     }
-    (all / 2).saturating_sub(out)
+    (total / 2).saturating_sub(ejected)
 }

@@ -12,8 +12,10 @@ pub(super) const ROUTES: usize = 64;
 const OLD_WEIGHT: f64 = 15.0 / 16.0;
 /// An estimate is stale after this multiple of itself, so that slower nodes get fewer probes.
 const LIFETIME: f64 = 20.0;
-/// Minimum and maximum time until an estimate is stale, in nanoseconds.
-const LIFETIME_BOUNDS: (f64, f64) = (0.1e9, 2e9);
+/// Minimum time until an estimate is stale, in nanoseconds.
+const MIN_LIFETIME: f64 = 0.1e9;
+/// Maximum time until an estimate is stale, in nanoseconds.
+const MAX_LIFETIME: f64 = 2e9;
 /// Minimum number of times a node is skipped between probes. It keeps probes rare at any call rate.
 const MIN_SKIPS: u32 = 8;
 
@@ -25,14 +27,21 @@ impl Routes {
         Self([const { AtomicU64::new(0) }; ROUTES])
     }
 
+    /// Returns the index of a route. If all slots belong to other routes, it shares one of them.
     pub(super) fn index(&self, route: u64) -> usize {
         let home = route as usize % ROUTES;
+        // 0 marks a free slot.
         let route = route.max(1);
-        let claims = |index: &usize| match self.0[*index].load(Relaxed) {
-            0 => self.0[*index].compare_exchange(0, route, Relaxed, Relaxed).is_ok(),
+        (home..ROUTES).chain(0..home).find(|&index| self.claim(index, route)).unwrap_or(home)
+    }
+
+    /// Gives the slot at `index` to `route` if it is free. Returns whether the route has the slot.
+    fn claim(&self, index: usize, route: u64) -> bool {
+        let slot = &self.0[index];
+        match slot.load(Relaxed) {
+            0 => slot.compare_exchange(0, route, Relaxed, Relaxed).is_ok(),
             owner => owner == route,
-        };
-        (home..ROUTES).chain(0..home).find(claims).unwrap_or(home)
+        }
     }
 }
 
@@ -62,11 +71,11 @@ impl Estimate {
 
     /// Records a sample. It replaces an estimate that is lower or stale.
     pub(super) fn record(&self, nanos: u64, now: u64) {
-        let found = nanos.max(1) as f64;
+        let sample = nanos.max(1) as f64;
         let before = self.latency();
-        let replaces = found >= before || self.has_expired(&self.sampled_at, now);
+        let replaces = sample >= before || self.has_expired(&self.sampled_at, now);
         let latency =
-            if replaces { found } else { before * OLD_WEIGHT + found * (1.0 - OLD_WEIGHT) };
+            if replaces { sample } else { before * OLD_WEIGHT + sample * (1.0 - OLD_WEIGHT) };
         self.latency.store(latency.to_bits(), Relaxed);
         self.sampled_at.store(now, Relaxed);
     }
@@ -96,7 +105,7 @@ impl Estimate {
     }
 
     fn has_expired(&self, since: &AtomicU64, now: u64) -> bool {
-        let lifetime = (self.latency() * LIFETIME).clamp(LIFETIME_BOUNDS.0, LIFETIME_BOUNDS.1);
+        let lifetime = (self.latency() * LIFETIME).clamp(MIN_LIFETIME, MAX_LIFETIME);
         now.saturating_sub(since.load(Relaxed)) as f64 >= lifetime
     }
 }

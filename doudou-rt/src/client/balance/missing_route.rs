@@ -11,6 +11,8 @@ use super::{Balancer, Shared};
 /// when it is upgraded.
 const AVOID_TIME: u64 = 30_000_000_000;
 
+/// A route that a node is known to lack.
+///
 /// Concurrent updates may overwrite each other, which costs one more attempt.
 #[derive(Default)]
 pub(super) struct MissingRoute {
@@ -54,14 +56,14 @@ impl<E: Environment> Shared<E> {
 /// The nodes of a service, divided by whether they lack a route.
 #[derive(Default)]
 pub(crate) struct Coverage {
-    /// The endpoint ids of those that are known to.
+    /// The endpoint ids of the nodes that are known to lack the route.
     pub(crate) lacking: Vec<Arc<str>>,
-    /// Whether there is any other.
+    /// Whether there is a node that may have the route.
     pub(crate) may_be_served: bool,
 }
 
 impl<E: Environment> Balancer<E> {
-    /// Considers the nodes that a call may go to. `route` is the hash of a method.
+    /// Checks which of the nodes that aren't unready lack a route. `route` is the hash of a method.
     pub(crate) fn coverage(&self, route: u64) -> Coverage {
         let shared = &*self.0;
         shared.refresh();

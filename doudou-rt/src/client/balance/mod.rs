@@ -205,14 +205,16 @@ impl<E: Environment> Balancer<E> {
             let mut was_draining = false;
             let is_gone = |endpoints: &Endpoints| {
                 let Endpoints::Known(listed) = endpoints else { return true };
-                let Some(own) = listed.iter().find(|endpoint| endpoint.id == endpoint_id) else {
+                let Some(endpoint) = listed.iter().find(|endpoint| endpoint.id == endpoint_id)
+                else {
                     return true;
                 };
-                was_draining = own.state == EndpointState::Draining;
+                was_draining = endpoint.state == EndpointState::Draining;
                 false
             };
             let is_removed = changes.wait_for(is_gone).await.is_ok();
-            // A node that has left still finishes its requests.
+            // Neither case is a loss: a dropped provider says nothing about the node, and a node
+            // that was draining still finishes its requests.
             if !is_removed || was_draining {
                 std::future::pending::<()>().await;
             }
@@ -222,8 +224,8 @@ impl<E: Environment> Balancer<E> {
     /// Returns the total and the ejected number of nodes.
     pub(crate) fn counts(&self) -> (usize, usize) {
         let snapshot = self.0.snapshot.load();
-        let out = snapshot.nodes().filter(|node| node.is_ejected()).count();
-        (snapshot.nodes().count(), out)
+        let ejected = snapshot.nodes().filter(|node| node.is_ejected()).count();
+        (snapshot.nodes().count(), ejected)
     }
 
     /// Returns whether a node can be called without TLS.
@@ -233,7 +235,7 @@ impl<E: Environment> Balancer<E> {
 
     /// Returns whether in-flight requests are limited, in total or per node.
     pub(crate) fn has_limit(&self) -> bool {
-        self.0.options.limit.or(self.0.options.node_limit).is_some()
+        self.0.options.limit.is_some() || self.0.options.node_limit.is_some()
     }
 
     /// Picks a node without waiting.
@@ -281,17 +283,12 @@ impl<E: Environment> Shared<E> {
         const ATTEMPTS: usize = 4;
         let context = PickContext::new(request, self);
         for _ in 0..ATTEMPTS {
-            let chosen = diversion::divert(snapshot.choose(&context)?, snapshot, &context);
+            let preferred = snapshot.choose(&context)?;
+            let chosen = diversion::divert(preferred, snapshot, &context);
             if chosen.node.enter(self.options.node_limit) {
-                let is_timed = self.options.balance == Balance::LeastLatency;
-                let since = if is_timed { context.now() } else { 0 };
-                return Ok(Pick::new(
-                    chosen.node.clone(),
-                    &context,
-                    since,
-                    chosen.is_trial,
-                    is_counted,
-                ));
+                let tracks_latency = self.options.balance == Balance::LeastLatency;
+                let since = if tracks_latency { context.now() } else { 0 };
+                return Ok(Pick::new(&chosen, &context, since, is_counted));
             }
             if chosen.is_trial {
                 chosen.node.end_trial();

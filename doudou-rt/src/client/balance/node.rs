@@ -20,6 +20,12 @@ const FIRST_SHARE: f64 = 0.1;
 const FULL_RATE: u32 = 1 << 24;
 /// Each request has a weight of 1/32 in the failure rate.
 const RATE_SHIFT: u32 = 5;
+/// A failure rate below this, about 0.1 %, is rounded to zero.
+const NEGLIGIBLE_RATE: u32 = 1 << 14;
+/// The level of the longest ejection, which lasts 32 s.
+const MAX_LEVEL: u32 = 5;
+/// Time after a restoration from which the next ejection starts at level 0, in nanoseconds.
+const LEVEL_RESET_TIME: u64 = 32_000_000_000;
 
 /// A node id that is unique within the process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -126,7 +132,7 @@ impl<E: Environment> Node<E> {
         let rate = self.failure_rate.load(Ordering::Relaxed);
         if rate != 0 {
             // Round tiny rates to zero, so that healthy nodes skip the store.
-            let rate = if rate < 1 << 14 { 0 } else { rate - (rate >> RATE_SHIFT) };
+            let rate = if rate < NEGLIGIBLE_RATE { 0 } else { rate - (rate >> RATE_SHIFT) };
             self.failure_rate.store(rate, Ordering::Relaxed);
         }
     }
@@ -173,11 +179,11 @@ impl<E: Environment> Node<E> {
             return false;
         }
         // Another trial may have ended since the caller looked.
-        let still_out = self.ejected_until() == ejected_until;
-        if !still_out {
+        let is_same_ejection = self.ejected_until() == ejected_until;
+        if !is_same_ejection {
             self.end_trial();
         }
-        still_out
+        is_same_ejection
     }
 
     pub(super) fn end_trial(&self) {
@@ -187,12 +193,12 @@ impl<E: Environment> Node<E> {
     /// Ejects the node and returns the duration: 1 s, doubling up to 32 s. Needs the `changes`
     /// lock.
     pub(super) fn eject(&self, now: u64) -> Duration {
-        let longest = 5;
         let restored_at = self.restored_at.load(Ordering::Relaxed);
-        let was_well = !self.is_ejected() && now.saturating_sub(restored_at) > 32_000_000_000;
-        let level = if was_well { 0 } else { self.level.load(Ordering::Relaxed) };
-        self.level.store((level + 1).min(longest), Ordering::Relaxed);
-        let period = Duration::from_secs(1 << level.min(longest));
+        let has_recovered =
+            !self.is_ejected() && now.saturating_sub(restored_at) > LEVEL_RESET_TIME;
+        let level = if has_recovered { 0 } else { self.level.load(Ordering::Relaxed) };
+        self.level.store((level + 1).min(MAX_LEVEL), Ordering::Relaxed);
+        let period = Duration::from_secs(1 << level.min(MAX_LEVEL));
         self.end_epoch();
         let until = now.saturating_add(u64::try_from(period.as_nanos()).unwrap_or(u64::MAX));
         self.ejected_until.store(until, Ordering::Release);
@@ -209,6 +215,7 @@ impl<E: Environment> Node<E> {
         self.ejected_until.store(0, Ordering::Release);
     }
 
+    /// Begins the slow-start period.
     pub(super) fn warm_up(&self, now: u64) {
         self.slow_start_since.store(now, Ordering::Relaxed);
     }

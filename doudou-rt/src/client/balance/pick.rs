@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use doudou_cluster::syntax::redact_url;
 
-use super::context::PickContext;
+use super::context::{Chosen, PickContext};
 use super::ejection::Cause;
 use super::environment::{Environment, System};
 use super::latency::Estimate;
@@ -15,8 +15,9 @@ use super::node::{Node, NodeId, PENALTY};
 
 /// Upper limit for the penalty from `Retry-After`.
 const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(5);
-/// The latency that a shed request counts as, in nanoseconds. A quick refusal must attract no calls.
-const BUSY: u64 = 500_000_000;
+/// The latency that a shed request counts as, in nanoseconds, so that a quick refusal attracts no
+/// calls.
+const BUSY_LATENCY: u64 = 500_000_000;
 /// Consecutive failures that cause an ejection.
 const FAILURES_IN_A_ROW: u32 = 5;
 
@@ -55,7 +56,9 @@ pub(crate) struct Pick<E: Environment = System> {
     since: u64,
     /// The node's epoch at the time of the pick.
     epoch: u32,
+    /// Whether this request holds the node's trial slot.
     is_trial: bool,
+    /// Whether this request is counted in the client's total of in-flight requests.
     is_counted: bool,
     is_finished: bool,
     /// Whether the node should have responded by the time that this is dropped.
@@ -65,12 +68,12 @@ pub(crate) struct Pick<E: Environment = System> {
 impl<E: Environment> Pick<E> {
     /// Creates a pick. The caller must already have counted the request and taken any trial slot.
     pub(super) fn new(
-        node: Arc<Node<E>>,
+        chosen: &Chosen<'_, E>,
         context: &PickContext<'_, E>,
         since: u64,
-        is_trial: bool,
         is_counted: bool,
     ) -> Self {
+        let node = chosen.node.clone();
         let route = context.route;
         if since != 0 {
             node.estimates[route].in_flight.fetch_add(1, Ordering::Relaxed);
@@ -81,7 +84,7 @@ impl<E: Environment> Pick<E> {
             route,
             route_hash: context.request.route,
             since,
-            is_trial,
+            is_trial: chosen.is_trial,
             is_counted,
             is_finished: false,
             is_expected: false,
@@ -126,6 +129,23 @@ impl<E: Environment> Pick<E> {
     /// Records the outcome. The request stays in flight.
     pub(crate) fn report(&mut self, outcome: Outcome) {
         self.is_finished = true;
+        self.update_route(outcome);
+        match outcome {
+            Outcome::Success | Outcome::Rejected => self.succeeded(),
+            Outcome::Failed { retry_after } => self.failed(outcome, penalty_for(retry_after)),
+            Outcome::Unreachable => self.failed(outcome, PENALTY),
+            Outcome::Busy => {
+                self.node.estimates[self.route].raise(BUSY_LATENCY, self.node.env.now());
+            }
+            Outcome::NoRoute => {}
+        }
+        if std::mem::take(&mut self.is_trial) {
+            self.node.end_trial();
+        }
+    }
+
+    /// Records whether the node has the route, and whether this call of it was a miss.
+    fn update_route(&self, outcome: Outcome) {
         let Estimate { tally, missing, .. } = &self.node.estimates[self.route];
         match outcome {
             Outcome::Success | Outcome::Rejected => {
@@ -139,22 +159,6 @@ impl<E: Environment> Pick<E> {
             Outcome::NoRoute => missing.set(self.route_hash, self.node.env.now()),
             _ if self.is_outdated() => {}
             _ => tally.note_miss(),
-        }
-        match outcome {
-            Outcome::Success | Outcome::Rejected => self.succeeded(),
-            Outcome::Failed { retry_after } => {
-                let retry_after = retry_after.map_or(0, |retry_after| {
-                    u64::try_from(retry_after.min(LONGEST_RETRY_AFTER).as_nanos()).unwrap_or(0)
-                });
-                self.failed(PENALTY.max(retry_after), FAILURES_IN_A_ROW);
-            }
-            Outcome::Busy => self.node.estimates[self.route].raise(BUSY, self.node.env.now()),
-            Outcome::NoRoute => {}
-            // Eject immediately, since the next connection would fail too.
-            Outcome::Unreachable => self.failed(PENALTY, 1),
-        }
-        if std::mem::take(&mut self.is_trial) {
-            self.node.end_trial();
         }
     }
 
@@ -172,14 +176,16 @@ impl<E: Environment> Pick<E> {
         }
     }
 
-    fn failed(&self, penalty: u64, most_in_a_row: u32) {
+    /// Records a failure, and ejects the node if there is a cause. If latency is tracked, the node
+    /// is also avoided for `penalty` nanoseconds.
+    fn failed(&self, outcome: Outcome, penalty: u64) {
         let node = &*self.node;
         let now = node.env.now();
         if self.since != 0 {
             node.estimates[self.route].raise(now.saturating_sub(self.since), now);
             node.penalize(now.saturating_add(penalty));
         }
-        if self.epoch != node.epoch() {
+        if self.is_outdated() {
             return;
         }
         let in_a_row = node.note_failure();
@@ -188,13 +194,22 @@ impl<E: Environment> Pick<E> {
             shared.eject(node, self.epoch, Cause::Trial);
         } else if node.is_ejected() {
             // The node was a last resort and is already ejected.
-        } else if in_a_row >= most_in_a_row {
-            let cause = if most_in_a_row == 1 { Cause::Unreachable } else { Cause::InARow };
-            shared.eject(node, self.epoch, cause);
+        } else if outcome == Outcome::Unreachable {
+            // Eject immediately, since the next connection would fail too.
+            shared.eject(node, self.epoch, Cause::Unreachable);
+        } else if in_a_row >= FAILURES_IN_A_ROW {
+            shared.eject(node, self.epoch, Cause::InARow);
         } else if shared.is_outlier(node, now) {
             shared.eject(node, self.epoch, Cause::Rate);
         }
     }
+}
+
+/// Returns the time for which a node is avoided after a failed request, in nanoseconds.
+fn penalty_for(retry_after: Option<Duration>) -> u64 {
+    let Some(retry_after) = retry_after else { return PENALTY };
+    let requested = u64::try_from(retry_after.min(LONGEST_RETRY_AFTER).as_nanos()).unwrap_or(0);
+    PENALTY.max(requested)
 }
 
 impl<E: Environment> Drop for Pick<E> {

@@ -60,12 +60,23 @@ impl<E: Environment> Pool<E> {
         let ready = self.entries.iter().filter(|entry| !entry.node.is_ejected());
         let healthy = ready.clone().map(|entry| entry.weight).sum::<f64>();
         self.healthy.store(healthy.to_bits(), Ordering::Relaxed);
+
         let starting = ready.filter(|entry| entry.node.slow_start_factor(|| now).is_some());
-        let starting = starting.map(|entry| entry.weight).sum::<f64>();
-        let may_shed = healthy - healthy / MAX_OVERLOAD;
-        let min_share = if starting > may_shed { 1.0 - may_shed / starting } else { 0.0 };
+        let starting_weight = starting.map(|entry| entry.weight).sum::<f64>();
+        // If the nodes in slow start give up this much weight, the other nodes' shares grow by
+        // exactly `MAX_OVERLOAD`.
+        let sheddable_weight = healthy - healthy / MAX_OVERLOAD;
+        let min_share = if starting_weight > sheddable_weight {
+            1.0 - sheddable_weight / starting_weight
+        } else {
+            0.0
+        };
         self.min_share.store(min_share.to_bits(), Ordering::Relaxed);
         healthy
+    }
+
+    fn healthy_weight(&self) -> f64 {
+        f64::from_bits(self.healthy.load(Ordering::Relaxed))
     }
 
     fn min_share(&self) -> f64 {
@@ -75,7 +86,7 @@ impl<E: Environment> Pool<E> {
     /// Returns a node that is due for a trial if all nodes are ejected. Such a pool gets no regular
     /// traffic that could restore them.
     pub(super) fn revive(&self, context: &PickContext<'_, E>) -> Option<Chosen<'_, E>> {
-        if f64::from_bits(self.healthy.load(Ordering::Relaxed)) > 0.0 {
+        if self.healthy_weight() > 0.0 {
             return None;
         }
         self.entries.iter().find_map(|Entry { node, .. }| match context.availability(node) {
@@ -99,12 +110,12 @@ impl<E: Environment> Pool<E> {
             }
             Strategy::RoundRobin(schedule) => self.next_in(schedule, context),
             Strategy::Ring(ring) => {
-                let healthy = f64::from_bits(self.healthy.load(Ordering::Relaxed));
-                ring.choose(&self.entries, context, portion / healthy)
+                ring.choose(&self.entries, context, portion / self.healthy_weight())
             }
         }
     }
 
+    /// Returns the next available node of a round-robin schedule.
     fn next_in(
         &self,
         schedule: &RoundRobin,
@@ -112,6 +123,7 @@ impl<E: Environment> Pool<E> {
     ) -> Option<Chosen<'_, E>> {
         /// Maximum turns skipped before falling back to a full scan.
         const PASSES: usize = 32;
+        // A node that slow start has skipped. It is used if no other is found.
         let mut spare = None;
         for _ in 0..PASSES.min(schedule.len() + 1) {
             let node = &self.entries.get(schedule.next()?)?.node;

@@ -47,6 +47,7 @@ impl Candidates {
         self.0.push(nearest);
     }
 
+    /// Returns the node whose point has the lowest distance from `position` divided by weight.
     fn owner(&self, position: u64) -> u32 {
         if let [only] = self.0.as_slice() {
             return only.node;
@@ -57,9 +58,11 @@ impl Candidates {
 }
 
 impl Ring {
+    /// Builds the ring from the name and the weight of each node.
     pub(super) fn new<'a>(nodes: impl ExactSizeIterator<Item = (&'a str, f64)>) -> Self {
         let bits = SLOTS.max(SLOTS_PER_NODE * nodes.len()).next_power_of_two().trailing_zeros();
         let shift = 64 - bits;
+
         let mut points = Vec::new();
         for (node, (name, weight)) in (0..).zip(nodes) {
             let start = fnv1a(name.as_bytes());
@@ -67,7 +70,9 @@ impl Ring {
             points.extend((0..POINTS).map(|point| Point { at: at(point), node, weight }));
         }
         points.sort_unstable_by_key(|point| (point.at, point.node));
-        // Sweep backwards. The first round finds the candidates beyond the ring's end.
+
+        // Sweep backwards twice. The ring wraps around, so the first sweep only finds the
+        // candidates beyond its end. The second gives each slot to the owner of its middle.
         let mut candidates = Candidates::default();
         points.iter().rev().for_each(|point| candidates.push(*point));
         let mut slots = vec![0; if points.is_empty() { 0 } else { 1 << bits }];
@@ -90,11 +95,15 @@ impl Ring {
         portion: f64,
     ) -> Option<Chosen<'a, E>> {
         let key = context.key();
-        let bound = BOUND * (context.total() as f64) * portion;
+        let bound_per_weight = BOUND * (context.total() as f64) * portion;
+        // The first available node, which gets the call if all that are tried are overloaded.
         let mut first = None;
-        for again in 0..TRIES {
-            let at =
-                if again == 0 { key } else { mix(key.wrapping_add(again.wrapping_mul(GOLDEN))) };
+        for attempt in 0..TRIES {
+            let at = if attempt == 0 {
+                key
+            } else {
+                mix(key.wrapping_add(attempt.wrapping_mul(GOLDEN)))
+            };
             let index = self.slots.get((at >> self.shift) as usize)?;
             let entry = entries.get(*index as usize)?;
             let is_trial = match context.availability(&entry.node) {
@@ -106,8 +115,8 @@ impl Ring {
                 Availability::Trial { .. } | Availability::Unavailable => continue,
             };
             let chosen = Chosen { node: &entry.node, is_trial };
-            if is_trial || f64::from(entry.node.in_flight()) < (bound * entry.weight).max(MIN_BOUND)
-            {
+            let bound = (bound_per_weight * entry.weight).max(MIN_BOUND);
+            if is_trial || f64::from(entry.node.in_flight()) < bound {
                 return Some(chosen);
             }
             first = first.or(Some(chosen));

@@ -38,29 +38,32 @@ impl RoundRobin {
 /// Builds the schedule of node indices.
 fn round(weights: &[f64]) -> Box<[u32]> {
     let count = weights.len() as u64;
-    let mut whole: Vec<u64> =
+    let mut turns_per_node: Vec<u64> =
         weights.iter().map(|weight| ((weight * PRECISION) as u64).max(1)).collect();
-    reduce(&mut whole);
-    let total = whole.iter().sum::<u64>();
-    let most = TURNS.max(PER_NODE * count);
-    if total > most {
+    reduce(&mut turns_per_node);
+
+    let total = turns_per_node.iter().sum::<u64>();
+    let max_turns = TURNS.max(PER_NODE * count);
+    if total > max_turns {
         // Scale down, keeping at least one turn per node.
-        for weight in &mut whole {
-            let exact = u128::from(*weight) * u128::from(most) / u128::from(total);
-            *weight = (exact as u64).max(1);
+        for turns in &mut turns_per_node {
+            let scaled = u128::from(*turns) * u128::from(max_turns) / u128::from(total);
+            *turns = (scaled as u64).max(1);
         }
-        reduce(&mut whole);
+        reduce(&mut turns_per_node);
     }
-    let turns = whole.iter().sum::<u64>();
+
+    let turns = turns_per_node.iter().sum::<u64>();
     if turns == count {
         (0..weights.len() as u32).collect()
     } else if turns * count <= STEPS {
-        smooth(&whole, turns)
+        smooth(&turns_per_node, turns)
     } else {
-        by_deadline(&whole, turns)
+        by_deadline(&turns_per_node, turns)
     }
 }
 
+/// Divides the weights by their greatest common divisor.
 fn reduce(weights: &mut [u64]) {
     let divisor = weights.iter().fold(0, |divisor, weight| gcd(divisor, *weight)).max(1);
     weights.iter_mut().for_each(|weight| *weight /= divisor);
@@ -95,18 +98,34 @@ fn smooth(weights: &[u64], turns: u64) -> Box<[u32]> {
 /// Earliest deadline first: turn k of a node with weight n is due at (k + ½) / n. Cheaper than
 /// [`smooth`] for many nodes.
 fn by_deadline(weights: &[u64], turns: u64) -> Box<[u32]> {
-    let due = |turn: u64, weight: u64| (u128::from(2 * turn + 1) << 64) / u128::from(2 * weight);
     let mut heap: BinaryHeap<_> = weights
         .iter()
         .enumerate()
-        .map(|(index, weight)| Reverse((due(0, *weight), index, 0_u64)))
+        .map(|(node, weight)| Reverse(Turn::new(node, 0, *weight)))
         .collect();
     let mut round = Vec::with_capacity(turns as usize);
-    while let Some(Reverse((_, index, turn))) = heap.pop() {
-        round.push(index as u32);
-        if turn + 1 < weights[index] {
-            heap.push(Reverse((due(turn + 1, weights[index]), index, turn + 1)));
+    while let Some(Reverse(Turn { node, number, .. })) = heap.pop() {
+        round.push(node as u32);
+        if number + 1 < weights[node] {
+            heap.push(Reverse(Turn::new(node, number + 1, weights[node])));
         }
     }
     round.into()
+}
+
+/// One turn of a node, ordered by its deadline and then by the node's index.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Turn {
+    /// The position in the round, where 2⁶⁴ is its end.
+    deadline: u128,
+    node: usize,
+    /// Number of earlier turns of the same node.
+    number: u64,
+}
+
+impl Turn {
+    fn new(node: usize, number: u64, weight: u64) -> Self {
+        let deadline = (u128::from(2 * number + 1) << 64) / u128::from(2 * weight);
+        Self { deadline, node, number }
+    }
 }

@@ -57,7 +57,23 @@ pub(super) struct Entry<E: Environment> {
     pub(super) request_cost: f64,
 }
 
+/// The order in which a full scan prefers nodes. Lower values win, and earlier fields count first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ScanOrder {
+    lacks_route: bool,
+    was_tried: bool,
+    is_ejected: bool,
+    rank: u8,
+    ejected_until: u64,
+    in_flight: u32,
+    /// Distance from a random node, which breaks ties.
+    distance: usize,
+}
+
 /// Returns the fallback tier of an endpoint. Lower ranks are preferred.
+///
+/// A ready node has rank 0 and an unready one has 2, or one more if its weight is 0. A draining
+/// node has rank 4.
 fn rank(endpoint: &Endpoint) -> u8 {
     let spare = u8::from(endpoint.weight == 0);
     match endpoint.state {
@@ -98,9 +114,9 @@ impl<E: Environment> Snapshot<E> {
         let mut endpoints = before.endpoints.clone();
         // Check for closure before reading, so that the last value is not missed.
         let is_final = endpoints.has_changed().is_err();
-        let now_known = endpoints.borrow_and_update().clone();
-        let is_known = now_known != Endpoints::Unknown;
-        let listed: &[Endpoint] = match &now_known {
+        let latest = endpoints.borrow_and_update().clone();
+        let is_known = latest != Endpoints::Unknown;
+        let listed: &[Endpoint] = match &latest {
             Endpoints::Known(listed) => listed,
             Endpoints::Unknown => &[],
         };
@@ -109,18 +125,19 @@ impl<E: Environment> Snapshot<E> {
         let nodes = nodes(before, listed, shared, now);
 
         // Only the best available tier gets regular traffic.
-        let best = listed.iter().map(rank).min().unwrap_or(0);
+        let best_rank = listed.iter().map(rank).min().unwrap_or(0);
         let balance = shared.options.balance;
         let zone = &*shared.options.zone;
         let in_zone = |endpoint: &Endpoint| !zone.is_empty() && *endpoint.zone == *zone;
-        let asked = || listed.iter().filter(|endpoint| rank(endpoint) == best);
-        let has_near = asked().any(in_zone);
-        let zones: HashSet<&str> = asked().map(|endpoint| &*endpoint.zone).collect();
+        let regular = listed.iter().filter(|endpoint| rank(endpoint) == best_rank);
+        let has_near = regular.clone().any(in_zone);
+        let zones: HashSet<&str> = regular.map(|endpoint| &*endpoint.zone).collect();
+
         let mut near = Vec::new();
         let mut far = Vec::new();
         let mut reserve = Vec::new();
         for (endpoint, node) in listed.iter().zip(nodes) {
-            if rank(endpoint) != best {
+            if rank(endpoint) != best_rank {
                 reserve.push((rank(endpoint), node));
                 continue;
             }
@@ -167,7 +184,7 @@ impl<E: Environment> Snapshot<E> {
         self.near.entries().iter().chain(self.far.entries())
     }
 
-    /// Returns all nodes with their ranks.
+    /// Returns all nodes with their ranks. Regular nodes count as rank 0, whatever their state.
     fn all(&self) -> impl Iterator<Item = (u8, &Arc<Node<E>>)> {
         let reserve = self.reserve.iter().map(|(rank, node)| (*rank, node));
         self.nodes().map(|node| (0, node)).chain(reserve)
@@ -215,20 +232,30 @@ impl<E: Environment> Snapshot<E> {
         if count == 0 {
             return Err(NoNode::None);
         }
-        // Break ties from a random start.
+
         let start = (context.random() % count as u64) as usize;
-        let best = self
-            .all()
-            .enumerate()
-            .filter(|(_, (_, node))| context.has_capacity(node))
-            .filter(|(_, (rank, _))| context.request.is_desperate || !UNREADY.contains(rank))
-            .min_by_key(|(index, (rank, node))| {
-                let ejected_until = node.ejected_until();
-                let from_start = (index + count - start) % count;
-                let availability = (context.avoids(node), ejected_until != 0, *rank, ejected_until);
-                (context.lacks_route(node), availability, node.in_flight(), from_start)
-            });
-        let Some((_, (_, node))) = best else { return Err(NoNode::Busy) };
+        let mut best: Option<(ScanOrder, &Arc<Node<E>>)> = None;
+        for (index, (rank, node)) in self.all().enumerate() {
+            let is_eligible = context.request.is_desperate || !UNREADY.contains(&rank);
+            if !is_eligible || !context.has_capacity(node) {
+                continue;
+            }
+            let ejected_until = node.ejected_until();
+            let order = ScanOrder {
+                lacks_route: context.lacks_route(node),
+                was_tried: context.avoids(node),
+                is_ejected: ejected_until != 0,
+                rank,
+                ejected_until,
+                in_flight: node.in_flight(),
+                distance: (index + count - start) % count,
+            };
+            if best.as_ref().is_none_or(|(best_order, _)| order < *best_order) {
+                best = Some((order, node));
+            }
+        }
+
+        let Some((_, node)) = best else { return Err(NoNode::Busy) };
         let is_trial = match context.health(node) {
             Availability::Trial { ejected_until } => node.begin_trial(ejected_until),
             _ => false,
@@ -246,24 +273,25 @@ fn nodes<E: Environment>(
 ) -> Vec<Arc<Node<E>>> {
     let known: HashMap<_, _> = before
         .all()
-        .map(|ranked| ((&*ranked.1.endpoint_id, &*ranked.1.base_url), ranked))
+        .map(|(rank, node)| ((&*node.endpoint_id, &*node.base_url), (rank, node)))
         .collect();
-    let kept = |endpoint: &Endpoint| known.get(&(&*endpoint.id, &*endpoint.base_url)).copied();
-    let warm_up = before.since != 0 && now.saturating_sub(before.since) > INITIAL_DISCOVERY;
-    listed
-        .iter()
-        .map(|endpoint| {
-            if let Some((rank, node)) = kept(endpoint) {
-                if warm_up && UNREADY.contains(&rank) {
-                    node.warm_up(now);
-                }
-                return node.clone();
-            }
-            let node = Node::new(endpoint, shared);
-            if warm_up {
+    let uses_slow_start = before.since != 0 && now.saturating_sub(before.since) > INITIAL_DISCOVERY;
+
+    let mut nodes = Vec::with_capacity(listed.len());
+    for endpoint in listed {
+        if let Some(&(old_rank, node)) = known.get(&(&*endpoint.id, &*endpoint.base_url)) {
+            // A node that was unready has had no regular traffic, so it starts like a new one.
+            if uses_slow_start && UNREADY.contains(&old_rank) {
                 node.warm_up(now);
             }
-            Arc::new(node)
-        })
-        .collect()
+            nodes.push(node.clone());
+        } else {
+            let node = Node::new(endpoint, shared);
+            if uses_slow_start {
+                node.warm_up(now);
+            }
+            nodes.push(Arc::new(node));
+        }
+    }
+    nodes
 }

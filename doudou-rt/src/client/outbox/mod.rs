@@ -20,7 +20,8 @@ use crate::context::idempotency_key::IDEMPOTENCY_KEY;
 use crate::idempotency::{REPLAYED, RERUN, is_transient};
 use crate::{Problem, db};
 
-/// With a backoff of up to an hour, these take less than the 7 days for which a key is kept.
+/// Maximum attempts per call. With a backoff of up to an hour, they take less than the 7 days for
+/// which an idempotency key is kept.
 const ATTEMPTS: u32 = 100;
 
 /// Number of 404s and 405s that may come from an old node during a rolling deployment.
@@ -59,7 +60,7 @@ pub(super) struct Outbox {
     /// The kind of the jobs.
     name: String,
     /// The length of the client's base URL, which isn't stored.
-    base_url: usize,
+    base_url_len: usize,
 }
 
 /// Lets a client store its calls with [`later`](super::Call::later). Returns that client, and the
@@ -112,7 +113,7 @@ pub(super) struct Outbox {
 #[must_use = "the returned client stores calls, and `Server::jobs` runs the worker that delivers them"]
 pub fn outbox<C: From<Client> + Into<Client>>(name: &str, client: C) -> (C, Worker) {
     let client: Client = client.into();
-    let outbox = Outbox { name: name.to_owned(), base_url: client.base_url.len() };
+    let outbox = Outbox { name: name.to_owned(), base_url_len: client.base_url.len() };
     let storing = Client { outbox: Some(Arc::new(outbox)), ..client.clone() };
     let kind = Kind::new(name.to_owned(), move |attempt| deliver(client.clone(), attempt));
     (storing.into(), Worker::default().with(kind.attempts(ATTEMPTS).concurrency(CONCURRENCY)))
@@ -121,15 +122,15 @@ pub fn outbox<C: From<Client> + Into<Client>>(name: &str, client: C) -> (C, Work
 /// Returns the job that makes a call.
 pub(super) fn job(request: Request, mode: ReadMode, reads: Reads, decode: Decode<'_>) -> Job {
     let envelope = request.options().envelope;
-    match store(request, mode) {
-        Ok((name, scope, request)) => {
-            let result =
-                envelope.map_or_else(|| Outline::new(mode, reads, decode), Outline::enveloped);
-            let payload = Payload { request, result };
-            Job::new(name, &payload).within(scope)
-        }
-        Err(reason) => refused(&reason),
-    }
+    let (kind, scope, request) = match store(request, mode) {
+        Ok(stored) => stored,
+        Err(reason) => return refused(&reason),
+    };
+    let result = match envelope {
+        Some(envelope) => Outline::enveloped(envelope),
+        None => Outline::new(mode, reads, decode),
+    };
+    Job::new(kind, &Payload { request, result }).within(scope)
 }
 
 /// Returns the kind, the scope and the stored form of a call, or why it can't be stored.
@@ -141,8 +142,8 @@ pub(super) fn store(request: Request, mode: ReadMode) -> Result<(String, Scope, 
     if mode.is_streamed() {
         return Err("its result is a download or an event stream. Make the call from a job".into());
     }
-    let scope = Scope { name: request.template(outbox.base_url), contains: has_route };
-    let mut stored = Stored::new(request, outbox.base_url)?;
+    let scope = Scope { name: request.template(outbox.base_url_len), contains: has_route };
+    let mut stored = Stored::new(request, outbox.base_url_len)?;
     let is_redirect = |variant: &Variant| *variant.statuses.end() >= 300;
     stored.redirects =
         matches!(mode, ReadMode::Declared(expected) if expected.variants.iter().any(is_redirect));
@@ -155,41 +156,46 @@ fn has_route(template: &str, payload: &str) -> bool {
     let route = format!("{method} {path}");
     let mut segments = template.split('/').zip(route.split('/'));
     template.split('/').count() == route.split('/').count()
-        && segments.all(|(wanted, found)| wanted == found || wanted.contains('*'))
+        && segments.all(|(pattern, segment)| pattern == segment || pattern.contains('*'))
 }
 
+/// Returns the job for a call that can't be stored. It carries the error instead of a payload.
 pub(super) fn refused(reason: &str) -> Job {
     Job::refused(db::Error::Unsupported(format!("cannot store the call: {reason}")))
 }
 
+/// Makes one attempt to send a stored call.
 async fn deliver(client: Client, attempt: Attempt) -> Result<(), Failure> {
     let stored: Stored = attempt.decode()?;
     let Described { result, idempotent, .. } = attempt.decode()?;
     let mode = if stored.redirects { ReadMode::Declared(&WITH_REDIRECTS) } else { ReadMode::Whole };
     let mut request =
         stored.restore(&client).ok_or_else(|| Failure::permanent("the outbox call is damaged"))?;
-    let has_key = idempotent == Some(true) && request.headers_mut().contains_key(IDEMPOTENCY_KEY);
-    if !request.headers_mut().contains_key(IDEMPOTENCY_KEY) {
+
+    let is_idempotent = idempotent == Some(true);
+    let has_key = request.headers_mut().contains_key(IDEMPOTENCY_KEY);
+    if !has_key {
+        // The job's id is the same in all attempts.
         request = request.spare_key(attempt.id());
     }
     if attempt.failures() > 0 {
         request.headers_mut().insert(RERUN, HeaderValue::from(attempt.failures()));
     }
-    let answer = exchange::begin(request, mode).await.map_err(|error| judge(&error))?;
-    result.check(&answer, has_key).map_err(|reason| {
-        let text = format!("the answer is not the method's result: {reason}");
-        // Anything but a page may come from a changed method, which each retry would run again.
-        let may_have_run = answer.reject_html::<Problem>().is_ok();
-        if may_have_run && idempotent != Some(true) {
-            Failure::permanent(text)
-        } else {
-            Failure::retry(text)
-        }
-    })
+
+    let answer = exchange::begin(request, mode).await.map_err(|error| classify(&error))?;
+    let Err(reason) = result.check(&answer, is_idempotent && has_key) else { return Ok(()) };
+    let text = format!("the answer is not the method's result: {reason}");
+    // An HTML page comes from a proxy. Any other body may come from a method whose result has
+    // changed, and each retry would run that method again.
+    let may_have_run = answer.reject_html::<Problem>().is_ok();
+    if may_have_run && !is_idempotent {
+        return Err(Failure::permanent(text));
+    }
+    Err(Failure::retry(text))
 }
 
 /// Decides whether a failed delivery is tried again.
-fn judge(error: &ClientError<Problem>) -> Failure {
+fn classify(error: &ClientError<Problem>) -> Failure {
     let mut text = error.to_string();
     let (ClientError::Problem(problem) | ClientError::Service(problem)) = error.last() else {
         return Failure::retry(text);

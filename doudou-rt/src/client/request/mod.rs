@@ -81,12 +81,12 @@ struct Inner {
     headers: HeaderMap,
     cookies: String,
     body: Option<Payload>,
-    /// The members that need no part, each with the JSON that its absence stands for.
+    /// The members that a multipart form can omit: each name, and the JSON that its absence means.
     implied: &'static [(&'static str, &'static str)],
     identity: Arc<Identity>,
     #[cfg(feature = "jobs")]
     outbox: super::MaybeOutbox,
-    /// The parts of `url` that are no parameters, if the client has an outbox.
+    /// The ranges of `url` that are literal text. Recorded only if the client has an outbox.
     #[cfg(feature = "jobs")]
     literals: Vec<std::ops::Range<usize>>,
     options: Options,
@@ -115,7 +115,9 @@ impl Prepared {
     /// Wraps a transport error of this request without the secrets in its URL.
     #[cold]
     pub(super) fn failed(&self, mut error: reqwest::Error) -> super::ClientError<crate::Problem> {
-        if let Some(url) = error.url_mut().filter(|_| self.sensitive_path) {
+        if self.sensitive_path
+            && let Some(url) = error.url_mut()
+        {
             url.set_path(HIDDEN_PATH);
         }
         super::ClientError::transport(error)
@@ -138,34 +140,41 @@ impl Prepared {
 
     /// Builds the request for the node at `base_url`, which is empty if the URL is complete.
     pub(super) fn to(&self, base_url: &str) -> Result<reqwest::Request, String> {
-        let url = |text: &str| {
-            Url::parse(text)
-                .map_err(|error| format!("URL `{}`: {error}", shown_url(text, self.sensitive_path)))
+        let url = if base_url.is_empty() {
+            self.parse_url(&self.url)?
+        } else {
+            self.parse_url(&[base_url, &self.url].concat())?
         };
-        let url =
-            if base_url.is_empty() { url(&self.url) } else { url(&[base_url, &self.url].concat()) };
-        let mut request = reqwest::Request::new(self.method.clone(), url?);
+        let mut request = reqwest::Request::new(self.method.clone(), url);
         *request.headers_mut() = self.headers.clone();
         *request.body_mut() = self.body.clone().map(Into::into);
         if self.overrides_timeout {
             *request.timeout_mut() = Some(NO_LIMIT);
         }
-        if base_url.contains('@') {
-            let credentials = identity::take_credentials(request.url_mut());
-            if let Some(credentials) = credentials {
-                request.headers_mut().entry(AUTHORIZATION).or_insert(credentials);
-            }
+        if base_url.contains('@')
+            && let Some(credentials) = identity::take_credentials(request.url_mut())
+        {
+            request.headers_mut().entry(AUTHORIZATION).or_insert(credentials);
         }
         Ok(request)
+    }
+
+    /// Parses the full URL of this request. The error shows it without its secrets.
+    fn parse_url(&self, text: &str) -> Result<Url, String> {
+        Url::parse(text)
+            .map_err(|error| format!("URL `{}`: {error}", shown_url(text, self.sensitive_path)))
     }
 }
 
 /// Returns a URL without its secrets.
 fn shown_url(text: &str, sensitive_path: bool) -> String {
     let url = redact_url(text);
-    let host = url.find("://").map_or(0, |at| at + 3);
-    match url[host..].find('/').filter(|_| sensitive_path) {
-        Some(length) => [&url[..host + length], HIDDEN_PATH].concat(),
+    if !sensitive_path {
+        return url;
+    }
+    let host_start = url.find("://").map_or(0, |at| at + "://".len());
+    match url[host_start..].find('/') {
+        Some(host_length) => [&url[..host_start + host_length], HIDDEN_PATH].concat(),
         None => url,
     }
 }
@@ -223,7 +232,7 @@ impl Request {
             self.inner.url.extend(utf8_percent_encode(text, RESERVED));
         });
         self.check_segment(name, start, is_list);
-        self.note(Place::Path, name, result);
+        self.refuse_on_error(Place::Path, name, result);
         self
     }
 
@@ -236,7 +245,7 @@ impl Request {
     /// Appends a value to the query.
     pub fn query<T: Serialize + ?Sized>(mut self, name: &str, value: &T) -> Self {
         let result = text::write(value, &mut |text, _| self.push_query(name, text));
-        self.note(Place::Query, name, result);
+        self.refuse_on_error(Place::Query, name, result);
         self
     }
 
@@ -256,7 +265,7 @@ impl Request {
             is_list |= in_list;
             self.push_header(name, text, in_list);
         });
-        self.note(Place::Header, name, result);
+        self.refuse_on_error(Place::Header, name, result);
         if is_list {
             self.join_lines(name);
         }
@@ -266,7 +275,7 @@ impl Request {
     /// Adds a cookie. Its value is percent-encoded unless a cookie can hold it as it is.
     pub fn cookie<T: Serialize + ?Sized>(mut self, name: &str, value: &T) -> Self {
         let result = text::write(value, &mut |text, in_list| self.push_cookie(name, text, in_list));
-        self.note(Place::Cookie, name, result);
+        self.refuse_on_error(Place::Cookie, name, result);
         self
     }
 
@@ -289,7 +298,7 @@ impl Request {
             push_pair(&mut form, name, text);
         });
         self.inner.body = Some(Payload::Form(form));
-        self.note(Place::Form, name, result);
+        self.refuse_on_error(Place::Form, name, result);
         self
     }
 
@@ -297,7 +306,9 @@ impl Request {
     pub fn form_struct<T: Serialize + ?Sized>(mut self, value: &T) -> Self {
         let mut form = String::new();
         let result = text::write_fields(value, &mut |name, text| {
-            form.extend((!form.is_empty()).then_some('&'));
+            if !form.is_empty() {
+                form.push('&');
+            }
             push_pair(&mut form, name, text);
         });
         self.inner.body = Some(Payload::Form(form));
@@ -353,10 +364,14 @@ impl Request {
         if let Some(refused) = self.inner.refused {
             return Err(refused);
         }
-        let at = self.inner.path_at;
-        if self.inner.has_slash && matches!(self.inner.url.as_bytes().get(at), None | Some(b'?')) {
-            self.inner.url.insert(at, '/');
+
+        // Without a path, the request goes to the base URL as it was given, with its slash.
+        let path_at = self.inner.path_at;
+        let has_path = !matches!(self.inner.url.as_bytes().get(path_at), None | Some(b'?'));
+        if self.inner.has_slash && !has_path {
+            self.inner.url.insert(path_at, '/');
         }
+
         let mut body = None;
         if let Some(payload) = self.inner.body {
             // The caller may choose the media type, but not the boundary of a multipart form.
@@ -392,7 +407,7 @@ impl Request {
 
     /// Returns a copy if the request is safe to repeat.
     pub(super) fn repeatable(&self) -> Option<Self> {
-        self.inner.options.is_idempotent(&self.inner.method).then(|| self.copy())
+        if self.inner.options.is_idempotent(&self.inner.method) { Some(self.copy()) } else { None }
     }
 
     pub(super) fn transport(&self) -> &Transport {
@@ -406,14 +421,21 @@ impl Request {
 
     /// Returns the method and the path, which begins at `start`, with `*` for each parameter.
     #[cfg(feature = "jobs")]
-    pub(super) fn template(&self, mut start: usize) -> String {
+    pub(super) fn template(&self, start: usize) -> String {
         let Inner { method, url, literals, .. } = &*self.inner;
-        let end = url.find('?').unwrap_or(url.len());
+        let path_end = url.find('?').unwrap_or(url.len());
         let mut template = format!("{method} ");
-        for literal in literals.iter().cloned().chain(std::iter::once(end..end)) {
-            template.extend((literal.start > start).then_some('*'));
-            start = literal.end;
-            template += &url[literal];
+        let mut previous_end = start;
+        for literal in literals {
+            // A gap between two literals is a parameter.
+            if literal.start > previous_end {
+                template.push('*');
+            }
+            template += &url[literal.start..literal.end];
+            previous_end = literal.end;
+        }
+        if path_end > previous_end {
+            template.push('*');
         }
         template
     }
@@ -433,7 +455,10 @@ impl Request {
     /// Returns the credentials from which the request still needs a token.
     pub(super) fn needs_token(&self) -> Option<super::ClientCredentials> {
         let tokens = self.inner.identity.tokens.as_ref()?;
-        (!self.inner.headers.contains_key(AUTHORIZATION)).then(|| tokens.clone())
+        if self.inner.headers.contains_key(AUTHORIZATION) {
+            return None;
+        }
+        Some(tokens.clone())
     }
 
     /// Frees the request from the deadline of the parent request.
@@ -444,8 +469,10 @@ impl Request {
     /// Returns the time until the deadline of the parent request.
     pub(super) fn inherited_timeout(&self) -> Option<Duration> {
         let deadline = self.inner.identity.deadline.or_else(|| Current::get().deadline)?;
-        (!self.inner.identity.outlasts_parent)
-            .then(|| deadline.saturating_duration_since(Instant::now()))
+        if self.inner.identity.outlasts_parent {
+            return None;
+        }
+        Some(deadline.saturating_duration_since(Instant::now()))
     }
 
     /// Adds the client's credentials and trace context.
@@ -458,14 +485,16 @@ impl Request {
             self.inner.headers.entry(name).or_insert_with(|| value.clone());
         }
         #[cfg(feature = "identity")]
-        match identity.signer.as_ref().and_then(|signer| signer.token().transpose()) {
-            Some(Ok(token)) => {
-                self.inner.headers.insert(crate::identity::X_SERVICE_TOKEN, token);
+        if let Some(signer) = &identity.signer {
+            match signer.token() {
+                Ok(Some(token)) => {
+                    self.inner.headers.insert(crate::identity::X_SERVICE_TOKEN, token);
+                }
+                Ok(None) => {}
+                Err(reason) => self.refuse(&reason),
             }
-            Some(Err(reason)) => self.refuse(&reason),
-            None => {}
         }
-        self.join();
+        self.propagate_context();
         for (name, key) in &identity.query {
             self.push_query(name, key);
         }
@@ -476,7 +505,7 @@ impl Request {
 
     /// Propagates the request id, trace and named headers of the explicit context, or else of the
     /// current handler, and the bookmark of the latest write.
-    fn join(&mut self) {
+    fn propagate_context(&mut self) {
         let current = Current::get();
         if let Some(bookmark) = Bookmark::of_caller(current.caller.as_deref()) {
             self.inner.headers.append(bookmark::HEADER, bookmark.into());
@@ -546,10 +575,12 @@ impl Request {
         self.inner.cookies.push('=');
         // Go, Java and Python don't decode cookies, so a token in base64 must stay as it is.
         let is_allowed = |byte: u8| byte.is_ascii_graphic() && !br#"",;\"#.contains(&byte);
+        // A text that percent-decoding would change must be encoded, to arrive as it is.
         if text.bytes().all(is_allowed) && percent_decode_str(text).eq(text.bytes()) {
-            return self.inner.cookies.push_str(text);
+            self.inner.cookies.push_str(text);
+        } else {
+            self.inner.cookies.extend(utf8_percent_encode(text, RESERVED));
         }
-        self.inner.cookies.extend(utf8_percent_encode(text, RESERVED));
     }
 
     fn take_form(&mut self) -> String {
@@ -559,12 +590,13 @@ impl Request {
         }
     }
 
-    fn note(&mut self, place: Place, name: &str, result: Result<(), TextError>) {
+    fn refuse_on_error(&mut self, place: Place, name: &str, result: Result<(), TextError>) {
         if let Err(error) = result {
             self.refuse(&format_args!("{place} `{name}`: {error}"));
         }
     }
 
+    /// Makes the call fail without being sent. Only the first reason is kept.
     fn refuse(&mut self, reason: &dyn fmt::Display) {
         self.inner.refused.get_or_insert_with(|| reason.to_string());
     }

@@ -48,7 +48,7 @@ impl Request {
             let content = Stretch::Memory(Bytes::copy_from_slice(text.as_bytes()));
             request.push_part(name, None, None, content);
         });
-        request.note(Place::Part, name, result);
+        request.refuse_on_error(Place::Part, name, result);
         request
     }
 
@@ -59,10 +59,13 @@ impl Request {
     pub fn part_decimal<T: Serialize + ?Sized>(mut self, name: &str, value: &T) -> Self {
         let mut number: Option<String> = None;
         let result = text::write(value, &mut |text, _| number = Some(text.to_owned()));
-        self.note(Place::Part, name, result);
-        if let Some(text) = number.as_mut().filter(|text| text.contains('.') && text.ends_with('0'))
+        self.refuse_on_error(Place::Part, name, result);
+        if let Some(text) = &mut number
+            && text.contains('.')
+            && text.ends_with('0')
         {
-            text.insert(usize::from(text.starts_with('-')), '0');
+            let first_digit = usize::from(text.starts_with('-'));
+            text.insert(first_digit, '0');
         }
         self.part_text(name, &number)
     }
@@ -89,13 +92,17 @@ impl Request {
     #[expect(clippy::needless_pass_by_value, reason = "generated clients pass it by value")]
     pub fn part_upload(self, name: &str, upload: Upload) -> Self {
         let mut request = self.with_parts();
-        // Servers take a part that lacks either for text. These are the defaults of `fetch`.
-        let file_name = upload.file_name().filter(|name| !name.is_empty()).or(Some("blob"));
-        let content_type = upload
-            .content_type()
-            .filter(|name| !name.is_empty())
-            .or(Some("application/octet-stream"));
-        request.push_part(name, file_name, content_type, upload.stretch());
+        // Servers treat a part without a file name or a content type as text. These are the
+        // defaults of `fetch`.
+        let file_name = match upload.file_name() {
+            None | Some("") => "blob",
+            Some(file_name) => file_name,
+        };
+        let content_type = match upload.content_type() {
+            None | Some("") => "application/octet-stream",
+            Some(content_type) => content_type,
+        };
+        request.push_part(name, Some(file_name), Some(content_type), upload.stretch());
         request
     }
 
@@ -117,34 +124,48 @@ impl Request {
         let mut request = self.with_parts();
         // `to_value` would add digits to an `f32`.
         let json = serde_json::to_vec(value);
-        let members: Map<_, _> =
-            json.and_then(|json| serde_json::from_slice(&json)).unwrap_or_else(|error| {
-                request.refuse(&format_args!("body: {error}"));
-                Map::new()
-            });
-        for (name, member) in &members {
-            let blank = if member.as_array().is_some_and(Vec::is_empty) {
-                Some("[]")
-            } else {
-                member.is_null().then_some("null")
-            };
-            if blank.is_some_and(|json| {
-                request.inner.implied.iter().any(|pair| pair.0 == name && pair.1 == json)
-            }) {
-                continue;
+        match json.and_then(|json| serde_json::from_slice::<Map<String, Value>>(&json)) {
+            Ok(members) => {
+                for (name, member) in &members {
+                    request = request.part_member(name, member);
+                }
             }
-            let is_scalar =
-                |value: &Value| value.is_string() || value.is_number() || value.is_boolean();
-            let items =
-                member.as_array().filter(|items| !items.is_empty() && items.iter().all(is_scalar));
-            for item in items.map_or(std::slice::from_ref(member), Vec::as_slice) {
-                request = match item {
-                    Value::String(text) => request.part_text(name, text),
-                    other => request.part_json(name, other),
-                };
-            }
+            Err(error) => request.refuse(&format_args!("body: {error}")),
         }
         request
+    }
+
+    /// Adds the parts for one member of a JSON object.
+    fn part_member(mut self, name: &str, member: &Value) -> Self {
+        if self.is_implied(name, member) {
+            return self;
+        }
+        let values = match member {
+            Value::Array(items) if !items.is_empty() && items.iter().all(is_scalar) => {
+                items.as_slice()
+            }
+            _ => std::slice::from_ref(member),
+        };
+        for value in values {
+            self = match value {
+                Value::String(text) => self.part_text(name, text),
+                other => self.part_json(name, other),
+            };
+        }
+        self
+    }
+
+    /// Whether the absence of a part already means this value; see [`implying`](Self::implying).
+    fn is_implied(&self, name: &str, member: &Value) -> bool {
+        let json = match member {
+            Value::Null => "null",
+            Value::Array(items) if items.is_empty() => "[]",
+            _ => return false,
+        };
+        self.inner
+            .implied
+            .iter()
+            .any(|&(implied_name, implied_json)| implied_name == name && implied_json == json)
     }
 
     /// Names the members that get no part if they are `null` or `[]`, which other servers would take
@@ -161,8 +182,11 @@ impl Request {
     pub fn parts_or_json<T: Serialize>(mut self, value: Option<&T>) -> Self {
         let has_parts =
             matches!(&self.inner.body, Some(Payload::Parts(parts)) if !parts.is_empty());
-        self.inner.body.take_if(|_| !has_parts);
-        self.optional(value, if has_parts { Self::part_struct } else { Self::json })
+        if has_parts {
+            return self.optional(value, Self::part_struct);
+        }
+        self.inner.body = None;
+        self.optional(value, Self::json)
     }
 
     /// Ensures that the body is a multipart form.
@@ -185,4 +209,8 @@ impl Request {
             self.refuse(&format_args!("{} `{name}`: {reason}", Place::Part));
         }
     }
+}
+
+fn is_scalar(value: &Value) -> bool {
+    value.is_string() || value.is_number() || value.is_boolean()
 }

@@ -9,7 +9,7 @@ use http::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::{JSON, Request};
+use super::{Inner, JSON, Request};
 use crate::client::Client;
 use crate::client::payload::Payload;
 
@@ -52,58 +52,56 @@ enum Content {
     Base64(String),
 }
 
+impl Content {
+    /// Stores a body as JSON if that keeps its exact bytes, and otherwise as base64.
+    fn of_bytes(media_type: &HeaderValue, bytes: &[u8]) -> Self {
+        // A raw value loses the space around it, which the lengths reveal.
+        if media_type.as_bytes().ends_with(b"json")
+            && let Ok(json) = serde_json::from_slice::<Box<RawValue>>(bytes)
+            && json.get().len() == bytes.len()
+        {
+            return Self::Json(json);
+        }
+        Self::Base64(BASE64_STANDARD.encode(bytes))
+    }
+}
+
 impl Stored {
-    /// Takes a request whose URL has `skip` bytes before its path. Fails with the reason if it can't
-    /// be stored.
-    pub(in crate::client) fn new(request: Request, skip: usize) -> Result<Self, String> {
+    /// Converts a request whose path begins at `path_start` in its URL. Fails with the reason if it
+    /// can't be stored.
+    pub(in crate::client) fn new(request: Request, path_start: usize) -> Result<Self, String> {
         let mut request = *request.inner;
         if let Some(refused) = request.refused {
             return Err(refused);
         }
-        let secret = match request.headers.keys().find(|name| is_credential(name)) {
-            Some(name) => Some(format!("the header `{name}`")),
-            None if !request.cookies.is_empty() => Some("a cookie".to_owned()),
-            None => request.sensitive_path.then(|| "its path".to_owned()),
-        };
-        if let Some(place) = secret {
+        if let Some(place) = find_credential(&request) {
             return Err(format!(
                 "it may have a credential in {place}, and credentials are never stored. Give them to \
                  the client instead, or make the call from a job"
             ));
         }
-        let body =
-            match request.body {
-                None => None,
-                Some(Payload::Form(form)) => Some(Content::Form(split(&form))),
-                Some(Payload::Bytes(media_type, bytes)) => {
-                    let media_type = request
-                        .headers
-                        .entry(CONTENT_TYPE)
-                        .or_insert(HeaderValue::from_static(media_type));
-                    let is_json = media_type.as_bytes().ends_with(b"json");
-                    let json = serde_json::from_slice::<Box<RawValue>>(&bytes).ok();
-                    // A raw value loses the space around it.
-                    let json = json.filter(|json| is_json && json.get().len() == bytes.len());
-                    Some(json.map_or_else(
-                        || Content::Base64(BASE64_STANDARD.encode(&bytes)),
-                        Content::Json,
-                    ))
-                }
-                Some(Payload::Parts(_)) => {
-                    return Err(
-                        "it has a multipart form. Save the files, and make the call from a job"
-                            .to_owned(),
-                    );
-                }
-            };
+
+        let body = match request.body {
+            None => None,
+            Some(Payload::Form(form)) => Some(Content::Form(split(&form))),
+            Some(Payload::Bytes(default_type, bytes)) => {
+                // `Content` has no media type, so it is stored as a header.
+                let default_type = HeaderValue::from_static(default_type);
+                let media_type = request.headers.entry(CONTENT_TYPE).or_insert(default_type);
+                Some(Content::of_bytes(media_type, &bytes))
+            }
+            Some(Payload::Parts(_)) => {
+                let reason =
+                    "it has a multipart form. Save the files, and make the call from a job";
+                return Err(reason.to_owned());
+            }
+        };
         let headers = request.headers.iter().map(|(name, value)| {
-            // Header parameters are made from text.
-            BTreeMap::from([(
-                name.to_string(),
-                String::from_utf8_lossy(value.as_bytes()).into_owned(),
-            )])
+            // Header parameters are made from text, so the conversion loses nothing.
+            let value = String::from_utf8_lossy(value.as_bytes()).into_owned();
+            BTreeMap::from([(name.to_string(), value)])
         });
-        let target = &request.url[skip..];
+        let target = &request.url[path_start..];
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         Ok(Self {
             method: request.method.to_string(),
@@ -153,11 +151,25 @@ impl Stored {
     }
 }
 
+/// Returns the place in which a request may have a credential, in words for an error message.
+fn find_credential(request: &Inner) -> Option<String> {
+    if let Some(name) = request.headers.keys().find(|name| is_credential(name)) {
+        Some(format!("the header `{name}`"))
+    } else if !request.cookies.is_empty() {
+        Some("a cookie".to_owned())
+    } else if request.sensitive_path {
+        Some("its path".to_owned())
+    } else {
+        None
+    }
+}
+
 /// Whether a header's name ends like a secret's, as `x-auth-token` does.
 fn is_credential(name: &HeaderName) -> bool {
     doudou_text::secret::is_secret_name(name.as_str())
 }
 
+/// Splits a query or a urlencoded form into its pairs, without decoding them.
 fn split(encoded: &str) -> Pairs {
     let pairs = encoded.split('&').filter(|pair| !pair.is_empty());
     let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));

@@ -41,7 +41,7 @@ impl Request {
                 Err(reason) => self.refuse(&format_args!("{} `{name}`: {reason}", Place::Path)),
             }
         });
-        self.note(Place::Path, name, result);
+        self.refuse_on_error(Place::Path, name, result);
         self.check_segment(name, start, is_list);
         self
     }
@@ -61,20 +61,21 @@ impl Request {
         own: &str,
         kept: &[&str],
     ) -> Self {
-        let found = routes.name(&self.inner.method, &self.inner.url[self.inner.path_at..]);
-        if let Some(other) = found.filter(|name| *name != own) {
-            if self.inner.method.is_safe() {
-                if !kept.contains(&other) && is_first(&format!("route {own}"), other, usize::MAX) {
-                    tracing::warn!(
-                        "with these path parameters, the server runs `{other}` instead of `{own}`. \
-                         If it is right as it is, write `{KEEP} {other}` above `{own}`"
-                    );
-                }
-                return self;
-            }
+        let path = &self.inner.url[self.inner.path_at..];
+        let Some(other) = routes.name(&self.inner.method, path) else { return self };
+        if other == own {
+            return self;
+        }
+
+        if !self.inner.method.is_safe() {
             self.refuse(&format_args!(
                 "with these path parameters, the server would run `{other}` instead of `{own}`"
             ));
+        } else if !kept.contains(&other) && is_first(&format!("route {own}"), other, usize::MAX) {
+            tracing::warn!(
+                "with these path parameters, the server runs `{other}` instead of `{own}`. \
+                 If it is right as it is, write `{KEEP} {other}` above `{own}`"
+            );
         }
         self
     }
@@ -133,7 +134,7 @@ impl Request {
             }
             joined.get_or_insert_default().push_str(item);
         });
-        self.note(place, name, result);
+        self.refuse_on_error(place, name, result);
         let joined = joined?;
         if joined.is_empty() {
             self.refuse(&format_args!("{place} `{name}`: the only item can't be empty"));

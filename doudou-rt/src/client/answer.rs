@@ -39,26 +39,34 @@ pub(super) async fn refusal(mut response: Response) -> ClientError<Problem> {
     let redirect = redirect::describe(&response);
     let headers = std::mem::take(response.headers_mut());
     let status = real_status(response.status(), &headers);
-    let (body, is_complete) = beginning(response).await;
-    let problem = problem(status, &headers, &body, redirect);
-    let body = is_complete.then(|| body.into());
+    let ErrorBody { bytes, is_complete } = read_error_body(response).await;
+    let problem = problem(status, &headers, &bytes, redirect);
+    let body = if is_complete { Some(bytes.into()) } else { None };
     ClientError::Problem(problem.with_message(Message { headers, body, is_declared: false }))
 }
 
-/// Reads the start of an error body, and returns whether that is all of it.
-async fn beginning(mut response: Response) -> (Vec<u8>, bool) {
-    let mut body = Vec::new();
+/// The start of the body of an error response.
+struct ErrorBody {
+    bytes: Vec<u8>,
+    /// `false` if the body is longer than [`PROBLEM_LIMIT`], or if reading it failed.
+    is_complete: bool,
+}
+
+async fn read_error_body(mut response: Response) -> ErrorBody {
+    let mut bytes = Vec::new();
     while let Ok(chunk) = response.chunk().await {
-        let Some(chunk) = chunk else { return (body, true) };
-        let room = PROBLEM_LIMIT - body.len();
-        body.extend_from_slice(&chunk[..chunk.len().min(room)]);
+        let Some(chunk) = chunk else { return ErrorBody { bytes, is_complete: true } };
+        let room = PROBLEM_LIMIT - bytes.len();
+        bytes.extend_from_slice(&chunk[..chunk.len().min(room)]);
         if chunk.len() > room {
             break;
         }
     }
-    (body, false)
+    ErrorBody { bytes, is_complete: false }
 }
 
+/// Parses the problem details in `body`. Without those, the detail is the description of a
+/// `redirect` that ended the call, or else the start of the body.
 fn problem(
     status: StatusCode,
     headers: &HeaderMap,
@@ -86,6 +94,6 @@ fn problem(
 
 /// Returns whether the content type is HTML.
 pub(super) fn has_html_type(headers: &HeaderMap) -> bool {
-    let found = media_type(headers);
-    ["text/html", "application/xhtml+xml"].iter().any(|html| found.eq_ignore_ascii_case(html))
+    let actual = media_type(headers);
+    actual.eq_ignore_ascii_case("text/html") || actual.eq_ignore_ascii_case("application/xhtml+xml")
 }

@@ -31,6 +31,7 @@ pub(super) struct Attempt {
     pub(super) answer: Result<Answer, ClientError<Problem>>,
     /// The cause, if the failure may be retryable.
     pub(super) failure: Option<Failure>,
+    /// The outcome to report to the balancer, or `None` if it says nothing about the node's health.
     outcome: Option<Outcome>,
 }
 
@@ -43,16 +44,9 @@ impl CallSpec {
         connection: Connection,
     ) -> Running<'_> {
         pick.is_expected = true;
-        Running {
-            result: Box::pin(self.exchange(
-                pick.base_url().clone(),
-                pick.callee(),
-                now,
-                connection,
-            )),
-            pick,
-            began: now,
-        }
+        let base_url = pick.base_url().clone();
+        let result = Box::pin(self.exchange(base_url, pick.callee(), now, connection));
+        Running { pick, began: now, result }
     }
 
     async fn exchange(
@@ -66,6 +60,7 @@ impl CallSpec {
         // Consume the request before the first await, to keep the future small.
         let sending = match self.request.to(&base_url) {
             Ok(mut request) => {
+                // The prepared timeout header is right only for an attempt at the call's start.
                 if now != self.start {
                     let left = exchange::timeout_header(self.deadline - now);
                     request.headers_mut().insert(X_REQUEST_TIMEOUT, left);
@@ -82,6 +77,7 @@ impl CallSpec {
             // Treat an endpoint with an invalid URL as unreachable.
             Err(text) => return Attempt::failed(ClientError::Request(text), Failure::Unreachable),
         };
+
         let response = match sending.await {
             Ok(response) if response.status().is_redirection() => {
                 let following = Box::pin(self.channel().follow(
@@ -101,13 +97,14 @@ impl CallSpec {
             }
             Ok(response)
                 if no_route::mark_of(&response).is_some()
-                    && self.is_marked_for_this(&response, &base_url) =>
+                    && self.is_mark_for_this_request(&response, &base_url) =>
             {
                 return Box::pin(self.unrouted(response)).await;
             }
             Ok(response) => response,
             Err(error) => return self.unanswered(self.request.failed(error)),
         };
+
         let mut failure = self.request.failure(&response);
         let answer = exchange::read(response, self.mode, Some(self.idle_timeout)).await;
         if let Err(ClientError::Transport(error)) = &answer {
@@ -117,15 +114,16 @@ impl CallSpec {
         Attempt::new(envelope::open(self.request.envelope, answer), failure)
     }
 
-    /// Whether the mark of a missing route is that of this call's request.
+    /// Whether the response's mark of a missing route identifies this call's request. A proxy may
+    /// have copied the mark from the response to another request.
     #[cold]
-    fn is_marked_for_this(&self, response: &reqwest::Response, base_url: &str) -> bool {
+    fn is_mark_for_this_request(&self, response: &reqwest::Response, base_url: &str) -> bool {
         let Ok(sent) = self.request.to(base_url) else { return false };
         // The user's client may have followed a redirect to the same path of another server.
         let was_redirected =
             matches!(self.channel(), Channel::Custom(_)) && response.url() != sent.url();
-        let own_mark = no_route::mark(sent.method(), sent.url().path());
-        !was_redirected && no_route::mark_of(response) == Some(&own_mark)
+        let expected_mark = no_route::mark(sent.method(), sent.url().path());
+        !was_redirected && no_route::mark_of(response) == Some(&expected_mark)
     }
 
     /// Reads the router's 404 or 405, which is the call's result if no node has the route.
@@ -142,12 +140,13 @@ impl CallSpec {
         Attempt::failed(ClientError::NoNode { service, reason }, Failure::Unreachable)
     }
 
+    /// Classifies an error that occurred before the head of the final response.
     #[cold]
     fn unanswered(&self, error: ClientError<Problem>) -> Attempt {
         let failure = match &error {
             ClientError::Transport(error) => Failure::of_error(error),
             // The client lacks TLS. Only a node without https can take the call.
-            ClientError::Address(_) => self.nodes.has_plain_node().then_some(Failure::Unreachable),
+            ClientError::Address(_) if self.nodes.has_plain_node() => Some(Failure::Unreachable),
             _ => None,
         };
         Attempt::new(Err(error), failure)
@@ -182,10 +181,11 @@ impl CallSpec {
         attempt.answer
     }
 
-    /// Cancels an attempt that took too long. It counts towards an ejection if it ran for `fair`.
-    pub(super) fn time_out(&self, mut running: Running<'_>, fair: Duration) {
+    /// Cancels an attempt that took too long. It counts towards an ejection only if it ran for at
+    /// least `min_time`.
+    pub(super) fn time_out(&self, mut running: Running<'_>, min_time: Duration) {
         let mut attempt = Attempt::failed(ClientError::TimedOut { attempts: 1 }, Failure::TimedOut);
-        if running.began.elapsed() < fair {
+        if running.began.elapsed() < min_time {
             attempt.outcome = None;
         }
         self.settle(&mut running.pick, &attempt);
@@ -208,13 +208,13 @@ impl Attempt {
             (Some(Failure::Shed { .. }), _) => Some(Outcome::Busy),
             (Some(Failure::TooMany(_)), _) => Some(Outcome::Rejected),
             (None, Ok(_)) => Some(Outcome::Success),
-            (None, Err(error)) => error.answered().map(|status| {
-                if status.is_server_error() {
-                    Outcome::Failed { retry_after: None }
-                } else {
-                    Outcome::Rejected
+            (None, Err(error)) => match error.answered() {
+                Some(status) if status.is_server_error() => {
+                    Some(Outcome::Failed { retry_after: None })
                 }
-            }),
+                Some(_) => Some(Outcome::Rejected),
+                None => None,
+            },
         };
         Self { answer, failure, outcome }
     }

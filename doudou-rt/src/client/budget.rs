@@ -51,7 +51,7 @@ impl Default for Retries {
 const COST: i64 = 100;
 
 /// The seconds for which the budget is reduced after a retry was shed.
-const OVERLOAD: u64 = 10;
+const OVERLOAD_SECONDS: u64 = 10;
 
 /// Lock-free counters of extra attempts. Concurrent calls may overdraw them slightly.
 #[derive(Debug)]
@@ -81,14 +81,16 @@ impl Budget {
 
     /// Adds the credit that one call earns to the budget.
     pub(super) fn request(&self, now: Instant) {
-        self.age(now);
-        let credit = self.retries.percent >> u8::from(self.is_overloaded());
+        self.advance_to(now);
+        let percent = self.retries.percent;
+        let credit = if self.is_overloaded() { percent / 2 } else { percent };
         self.credit.fetch_add(credit.into(), Ordering::Relaxed);
     }
 
     /// Reduces the budget, because a retry was shed.
     pub(super) fn note_overload(&self, now: Instant) {
-        self.overloaded_until.store((now - self.start).as_secs() + OVERLOAD, Ordering::Relaxed);
+        let second = (now - self.start).as_secs();
+        self.overloaded_until.store(second + OVERLOAD_SECONDS, Ordering::Relaxed);
     }
 
     fn is_overloaded(&self) -> bool {
@@ -97,37 +99,47 @@ impl Budget {
 
     /// Takes one extra attempt from the budget. Returns `false` if it is spent.
     pub(super) fn take(&self, now: Instant) -> bool {
-        self.age(now);
-        let may = self.credit.load(Ordering::Relaxed) >= COST
-            || !self.is_overloaded()
-                && self.added.load(Ordering::Relaxed) < u64::from(self.retries.per_second);
-        if may {
-            // Both allowances are charged, so that they do not add up.
-            self.credit.fetch_sub(COST, Ordering::Relaxed);
-            self.added.fetch_add(1, Ordering::Relaxed);
+        self.advance_to(now);
+        let has_credit = self.credit.load(Ordering::Relaxed) >= COST;
+        if !has_credit && !self.has_per_second_allowance() {
+            return false;
         }
-        may
+        // Both allowances are charged, so that they do not add up.
+        self.credit.fetch_sub(COST, Ordering::Relaxed);
+        self.added.fetch_add(1, Ordering::Relaxed);
+        true
     }
 
-    fn age(&self, now: Instant) {
+    /// Whether [`Retries::per_second`] allows another extra attempt in the current second.
+    fn has_per_second_allowance(&self) -> bool {
+        !self.is_overloaded()
+            && self.added.load(Ordering::Relaxed) < u64::from(self.retries.per_second)
+    }
+
+    fn advance_to(&self, now: Instant) {
         let second = (now - self.start).as_secs();
-        let known = self.second.load(Ordering::Relaxed);
-        if second > known {
-            self.begin(known, second);
+        let previous = self.second.load(Ordering::Relaxed);
+        if second > previous {
+            self.begin_second(previous, second);
         }
     }
 
+    /// Resets the per-second allowance, and halves the credit for each second since `previous`.
     #[cold]
-    fn begin(&self, known: u64, second: u64) {
+    fn begin_second(&self, previous: u64, second: u64) {
         let relaxed = Ordering::Relaxed;
-        if self.second.compare_exchange(known, second, relaxed, relaxed).is_err() {
+        if self.second.compare_exchange(previous, second, relaxed, relaxed).is_err() {
+            // Another thread has advanced the budget in the meantime.
             return;
         }
         self.added.store(0, relaxed);
-        // Credit for one attempt is kept, or a client with few calls could never earn it.
-        let halve =
-            |credit: i64| Some((credit >> (second - known).min(63)).max(credit.clamp(0, COST)));
-        let _ = self.credit.fetch_update(relaxed, relaxed, halve);
+
+        let halvings = (second - previous).min(63);
+        let _ = self.credit.fetch_update(relaxed, relaxed, |credit| {
+            // Credit for one attempt is kept, or a client with few calls could never earn it.
+            let kept = credit.clamp(0, COST);
+            Some((credit >> halvings).max(kept))
+        });
     }
 }
 

@@ -107,9 +107,7 @@ impl ClientBuilder {
 
     /// Sets the source of endpoints, such as a cluster, a list, DNS or etcd. Required.
     pub fn discover(mut self, provider: impl Discover) -> Self {
-        let any: &dyn Any = &provider;
-        let shared = || any.downcast_ref::<Arc<Registry>>().map(Arc::as_ref);
-        self.registry = any.downcast_ref::<Registry>().or_else(shared).cloned();
+        self.registry = as_registry(&provider).cloned();
         self.provider = Some(Arc::new(provider));
         self
     }
@@ -252,10 +250,6 @@ impl ClientBuilder {
         let Some(provider) = provider else {
             return Err(refuse("no endpoint provider; call `discover`"));
         };
-        let connect = || {
-            let http = connections::to_nodes(connect_timeout.unwrap_or(CONNECT_TIMEOUT), http2);
-            http.map(Channel::Default).map_err(AddressError::System)
-        };
         let channels = match http {
             Some(_) if http2 || connect_timeout.is_some() => {
                 return Err(refuse(
@@ -263,8 +257,10 @@ impl ClientBuilder {
                 ));
             }
             Some(main) => Channels { main, unrepeatable: None },
-            None => Channels { main: connect()?, unrepeatable: http2.then(connect).transpose()? },
+            None => default_channels(connect_timeout.unwrap_or(CONNECT_TIMEOUT), http2)
+                .map_err(AddressError::System)?,
         };
+
         let zone = zone.or_else(|| zone::of_process(registry.is_some()));
         options.zone = zone.unwrap_or_default().into();
         if let Some(registry) = &registry {
@@ -275,6 +271,7 @@ impl ClientBuilder {
         nodes.registry = registry;
         let nodes = Arc::new(nodes);
         metrics::watch(&nodes);
+
         let client = Client {
             base_url: Arc::default(),
             has_slash: false,
@@ -285,4 +282,22 @@ impl ClientBuilder {
         };
         Ok(client.with_propagated_headers(true))
     }
+}
+
+/// Returns the provider as a gossip cluster, if it is a `Registry` or an `Arc<Registry>`.
+fn as_registry(provider: &dyn Any) -> Option<&Registry> {
+    match provider.downcast_ref::<Arc<Registry>>() {
+        Some(shared) => Some(Arc::as_ref(shared)),
+        None => provider.downcast_ref::<Registry>(),
+    }
+}
+
+/// Creates the connection pools of a client that has no custom HTTP client.
+fn default_channels(connect_timeout: Duration, http2: bool) -> reqwest::Result<Channels> {
+    let main = Channel::Default(connections::to_nodes(connect_timeout, http2)?);
+    if !http2 {
+        return Ok(Channels { main, unrepeatable: None });
+    }
+    let unrepeatable = Channel::Default(connections::to_nodes(connect_timeout, http2)?);
+    Ok(Channels { main, unrepeatable: Some(unrepeatable) })
 }

@@ -1,6 +1,7 @@
 //! The future returned by client methods.
 
 use super::exchange::ReadMode;
+use super::expected::Substitute;
 use super::failure::Failure;
 use super::{Answer, ClientError, Request, resume};
 use crate::codec::Shape;
@@ -32,8 +33,7 @@ pub struct Call<T, E> {
     state: State,
     shape: Option<&'static Shape>,
     keeps_response: bool,
-    /// An undeclared status, and the variant as which its response is read if it fits.
-    substitute: Option<(StatusCode, u16)>,
+    substitute: Option<Substitute>,
     #[cfg_attr(not(feature = "jobs"), allow(dead_code, reason = "only an outbox call needs it"))]
     reads: Reads,
     read: fn(Answer) -> Result<T, ClientError<E>>,
@@ -57,6 +57,7 @@ enum Effect {
 }
 
 impl Effect {
+    /// Classifies a request, and records its side effect in the ticket of the calling request.
     fn begin(request: &Request) -> Self {
         let method = request.http_method();
         if method.is_safe() {
@@ -69,16 +70,23 @@ impl Effect {
     /// Tells the calling request if the call has failed because of an overload.
     #[cold]
     fn fail(self, error: &ClientError<Problem>) {
-        let Some((status, headers)) = error.answered().zip(error.headers()) else { return };
+        let Some(status) = error.answered() else { return };
+        let Some(headers) = error.headers() else { return };
         if !Failure::of_answer(status, headers).is_some_and(Failure::is_overload) {
             return;
         }
-        let is_only_attempt = !matches!(error, ClientError::Retried { .. });
-        let is_undone = headers[X_OVERLOADED] != MIDWAY
-            && (self == Self::Once || self == Self::Repeatable && is_only_attempt);
+
+        // `MIDWAY` says that the last attempt may have had an effect.
+        let failed_midway = headers[X_OVERLOADED] == MIDWAY;
+        let removes_effect = match self {
+            Self::None => false,
+            Self::Once => !failed_midway,
+            // After a retry, an earlier attempt may have had the effect.
+            Self::Repeatable => !failed_midway && !matches!(error, ClientError::Retried { .. }),
+        };
         Ticket::update(|ticket| {
             ticket.overload = Some((Resource::Callee, Verdict::Delayed));
-            if is_undone {
+            if removes_effect {
                 ticket.remove_effect();
             }
         });
@@ -89,7 +97,8 @@ enum State {
     /// The call has not been polled. The request is `None` only during the transition to `Running`.
     Waiting(Option<Request>, ReadMode),
     Running(Harmless<Exchange>, Effect),
-    /// A mock answers the call, at its first poll. A strict mock also knows why it can't be stored.
+    /// A mock answers the call at its first poll. The text is the reason why the outbox would
+    /// refuse the real call, which [`Call::stored_like`] sets.
     Mocked(Exchange, #[cfg_attr(not(feature = "jobs"), allow(dead_code))] Option<Box<str>>),
 }
 
@@ -277,6 +286,7 @@ impl<T, E: ProblemType> Future for Call<T, E> {
                 self.state = State::Running(harmless(resume::begin(request, mode)), effect);
             }
         }
+
         let mut answer = ready!(match &mut self.state {
             State::Running(exchange, _) => Pin::new(exchange).poll(context),
             State::Mocked(exchange, _) => exchange.as_mut().poll(context),
@@ -285,9 +295,12 @@ impl<T, E: ProblemType> Future for Call<T, E> {
         if let (Err(error), State::Running(_, effect)) = (&answer, &self.state) {
             effect.fail(error);
         }
+
         if let Ok(answer) = &mut answer {
             answer.shape = self.shape;
             answer.is_kept = self.keeps_response;
+            // `read` consumes its answer, so the substitute is tried on a copy. If the body doesn't
+            // fit, the original is read instead.
             if let Some(substitute) = self.substitute
                 && let Some(copy) = answer.copy_as(substitute)
                 && let Ok(result) = (self.read)(copy)

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 use super::call::Exchange;
 use super::discovery::Discovery;
 use super::exchange::{self, ReadMode};
-use super::timeouts::NO_LIMIT;
+use super::timeouts::{self, NO_LIMIT};
 use super::{ClientError, Request};
 use crate::config::Secret;
 use crate::{ConfigError, Settings};
@@ -74,7 +74,7 @@ struct Account {
 struct Tokens {
     grant: Grant,
     current: ArcSwapOption<Token>,
-    /// Locked during a request for a token.
+    /// The last request for a token. It is locked while another one is in progress.
     last: Arc<Mutex<Option<Attempt>>>,
 }
 
@@ -165,19 +165,24 @@ impl ClientCredentials {
     pub(super) fn authorize(self, mut request: Request, mode: ReadMode) -> Exchange {
         Box::pin(async move {
             let start = Instant::now();
-            let own = request.options().timeout;
-            let limit = own.into_iter().chain(request.inherited_timeout()).min();
+            let call_timeout = request.options().timeout;
+            let limit = timeouts::shorter(call_timeout, request.inherited_timeout());
             let token = timeout(limit.unwrap_or(NO_LIMIT), self.0.token()).await;
             let token = token.map_err(|_| ClientError::TimedOut { attempts: 0 })?;
             let token = token.map_err(ClientError::Token)?;
+
             request.headers_mut().insert(AUTHORIZATION, token.header.clone());
-            if let Some(own) = own {
-                request = request.timeout(own.saturating_sub(start.elapsed()));
+            if let Some(call_timeout) = call_timeout {
+                request = request.timeout(call_timeout.saturating_sub(start.elapsed()));
             }
             let answer = exchange::begin(request, mode).await;
-            let status =
-                answer.as_ref().map_or_else(ClientError::answered, |answer| Some(answer.status));
+
+            let status = match &answer {
+                Ok(answer) => Some(answer.status),
+                Err(error) => error.answered(),
+            };
             if status == Some(StatusCode::UNAUTHORIZED) {
+                // Discard the rejected token, but not a newer one that has replaced it.
                 self.0.current.compare_and_swap(&token, None);
             }
             answer
@@ -192,17 +197,23 @@ impl Tokens {
         if let Some(token) = self.usable() {
             if now >= token.renew_at
                 && let Ok(last) = self.last.clone().try_lock_owned()
-                && recent(&last).is_none()
+                && recent_result(&last).is_none()
             {
                 tokio::spawn(self.clone().renew(last));
             }
             return Ok(token);
         }
+
         let last = self.last.clone().lock_owned().await;
-        if let Some(result) = self.usable().map(Ok).or_else(|| recent(&last)) {
+        // Another call may have fetched a token while this one waited for the lock.
+        if let Some(token) = self.usable() {
+            return Ok(token);
+        }
+        if let Some(result) = recent_result(&last) {
             return result;
         }
-        // In a task of its own, so that a cancelled call can't skip the pause.
+        // The request runs in its own task. It is then recorded even if this call is cancelled, so
+        // the minimum interval still applies to the next one.
         tokio::spawn(self.clone().renew(last)).await.map_err(|error| error.to_string())?
     }
 
@@ -217,6 +228,7 @@ impl Tokens {
         let result = self.grant.request().await.map(Arc::new);
         match &result {
             Ok(token) => self.current.store(Some(token.clone())),
+            // Only the first of consecutive failures is logged.
             Err(error) if last.as_ref().is_none_or(|last| last.result.is_ok()) => {
                 tracing::warn!("couldn't get a token for the client `{}`: {error}", self.grant.id);
             }
@@ -227,11 +239,14 @@ impl Tokens {
     }
 }
 
-/// Returns the result of the last request for a token, until the pause is over.
-fn recent(last: &Option<Attempt>) -> Option<Result<Arc<Token>, String>> {
-    last.as_ref()
-        .filter(|last| last.ended.elapsed() < MIN_TOKEN_REQUEST_INTERVAL)
-        .map(|last| last.result.clone())
+/// Returns the result of the last request for a token, if it is too early for another request.
+fn recent_result(last: &Option<Attempt>) -> Option<Result<Arc<Token>, String>> {
+    match last {
+        Some(last) if last.ended.elapsed() < MIN_TOKEN_REQUEST_INTERVAL => {
+            Some(last.result.clone())
+        }
+        _ => None,
+    }
 }
 
 /// A response of the token endpoint (RFC 6749, sections 5.1 and 5.2).
@@ -244,13 +259,58 @@ struct Reply {
     error_description: Option<String>,
 }
 
+impl Reply {
+    /// Returns the `Authorization` header, or `None` if the token is missing or not a valid value.
+    fn authorization(&self) -> Option<HeaderValue> {
+        let token = self.access_token.as_ref()?;
+        let mut header = HeaderValue::try_from(format!("Bearer {token}")).ok()?;
+        header.set_sensitive(true);
+        Some(header)
+    }
+
+    /// Returns the token's lifetime, or `None` if it is missing or not a number of seconds.
+    fn lifetime(&self) -> Option<Duration> {
+        let seconds = match self.expires_in.as_ref()? {
+            Value::String(text) => text.parse::<u64>().ok()?,
+            other => other.as_u64()?,
+        };
+        Some(Duration::from_secs(seconds))
+    }
+
+    /// Returns the provider's error and its description, each after a colon, with `secret` hidden.
+    fn reasons(&self, secret: &str) -> String {
+        let mut reasons = String::new();
+        for reason in [&self.error, &self.error_description].into_iter().flatten() {
+            reasons.push_str(": ");
+            reasons.push_str(reason);
+        }
+        if secret.is_empty() { reasons } else { reasons.replace(secret, "…") }
+    }
+}
+
+impl Token {
+    fn new(header: HeaderValue, requested_at: Instant, lifetime: Duration) -> Self {
+        let lifetime = lifetime.min(NO_LIMIT);
+        // `exp` is in whole seconds, so a token may expire almost a second early.
+        let margin = (lifetime / 10).clamp(Duration::from_secs(1), Duration::from_secs(30));
+        Self {
+            header,
+            renew_at: requested_at + lifetime / 2,
+            usable_until: requested_at + lifetime.saturating_sub(margin),
+        }
+    }
+}
+
 impl Grant {
+    /// Requests a token from the provider.
     async fn request(&self) -> Result<Token, String> {
         let metadata = self.discovery.metadata().await?;
         let url = self.discovery.endpoint("token_endpoint", metadata.token_endpoint.as_deref())?;
-        let methods = metadata.token_endpoint_auth_methods_supported;
-        let is_basic =
-            methods.is_none_or(|all| all.iter().any(|method| method == "client_secret_basic"));
+        let is_basic = match metadata.token_endpoint_auth_methods_supported {
+            Some(methods) => methods.iter().any(|method| method == "client_secret_basic"),
+            None => true,
+        };
+
         let mut request = self.discovery.post(url.clone()).body(self.form(is_basic));
         if is_basic {
             // RFC 6749, section 2.3.1.
@@ -260,33 +320,22 @@ impl Grant {
             request = request.basic_auth(id, Some(secret));
         }
         let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        let start = Instant::now();
+
+        let requested_at = Instant::now();
         let (status, body) = super::discovery::send(request).await?;
-        // A parser's error could quote the token.
+        // The parser's error is discarded, because it could quote the token.
         let reply: Reply = serde_json::from_slice(&body).unwrap_or_default();
-        let header = reply.access_token.filter(|_| status.is_success());
-        let header = header.and_then(|token| HeaderValue::try_from(format!("Bearer {token}")).ok());
-        let Some(mut header) = header else {
-            let reasons = [reply.error, reply.error_description].into_iter().flatten();
-            let reasons: String = reasons.map(|reason| format!(": {reason}")).collect();
-            let secret = self.secret.expose();
-            let reasons = if secret.is_empty() { reasons } else { reasons.replace(secret, "…") };
-            return Err(format!(
-                "{url} answered {status} without a token{}",
-                reasons.escape_debug()
-            ));
-        };
-        header.set_sensitive(true);
-        let seconds = reply.expires_in.and_then(|expires_in| {
-            expires_in.as_u64().or_else(|| expires_in.as_str()?.parse().ok())
-        });
-        let lifetime = seconds.map_or(DEFAULT_TOKEN_LIFETIME, Duration::from_secs).min(NO_LIMIT);
-        // `exp` is in whole seconds, so a token may expire almost a second early.
-        let margin = (lifetime / 10).clamp(Duration::from_secs(1), Duration::from_secs(30));
-        let usable_until = start + lifetime.saturating_sub(margin);
-        Ok(Token { header, renew_at: start + lifetime / 2, usable_until })
+        if status.is_success()
+            && let Some(header) = reply.authorization()
+        {
+            let lifetime = reply.lifetime().unwrap_or(DEFAULT_TOKEN_LIFETIME);
+            return Ok(Token::new(header, requested_at, lifetime));
+        }
+        let reasons = reply.reasons(self.secret.expose());
+        Err(format!("{url} answered {status} without a token{}", reasons.escape_debug()))
     }
 
+    /// Encodes the request body. It has the id and the secret unless they are Basic credentials.
     fn form(&self, is_basic: bool) -> String {
         let mut form = form_urlencoded::Serializer::new(String::new());
         form.append_pair("grant_type", "client_credentials").extend_pairs(&self.parameters);

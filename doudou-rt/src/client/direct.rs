@@ -8,6 +8,7 @@ use super::call::Exchange;
 use super::connections::Connection;
 use super::exchange::{self, ReadMode};
 use super::failure::{Failure, Repeat};
+use super::options::Options;
 use super::pacing::backoff;
 use super::request::{Prepared, Request};
 use super::transport::Channel;
@@ -16,6 +17,27 @@ use crate::Problem;
 
 /// Maximum number of attempts of a call with an idempotency key.
 const KEYED_ATTEMPTS: u32 = 3;
+
+/// Maximum number of times that one attempt resends a request which got no response.
+const MAX_RESENDS: u32 = 2;
+
+/// The timeouts of a call, apart from an inherited deadline. `None` means no limit.
+struct Timeouts {
+    call: Option<Duration>,
+    idle: Option<Duration>,
+}
+
+impl Timeouts {
+    fn new(channel: &Channel, options: &Options) -> Self {
+        // Only the built-in HTTP client has default timeouts.
+        if !matches!(channel, Channel::Default(_)) {
+            return Self { call: options.timeout, idle: options.idle_timeout };
+        }
+        let call = options.timeout.unwrap_or(timeouts::DEFAULT_CALL_TIMEOUT);
+        let idle = options.idle_timeout.unwrap_or(timeouts::idle(call));
+        Self { call: Some(call), idle: Some(idle) }
+    }
+}
 
 struct DirectCall {
     channel: Channel,
@@ -34,21 +56,20 @@ pub(super) fn begin(
     let options = request.options();
     let inherited = request.inherited_timeout();
     let mut request = request.prepare().map_err(ClientError::Request)?;
-    let default = matches!(channel, Channel::Default(_)).then_some(timeouts::DEFAULT_CALL_TIMEOUT);
-    let own = options.timeout.or(default);
-    let limit = own.into_iter().chain(inherited).min();
-    if let (Some(limit), Some(_)) = (limit, options.timeout.or(inherited)) {
+
+    let call_timeouts = Timeouts::new(&channel, &options);
+    let limit = timeouts::shorter(call_timeouts.call, inherited);
+    // The server gets no deadline if the default timeout is the only limit.
+    let sends_deadline = options.timeout.is_some() || inherited.is_some();
+    if sends_deadline && let Some(limit) = limit {
         exchange::set_timeout_header(request.headers_mut(), limit)?;
     }
+    // The total timeout of a custom HTTP client would also cut off a streamed body.
     request.overrides_timeout =
-        matches!(channel, Channel::Custom(_)) && (own.is_some() || mode.is_streamed());
-    let call = DirectCall {
-        repeat: options.repeat(&request.method, || request.has_idempotency_key()),
-        idle_timeout: options.idle_timeout.or(default.and(own).map(timeouts::idle)),
-        channel,
-        request,
-        mode,
-    };
+        matches!(channel, Channel::Custom(_)) && (options.timeout.is_some() || mode.is_streamed());
+
+    let repeat = options.repeat(&request.method, || request.has_idempotency_key());
+    let call = DirectCall { channel, request, mode, repeat, idle_timeout: call_timeouts.idle };
     if call.repeat != Repeat::Never && call.request.has_idempotency_key() {
         return Ok(Box::pin(call.run_with_retries(limit.unwrap_or(timeouts::NO_LIMIT))));
     }
@@ -61,6 +82,7 @@ pub(super) fn begin(
 }
 
 impl DirectCall {
+    /// Makes the only attempt of a call that isn't retried with an idempotency key.
     async fn run(&self) -> Result<Answer, ClientError<Problem>> {
         let sending = self
             .channel
@@ -81,19 +103,35 @@ impl DirectCall {
             attempts += 1;
             let attempt = timeout_at(deadline, self.attempt()).await;
             let (answer, failure) = attempt.map_err(|_| ClientError::TimedOut { attempts })?;
-            // There is neither another node nor a budget for a call that was shed.
-            let failure =
-                failure.filter(|failure| !failure.is_overload() && self.repeat.allows(*failure));
-            let wait =
-                failure.map(|failure| failure.retry_after().unwrap_or_else(|| backoff(attempts)));
-            match wait.filter(|wait| attempts < KEYED_ATTEMPTS && *wait < deadline - Instant::now())
-            {
-                Some(wait) => sleep(wait).await,
+            match self.retry_delay(failure, attempts, deadline) {
+                Some(delay) => sleep(delay).await,
                 None => return answer.map_err(|error| error.after(attempts)),
             }
         }
     }
 
+    /// Returns the delay before the next attempt, or `None` if the last one ends the call.
+    fn retry_delay(
+        &self,
+        failure: Option<Failure>,
+        attempts: u32,
+        deadline: Instant,
+    ) -> Option<Duration> {
+        let failure = failure?;
+        // There is neither another node nor a budget for a call that was shed.
+        if failure.is_overload() {
+            return None;
+        }
+        if !self.repeat.allows(failure) || attempts >= KEYED_ATTEMPTS {
+            return None;
+        }
+
+        let delay = failure.retry_after().unwrap_or_else(|| backoff(attempts));
+        let time_left = deadline - Instant::now();
+        if delay < time_left { Some(delay) } else { None }
+    }
+
+    /// Makes one attempt. Returns its result, and the cause if it failed and may be retryable.
     async fn attempt(&self) -> (Result<Answer, ClientError<Problem>>, Option<Failure>) {
         let mut failure = None;
         let answer = async {
@@ -119,13 +157,15 @@ impl DirectCall {
         mut result: reqwest::Result<reqwest::Response>,
     ) -> Result<reqwest::Response, ClientError<Problem>> {
         let mut connection = Connection::Pooled;
-        for _ in 0..2 {
+        for _ in 0..MAX_RESENDS {
             let error = match self.follow(result, connection).await {
                 Err(ClientError::Transport(error)) => error,
                 other => return other,
             };
             match (Failure::of_error(&error), connection) {
+                // The server hasn't processed the request, so any method may be sent again.
                 (Some(Failure::Unprocessed), _) => {}
+                // The server may have processed it, so it must be idempotent.
                 (Some(Failure::Broken), Connection::Pooled) if self.repeat != Repeat::Never => {
                     connection = Connection::New;
                 }

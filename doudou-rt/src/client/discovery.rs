@@ -48,18 +48,16 @@ pub(crate) struct Discovery {
 }
 
 impl Discovery {
-    /// Accepts the issuer URL or the URL of its metadata. The error lacks its subject, the
-    /// setting.
+    /// Accepts the issuer URL or the URL of its metadata. The error is the end of a sentence, which
+    /// the caller begins with the name of the setting.
     pub(crate) fn new(issuer: &str) -> Result<Self, &'static str> {
-        let is_plain = |url: &Url| {
-            matches!(url.scheme(), "http" | "https")
-                && url.username().is_empty()
-                && url.password().or(url.fragment()).is_none()
+        let mut url = match Url::parse(issuer.trim()) {
+            Ok(url) if is_issuer_url(&url) => url,
+            _ => return Err("must be an issuer URL such as https://id.example.com"),
         };
-        let url = Url::parse(issuer.trim()).ok().filter(is_plain);
-        let mut url = url.ok_or("must be an issuer URL such as https://id.example.com")?;
         let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
         url.set_query(None);
+
         let is_https = url.scheme() == "https";
         let is_local = is_local(url.as_str());
         if is_https && !cfg!(feature = "client-tls") {
@@ -68,13 +66,9 @@ impl Discovery {
         if !is_https && !is_local {
             notice(format_args!("{url} has no https, so the network to it must be trusted"));
         }
-        // A redirect could downgrade the connection, or pass a secret on.
-        let http = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
-        // Requests are rare, and an idle connection may have been closed meanwhile.
-        let http = http.timeout(REQUEST_TIMEOUT).pool_max_idle_per_host(0);
-        let http = http.user_agent(concat!("doudou/", env!("CARGO_PKG_VERSION")));
-        let http = if is_local { http.no_proxy() } else { http }.build();
-        let http = http.map_err(|_| "can't be called without the system's CA certificates")?;
+
+        let http = http_client(is_local)
+            .map_err(|_| "can't be called without the system's CA certificates")?;
         let url = url.as_str().trim_end_matches('/').trim_end_matches(WELL_KNOWN).to_owned();
         Ok(Self { url, query, token_file: None, http })
     }
@@ -90,14 +84,17 @@ impl Discovery {
         self.get(url.map_err(|error| error.to_string())?, JSON).await
     }
 
-    /// Checks the URL that the metadata has under `name`.
+    /// Parses the URL that the metadata has under `name`. It must have https, unless the issuer URL
+    /// has plain http too.
     pub(crate) fn endpoint(&self, name: &str, url: Option<&str>) -> Result<Url, String> {
-        let is_safe = |url: &Url| {
-            url.scheme() == "https" || url.scheme() == "http" && self.url.starts_with("http:")
-        };
-        url.and_then(|url| Url::parse(url).ok())
-            .filter(is_safe)
-            .ok_or_else(|| format!("{}{WELL_KNOWN} has no https URL in `{name}`", self.url))
+        let allows_http = self.url.starts_with("http:");
+        if let Some(url) = url
+            && let Ok(url) = Url::parse(url)
+            && (url.scheme() == "https" || (allows_http && url.scheme() == "http"))
+        {
+            return Ok(url);
+        }
+        Err(format!("{}{WELL_KNOWN} has no https URL in `{name}`", self.url))
     }
 
     pub(super) fn post(&self, url: Url) -> RequestBuilder {
@@ -110,8 +107,10 @@ impl Discovery {
         accept: &str,
     ) -> Result<T, String> {
         let mut request = self.http.get(url.clone()).header(ACCEPT, accept);
-        let is_own = Url::parse(&self.url).is_ok_and(|own| own.origin() == url.origin());
-        if let Some(path) = self.token_file.as_ref().filter(|_| is_own) {
+        // The metadata may name URLs of other servers, which must not get the token.
+        let has_issuer_origin =
+            Url::parse(&self.url).is_ok_and(|issuer| issuer.origin() == url.origin());
+        if has_issuer_origin && let Some(path) = &self.token_file {
             // The file is read each time, because Kubernetes replaces the token.
             let token = std::fs::read_to_string(path);
             let token = token.map_err(|error| format!("{}: {error}", path.display()))?;
@@ -124,6 +123,29 @@ impl Discovery {
         let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body);
         serde_json::from_slice(body).map_err(|error| format!("{url} is not as expected: {error}"))
     }
+}
+
+/// Whether `url` is an http or https URL without credentials and without a fragment.
+fn is_issuer_url(url: &Url) -> bool {
+    matches!(url.scheme(), "http" | "https")
+        && url.username().is_empty()
+        && url.password().is_none()
+        && url.fragment().is_none()
+}
+
+/// Builds the HTTP client for a provider. Proxy variables apply unless the provider is local.
+fn http_client(is_local: bool) -> reqwest::Result<reqwest::Client> {
+    let mut builder = reqwest::Client::builder()
+        // A redirect could downgrade the connection, or pass a secret on.
+        .redirect(reqwest::redirect::Policy::none())
+        .timeout(REQUEST_TIMEOUT)
+        // Requests are rare, and an idle connection may have been closed meanwhile.
+        .pool_max_idle_per_host(0)
+        .user_agent(concat!("doudou/", env!("CARGO_PKG_VERSION")));
+    if is_local {
+        builder = builder.no_proxy();
+    }
+    builder.build()
 }
 
 /// Returns the status and the body of the response.

@@ -49,14 +49,18 @@ fn open_success(envelope: &Envelope, answer: Answer) -> Outcome {
 fn open_error(envelope: &Envelope, received: &Problem) -> Option<Problem> {
     let body = received.body()?;
     let members: Members<'_> = serde_json::from_slice(without_bom(body)).ok()?;
-    // Problem details have a member `code` too.
-    let code = envelope.code(&members).filter(|_| !received.is_problem_details())?;
+    let code = envelope.code(&members)?;
+    // Problem details have a member `code` too, but are no envelope.
+    if received.is_problem_details() {
+        return None;
+    }
+
     let message = Message {
         headers: received.headers()?.clone(),
         body: Some(body.clone()),
         is_declared: false,
     };
-    // The router's 404 may have the status and the code of a variant.
+    // The router's 404 must not become a declared error, even if its status and code match one.
     let envelope = if received.is_unrouted() { envelope.with_variants(&[]) } else { *envelope };
     Some(envelope.problem(Some(received.status), code, &members).with_message(message))
 }

@@ -189,8 +189,10 @@ impl ClientError<Problem> {
             url.set_fragment(None);
             super::identity::take_credentials(url);
         }
-        // `cfg!` can't tell, because another crate may have enabled TLS in reqwest.
-        if let Some(url) = error.url().filter(|_| error.is_connect())
+        // Missing TLS support is recognized by the error's text. `cfg!` can't tell, because another
+        // crate may have enabled TLS in reqwest.
+        if error.is_connect()
+            && let Some(url) = error.url()
             && Chain(&error).to_string().contains("scheme is not http")
         {
             let origin = url.origin().ascii_serialization();
@@ -213,9 +215,10 @@ impl ClientError<Problem> {
                 declared @ ClientError::Service(_) => declared,
                 last => ClientError::Retried { attempts, last: Box::new(last) },
             },
-            Self::Service(problem) | Self::Problem(problem) => {
-                E::from_problem(problem).map_or_else(ClientError::Problem, ClientError::Service)
-            }
+            Self::Service(problem) | Self::Problem(problem) => match E::from_problem(problem) {
+                Ok(declared) => ClientError::Service(declared),
+                Err(problem) => ClientError::Problem(problem),
+            },
             Self::Decode { status, source } => ClientError::Decode { status, source },
         }
     }

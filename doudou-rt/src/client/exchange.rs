@@ -25,18 +25,27 @@ pub(super) enum ReadMode {
     Declared(&'static Expected),
 }
 
+/// The declared variant that a response matches. It is small because the future of each call holds
+/// it.
+#[derive(Clone, Copy)]
+pub(super) struct MatchedVariant {
+    index: u16,
+    is_streamed: bool,
+}
+
 impl ReadMode {
     /// Whether any response is streamed.
     pub(super) fn is_streamed(self) -> bool {
-        matches!(self, Self::Declared(declared) if declared.variants.iter().any(|variant| variant.streamed))
+        let Self::Declared(expected) = self else { return false };
+        expected.variants.iter().any(|variant| variant.streamed)
     }
 
-    /// Returns the index of a response's variant, and whether it is streamed. The result is small
-    /// because the future of each call holds it.
-    pub(super) fn variant(self, status: StatusCode, headers: &HeaderMap) -> Option<(u16, bool)> {
+    /// Returns the declared variant that a response matches, if any.
+    pub(super) fn variant(self, status: StatusCode, headers: &HeaderMap) -> Option<MatchedVariant> {
         let Self::Declared(expected) = self else { return None };
         let index = expected.select(status, headers)?;
-        Some((index.try_into().ok()?, expected.variants[index].streamed))
+        let is_streamed = expected.variants[index].streamed;
+        Some(MatchedVariant { index: index.try_into().ok()?, is_streamed })
     }
 }
 
@@ -94,11 +103,12 @@ pub(super) async fn read(
     if !status.is_success() && variant.is_none() {
         return Err(Box::pin(answer::refusal(response)).await);
     }
-    let index = variant.map(|(index, _)| index);
-    if variant.is_some_and(|(_, streamed)| streamed) {
+
+    let index = variant.map(|variant| variant.index);
+    if variant.is_some_and(|variant| variant.is_streamed) {
         let (parts, body) = http::Response::from(response).into_parts();
         let body = match idle_timeout {
-            Some(longest) => Body::stream(IdleTimeoutBody::new(body, longest)),
+            Some(timeout) => Body::stream(IdleTimeoutBody::new(body, timeout)),
             None => Body::stream(body),
         };
         return Ok(Answer::stream(parts.status, parts.headers, body).of_variant(index));

@@ -26,44 +26,85 @@ pub struct Variant {
     pub streamed: bool,
 }
 
+/// An undeclared status whose response is read as a declared variant, if its body fits.
+#[derive(Clone, Copy)]
+pub(super) struct Substitute {
+    pub(super) status: StatusCode,
+    /// The index of the declared variant.
+    pub(super) variant: u16,
+}
+
+/// How loosely a variant fits a response. The fields are compared in order, and less is better.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Distance {
+    status_count: usize,
+    has_other_media_type: bool,
+    wildcard_count: usize,
+}
+
+impl Variant {
+    fn distance(&self, response_type: &str) -> Distance {
+        Distance {
+            status_count: self.statuses.len(),
+            has_other_media_type: !media_type::matches(self.media_type, response_type),
+            wildcard_count: self.media_type.matches('*').count(),
+        }
+    }
+
+    fn is_json(&self) -> bool {
+        self.media_type.ends_with("json")
+    }
+}
+
 impl Expected {
     /// Returns the index of the variant with the narrowest status, then the closest media type.
     pub(super) fn select(&self, status: StatusCode, headers: &HeaderMap) -> Option<usize> {
-        let found = media_type::of(headers);
-        let variants = self.variants.iter().enumerate();
-        let candidates =
-            variants.filter(|(_, variant)| variant.statuses.contains(&status.as_u16()));
-        let best = candidates.min_by_key(|(_, Variant { statuses, media_type: declared, .. })| {
-            (statuses.len(), !media_type::matches(declared, found), declared.matches('*').count())
-        });
+        let response_type = media_type::of(headers);
+        let closest = self
+            .variants
+            .iter()
+            .enumerate()
+            .filter(|(_, variant)| variant.statuses.contains(&status.as_u16()))
+            .min_by_key(|(_, variant)| variant.distance(response_type));
+        if let Some((index, _)) = closest {
+            return Some(index);
+        }
+
         // The response to a range request is a part of the download with status 200.
-        let download = || {
-            let whole = (status == 206).then(|| self.select(StatusCode::OK, headers))?;
-            whole.filter(|index| self.variants[*index].streamed)
-        };
-        best.map(|(index, _)| index).or_else(download)
+        if status == StatusCode::PARTIAL_CONTENT
+            && let Some(index) = self.select(StatusCode::OK, headers)
+            && self.variants[index].streamed
+        {
+            return Some(index);
+        }
+        None
     }
 
-    /// Returns the undeclared one of 200 and 201, with the index of the other's variant in JSON.
-    pub(super) fn substitute(&self) -> Option<(StatusCode, u16)> {
-        let exact = |status: u16| {
-            self.variants.iter().position(|variant| variant.statuses == (status..=status))
-        };
-        let (status, index) = match (exact(200), exact(201)) {
+    /// If only one of 200 and 201 is declared, and it has a JSON body, returns the other status as
+    /// its substitute.
+    pub(super) fn substitute(&self) -> Option<Substitute> {
+        let (status, index) = match (self.index_of(200), self.index_of(201)) {
             (Some(index), None) => (StatusCode::CREATED, index),
             (None, Some(index)) => (StatusCode::OK, index),
             _ => return None,
         };
-        self.variants[index]
-            .media_type
-            .ends_with("json")
-            .then_some((status, index.try_into().ok()?))
+        if !self.variants[index].is_json() {
+            return None;
+        }
+        Some(Substitute { status, variant: index.try_into().ok()? })
     }
 
-    /// Whether a variant can't notice an HTML page while it decodes the body.
+    /// Returns the index of the first variant that has this status and no other.
+    fn index_of(&self, status: u16) -> Option<usize> {
+        self.variants.iter().position(|variant| variant.statuses == (status..=status))
+    }
+
+    /// Whether an unexpected HTML page would pass as the result. That is so if no variant declares
+    /// HTML, and one has a body that isn't decoded as JSON.
     pub(super) fn accepts_any_body(&self) -> bool {
-        let mut declared = self.variants.iter().map(|variant| variant.media_type);
-        !declared.clone().any(|media_type| media_type == "text/html")
-            && declared.any(|media_type| !media_type.is_empty() && !media_type.ends_with("json"))
+        if self.variants.iter().any(|variant| variant.media_type == "text/html") {
+            return false;
+        }
+        self.variants.iter().any(|variant| !variant.media_type.is_empty() && !variant.is_json())
     }
 }

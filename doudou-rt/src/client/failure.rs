@@ -57,16 +57,19 @@ pub(super) enum Failure {
 impl Failure {
     /// Classifies a response. Returns `None` if a retry would not help.
     pub(super) fn of_answer(status: StatusCode, headers: &HeaderMap) -> Option<Self> {
-        match status {
-            _ if status.is_server_error()
-                && let Some(place) = headers.get(X_OVERLOADED) =>
-            {
-                // Servers before 0.1.10 don't send this header.
-                let may_have_begun =
-                    headers.get(X_HANDLER_BEGAN).is_none_or(|began| began != "false");
-                let is_here = place == HERE || place == STARTED;
-                Some(if is_here { Self::Shed { may_have_begun } } else { Self::ShedFurtherOn })
+        if status.is_server_error()
+            && let Some(place) = headers.get(X_OVERLOADED)
+        {
+            let is_shed_by_node = place == HERE || place == STARTED;
+            if !is_shed_by_node {
+                return Some(Self::ShedFurtherOn);
             }
+            // Servers before 0.1.10 don't send this header.
+            let may_have_begun = headers.get(X_HANDLER_BEGAN).is_none_or(|began| began != "false");
+            return Some(Self::Shed { may_have_begun });
+        }
+
+        match status {
             StatusCode::BAD_GATEWAY | StatusCode::SERVICE_UNAVAILABLE => {
                 Some(Self::Unavailable(retry_after(headers)))
             }
@@ -96,7 +99,7 @@ impl Failure {
                 return Some(Self::Unprocessed);
             }
             if let Some(cause) = cause.downcast_ref::<h2::Error>()
-                && is_nack(cause)
+                && is_refused_by_peer(cause)
             {
                 return Some(Self::Unprocessed);
             }
@@ -140,11 +143,12 @@ impl Failure {
     }
 }
 
-fn is_nack(error: &h2::Error) -> bool {
+/// Whether the server has refused the stream, or has closed the connection gracefully without it.
+fn is_refused_by_peer(error: &h2::Error) -> bool {
     let reason = error.reason();
-    error.is_remote()
-        && (error.is_reset() && reason == Some(h2::Reason::REFUSED_STREAM)
-            || error.is_go_away() && reason == Some(h2::Reason::NO_ERROR))
+    let is_refused_stream = error.is_reset() && reason == Some(h2::Reason::REFUSED_STREAM);
+    let is_graceful_go_away = error.is_go_away() && reason == Some(h2::Reason::NO_ERROR);
+    error.is_remote() && (is_refused_stream || is_graceful_go_away)
 }
 
 /// Returns whether a method is idempotent (RFC 9110, section 9.2.2).

@@ -25,7 +25,10 @@ pub enum Hedge {
 impl CallSpec {
     /// Returns the hedge delay, or `None` if the call is not hedged.
     pub(super) fn hedge_delay(&self) -> Option<Duration> {
-        match self.nodes.limits.hedge.filter(|_| self.repeat == Repeat::Overlapping)? {
+        if self.repeat != Repeat::Overlapping {
+            return None;
+        }
+        match self.nodes.limits.hedge? {
             Hedge::After(delay) => Some(delay.min(NO_LIMIT)),
             Hedge::P95 => self.nodes.latencies.as_ref()?.p95(),
         }
@@ -63,7 +66,7 @@ impl Latencies {
         self.buckets[bucket(time)].fetch_add(1, Ordering::Relaxed);
         // Exactly one thread sees the threshold.
         if self.total.fetch_add(1, Ordering::Relaxed) + 1 == HALVE_AT {
-            self.age();
+            self.halve_counts();
         }
     }
 
@@ -75,18 +78,20 @@ impl Latencies {
         if total < MIN_SAMPLES {
             return None;
         }
-        let mut rest = total / 20;
+
+        // Skip the slowest 5 % of the samples. The bucket of the next one has the percentile.
+        let mut to_skip = total / 20;
         for (index, count) in counts.iter().enumerate().rev() {
-            if *count > rest {
+            if *count > to_skip {
                 return Some(upper(index));
             }
-            rest -= count;
+            to_skip -= count;
         }
         None
     }
 
     #[cold]
-    fn age(&self) {
+    fn halve_counts(&self) {
         let mut total = 0;
         for bucket in &self.buckets {
             let halve = |count: u32| Some(count / 2);

@@ -59,7 +59,8 @@ pub(super) fn take_credentials(url: &mut Url) -> Option<HeaderValue> {
         return None;
     }
     // These fail only for a URL without a host, which cannot have credentials.
-    let _ = (url.set_username(""), url.set_password(None));
+    let _ = url.set_username("");
+    let _ = url.set_password(None);
     Some(basic(&user, &password.unwrap_or_default()))
 }
 
@@ -109,6 +110,7 @@ impl Identity {
         }
     }
 
+    /// Inherits the request id, the deadline, the propagated headers and the trace of `context`.
     pub(super) fn call_of<P>(&mut self, context: &Context<P>) {
         if let Some(id) = context.headers().get(X_REQUEST_ID) {
             self.headers.insert(X_REQUEST_ID, id.clone());
@@ -128,12 +130,12 @@ impl Identity {
     /// Sets a sensitive header. Errors omit the value.
     fn secret_header(&mut self, name: HeaderName, value: &str) {
         let value = HeaderValue::from_bytes(value.as_bytes()).map_err(|_| {
-            let found = if value.contains(['\r', '\n']) {
+            let mistake = if value.contains(['\r', '\n']) {
                 "a line break; trim it if it was read from a file"
             } else {
                 "a control character"
             };
-            format!("{} `{name}`: the secret contains {found}", Place::Header)
+            format!("{} `{name}`: the secret contains {mistake}", Place::Header)
         });
         self.set_header(name, value);
     }
@@ -141,7 +143,9 @@ impl Identity {
     /// Replaces the previous value or error of a sensitive header.
     fn set_header(&mut self, name: HeaderName, value: Result<HeaderValue, String>) {
         self.refused.retain(|(other, _)| other != name.as_str());
-        self.tokens.take_if(|_| name == AUTHORIZATION);
+        if name == AUTHORIZATION {
+            self.tokens = None;
+        }
         match value {
             Ok(mut value) => {
                 value.set_sensitive(true);

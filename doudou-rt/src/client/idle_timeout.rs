@@ -2,7 +2,7 @@
 
 use std::io;
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -14,12 +14,14 @@ pub(super) struct IdleTimeoutBody {
     body: reqwest::Body,
     timeout: Duration,
     timer: Option<Pin<Box<Sleep>>>,
-    waits: bool,
+    /// Whether the timer has been started for the frame that the reader is waiting for.
+    is_waiting: bool,
 }
 
 impl IdleTimeoutBody {
     pub(super) fn new(body: reqwest::Body, timeout: Duration) -> Self {
-        Self { body, timeout: timeout.min(super::timeouts::NO_LIMIT), timer: None, waits: false }
+        let timeout = timeout.min(super::timeouts::NO_LIMIT);
+        Self { body, timeout, timer: None, is_waiting: false }
     }
 }
 
@@ -31,20 +33,20 @@ impl Body for IdleTimeoutBody {
         self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, crate::BoxError>>> {
-        let Self { body, timeout, timer, waits } = self.get_mut();
+        let Self { body, timeout, timer, is_waiting } = self.get_mut();
         if let Poll::Ready(frame) = Pin::new(body).poll_frame(context) {
-            *waits = false;
+            *is_waiting = false;
             return Poll::Ready(frame.map(|frame| frame.map_err(Into::into)));
         }
+
         let timer = timer.get_or_insert_with(|| Box::pin(sleep(*timeout)));
-        if !*waits {
-            *waits = true;
+        if !*is_waiting {
+            *is_waiting = true;
             timer.as_mut().reset(Instant::now() + *timeout);
         }
-        timer.as_mut().poll(context).map(|()| {
-            let text = format!("the response was idle for {timeout:?}; see `idle_timeout`");
-            Some(Err(io::Error::new(io::ErrorKind::TimedOut, text).into()))
-        })
+        ready!(timer.as_mut().poll(context));
+        let text = format!("the response was idle for {timeout:?}; see `idle_timeout`");
+        Poll::Ready(Some(Err(io::Error::new(io::ErrorKind::TimedOut, text).into())))
     }
 
     fn is_end_stream(&self) -> bool {

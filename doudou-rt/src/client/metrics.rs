@@ -55,15 +55,19 @@ struct Families {
     services: Mutex<HashSet<String>>,
 }
 
-/// A client's service label and node set.
-type Counted = (String, Weak<Nodes>);
+/// A client whose nodes the gauges count.
+struct WatchedClient {
+    /// The value of the label `service`.
+    service: String,
+    nodes: Weak<Nodes>,
+}
 
 /// Node gauges, computed at scrape time.
 #[derive(Clone)]
 struct NodeGauges {
     nodes: IntGaugeVec,
     ejected: IntGaugeVec,
-    clients: Arc<Mutex<Vec<Counted>>>,
+    clients: Arc<Mutex<Vec<WatchedClient>>>,
 }
 
 impl NodeGauges {
@@ -88,11 +92,12 @@ impl Collector for NodeGauges {
         let mut clients = self.clients.lock().unwrap_or_else(PoisonError::into_inner);
         self.nodes.reset();
         self.ejected.reset();
-        clients.retain(|(service, nodes)| {
+        // Add up the clients of each service, and forget those that were dropped.
+        clients.retain(|WatchedClient { service, nodes }| {
             let Some(nodes) = nodes.upgrade() else { return false };
-            let (all, out) = nodes.counts();
-            self.nodes.with_label_values(&[service]).add(all as i64);
-            self.ejected.with_label_values(&[service]).add(out as i64);
+            let (total, ejected) = nodes.counts();
+            self.nodes.with_label_values(&[service]).add(total as i64);
+            self.ejected.with_label_values(&[service]).add(ejected as i64);
             true
         });
         [self.nodes.collect(), self.ejected.collect()].concat()
@@ -106,8 +111,8 @@ pub(super) fn watch(nodes: &Arc<Nodes>) {
         let service = families.label(&service).to_owned();
         let mut clients = families.gauges.clients.lock().unwrap_or_else(PoisonError::into_inner);
         // Prune here too, in case the metrics are never scraped.
-        clients.retain(|(_, nodes)| nodes.strong_count() > 0);
-        clients.push((service, Arc::downgrade(nodes)));
+        clients.retain(|client| client.nodes.strong_count() > 0);
+        clients.push(WatchedClient { service, nodes: Arc::downgrade(nodes) });
     }
 }
 
@@ -115,7 +120,7 @@ pub(super) fn watch(nodes: &Arc<Nodes>) {
 pub(super) fn clients() -> Vec<Arc<Nodes>> {
     let Ok(families) = &*FAMILIES else { return Vec::new() };
     let clients = families.gauges.clients.lock().unwrap_or_else(PoisonError::into_inner);
-    clients.iter().filter_map(|(_, nodes)| nodes.upgrade()).collect()
+    clients.iter().filter_map(|client| client.nodes.upgrade()).collect()
 }
 
 impl Families {
@@ -159,6 +164,7 @@ impl Families {
         })
     }
 
+    /// Returns the label for a service: its name, or [`OTHERS`] if there are too many names.
     fn label<'a>(&self, service: &'a str) -> &'a str {
         let mut services = self.services.lock().unwrap_or_else(PoisonError::into_inner);
         if services.contains(service) {
@@ -198,18 +204,15 @@ impl CallResult {
     ];
 
     pub(super) fn of<T>(result: &Result<T, ClientError<Problem>>) -> Self {
-        match result {
-            Ok(_) => Self::Success,
-            Err(error) => match error.answered() {
-                Some(status) if status.is_server_error() => Self::Failed,
-                Some(_) => Self::Refused,
-                None => match error.last() {
-                    ClientError::TimedOut { .. } => Self::TimedOut,
-                    ClientError::NoNode { .. } => Self::NoNode,
-                    ClientError::Busy { .. } => Self::Busy,
-                    _ => Self::Broken,
-                },
-            },
+        let Err(error) = result else { return Self::Success };
+        if let Some(status) = error.answered() {
+            return if status.is_server_error() { Self::Failed } else { Self::Refused };
+        }
+        match error.last() {
+            ClientError::TimedOut { .. } => Self::TimedOut,
+            ClientError::NoNode { .. } => Self::NoNode,
+            ClientError::Busy { .. } => Self::Busy,
+            _ => Self::Broken,
         }
     }
 }

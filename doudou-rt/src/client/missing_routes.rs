@@ -14,8 +14,9 @@ pub(super) struct UnroutedCalls(Mutex<Latest>);
 
 #[derive(Clone, Default)]
 struct Latest {
+    /// The last call that reached a node without its route, even if a retry succeeded.
     any: Option<UnroutedCall>,
-    /// One for which no other node had the route either.
+    /// The last call that failed because no other node had the route either.
     failed: Option<UnroutedCall>,
 }
 

@@ -385,6 +385,7 @@ impl Client {
         Self { outbox: self.outbox.clone(), ..client }
     }
 
+    /// Changes the identity of this client, but not of its clones, and detaches its outbox.
     fn identified(mut self, change: impl FnOnce(&mut Identity)) -> Self {
         change(Arc::make_mut(&mut self.identity));
         // The outbox would deliver with its own credentials, not with these.

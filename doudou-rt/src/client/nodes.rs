@@ -40,6 +40,14 @@ pub(super) struct Channels {
     pub(super) unrepeatable: Option<Channel>,
 }
 
+/// The kind of an extra attempt that draws from the budget.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ExtraAttempt {
+    /// A retry or a backup.
+    Retry,
+    Hedge,
+}
+
 /// The balancer, connections and retry budget for one service.
 pub(super) struct Nodes {
     pub(super) service: Arc<str>,
@@ -51,8 +59,10 @@ pub(super) struct Nodes {
     pub(super) limits: Limits,
     pub(super) budget: Budget,
     pub(super) pacer: Pacer,
-    /// The client's timeout and its preformatted header.
-    usual: (Duration, HeaderValue),
+    /// The timeout of a call that has neither its own nor an earlier deadline.
+    client_timeout: Duration,
+    /// The preformatted header for `client_timeout`.
+    client_timeout_header: HeaderValue,
     /// Call latencies, tracked only for [`Hedge::P95`].
     pub(super) latencies: Option<Latencies>,
     pub(super) metrics: Option<Metrics>,
@@ -70,11 +80,13 @@ impl Nodes {
         let timeout = limits.timeout.unwrap_or(timeouts::DEFAULT_CALL_TIMEOUT);
         // Without a budget for retries, only hedges draw from the default one.
         let rates = if limits.retries.has_budget() { limits.retries } else { Retries::default() };
+        let tracks_latencies = limits.hedge == Some(Hedge::P95);
         Self {
-            usual: (timeout, exchange::timeout_header(timeout)),
+            client_timeout: timeout,
+            client_timeout_header: exchange::timeout_header(timeout),
             budget: Budget::new(rates, Instant::now()),
             pacer: Pacer::default(),
-            latencies: (limits.hedge == Some(Hedge::P95)).then(Latencies::new),
+            latencies: if tracks_latencies { Some(Latencies::new()) } else { None },
             metrics: Metrics::of(&service),
             service,
             provider,
@@ -92,21 +104,24 @@ impl Nodes {
         headers: &mut HeaderMap,
         time: Duration,
     ) -> Result<(), ClientError<Problem>> {
-        if time != self.usual.0 || time.is_zero() {
+        if time != self.client_timeout || time.is_zero() {
             return exchange::set_timeout_header(headers, time);
         }
-        headers.insert(X_REQUEST_TIMEOUT, self.usual.1.clone());
+        headers.insert(X_REQUEST_TIMEOUT, self.client_timeout_header.clone());
         Ok(())
     }
 
     /// Takes an extra attempt from the budget. Returns `false` if it is spent.
-    pub(super) fn take_from_budget(&self, is_hedge: bool) -> bool {
-        let may =
-            (is_hedge || self.limits.retries.has_budget()) && self.budget.take(Instant::now());
-        if !may && let Some(metrics) = &self.metrics {
+    pub(super) fn take_from_budget(&self, attempt: ExtraAttempt) -> bool {
+        // If retries have no budget, `self.budget` is the default one, which is only for hedges.
+        let may_use_budget = attempt == ExtraAttempt::Hedge || self.limits.retries.has_budget();
+        if may_use_budget && self.budget.take(Instant::now()) {
+            return true;
+        }
+        if let Some(metrics) = &self.metrics {
             metrics.exhausted.inc();
         }
-        may
+        false
     }
 
     /// Picks a node without waiting.
@@ -120,16 +135,16 @@ impl Nodes {
         request: PickRequest<'_>,
         deadline: Instant,
     ) -> Result<Pick, ClientError<Problem>> {
-        let found = match self.balancer.pick(&request) {
+        let picked = match self.balancer.pick(&request) {
             Err(NoNode::None) => {
                 if timeout_at(deadline, self.balancer.known()).await.is_err() {
-                    return Err(self.unknown());
+                    return Err(self.no_result_yet());
                 }
                 self.balancer.pick(&request)
             }
-            found => found,
+            picked => picked,
         };
-        found.map_err(|reason| match reason {
+        picked.map_err(|reason| match reason {
             NoNode::None => self.no_node(),
             NoNode::Busy => ClientError::Busy { service: self.service.to_string() },
         })
@@ -158,6 +173,7 @@ impl Nodes {
         self.balancer.has_limit()
     }
 
+    /// Returns the error for a provider whose list of endpoints is empty.
     #[cold]
     fn no_node(&self) -> ClientError<Problem> {
         let provider = &self.provider;
@@ -176,8 +192,9 @@ impl Nodes {
         ClientError::NoNode { service: self.service.to_string(), reason }
     }
 
+    /// Returns the error for a provider whose first result didn't arrive before the deadline.
     #[cold]
-    fn unknown(&self) -> ClientError<Problem> {
+    fn no_result_yet(&self) -> ClientError<Problem> {
         let reason = self.join_problem().unwrap_or_else(|| match self.outage() {
             Some(cause) => format!("{:?} has no result yet: {cause}", self.provider),
             None => format!("{:?} has no result yet; check the log for errors", self.provider),
@@ -187,9 +204,10 @@ impl Nodes {
 
     /// Returns the last error of a provider that fails to find this service.
     fn outage(&self) -> Option<String> {
-        let is_own = |service: &String| service.eq_ignore_ascii_case(&self.service);
-        let outage =
-            outages().into_iter().find(|outage| outage.service.as_ref().is_some_and(is_own))?;
+        let is_this_service = |service: &String| service.eq_ignore_ascii_case(&self.service);
+        let outage = outages()
+            .into_iter()
+            .find(|outage| outage.service.as_ref().is_some_and(is_this_service))?;
         Some(outage.cause.clone())
     }
 

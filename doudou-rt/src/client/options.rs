@@ -37,14 +37,25 @@ impl Options {
         self.idempotent.unwrap_or_else(|| failure::is_idempotent(method))
     }
 
-    /// Returns how the call may be repeated. The attempts of a write overlap only if it is declared
-    /// idempotent and `has_cover`: an idempotency key, or a client that is set to hedge.
-    pub(super) fn repeat(&self, method: &http::Method, has_cover: impl Fn() -> bool) -> Repeat {
+    /// Returns how the call may be repeated.
+    ///
+    /// The attempts of a write overlap only if it is declared idempotent and `allows_overlap`
+    /// returns `true`. That is the case for a request with an idempotency key, and for a client
+    /// that is configured with a hedge or an attempt timeout.
+    pub(super) fn repeat(
+        &self,
+        method: &http::Method,
+        allows_overlap: impl Fn() -> bool,
+    ) -> Repeat {
         if !self.is_idempotent(method) {
-            Repeat::Never
-        } else if method.is_safe()
-            || self.idempotent == Some(true) && !self.has_spare_key && has_cover()
-        {
+            return Repeat::Never;
+        }
+        if method.is_safe() {
+            return Repeat::Overlapping;
+        }
+        // A spare key doesn't count, because the method may ignore it.
+        let is_declared_idempotent = self.idempotent == Some(true) && !self.has_spare_key;
+        if is_declared_idempotent && allows_overlap() {
             Repeat::Overlapping
         } else {
             Repeat::InTurn

@@ -60,9 +60,11 @@ impl Pacer {
         let Refusal { retry_after, deadline, .. } = refusal;
         let spare = (deadline - Instant::now()).saturating_sub(retry_after);
         let _waiting = self.enter(&refusal, spare)?;
+
         // The jitter separates this client from others.
         let window = retry_after * if refusal.gap.is_some() { 4 } else { 1 };
         sleep(retry_after + jitter(window.min(spare / 4))).await;
+
         let mut released = timeout_at(deadline, self.released.lock()).await.ok()?;
         let gap = self.next_gap(&refusal);
         if let Some(released) = *released {
@@ -72,28 +74,42 @@ impl Pacer {
         Some(gap)
     }
 
+    /// Adds a call to the queue. `spare` is its time between the end of `Retry-After` and its
+    /// deadline. Returns `None` if that time is too short.
     fn enter(&self, refusal: &Refusal, spare: Duration) -> Option<Waiting<'_>> {
         let mut queue = self.queue();
-        match refusal.gap {
-            _ if spare.is_zero() => return None,
-            Some(gap) => queue.gap = queue.gap.max(gap * 2),
-            None if queue.gap.saturating_mul(queue.waiting) > spare => return None,
-            None => {}
+        if spare.is_zero() {
+            return None;
+        }
+        if let Some(gap) = refusal.gap {
+            // A paced retry was refused, so its gap was too short.
+            queue.gap = queue.gap.max(gap * 2);
+        } else {
+            let expected_wait = queue.gap.saturating_mul(queue.waiting);
+            if expected_wait > spare {
+                return None;
+            }
         }
         queue.waiting += 1;
         queue.most_waiting = queue.most_waiting.max(queue.waiting);
         Some(Waiting(self))
     }
 
+    /// Returns the interval between the last release and that of this call.
     fn next_gap(&self, refusal: &Refusal) -> Duration {
         let mut queue = self.queue();
-        let gap = queue.gap.max(refusal.retry_after / queue.most_waiting);
+        let even_spread = refusal.retry_after / queue.most_waiting;
+        let mut gap = queue.gap.max(even_spread);
         // The learned gap shrinks again while retries are accepted.
         queue.gap = queue.gap * 63 / 64;
-        let gap = if refusal.is_last { gap * 4 } else { gap };
+        if refusal.is_last {
+            gap *= 4;
+        }
+
         // A whole period, with a margin for network delays, is enough for any rate.
         let longest = refusal.retry_after * 9 / 8;
-        gap.min(longest).min((refusal.deadline - Instant::now()) / (queue.waiting + 1))
+        let share_of_time_left = (refusal.deadline - Instant::now()) / (queue.waiting + 1);
+        gap.min(longest).min(share_of_time_left)
     }
 
     fn queue(&self) -> MutexGuard<'_, Queue> {

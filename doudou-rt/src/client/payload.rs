@@ -36,9 +36,8 @@ impl Payload {
             }
             Self::Parts(parts) => {
                 let content_type = format!("multipart/form-data; boundary={}", parts.boundary);
-                let content_type = content_type.try_into();
-                let content_type = content_type
-                    .map_err(|error: http::header::InvalidHeaderValue| error.to_string())?;
+                let content_type =
+                    HeaderValue::try_from(content_type).map_err(|error| error.to_string())?;
                 (content_type, RepeatableBody::Parts(parts.finish()))
             }
         })

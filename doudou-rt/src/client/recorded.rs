@@ -42,7 +42,7 @@ fn begin_span(request: &mut reqwest::Request) -> Option<OpenSpan> {
         // Fails only if the header map is full.
         let _ = request.headers_mut().try_insert(X_REQUEST_CALLER, caller);
     }
-    // A trace that the program has chosen for the call stays.
+    // Don't overwrite another trace that the program has chosen for the call.
     if let Some(trace) = span.trace()
         && TraceContext::from_headers(request.headers())
             .is_none_or(|existing| existing.trace_id() == trace.trace_id())
@@ -58,10 +58,10 @@ pub(super) async fn finish(
     sending: impl Future<Output = reqwest::Result<reqwest::Response>>,
 ) -> reqwest::Result<reqwest::Response> {
     let result = sending.await;
-    span.end(
-        result
-            .as_ref()
-            .map_or(Outcome::Failed, |response| Outcome::Status(response.status().as_u16())),
-    );
+    let outcome = match &result {
+        Ok(response) => Outcome::Status(response.status().as_u16()),
+        Err(_) => Outcome::Failed,
+    };
+    span.end(outcome);
     result
 }

@@ -39,34 +39,35 @@ pub(super) async fn follow(
     mode: ReadMode,
     mut response: Response,
 ) -> Result<Response, ClientError<Problem>> {
-    // Other calls notice a page when they decode the body.
-    let accepts_any_body = matches!(mode, ReadMode::Declared(declared) if declared.accepts_any_body())
-        || request.method == Method::HEAD;
     let mut count = 0;
-    let mut is_temporary = false;
+    let mut has_temporary_redirect = false;
     let refusal = loop {
-        let is_result = mode.variant(response.status(), response.headers()).is_some();
-        let Some(url) = target(&response).filter(|_| !is_result) else {
+        let is_declared = mode.variant(response.status(), response.headers()).is_some();
+        if is_declared {
             return Ok(response);
-        };
+        }
+        let Some(url) = target(&response) else { return Ok(response) };
+
         let status = response.status().as_u16();
         // Credentials must not reach another origin.
         if url.origin() != response.url().origin() {
             break Refusal::Origin;
         }
         // After a change to GET, a success would not mean that the write was processed.
-        if !matches!((status, &request.method), (307 | 308, _) | (_, &Method::GET | &Method::HEAD))
-        {
+        let keeps_method = matches!(status, 307 | 308);
+        let is_read = request.method == Method::GET || request.method == Method::HEAD;
+        if !keeps_method && !is_read {
             break Refusal::Method;
         }
         if count == LIMIT {
             break Refusal::Limit;
         }
+
         let mut next = request.to(base_url).map_err(ClientError::Request)?;
         *next.url_mut() = url;
         let next = http.execute(next).await.map_err(|error| request.failed(error))?;
-        is_temporary |= !matches!(status, 301 | 308);
-        if accepts_any_body && is_temporary && is_page(&next) {
+        has_temporary_redirect |= !matches!(status, 301 | 308);
+        if has_temporary_redirect && accepts_any_body(request, mode) && is_page(&next) {
             break Refusal::Page;
         }
         count += 1;
@@ -76,10 +77,19 @@ pub(super) async fn follow(
     Ok(response)
 }
 
+/// Whether a call would take an HTML page for its result. Other calls notice a page when they
+/// decode the body.
+fn accepts_any_body(request: &Prepared, mode: ReadMode) -> bool {
+    request.method == Method::HEAD
+        || matches!(mode, ReadMode::Declared(expected) if expected.accepts_any_body())
+}
+
 /// Describes a redirect that ended a call. Returns `None` for any other response.
 pub(super) fn describe(response: &Response) -> Option<String> {
-    let location =
-        response.headers().get(LOCATION).filter(|_| response.status().is_redirection())?;
+    if !response.status().is_redirection() {
+        return None;
+    }
+    let location = response.headers().get(LOCATION)?;
     let location = OneLine(redact_url(&String::from_utf8_lossy(location.as_bytes())));
     Some(match response.extensions().get::<Refusal>() {
         Some(refusal) => format!("the redirect to `{location}` {refusal}"),

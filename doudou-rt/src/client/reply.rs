@@ -3,6 +3,7 @@
 use super::ClientError;
 use super::answer::{has_html_type, media_type};
 use super::balance::Pick;
+use super::expected::Substitute;
 use super::held::HeldBody;
 use super::identity::HeaderNames;
 use super::undecoded::{self, Undecoded};
@@ -63,7 +64,10 @@ impl Content {
         match self {
             Self::Whole(bytes) => (bytes.into(), None),
             Self::Stream(body) => (body, None),
-            Self::Resumable(both) => (both.0, Some(both.1)),
+            Self::Resumable(stream) => {
+                let (body, resumption) = *stream;
+                (body, Some(resumption))
+            }
             Self::Mocked(_) => (Body::default(), None),
         }
     }
@@ -106,13 +110,17 @@ impl Answer {
         Self { variant, ..self }
     }
 
-    /// Returns a copy as another variant, if the response has this status.
-    pub(super) fn copy_as(&self, (status, variant): (StatusCode, u16)) -> Option<Self> {
+    /// Returns a copy with the substitute's variant. Returns `None` if the response has another
+    /// status than the substitute, or is streamed.
+    pub(super) fn copy_as(&self, substitute: Substitute) -> Option<Self> {
         let Content::Whole(bytes) = &self.content else { return None };
-        (self.status == status).then(|| Self {
+        if self.status != substitute.status {
+            return None;
+        }
+        Some(Self {
             headers: self.headers.clone(),
             content: Content::Whole(bytes.clone()),
-            variant: Some(variant),
+            variant: Some(substitute.variant),
             ..*self
         })
     }
@@ -120,8 +128,9 @@ impl Answer {
     /// Returns the index of the declared variant. Fails if no variant has the status.
     #[doc(hidden)]
     pub fn variant<E>(&self) -> Result<u16, ClientError<E>> {
-        self.variant
-            .ok_or_else(|| self.wrong(Error::custom("the method doesn't declare this status")))
+        self.variant.ok_or_else(|| {
+            self.decode_error(Error::custom("the method doesn't declare this status"))
+        })
     }
 
     /// Decodes the body under the work limit. For generated code.
@@ -138,7 +147,7 @@ impl Answer {
     /// [`Decode`](ClientError::Decode) if the body has another encoding.
     pub fn text<E>(&self) -> Result<String, ClientError<E>> {
         let text = crate::body::media_type::decode_text(&self.headers, self.bytes());
-        text.ok_or_else(|| self.wrong(Error::custom("the body isn't UTF-8")))
+        text.ok_or_else(|| self.decode_error(Error::custom("the body isn't UTF-8")))
     }
 
     /// Returns the body. That of a download or an event stream is in [`download`](Self::download).
@@ -163,14 +172,16 @@ impl Answer {
     pub(super) fn without_envelope<E>(&self, code_key: &str) -> ClientError<E> {
         match self.json::<IgnoredAny, E>() {
             Ok(_) => {
-                self.wrong(Error::custom(format!("the body has no envelope with `{code_key}`")))
+                let message = format!("the body has no envelope with `{code_key}`");
+                self.decode_error(Error::custom(message))
             }
             Err(not_json) => not_json,
         }
     }
 
     pub(super) fn into_body(self) -> Body {
-        self.content.into_stream().0
+        let (body, _) = self.content.into_stream();
+        body
     }
 
     /// Lets the event stream in this answer continue in later ones.
@@ -196,13 +207,16 @@ impl Answer {
     pub fn json<T: DeserializeOwned, E>(&self) -> Result<T, ClientError<E>> {
         let is_absent = self.status == StatusCode::NO_CONTENT;
         let mut json = if is_absent { b"null".as_slice() } else { self.bytes() };
+        // The loop runs a second time only to decode `[]` or `{}` in place of `null`.
         loop {
-            match shape::decode(json, self.shape) {
+            let error = match shape::decode(json, self.shape) {
                 Ok(value) => return Ok(value),
-                Err(error) => match empty_container(json, &error).filter(|_| !is_absent) {
-                    Some(empty) => json = empty,
-                    None => return Err(self.wrong(self.explain(error))),
-                },
+                Err(error) => error,
+            };
+            if !is_absent && let Some(empty) = empty_container(json, &error) {
+                json = empty;
+            } else {
+                return Err(self.decode_error(self.explain(error)));
             }
         }
     }
@@ -215,7 +229,7 @@ impl Answer {
     pub fn reject_html<E>(&self) -> Result<(), ClientError<E>> {
         // Most servers add a small page to a redirect.
         if self.is_html() && !self.status.is_redirection() {
-            Err(self.wrong(self.unexpected("an API response")))
+            Err(self.decode_error(self.unexpected("an API response")))
         } else {
             Ok(())
         }
@@ -231,33 +245,33 @@ impl Answer {
     fn is_html(&self) -> bool {
         let body = self.bytes();
         let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body).trim_ascii();
-        let begins = |tag: &str| {
-            body.get(..tag.len()).is_some_and(|start| start.eq_ignore_ascii_case(tag.as_bytes()))
-        };
+        if starts_with_html_tag(body) {
+            return true;
+        }
         // Flask, Express and PHP label every response as HTML by default.
-        let is_confirmation = || {
-            let phrases = ["", "OK", self.status.canonical_reason().unwrap_or_default()];
-            phrases.iter().any(|phrase| body.eq_ignore_ascii_case(phrase.as_bytes()))
-                || serde_json::from_slice::<IgnoredAny>(body).is_ok()
-        };
-        ["<!doctype html", "<html", "<head", "<body"].into_iter().any(begins)
-            || has_html_type(&self.headers) && !is_confirmation()
+        has_html_type(&self.headers) && !is_confirmation(body, self.status)
     }
 
     /// Replaces the parser's error if the body is not JSON at all. Damaged JSON is not quoted,
     /// because it may contain secrets.
     #[cold]
     fn explain(&self, error: serde_json::Error) -> serde_json::Error {
-        let located = || undecoded::locate(error, shape::without_bom(self.bytes()));
-        match self.bytes().iter().find(|byte| byte.is_ascii_graphic()) {
-            _ if self.status == StatusCode::NO_CONTENT => Error::custom(
+        if self.status == StatusCode::NO_CONTENT {
+            return Error::custom(
                 "the call succeeded without a result; add `.optional()` to it to get `None`",
-            ),
-            _ if self.bytes().is_empty() => Error::custom("the body is empty, not JSON"),
-            Some(b'{' | b'[' | b'"') => located(),
-            _ if serde_json::from_slice::<IgnoredAny>(self.bytes()).is_ok() => located(),
-            _ => self.unexpected("JSON"),
+            );
         }
+        let body = self.bytes();
+        if body.is_empty() {
+            return Error::custom("the body is empty, not JSON");
+        }
+
+        let first_visible = body.iter().find(|byte| byte.is_ascii_graphic());
+        let starts_like_json = matches!(first_visible, Some(b'{' | b'[' | b'"'));
+        if starts_like_json || is_json(body) {
+            return undecoded::locate(error, shape::without_bom(body));
+        }
+        self.unexpected("JSON")
     }
 
     /// Describes the body by its content type and its beginning.
@@ -267,10 +281,10 @@ impl Answer {
         let text = OneLine(String::from_utf8_lossy(&body[..body.len().min(EXCERPT)]));
         Error::custom(match media_type(&self.headers) {
             "" => format!("it has no content type and is not {expected}: {text}"),
-            found if found.ends_with("json") => {
-                format!("it is labelled `{found}`, but is not {expected}: {text}")
+            actual if actual.ends_with("json") => {
+                format!("it is labelled `{actual}`, but is not {expected}: {text}")
             }
-            found => format!("it is `{found}`, not {expected}: {text}"),
+            actual => format!("it is `{actual}`, not {expected}: {text}"),
         })
     }
 
@@ -287,15 +301,20 @@ impl Answer {
             Ok(lines) => text::read_header(name, &lines).map_err(|error| error.to_string()),
             Err(_) => Err("the value isn't UTF-8".to_owned()),
         };
-        result.or_else(|reason| {
-            self.reject_html()?;
-            Err(self.wrong(Error::custom(format_args!("header `{name}`: {reason}"))))
-        })
+        match result {
+            Ok(value) => Ok(value),
+            Err(reason) => {
+                // If the response is an HTML page, that is reported instead of the header.
+                self.reject_html::<E>()?;
+                Err(self.decode_error(Error::custom(format_args!("header `{name}`: {reason}"))))
+            }
+        }
     }
 
     /// Converts the response to a download, which streams the body if it hasn't arrived yet.
     pub fn download(self) -> Download {
-        Download::received(&self.headers, self.content.into_stream().0)
+        let (body, _) = self.content.into_stream();
+        Download::received(&self.headers, body)
     }
 
     /// Converts the response to an event stream, checking its content type.
@@ -304,22 +323,23 @@ impl Answer {
     where
         T: DeserializeOwned + Send + 'static,
     {
-        let found = media_type(&self.headers);
-        if !found.eq_ignore_ascii_case(EVENTS) {
-            let wrong =
-                Error::custom(format_args!("the content type is `{found}`, not `{EVENTS}`"));
-            return Err(self.wrong(wrong));
+        let actual = media_type(&self.headers);
+        if !actual.eq_ignore_ascii_case(EVENTS) {
+            let error =
+                Error::custom(format_args!("the content type is `{actual}`, not `{EVENTS}`"));
+            return Err(self.decode_error(error));
         }
         let (body, resumption) = self.content.into_stream();
         Ok(EventStream::received(body, self.shape, resumption))
     }
 
-    fn wrong<E>(&self, source: serde_json::Error) -> ClientError<E> {
-        ClientError::Decode { status: self.status, source: self.attach(source) }
+    fn decode_error<E>(&self, source: serde_json::Error) -> ClientError<E> {
+        ClientError::Decode { status: self.status, source: self.attach_response(source) }
     }
 
+    /// Makes `error` carry the headers and the body, if the call has asked to keep its response.
     #[cold]
-    fn attach(&self, error: serde_json::Error) -> serde_json::Error {
+    fn attach_response(&self, error: serde_json::Error) -> serde_json::Error {
         if !self.is_kept {
             return error;
         }
@@ -329,13 +349,34 @@ impl Answer {
     }
 }
 
+fn starts_with_html_tag(body: &[u8]) -> bool {
+    ["<!doctype html", "<html", "<head", "<body"].into_iter().any(|tag| {
+        body.get(..tag.len()).is_some_and(|start| start.eq_ignore_ascii_case(tag.as_bytes()))
+    })
+}
+
+/// Whether a body merely confirms a call: it is empty, a status phrase or JSON.
+fn is_confirmation(body: &[u8], status: StatusCode) -> bool {
+    let phrases = ["", "OK", status.canonical_reason().unwrap_or_default()];
+    phrases.iter().any(|phrase| body.eq_ignore_ascii_case(phrase.as_bytes())) || is_json(body)
+}
+
+fn is_json(body: &[u8]) -> bool {
+    serde_json::from_slice::<IgnoredAny>(body).is_ok()
+}
+
 /// Returns the JSON of the empty list or map that was expected in place of a body of `null`.
 #[cold]
 fn empty_container(json: &[u8], error: &serde_json::Error) -> Option<&'static [u8]> {
-    let message = (json.trim_ascii() == b"null").then(|| error.to_string())?;
-    let containers = [("expected a sequence", b"[]"), ("expected a map", b"{}")];
-    containers
-        .into_iter()
-        .find(|container| message.contains(container.0))
-        .map(|container| &container.1[..])
+    if json.trim_ascii() != b"null" {
+        return None;
+    }
+    let message = error.to_string();
+    if message.contains("expected a sequence") {
+        Some(b"[]".as_slice())
+    } else if message.contains("expected a map") {
+        Some(b"{}".as_slice())
+    } else {
+        None
+    }
 }

@@ -12,7 +12,7 @@ use super::{Answer, ClientError, Request, failure};
 use crate::body::events::X_STREAM_START;
 use crate::body::events::receiver::{Refusal, Resumption};
 use crate::service::BoxFuture;
-use crate::{Body, StreamError};
+use crate::{Body, Problem, StreamError};
 
 /// Starts a request. If its answer is the stream of a topic, that can be resumed.
 #[inline]
@@ -33,7 +33,7 @@ fn begin_events(request: Request, mode: ReadMode) -> Exchange {
     Box::pin(async move {
         let answer = first.await?;
         let Some(last_id) = start_of(&answer) else { return Ok(answer) };
-        // A deadline ends with the head of the first response.
+        // An inherited deadline limits only the wait for the head of the first response.
         original.outlast_parent();
         let renews_token = original.needs_token().is_some();
         let reopen = Box::new(move |id: &str| reopen(original.copy(), mode, id));
@@ -41,26 +41,34 @@ fn begin_events(request: Request, mode: ReadMode) -> Exchange {
     })
 }
 
+/// Returns the id at which the stream of a topic starts, or `None` for any other answer.
 fn start_of(answer: &Answer) -> Option<String> {
     Some(answer.headers.get(X_STREAM_START)?.to_str().ok()?.to_owned())
 }
 
+/// Sends the request again, for the events after `id`.
 fn reopen(mut request: Request, mode: ReadMode, id: &str) -> BoxFuture<Result<Body, Refusal>> {
     let id = HeaderValue::try_from(id);
     let attempt = async move {
         let id = id.map_err(|error| StreamError::Broken(error.into()))?;
         request.headers_mut().insert("last-event-id", id);
-        let answer = exchange::begin(request, mode).await.map_err(|error| match error.last() {
-            ClientError::Problem(problem) | ClientError::Service(problem) => {
-                StreamError::Problem(problem.clone())
-            }
-            _ => StreamError::Broken(error.to_string().into()),
-        })?;
+        let answer = exchange::begin(request, mode).await.map_err(|error| stream_error(&error))?;
         // Any other answer, such as a proxy's page, wouldn't continue after the id.
-        let other = || StreamError::Broken("the new answer is not the stream of a topic".into());
-        start_of(&answer).map(|_| answer.into_body()).ok_or_else(other)
+        if start_of(&answer).is_none() {
+            return Err(StreamError::Broken("the new answer is not the stream of a topic".into()));
+        }
+        Ok(answer.into_body())
     };
     Box::pin(async move { attempt.await.map_err(refusal) })
+}
+
+fn stream_error(error: &ClientError<Problem>) -> StreamError {
+    match error.last() {
+        ClientError::Problem(problem) | ClientError::Service(problem) => {
+            StreamError::Problem(problem.clone())
+        }
+        _ => StreamError::Broken(error.to_string().into()),
+    }
 }
 
 fn refusal(error: StreamError) -> Refusal {

@@ -22,6 +22,7 @@ use super::balance::{NodeId, Pick, PickRequest};
 use super::connections::Connection;
 use super::failure::{Failure, Repeat};
 use super::metrics::AttemptResult;
+use super::nodes::ExtraAttempt;
 use super::pacing::{Refusal, backoff};
 use super::spec::CallSpec;
 use super::timeouts::NO_LIMIT;
@@ -52,7 +53,7 @@ pub(super) struct Attempts<'a> {
     /// Completes when the node of the newest running attempt is lost.
     loss: Option<BoxFuture<'static, ()>>,
     /// A non-retryable error that is returned unless a running attempt does better.
-    held: Option<ClientError<Problem>>,
+    deferred_error: Option<ClientError<Problem>>,
     /// The pacing gap before this call's last retry.
     gap: Option<Duration>,
     /// The connection for further attempts.
@@ -74,7 +75,7 @@ impl<'a> Attempts<'a> {
             hedge_at: None,
             backup_at: None,
             loss: None,
-            held: None,
+            deferred_error: None,
             gap: None,
             connection: Connection::Pooled,
         };
@@ -92,61 +93,84 @@ impl<'a> Attempts<'a> {
         }
     }
 
+    /// Tracks an attempt that has started, and sets the timers for a hedge and a backup of it.
     fn add(&mut self, running: Running<'a>) {
         self.tried.push(running.pick.node());
         let has_attempts_left = self.has_attempts_left();
         // The first attempt is hedged even if retries are off.
         let may_hedge = self.running.is_empty() && (has_attempts_left || self.count() == 1);
-        let after = |delay| running.began + delay;
-        self.hedge_at = self.spec.hedge_delay().filter(|_| may_hedge).map(after);
-        self.backup_at = self.spec.attempt_timeout.filter(|_| has_attempts_left).map(after);
+        self.hedge_at = match self.spec.hedge_delay() {
+            Some(delay) if may_hedge => Some(running.began + delay),
+            _ => None,
+        };
+        self.backup_at = match self.spec.attempt_timeout {
+            Some(timeout) if has_attempts_left => Some(running.began + timeout),
+            _ => None,
+        };
         self.running.push(running);
         self.watch_for_loss();
     }
 
+    /// Watches the node of the newest attempt, if a backup could follow the loss of that node.
     fn watch_for_loss(&mut self) {
         let may_back_up = self.spec.repeat == Repeat::Overlapping
             && self.has_attempts_left()
-            && self.held.is_none();
-        let newest = self.running.last().filter(|_| may_back_up);
-        self.loss = newest.map(|running| self.spec.nodes.loss_of(&running.pick));
+            && self.deferred_error.is_none();
+        self.loss = match self.running.last() {
+            Some(newest) if may_back_up => Some(self.spec.nodes.loss_of(&newest.pick)),
+            _ => None,
+        };
     }
 
-    /// Waits until an attempt ends. Returns `None` if a timer is due first.
+    /// Returns the time of the next hedge or backup, or the deadline if that is earlier.
+    fn next_timer(&self) -> Instant {
+        let deadline = self.spec.deadline;
+        let hedge_at = self.hedge_at.unwrap_or(deadline);
+        let backup_at = self.backup_at.unwrap_or(deadline);
+        deadline.min(hedge_at).min(backup_at)
+    }
+
+    /// Waits until an attempt ends, and returns it with its index in `running`. Returns `None` if a
+    /// timer is due first.
     async fn next_end(&mut self) -> Option<(usize, Attempt)> {
-        let until =
-            self.hedge_at.into_iter().chain(self.backup_at).fold(self.spec.deadline, Ord::min);
-        let any = poll_fn(|context| {
+        let until = self.next_timer();
+        let next_event = poll_fn(|context| {
             for (index, running) in self.running.iter_mut().enumerate() {
                 if let Poll::Ready(attempt) = running.result.as_mut().poll(context) {
                     return Poll::Ready(Some((index, attempt)));
                 }
             }
-            // The attempt goes on, because its node may only have paused.
-            if self.loss.take_if(|loss| loss.as_mut().poll(context).is_ready()).is_some() {
+            // The loss of the node makes the backup due at once. The attempt goes on, because its
+            // node may only have paused.
+            if let Some(loss) = &mut self.loss
+                && loss.as_mut().poll(context).is_ready()
+            {
+                self.loss = None;
                 self.backup_at = Some(Instant::now());
                 return Poll::Ready(None);
             }
             Poll::Pending
         });
-        timeout_at(until, any).await.ok().flatten()
+        timeout_at(until, next_event).await.ok().flatten()
     }
 
+    /// Starts a hedge or a backup that is due. Returns the call's result if its deadline is over.
     fn on_timer(&mut self) -> Option<Finished> {
-        let spec = self.spec;
         let now = Instant::now();
-        if now >= spec.deadline {
-            let attempt_timeout = spec.nodes.limits.attempt_timeout;
-            let min_time =
-                attempt_timeout.unwrap_or(MIN_TIME_FOR_EJECTION).min(MIN_TIME_FOR_EJECTION);
-            self.running.drain(..).for_each(|running| spec.time_out(running, min_time));
-            return Some(Err(self.held.take().unwrap_or(ClientError::TimedOut { attempts: 1 })));
+        if now >= self.spec.deadline {
+            self.time_out_all();
+            let error = self.deferred_error.take().unwrap_or(ClientError::TimedOut { attempts: 1 });
+            return Some(Err(error));
         }
-        if self.hedge_at.take_if(|at| *at <= now).is_some() {
+        if self.hedge_at.is_some_and(|at| at <= now) {
+            self.hedge_at = None;
             self.hedge(now);
         }
         if self.backup_at.is_some_and(|at| at <= now) {
-            self.backup_at = spec
+            // Schedule another try, in case this one finds no node or no budget. A backup that does
+            // start replaces this timer.
+            self.backup_at = self
+                .spec
                 .attempt_timeout
                 .map(|time| now + time.clamp(MIN_BACKUP_RETRY_DELAY, MAX_BACKUP_RETRY_DELAY));
             self.back_up();
@@ -154,12 +178,27 @@ impl<'a> Attempts<'a> {
         None
     }
 
+    /// Cancels all running attempts at the call's deadline.
+    fn time_out_all(&mut self) {
+        let min_time = match self.spec.nodes.limits.attempt_timeout {
+            Some(configured) => configured.min(MIN_TIME_FOR_EJECTION),
+            None => MIN_TIME_FOR_EJECTION,
+        };
+        for running in self.running.drain(..) {
+            self.spec.time_out(running, min_time);
+        }
+    }
+
+    /// Handles the end of the attempt at `index`. Returns the call's result if the call is over.
     async fn on_end(&mut self, index: usize, attempt: Attempt) -> Option<Finished> {
         let Running { mut pick, .. } = self.running.remove(index);
-        if attempt.failure.is_none() && (self.running.is_empty() || self.decides(index, &attempt)) {
+        let ends_call = attempt.failure.is_none()
+            && (self.running.is_empty() || self.is_conclusive(index, &attempt));
+        if ends_call {
             self.cancel_others(index);
             return Some(self.spec.conclude(pick, attempt));
         }
+
         self.spec.settle(&mut pick, &attempt);
         let unrouted_calls = &self.spec.nodes.unrouted_calls;
         if attempt.failure == Some(Failure::NoRoute) {
@@ -168,8 +207,10 @@ impl<'a> Attempts<'a> {
         }
         let is_outdated = pick.is_outdated();
         drop(pick);
+
         let Some(failure) = attempt.failure else {
-            self.held = attempt.answer.err();
+            // The error isn't retryable. Wait for the running attempts, but start no further one.
+            self.deferred_error = attempt.answer.err();
             self.hedge_at = None;
             self.backup_at = None;
             self.loss = None;
@@ -179,17 +220,15 @@ impl<'a> Attempts<'a> {
             self.connection = Connection::New;
         }
         if let Some(oldest) = self.running.first() {
-            // Replace the failed attempt as soon as the remaining one is overdue.
-            let wait = failure.retry_after().unwrap_or_else(|| backoff(self.count()));
-            let earliest = Instant::now() + wait.min(NO_LIMIT);
-            let timeout = self.backup_at.and(self.spec.attempt_timeout);
-            self.backup_at = timeout.map(|timeout| earliest.max(oldest.began + timeout));
+            let oldest_began = oldest.began;
+            self.reschedule_backup(failure, oldest_began);
             self.watch_for_loss();
             return None;
         }
-        if let Some(held) = self.held.take() {
-            return Some(Err(held));
+        if let Some(error) = self.deferred_error.take() {
+            return Some(Err(error));
         }
+
         let Some(pick) = self.retry(failure, is_outdated).await else {
             if failure == Failure::NoRoute {
                 unrouted_calls.note_failure(self.spec.as_unrouted());
@@ -202,8 +241,19 @@ impl<'a> Attempts<'a> {
         None
     }
 
+    /// Moves a pending backup, so that it replaces a failed attempt as soon as the oldest remaining
+    /// one is overdue. It still waits for `Retry-After` or the backoff.
+    fn reschedule_backup(&mut self, failure: Failure, oldest_began: Instant) {
+        let wait = failure.retry_after().unwrap_or_else(|| backoff(self.count()));
+        let earliest = Instant::now() + wait.min(NO_LIMIT);
+        self.backup_at = match self.spec.attempt_timeout {
+            Some(timeout) if self.backup_at.is_some() => Some(earliest.max(oldest_began + timeout)),
+            _ => None,
+        };
+    }
+
     /// Returns whether a response ends the call although other attempts are running.
-    fn decides(&self, index: usize, attempt: &Attempt) -> bool {
+    fn is_conclusive(&self, index: usize, attempt: &Attempt) -> bool {
         let Err(error) = &attempt.answer else { return true };
         match error.answered() {
             None | Some(StatusCode::TOO_MANY_REQUESTS) => false,
@@ -217,8 +267,9 @@ impl<'a> Attempts<'a> {
     fn cancel_others(&mut self, winner: usize) {
         let timeout = self.spec.attempt_timeout.unwrap_or(NO_LIMIT);
         for (index, mut running) in self.running.drain(..).enumerate() {
-            running.pick.is_expected = index < winner;
-            if index < winner && running.began.elapsed() >= timeout {
+            let began_before_winner = index < winner;
+            running.pick.is_expected = began_before_winner;
+            if began_before_winner && running.began.elapsed() >= timeout {
                 self.spec.time_out(running, timeout);
             } else if let Some(metrics) = &self.spec.nodes.metrics {
                 metrics.attempt(AttemptResult::Cancelled);
@@ -229,7 +280,7 @@ impl<'a> Attempts<'a> {
     fn hedge(&mut self, now: Instant) {
         let nodes = &self.spec.nodes;
         let Some(pick) = nodes.try_pick(&self.pick_request()) else { return };
-        if self.is_untried(&pick) && nodes.take_from_budget(true) {
+        if self.is_untried(&pick) && nodes.take_from_budget(ExtraAttempt::Hedge) {
             if let Some(metrics) = &nodes.metrics {
                 metrics.hedges.inc();
             }
@@ -243,45 +294,49 @@ impl<'a> Attempts<'a> {
         let Some(pick) = nodes.try_pick(&request) else { return };
         // Only a configured timeout says that the method is usually faster on the same node.
         let may_help = self.is_untried(&pick) || nodes.limits.attempt_timeout.is_some();
+        // A backup needs no budget if the nodes of all running attempts were ejected or removed.
         let is_free = self.running.iter().all(|running| running.pick.is_outdated());
-        if may_help && (is_free || nodes.take_from_budget(false)) {
+        if may_help && (is_free || nodes.take_from_budget(ExtraAttempt::Retry)) {
             self.add_retry(pick);
         }
     }
 
     /// Waits out any delay and picks a node for a retry. Returns `None` if no retry is allowed.
+    ///
+    /// `is_outdated` is whether the failed attempt's node was ejected or removed while it ran.
     async fn retry(&mut self, failure: Failure, is_outdated: bool) -> Option<Pick> {
         let CallSpec { nodes, deadline, repeat, .. } = self.spec;
         let left = *deadline - Instant::now();
         if !repeat.allows(failure) || left.is_zero() {
             return None;
         }
-        if failure == Failure::NoRoute {
-            return self.node_with_route();
-        }
-        if failure.is_overload() {
-            return (failure != Failure::ShedFurtherOn).then(|| self.elsewhere())?;
+        match failure {
+            Failure::NoRoute => return self.node_with_route(),
+            Failure::Shed { .. } => return self.node_for_shed_call(),
+            Failure::ShedFurtherOn => return None,
+            _ => {}
         }
         if !self.has_attempts_left() {
             return None;
         }
-        // The first two cases move load instead of multiplying it.
-        let is_affordable = || failure.is_safe() || is_outdated || nodes.take_from_budget(false);
-        // A rate limit may be shared by all nodes.
+
+        // An untried node gets the retry without a delay. A rate limit is the exception, because
+        // all nodes may share it.
         if !matches!(failure, Failure::TooMany(_)) {
             let is_desperate = failure.retry_after().is_none();
             let pick = nodes.try_pick(&PickRequest { is_desperate, ..self.pick_request() })?;
             if self.is_untried(&pick) {
-                return is_affordable().then_some(pick);
+                return if self.pay_for_retry(failure, is_outdated) { Some(pick) } else { None };
             }
         }
+
         if let Some(retry_after) = failure.retry_after() {
             let is_last = self.count() + 1 == nodes.limits.retries.attempts;
             let refusal = Refusal { retry_after, gap: self.gap, is_last, deadline: *deadline };
             self.gap = Some(nodes.pacer.wait(refusal).await?);
         } else {
             let wait = backoff(self.count());
-            if wait >= left || !is_affordable() {
+            if wait >= left || !self.pay_for_retry(failure, is_outdated) {
                 return None;
             }
             sleep(wait).await;
@@ -289,26 +344,46 @@ impl<'a> Attempts<'a> {
         nodes.try_pick(&self.pick_request())
     }
 
-    /// Picks a node that isn't known to lack the route. A single canary may be behind many such nodes,
-    /// so the budget allows more attempts than usual.
+    /// Charges a retry to the budget, unless it is exempt. Returns `false` if the budget is spent.
+    fn pay_for_retry(&self, failure: Failure, is_outdated: bool) -> bool {
+        // Such a retry moves load instead of multiplying it.
+        if failure.is_safe() || is_outdated {
+            return true;
+        }
+        self.spec.nodes.take_from_budget(ExtraAttempt::Retry)
+    }
+
+    /// Picks a node that isn't known to lack the route. A single canary may be behind many such
+    /// nodes, so the budget allows more attempts than usual.
     fn node_with_route(&self) -> Option<Pick> {
         let nodes = &self.spec.nodes;
-        let pick = nodes.try_pick(&self.pick_request()).filter(|pick| !pick.lacks_route())?;
+        let pick = nodes.try_pick(&self.pick_request())?;
+        if pick.lacks_route() {
+            return None;
+        }
         let max_attempts = nodes.limits.retries.attempts as usize;
         if self.tried.len() < max_attempts {
             return Some(pick);
         }
-        (max_attempts > 1 && nodes.take_from_budget(false)).then_some(pick)
+        let has_retries = max_attempts > 1;
+        if has_retries && nodes.take_from_budget(ExtraAttempt::Retry) { Some(pick) } else { None }
     }
 
-    /// Picks another node for a call that was shed.
-    fn elsewhere(&self) -> Option<Pick> {
+    /// Picks an untried node for a call that was shed.
+    fn node_for_shed_call(&self) -> Option<Pick> {
         let nodes = &self.spec.nodes;
-        if self.count() > 1 {
+        let was_retried = self.count() > 1;
+        if was_retried {
             nodes.budget.note_overload(Instant::now());
         }
-        let pick = self.has_attempts_left().then(|| nodes.try_pick(&self.pick_request()))??;
-        (self.is_untried(&pick) && nodes.take_from_budget(false)).then_some(pick)
+        if !self.has_attempts_left() {
+            return None;
+        }
+        let pick = nodes.try_pick(&self.pick_request())?;
+        if self.is_untried(&pick) && nodes.take_from_budget(ExtraAttempt::Retry) {
+            return Some(pick);
+        }
+        None
     }
 
     fn add_retry(&mut self, pick: Pick) {

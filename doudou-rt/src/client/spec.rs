@@ -11,7 +11,8 @@ use super::exchange::ReadMode;
 use super::failure::Repeat;
 use super::metrics::{CallResult, InFlight};
 use super::missing_routes::UnroutedCall;
-use super::nodes::Nodes;
+use super::nodes::{Limits, Nodes};
+use super::options::Options;
 use super::request::{Prepared, Request};
 use super::retry::Attempts;
 use super::timeouts::{self, NO_LIMIT};
@@ -55,30 +56,31 @@ impl CallSpec {
         let options = request.options();
         let inherited = request.inherited_timeout();
         let mut request = request.prepare().map_err(ClientError::Request)?;
+
         let configured = options.timeout.or(limits.timeout);
-        let own = configured.unwrap_or(timeouts::DEFAULT_CALL_TIMEOUT);
-        let limit = own.min(inherited.unwrap_or(NO_LIMIT));
+        let call_timeout = configured.unwrap_or(timeouts::DEFAULT_CALL_TIMEOUT);
+        let limit = call_timeout.min(inherited.unwrap_or(NO_LIMIT));
+        // The total timeout of a custom HTTP client would also cut off a streamed body.
         request.overrides_timeout = matches!(nodes.channels.main, Channel::Custom(_))
             && (configured.is_some() || mode.is_streamed());
-        nodes.set_timeout_header(request.headers_mut(), limit).inspect_err(|_| {
+        if let Err(error) = nodes.set_timeout_header(request.headers_mut(), limit) {
+            // No time is left. The call never runs, so it is counted here.
             InFlight::begin(nodes.metrics.as_ref(), start).end(CallResult::TimedOut);
-        })?;
+            return Err(error);
+        }
+
         let repeat = options.repeat(&request.method, || {
             limits.hedge.is_some()
                 || limits.attempt_timeout.is_some()
                 || request.has_idempotency_key()
         });
-        let attempt_timeout = match limits.attempt_timeout {
-            _ if repeat != Repeat::Overlapping => None,
-            None if request.body_size() > LARGE_BODY => None,
-            None => Some(timeouts::attempt(limit, options.timeout.is_some())),
-            configured => configured,
+        let attempt_timeout = match repeat {
+            Repeat::Overlapping => attempt_timeout(limits, &options, &request, limit),
+            Repeat::Never | Repeat::InTurn => None,
         };
+        let idle_timeout =
+            options.idle_timeout.or(limits.idle_timeout).unwrap_or(timeouts::idle(call_timeout));
         Ok(Self {
-            idle_timeout: options
-                .idle_timeout
-                .or(limits.idle_timeout)
-                .unwrap_or(timeouts::idle(own)),
             nodes,
             request,
             mode,
@@ -88,6 +90,7 @@ impl CallSpec {
             deadline: start + limit,
             repeat,
             attempt_timeout,
+            idle_timeout,
         })
     }
 
@@ -96,7 +99,9 @@ impl CallSpec {
         let in_flight = InFlight::begin(self.nodes.metrics.as_ref(), self.start);
         self.nodes.budget.request(self.start);
         let answer = self.run().await;
-        if let (Some(latencies), true) = (&self.nodes.latencies, answer.is_ok()) {
+        if answer.is_ok()
+            && let Some(latencies) = &self.nodes.latencies
+        {
             latencies.add(self.start.elapsed());
         }
         in_flight.end(CallResult::of(&answer));
@@ -113,15 +118,24 @@ impl CallSpec {
                 self.attempt(pick, Instant::now(), Connection::Pooled)
             }
         };
-        let watch_delay = (self.repeat == Repeat::Overlapping).then_some(WATCH_DELAY);
-        let delay =
-            self.hedge_delay().into_iter().chain(self.attempt_timeout).chain(watch_delay).min();
-        let until = delay.map_or(self.deadline, |delay| self.deadline.min(first.began + delay));
+        let until = self.first_timer(first.began);
         let rest = match timeout_at(until, &mut first.result).await {
             Ok(attempt) if attempt.failure.is_none() => return self.conclude(first.pick, attempt),
             ended => Box::pin(Attempts::resume(self, first, ended.ok())),
         };
         rest.await
+    }
+
+    /// Returns the time at which [`Attempts`] takes over a first attempt that is still running.
+    fn first_timer(&self, began: Instant) -> Instant {
+        // Without overlap there is neither a hedge nor a backup.
+        if self.repeat != Repeat::Overlapping {
+            return self.deadline;
+        }
+        let hedge_delay = self.hedge_delay().unwrap_or(NO_LIMIT);
+        let attempt_timeout = self.attempt_timeout.unwrap_or(NO_LIMIT);
+        let delay = WATCH_DELAY.min(hedge_delay).min(attempt_timeout);
+        self.deadline.min(began + delay)
     }
 
     pub(super) fn pick_request(&self) -> PickRequest<'static> {
@@ -140,4 +154,21 @@ impl CallSpec {
             _ => &self.nodes.channels.main,
         }
     }
+}
+
+/// Returns the attempt timeout of a call whose attempts may overlap. `limit` is its total time.
+fn attempt_timeout(
+    limits: &Limits,
+    options: &Options,
+    request: &Prepared,
+    limit: Duration,
+) -> Option<Duration> {
+    if let Some(configured) = limits.attempt_timeout {
+        return Some(configured);
+    }
+    if request.body_size() > LARGE_BODY {
+        return None;
+    }
+    let has_own_timeout = options.timeout.is_some();
+    Some(timeouts::attempt(limit, has_own_timeout))
 }

@@ -17,5 +17,15 @@ pub(super) fn idle(call_timeout: Duration) -> Duration {
 /// Returns the default attempt timeout for a call that has `limit` in total. A call with its own
 /// long timeout is expected to be slow.
 pub(super) fn attempt(limit: Duration, has_own_timeout: bool) -> Duration {
-    (if has_own_timeout { limit } else { limit.min(DEFAULT_CALL_TIMEOUT) }) / 4
+    let total = if has_own_timeout { limit } else { limit.min(DEFAULT_CALL_TIMEOUT) };
+    total / 4
+}
+
+/// Returns the shorter of two timeouts. `None` means no limit.
+pub(super) fn shorter(first: Option<Duration>, second: Option<Duration>) -> Option<Duration> {
+    match (first, second) {
+        (Some(first), Some(second)) => Some(first.min(second)),
+        (Some(only), None) | (None, Some(only)) => Some(only),
+        (None, None) => None,
+    }
 }

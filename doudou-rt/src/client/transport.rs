@@ -47,7 +47,7 @@ impl Channel {
     ) -> impl Future<Output = reqwest::Result<reqwest::Response>> + use<> {
         type Boxed = BoxFuture<reqwest::Result<reqwest::Response>>;
         let http = match self {
-            Self::Default(own) => own.http(connection),
+            Self::Default(connections) => connections.http(connection),
             Self::Custom(http) => http,
             Self::Memory(service) => {
                 return Either::Right(Box::pin(call(service.clone(), request)) as Boxed);
@@ -70,8 +70,8 @@ impl Channel {
         connection: Connection,
         response: reqwest::Response,
     ) -> Result<reqwest::Response, ClientError<Problem>> {
-        let Self::Default(own) = self else { return Ok(response) };
-        redirect::follow(own.http(connection), request, base_url, mode, response).await
+        let Self::Default(connections) = self else { return Ok(response) };
+        redirect::follow(connections.http(connection), request, base_url, mode, response).await
     }
 }
 

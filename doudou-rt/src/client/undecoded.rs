@@ -20,9 +20,11 @@ pub(super) struct Undecoded {
 }
 
 impl Undecoded {
-    /// Returns an error that carries the response. The variant `Decode` can't get another field, and
-    /// only an I/O error of `serde_json` has room for a value. That has no category and position,
-    /// which released programs read, so a call must ask for it.
+    /// Returns an error that carries the response.
+    ///
+    /// The public variant `Decode` can't get another field, and only an I/O error of `serde_json`
+    /// has room for a value. Such an error loses the original category and position, which existing
+    /// programs read. A call must therefore opt in with `keep_response`.
     pub(super) fn into_error(self) -> serde_json::Error {
         serde_json::Error::io(io::Error::new(io::ErrorKind::InvalidData, Carrier(self)))
     }
@@ -44,27 +46,35 @@ impl fmt::Debug for Undecoded {
 #[error("{0}")]
 struct Carrier(#[source] Undecoded);
 
-/// Puts the pointer to the value that an error in `json` concerns before its message.
+/// Prefixes an error's message with the JSON pointer to the value in `json` that caused it.
 ///
-/// The error keeps its category, and its position, which `custom` reads from the end of the message.
+/// The error keeps its category. It also keeps its position, which `custom` parses from the end of
+/// the message.
 pub(super) fn locate(error: serde_json::Error, json: &[u8]) -> serde_json::Error {
     if !error.is_data() {
         return error;
     }
     let message = error.to_string();
-    let lines = json.split_inclusive(|byte| *byte == b'\n').take(error.line().saturating_sub(1));
-    let end = lines.map(<[u8]>::len).sum::<usize>() + error.column();
-    // serde_json reports an unwanted list or object before it, and all else after the value.
-    let is_ahead =
-        ["map", "sequence"].iter().any(|kind| message.contains(&format!("type: {kind},")));
-    let at = pointer::at_end(&json[..end.min(json.len())], is_ahead);
+    // serde_json's position is before an unexpected list or object, but after any other value.
+    let is_ahead = message.contains("type: map,") || message.contains("type: sequence,");
+    let at = pointer::at_end(&json[..byte_offset(&error, json)], is_ahead);
+
     // chrono's text for a date-time without an offset reads like a broken connection.
     let message =
         message.replace("premature end of input", "the date, time or offset is incomplete");
-    serde_json::Error::custom(match pointer::prefix(&at, &message) {
-        located if located.starts_with("at `") => format!("body {located}"),
-        message => message,
-    })
+    let located = pointer::prefix(&at, &message);
+    if located.starts_with("at `") {
+        serde_json::Error::custom(format!("body {located}"))
+    } else {
+        serde_json::Error::custom(located)
+    }
+}
+
+/// Converts the line and column of an error to an offset that is at most the length of `json`.
+fn byte_offset(error: &serde_json::Error, json: &[u8]) -> usize {
+    let lines = json.split_inclusive(|byte| *byte == b'\n');
+    let line_start: usize = lines.take(error.line().saturating_sub(1)).map(<[u8]>::len).sum();
+    (line_start + error.column()).min(json.len())
 }
 
 #[cfg(test)]

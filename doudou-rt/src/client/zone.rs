@@ -19,5 +19,5 @@ pub(super) fn of_process(uses_gossip: bool) -> Option<String> {
              prefer its own zone, or `off` to end this warning"
         );
     }
-    (is_preferred == Some(true)).then_some(zone)
+    if is_preferred == Some(true) { Some(zone) } else { None }
 }

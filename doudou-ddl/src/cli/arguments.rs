@@ -371,15 +371,21 @@ pub(crate) struct Sync {
 
 impl Sync {
     pub(crate) fn waits(&self) -> Waits {
-        let [run, table] = [self.wait, self.lock_wait_timeout]
-            .map(|seconds| Some(Duration::from_secs(seconds?.into())));
-        Waits { run, table }
+        let duration = |seconds: u32| Duration::from_secs(seconds.into());
+        Waits { run: self.wait.map(duration), table: self.lock_wait_timeout.map(duration) }
     }
 
     /// Returns the permissions that the flags grant.
     pub(crate) fn allowed(&self) -> Vec<Allow> {
-        let drop = self.allow_drop.as_ref().is_some_and(Vec::is_empty).then_some(Allow::Drop);
-        drop.into_iter().chain(self.allow_data_loss.then_some(Allow::DataLoss)).collect()
+        let mut allowed = Vec::new();
+        // With names, `--allow-drop` allows only those drops, which the release checks itself.
+        if self.allow_drop.as_ref().is_some_and(Vec::is_empty) {
+            allowed.push(Allow::Drop);
+        }
+        if self.allow_data_loss {
+            allowed.push(Allow::DataLoss);
+        }
+        allowed
     }
 }
 
@@ -436,14 +442,17 @@ impl Online {
     pub(crate) fn wrapper(&self) -> Result<Option<Wrapper>, Error> {
         let Some(command) = &self.alter_wrapper else { return Ok(None) };
         let invalid = |cause| Error::Options(format!("`--alter-wrapper`: {cause}"));
-        let words = shlex::split(&command.replace("\r\n", "\n").replace("\\\n", ""))
-            .ok_or_else(|| invalid("a quote isn't closed".to_owned()))?;
+        // As in a shell, a backslash at the end of a line continues the command.
+        let command = command.replace("\r\n", "\n").replace("\\\n", "");
+        let words =
+            shlex::split(&command).ok_or_else(|| invalid("a quote isn't closed".to_owned()))?;
         let mut wrapper = Wrapper::new(words).map_err(|error| invalid(error.to_string()))?;
         wrapper.min_size = self.alter_wrapper_min_size.unwrap_or(0);
         Ok(Some(wrapper))
     }
 }
 
+/// Parses a size in bytes. A unit of one letter, as in `2G`, is binary.
 fn size(text: &str) -> Result<u64, &'static str> {
     let size =
         doudou_text::parse_size(text).or_else(|| doudou_text::parse_size(&format!("{text}iB")));

@@ -14,9 +14,9 @@ use super::overview::Reader;
 use super::session::Session;
 use super::{output, pending};
 
-pub(crate) async fn run(session: &Session<'_>, side: &Compare) -> Result<Outcome, Failure> {
+pub(crate) async fn run(session: &Session<'_>, options: &Compare) -> Result<Outcome, Failure> {
     let report = async |compared: Compared<'_>| Box::pin(report(session, compared)).await;
-    compare(session, side, Purpose::Check, None, report).await
+    compare(session, options, Purpose::Check, None, report).await
 }
 
 async fn report(session: &Session<'_>, mut compared: Compared<'_>) -> Result<Outcome, Failure> {
@@ -24,24 +24,24 @@ async fn report(session: &Session<'_>, mut compared: Compared<'_>) -> Result<Out
     let external = ExternalDrift::find(&mut compared).await?;
     let is_sound = external.tables.is_empty() && !compared.pass.survey.has_faults();
     compared.external = external.lines(&compared);
-    let nothing = compared.nothing_to_do().filter(|_| is_sound);
-    if nothing.is_some() || session.common.quiet {
+
+    if is_sound && let Some(text) = compared.nothing_to_do() {
         compared.warn();
-    }
-    let (outcome, text) = match nothing {
-        Some(text) => (Outcome::Done, text),
-        None => {
-            let keys =
-                pending::section("SQL for the owner to review", external.tenant_keys(&compared));
-            let details = compared.text(Reader::Terminal) + &keys;
-            let summary = compared.summary() + &external.summary();
-            (Outcome::Drift, format!("{details}drift: {summary}\n"))
+        if !session.common.quiet {
+            output::print(&text)?;
         }
-    };
-    if !session.common.quiet {
-        output::print(&text)?;
+        return Ok(Outcome::Done);
     }
-    Ok(outcome)
+
+    if session.common.quiet {
+        compared.warn();
+    } else {
+        let keys = pending::section("SQL for the owner to review", external.tenant_keys(&compared));
+        let details = compared.text(Reader::Terminal) + &keys;
+        let summary = compared.summary() + &external.summary();
+        output::print(&format!("{details}drift: {summary}\n"))?;
+    }
+    Ok(Outcome::Drift)
 }
 
 /// The differences in the tables of another program, which an ordinary plan leaves out.
@@ -64,6 +64,7 @@ impl ExternalDrift {
         if pass.is_empty() && !pass.is_refused() {
             return Ok(Self::default());
         }
+
         let Pass { survey, mut plan, .. } = pass;
         for statement in &mut plan.statements {
             // The doc comments of these structs never reach the tables, and a copy is no difference.
@@ -73,19 +74,22 @@ impl ExternalDrift {
             });
         }
         let naming = survey.naming();
-        plan.statements.retain(|one| {
-            release.is_external(naming, &naming.parse(&one.table)) && !one.changes.is_empty()
+        plan.statements.retain(|statement| {
+            release.is_external(naming, &naming.parse(&statement.table))
+                && !statement.changes.is_empty()
         });
+
         let altered = plan.statements.iter().map(|statement| &statement.table);
-        let all = altered.chain(survey.differences().iter().map(|difference| &difference.table));
-        let tables = all
+        let differing = survey.differences().iter().map(|difference| &difference.table);
+        let tables = altered
+            .chain(differing)
             .map(|table| naming.parse(table))
             .filter(|table| release.is_external(naming, table))
             .collect();
         Ok(Self { tables, statements: plan.statements })
     }
 
-    /// Lists all differences, and then their cure.
+    /// Lists all differences, and then the advice on fixing them.
     fn lines(&self, Compared { release, pass, .. }: &Compared<'_>) -> Vec<String> {
         let mut lines = Vec::new();
         for Statement { table, changes, .. } in &self.statements {
@@ -95,7 +99,8 @@ impl ExternalDrift {
                 Sign::Change => format!("{table}: from the table to the struct: {change}"),
             }));
         }
-        // A refusal has its cure already.
+
+        // A refusal includes its own advice.
         let refused: BTreeSet<_> = pass
             .refusals()
             .filter_map(|finding| Some(pass.survey.naming().parse(finding.table.as_ref()?)))
@@ -112,7 +117,11 @@ impl ExternalDrift {
     /// Returns the SQL for the keys that `#[dd(tenant)]` implies, if a sync is refused. For any
     /// other difference, the struct should follow the table.
     fn tenant_keys(&self, Compared { release, pass, .. }: &Compared<'_>) -> Vec<String> {
-        let tables = release.tables().iter().filter(|_| pass.is_refused());
+        if !pass.is_refused() {
+            return Vec::new();
+        }
+
+        let tables = release.tables().iter();
         let tables = tables.filter(|table| table.columns.iter().any(|column| column.is_tenant));
         let naming = pass.survey.naming();
         let with_tenants: BTreeSet<_> = tables.map(|table| naming.of(table)).collect();

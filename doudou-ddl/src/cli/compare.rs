@@ -2,15 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use doudou_connect::settings::{ALLOW_UNSAFE_TOPOLOGY, BACKFILL_REPLICAS};
+use doudou_connect::{Replicas, Target};
+use doudou_ddl::Parsed;
 use doudou_ddl::parse::{has_edition, has_jobs, has_logins, has_topics};
 use doudou_schema::connection::Connection;
 use doudou_schema::naming::Naming;
 use doudou_schema::own_tables::Feature;
 use doudou_schema::own_tables::{self, Missing};
-use doudou_schema::plan::{Allow, Error};
+use doudou_schema::plan::{Allow, Error, Options, Wrapper};
 use doudou_schema::release::{
     Finding, Identity, Level, ON_STANDARD_ERROR, Pass, Release, Role, Verdict, Version, protection,
     records,
@@ -43,10 +47,10 @@ impl Compared<'_> {
     /// Formats the part of the plan that follows the overview.
     fn details(&self, reader: Reader) -> String {
         let Pass { plan, allow, survey, .. } = &self.pass;
-        let allowed = (reader != Reader::Refused).then_some(&allow[..]);
+        let allowed = if reader == Reader::Refused { None } else { Some(&allow[..]) };
         let plan = text::plan(plan, allowed, &|statement| self.cost(statement));
         let later = pending::text(survey, &self.forecast.statements);
-        format!("{}{plan}{later}{}", self.own_tables(), self.external_tables())
+        format!("{}{plan}{later}{}", self.announce_own_tables(), self.external_tables())
     }
 
     fn external_tables(&self) -> String {
@@ -58,24 +62,26 @@ impl Compared<'_> {
         self.pass.remarks().filter(|finding| !self.warnings.contains(&finding.to_string()))
     }
 
-    /// Prints them as warnings, in place of an overview.
+    /// Prints the [unprinted](Self::unprinted) findings as warnings, in place of an overview.
     pub(crate) fn warn(&self) {
         output::warn(self.unprinted().map(Finding::to_string));
     }
 
     /// Announces the tables that doudou creates for itself.
-    fn own_tables(&self) -> String {
-        let jobs = self.for_jobs.iter().map(|table| (&*table.name, table.feature.name()));
-        let all = jobs.chain(self.for_records.iter().map(|name| (*name, "records")));
-        all.map(|(name, feature)| {
-            output::tame(&format!("create the table {name} for {feature}\n\n"))
-        })
-        .collect()
+    fn announce_own_tables(&self) -> String {
+        let for_features = self.own_tables.iter().map(|table| (&*table.name, table.feature.name()));
+        let for_records = self.for_records.iter().map(|name| (*name, "records"));
+        let mut text = String::new();
+        for (name, feature) in for_features.chain(for_records) {
+            text += &output::tame(&format!("create the table {name} for {feature}\n\n"));
+        }
+        text
     }
 
     /// Formats the plan for the database's own client.
     fn script(&self) -> String {
-        let Self { connection, release, pass: pass @ Pass { plan, .. }, .. } = self;
+        let Self { connection, release, pass, .. } = self;
+        let plan = &pass.plan;
         let mut statements = connection.script(plan, &|statement, sql| {
             script::statement(statement, sql, connection.cost(statement))
         });
@@ -88,9 +94,9 @@ impl Compared<'_> {
             &self.forecast.statements,
             &statements,
         );
-        let jobs: String =
-            self.for_jobs.iter().map(|table| format!("\n{};\n", table.sql)).collect();
-        format!("-- {}\n{}{body}{jobs}", self.heading(), script::head(&self.summary(), plan))
+        let own_tables: String =
+            self.own_tables.iter().map(|table| format!("\n{};\n", table.sql)).collect();
+        format!("-- {}\n{}{body}{own_tables}", self.heading(), script::head(&self.summary(), plan))
     }
 
     /// Returns the reasons for which `sync` refuses the plan with these permissions.
@@ -106,9 +112,9 @@ impl Compared<'_> {
             );
         }
         let drops_or_renames = self.pass.drops_or_renames() || self.forecast.drops_or_renames();
-        refusals.extend(
-            (drops_or_renames && session.has_conflict()?).then(|| CONFLICT_REFUSAL.to_owned()),
-        );
+        if drops_or_renames && session.has_conflict()? {
+            refusals.push(CONFLICT_REFUSAL.to_owned());
+        }
         Ok(refusals)
     }
 
@@ -117,10 +123,13 @@ impl Compared<'_> {
         let mut refusals = self.refusals(session, Allow::ALL)?;
         let Pass { plan, survey, .. } = &self.pass;
         if refusals.is_empty() && survey.has_only_statements() && !plan.is_empty() {
-            let vetted = self.connection.vet(plan, self.release.tables()).await;
-            refusals.extend(vetted.err().map(|error| output::tame(&error.to_string())));
+            if let Err(error) = self.connection.vet(plan, self.release.tables()).await {
+                refusals.push(output::tame(&error.to_string()));
+            }
             output::warn(self.connection.take_warnings());
-            output::warn(script::losses(plan).filter(|_| refusals.is_empty()));
+            if refusals.is_empty() {
+                output::warn(script::losses(plan));
+            }
         }
         Ok(refusals)
     }
@@ -137,7 +146,7 @@ impl Compared<'_> {
         text::summary(
             self.pass.survey.naming(),
             &self.pass.plan,
-            self.for_jobs.len(),
+            self.own_tables.len(),
             &self.forecast.changes,
             &filled,
         )
@@ -145,16 +154,24 @@ impl Compared<'_> {
 
     /// Returns the report for a sync that has nothing to run, or `None` if it has.
     pub(crate) fn nothing_to_do(&self) -> Option<String> {
+        if !self.pass.is_empty() || !self.own_tables.is_empty() || self.pass.is_refused() {
+            return None;
+        }
+
         let kept = text::kept(&self.pass.plan.kept);
         let pending = pending::remaining(&self.pass.survey) + &self.external_tables();
-        let summary = match self.declared.declared.len() {
-            _ if !self.for_records.is_empty() => self.own_tables() + "no other table changes",
-            _ if !pending.is_empty() => "nothing to do now".to_owned(),
-            1 => "nothing to do: the table matches its struct".to_owned(),
-            tables => format!("nothing to do: {tables} tables match their structs"),
+        let tenants = pending::tenants(&self.pass.survey);
+        let tables = self.declared.declared.len();
+        let summary = if !self.for_records.is_empty() {
+            self.announce_own_tables() + "no other table changes"
+        } else if !pending.is_empty() {
+            "nothing to do now".to_owned()
+        } else if tables == 1 {
+            "nothing to do: the table matches its struct".to_owned()
+        } else {
+            format!("nothing to do: {tables} tables match their structs")
         };
-        (self.pass.is_empty() && self.for_jobs.is_empty() && !self.pass.is_refused())
-            .then(|| format!("{kept}{pending}{}{summary}\n", pending::tenants(&self.pass.survey)))
+        Some(format!("{kept}{pending}{tenants}{summary}\n"))
     }
 }
 
@@ -163,14 +180,32 @@ impl Compared<'_> {
 pub(crate) enum Purpose<'a> {
     /// A report of drift. It shows no stored values, because CI keeps its output.
     Check,
-    /// A script. It shows none either, because it may be committed.
+    /// A script. It shows no stored values, because it may be committed.
     Script,
-    /// A saved plan, or one for a pull request. It shows none for the same reason.
+    /// A saved plan, or one for a pull request. Like a script, it shows no stored values.
     Document,
     /// A plan for a person or a tool to read.
     Review,
     /// A plan to run, which may have been saved.
     Sync(&'a arguments::Sync, Option<&'a PlanFile>),
+}
+
+impl<'a> Purpose<'a> {
+    /// Returns the arguments of the sync, if the plan is to run.
+    fn sync(self) -> Option<&'a arguments::Sync> {
+        match self {
+            Self::Sync(sync, _) => Some(sync),
+            _ => None,
+        }
+    }
+
+    /// Returns the saved plan, if one is to run.
+    fn saved(self) -> Option<&'a Content> {
+        match self {
+            Self::Sync(_, Some(file)) => Some(&file.content),
+            _ => None,
+        }
+    }
 }
 
 /// Compares the database with the structs, and passes the result to `then`. With `online`, the
@@ -182,141 +217,244 @@ pub(crate) async fn compare(
     online: Option<&Online>,
     then: impl AsyncFnOnce(Compared<'_>) -> Result<Outcome, Failure>,
 ) -> Result<Outcome, Failure> {
-    let (sync, file) = match purpose {
-        Purpose::Sync(sync, file) => (Some(sync), file),
-        _ => (None, None),
-    };
-    let saved = file.map(|file| &file.content);
-    let waits = sync.map(arguments::Sync::waits).unwrap_or_default();
-    let allowed = &sync.map(arguments::Sync::allowed).unwrap_or_default();
-    if !matches!(purpose, Purpose::Check) {
-        selection::require_prefix(session, compare)?;
-    }
-    let external = selection::external(session, compare)?;
-    // The structs come first, so that invalid ones create no database file.
-    let declared = domain::declared(session)?;
-    let target = session.database()?;
-    if compare.time_zone.is_some() && !target.kind().computes_in_session_zone() {
-        return Err(Failure::new("`--time-zone` has no effect on this database: leave it out"));
-    }
-    let mut options = selection::options(session);
-
-    options.ignored_tables.extend(declared.views.iter().map(|view| view.name.clone()));
-    options.ignored_tables.extend(external.iter().cloned());
-    options.shares_database = !external.is_empty();
-    options.time_zone.clone_from(&compare.time_zone);
-    options.shows_values = matches!(purpose, Purpose::Review | Purpose::Sync(..));
-    options.ignore_order = compare.ignore_order;
-    options.reads_zero.clone_from(&declared.reads_zero);
-    options.prune = compare.prune;
-    options.skips_drop_counts = matches!(purpose, Purpose::Check);
-    let wrapper = online.map(Online::wrapper).transpose()?;
-    // An online tool and `--lock` let writers in, and with the flag no proof is needed.
-    options.proves_lossless = !matches!(wrapper, Some(Some(_)))
-        && sync.is_none_or(|sync| sync.lock.is_none() && !sync.allow_data_loss);
-    let folder = domain::folder(session.common.domain.as_deref())?;
-    let replicas = session.variables.setting(&BACKFILL_REPLICAS)?;
-    let work = async |connection: &mut Connection| {
-        connection.remember_tables();
-        let naming = connection.naming();
-        options.dropped_tables =
-            dropped_tables::resolve(connection, &compare.drop_table, &session.prefix, &external)
-                .await?;
-        let version =
-            Version::new("", COMMAND_VERSION, target.kind(), &declared.declared, Duration::ZERO);
-        let mut release =
-            Release::new(declared.declared.clone(), options.clone(), Role::Command, version);
-        release.has_edition = has_edition(&folder);
-        release.is_review = matches!(purpose, Purpose::Document | Purpose::Review);
-        release.numbered_enums.extend(declared.numbered_enums());
-        release.ignores_versions = compare.ignore_versions;
-        release.ignores_mentions = compare.ignore_mentions;
-        release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
-        release.begins_records = sync.is_some_and(|sync| sync.records);
-        release.external_tables = external;
-        release.unused_prefix.clone_from(&session.unused_prefix);
-        release.replicas = replicas;
-        if let Some(wrapper) = wrapper {
-            connection.measure_costs(wrapper)?;
-        }
-        release.keep_columns(connection, &compare.keep_column).await?;
-        let planned = match file.zip(sync) {
-            Some((file, sync)) => {
-                let identity = Identity::read(connection).await?;
-                let binding = if sync.any_database {
-                    Binding::None
-                } else if release.has_edition || protection::is_on(connection).await? {
-                    Binding::Server
-                } else {
-                    Binding::ServerOrAddress
-                };
-                match file.plan_for(&target.place(), &identity, binding) {
-                    Ok(plan) => Box::pin(release.follow(connection, &plan, allowed)).await,
-                    Err(reason) => return Ok(refused(&[output::tame(&reason)])),
-                }
-            }
-            None => release.plan(connection, allowed).await,
-        };
-        let mut warnings = connection.take_warnings();
-        let findings = planned.iter().flat_map(Pass::remarks);
-        let findings = findings.filter(|finding| ON_STANDARD_ERROR.contains(&finding.check));
-        warnings.extend(findings.map(Finding::to_string));
-        output::warn(warnings.clone());
-        if let Err(error @ Error::Outdated(_)) = &planned {
-            return Ok(refused(&[output::tame(&error.to_string())]));
-        }
-        let mut pass = planned.map_err(|error| failure(&error, &naming, &declared.places))?;
-        // A sync and a script give this advice with their refusal.
-        if release.is_review && pass.is_refused() {
-            output::warn(release.widening_advice(&pass.survey, target.kind()));
-        }
-        let forecast = release.forecast(connection, &pass).await?;
-        pass.plan.kept.retain(|kept| forecast.keeps(&naming, kept));
-        // An earlier run of a saved plan may have dropped them.
-        if saved.is_none() {
-            dropped_tables::require_drops(connection, &release, &options, &pass).await?;
-        }
-        let mut for_jobs = if has_jobs(&folder) {
-            own_tables::missing(Feature::Jobs, connection, &session.prefix).await?
-        } else {
-            Vec::new()
-        };
-        // The feature doesn't show whether the program has jobs, so their tables are no drift.
-        if matches!(purpose, Purpose::Check) {
-            output::warn(for_jobs.drain(..).map(|Missing { name, .. }| {
-                format!("the table {name} is missing; if the program has jobs, `sync` creates it")
-            }));
-        }
-        let database = target.to_string();
-        let others =
-            [(has_logins(&folder), Feature::Logins), (has_topics(&folder), Feature::Topics)];
-        for (_, feature) in others.into_iter().filter(|(is_on, _)| *is_on) {
-            for_jobs.extend(own_tables::missing(feature, connection, &session.prefix).await?);
-        }
-        for_jobs.retain(|table| saved.is_none_or(|saved| saved.own_tables.contains(&table.name)));
-        let is_protected = protection::is_on(connection).await?;
-        let for_records =
-            if release.begins_records { records::missing(connection).await? } else { Vec::new() };
-        then(Compared {
-            declared,
-            options: compare,
-            sync,
-            allows_unsafe_topology: session.variables.setting(&ALLOW_UNSAFE_TOPOLOGY)?,
-            zone: target.zone_parameters(),
-            for_records,
-            database,
-            connection,
-            external: pending::external(&pass.survey),
-            release,
-            pass,
-            forecast,
-            for_jobs,
-            is_protected,
-            warnings,
-        })
-        .await
+    let inputs = Inputs::read(session, compare, purpose, online)?;
+    let waits = purpose.sync().map(arguments::Sync::waits).unwrap_or_default();
+    let work = async |connection: &mut Connection| match Box::pin(compare_tables(
+        session, inputs, connection,
+    ))
+    .await?
+    {
+        Continue(compared) => then(compared).await,
+        Break(outcome) => Ok(outcome),
     };
     session.connected(waits, work).await
+}
+
+/// The inputs of a comparison, which are read and checked before it connects.
+struct Inputs<'a> {
+    compare: &'a Compare,
+    purpose: Purpose<'a>,
+    target: &'a Target,
+    /// The folder or file of the structs.
+    folder: PathBuf,
+    declared: Parsed,
+    /// The patterns of the tables that another program owns.
+    external: Vec<String>,
+    options: Options,
+    /// Whether the server is asked for the costs of the statements.
+    measures_costs: bool,
+    /// The command of `--alter-wrapper`.
+    wrapper: Option<Wrapper>,
+    replicas: Replicas,
+}
+
+impl<'a> Inputs<'a> {
+    fn read(
+        session: &'a Session<'_>,
+        compare: &'a Compare,
+        purpose: Purpose<'a>,
+        online: Option<&Online>,
+    ) -> Result<Self, Failure> {
+        if !matches!(purpose, Purpose::Check) {
+            selection::require_prefix(session, compare)?;
+        }
+        let external = selection::external(session, compare)?;
+        // The structs come first, so that invalid ones create no database file.
+        let declared = domain::declared(session)?;
+        let target = session.database()?;
+        if compare.time_zone.is_some() && !target.kind().computes_in_session_zone() {
+            return Err(Failure::new("`--time-zone` has no effect on this database: leave it out"));
+        }
+        let wrapper = match online {
+            Some(online) => online.wrapper()?,
+            None => None,
+        };
+
+        let mut options = selection::options(session);
+        options.ignored_tables.extend(declared.views.iter().map(|view| view.name.clone()));
+        options.ignored_tables.extend(external.iter().cloned());
+        options.shares_database = !external.is_empty();
+        options.time_zone.clone_from(&compare.time_zone);
+        options.shows_values = matches!(purpose, Purpose::Review | Purpose::Sync(..));
+        options.ignore_order = compare.ignore_order;
+        options.reads_zero.clone_from(&declared.reads_zero);
+        options.prune = compare.prune;
+        options.skips_drop_counts = matches!(purpose, Purpose::Check);
+        // Proving that a conversion loses no value needs to keep writers out, but an online tool
+        // and `--lock` let them in. With `--allow-data-loss`, no proof is needed.
+        options.proves_lossless = wrapper.is_none()
+            && purpose.sync().is_none_or(|sync| sync.lock.is_none() && !sync.allow_data_loss);
+
+        let folder = domain::folder(session.common.domain.as_deref())?;
+        let replicas = session.variables.setting(&BACKFILL_REPLICAS)?;
+        Ok(Self {
+            compare,
+            purpose,
+            target,
+            folder,
+            declared,
+            external,
+            options,
+            measures_costs: online.is_some(),
+            wrapper,
+            replicas,
+        })
+    }
+
+    /// Returns the release that plans and runs the changes.
+    fn release(&self, session: &Session<'_>) -> Release {
+        let tables = &self.declared.declared;
+        let sync = self.purpose.sync();
+        let version = Version::new("", COMMAND_VERSION, self.target.kind(), tables, Duration::ZERO);
+
+        let mut release =
+            Release::new(tables.clone(), self.options.clone(), Role::Command, version);
+        release.has_edition = has_edition(&self.folder);
+        release.is_review = matches!(self.purpose, Purpose::Document | Purpose::Review);
+        release.numbered_enums.extend(self.declared.numbered_enums());
+        release.ignores_versions = self.compare.ignore_versions;
+        release.ignores_mentions = self.compare.ignore_mentions;
+        release.allowed_drops = sync.and_then(|sync| sync.allow_drop.clone()).unwrap_or_default();
+        release.begins_records = sync.is_some_and(|sync| sync.records);
+        release.external_tables.clone_from(&self.external);
+        release.unused_prefix.clone_from(&session.unused_prefix);
+        release.replicas.clone_from(&self.replicas);
+        release
+    }
+}
+
+/// Plans the changes that make the database match the structs. Prints a refusal and breaks if a
+/// saved plan is outdated, or was saved for another database.
+async fn compare_tables<'a>(
+    session: &Session<'_>,
+    mut inputs: Inputs<'a>,
+    connection: &'a mut Connection,
+) -> Result<ControlFlow<Outcome, Compared<'a>>, Failure> {
+    let Inputs { compare, purpose, target, .. } = inputs;
+    connection.remember_tables();
+    let naming = connection.naming();
+    inputs.options.dropped_tables =
+        dropped_tables::resolve(connection, &compare.drop_table, &session.prefix, &inputs.external)
+            .await?;
+    let mut release = inputs.release(session);
+    if inputs.measures_costs {
+        connection.measure_costs(inputs.wrapper)?;
+    }
+    release.keep_columns(connection, &compare.keep_column).await?;
+
+    let allowed = purpose.sync().map(arguments::Sync::allowed).unwrap_or_default();
+    let planned = if let Purpose::Sync(sync, Some(file)) = purpose {
+        let identity = Identity::read(connection).await?;
+        let binding = required_binding(connection, &release, sync).await?;
+        match file.plan_for(&target.place(), &identity, binding) {
+            Ok(plan) => Box::pin(release.follow(connection, &plan, &allowed)).await,
+            Err(reason) => return Ok(Break(refused(&[output::tame(&reason)]))),
+        }
+    } else {
+        release.plan(connection, &allowed).await
+    };
+    let warnings = planning_warnings(connection, planned.as_ref().ok());
+    output::warn(warnings.clone());
+    let mut pass = match planned {
+        Ok(pass) => pass,
+        Err(error @ Error::Outdated(_)) => {
+            return Ok(Break(refused(&[output::tame(&error.to_string())])));
+        }
+        Err(error) => return Err(failure(&error, &naming, &inputs.declared.places)),
+    };
+    // A sync and a script give this advice with their refusal.
+    if release.is_review && pass.is_refused() {
+        output::warn(release.widening_advice(&pass.survey, target.kind()));
+    }
+
+    let forecast = release.forecast(connection, &pass).await?;
+    pass.plan.kept.retain(|kept| forecast.keeps(&naming, kept));
+    // An earlier run of a saved plan may have dropped the tables of `--drop-table` already.
+    if purpose.saved().is_none() {
+        dropped_tables::require_drops(connection, &release, &inputs.options, &pass).await?;
+    }
+
+    let own_tables = missing_own_tables(session, purpose, &inputs.folder, connection).await?;
+    let is_protected = protection::is_on(connection).await?;
+    let for_records =
+        if release.begins_records { records::missing(connection).await? } else { Vec::new() };
+    Ok(Continue(Compared {
+        declared: inputs.declared,
+        options: compare,
+        sync: purpose.sync(),
+        allows_unsafe_topology: session.variables.setting(&ALLOW_UNSAFE_TOPOLOGY)?,
+        zone: target.zone_parameters(),
+        for_records,
+        database: target.to_string(),
+        connection,
+        external: pending::external(&pass.survey),
+        release,
+        pass,
+        forecast,
+        own_tables,
+        is_protected,
+        warnings,
+    }))
+}
+
+/// Returns how closely the database must match the one that a plan was saved for.
+async fn required_binding(
+    connection: &mut Connection,
+    release: &Release,
+    sync: &arguments::Sync,
+) -> Result<Binding, Failure> {
+    if sync.any_database {
+        Ok(Binding::None)
+    } else if release.has_edition || protection::is_on(connection).await? {
+        Ok(Binding::Server)
+    } else {
+        Ok(Binding::ServerOrAddress)
+    }
+}
+
+/// Takes the connection's warnings, and adds the findings that belong on standard error. `pass` is
+/// `None` if planning has failed.
+fn planning_warnings(connection: &mut Connection, pass: Option<&Pass>) -> Vec<String> {
+    let mut warnings = connection.take_warnings();
+    if let Some(pass) = pass {
+        let findings = pass.remarks().filter(|finding| ON_STANDARD_ERROR.contains(&finding.check));
+        warnings.extend(findings.map(Finding::to_string));
+    }
+    warnings
+}
+
+/// Returns the tables to create for the package's jobs, logins and topics. A saved plan creates
+/// only those that it lists.
+async fn missing_own_tables(
+    session: &Session<'_>,
+    purpose: Purpose<'_>,
+    folder: &Path,
+    connection: &mut Connection,
+) -> Result<Vec<Missing>, Failure> {
+    let prefix = &session.prefix;
+    let mut tables = Vec::new();
+    if has_jobs(folder) {
+        let missing = own_tables::missing(Feature::Jobs, connection, prefix).await?;
+        if matches!(purpose, Purpose::Check) {
+            // The feature doesn't show whether the program has jobs, so their tables are no drift.
+            output::warn(missing.iter().map(|Missing { name, .. }| {
+                format!("the table {name} is missing; if the program has jobs, `sync` creates it")
+            }));
+        } else {
+            tables.extend(missing);
+        }
+    }
+    if has_logins(folder) {
+        tables.extend(own_tables::missing(Feature::Logins, connection, prefix).await?);
+    }
+    if has_topics(folder) {
+        tables.extend(own_tables::missing(Feature::Topics, connection, prefix).await?);
+    }
+
+    if let Some(saved) = purpose.saved() {
+        tables.retain(|table| saved.own_tables.contains(&table.name));
+    }
+    Ok(tables)
 }
 
 /// Formats a planning error with the source locations of the structs.
@@ -325,7 +463,7 @@ pub(crate) fn failure(
     naming: &Naming,
     places: &BTreeMap<String, String>,
 ) -> Failure {
-    let (what, tables): (&str, Vec<(&str, &str)>) = match error {
+    let (heading, problems): (&str, Vec<(&str, &str)>) = match error {
         Error::Unreadable(kept) => (
             "structs map to unsupported or unreadable tables",
             kept.iter().map(|kept| (&*kept.table, &*kept.reason)).collect(),
@@ -347,14 +485,15 @@ pub(crate) fn failure(
     };
     let places: BTreeMap<_, _> =
         places.iter().map(|(table, place)| (naming.parse(table), place)).collect();
-    let lines = tables.into_iter().map(|(table, message)| {
+    let lines = problems.into_iter().map(|(table, message)| {
         let place =
             places.get(&naming.parse(table)).map(|place| format!("{place}: ")).unwrap_or_default();
         format!("\n  {place}`{table}`: {message}")
     });
-    Failure::new(format!("{what}:{}", lines.collect::<String>()))
+    Failure::new(format!("{heading}:{}", lines.collect::<String>()))
 }
 
+/// Runs the `plan` command.
 pub(crate) async fn show(
     session: &Session<'_>,
     arguments: &arguments::Plan,
@@ -380,37 +519,18 @@ async fn write_plan(
     arguments: &arguments::Plan,
     mut compared: Compared<'_>,
 ) -> Result<Outcome, Failure> {
-    let unwritable = |error| Failure::new(format!("the plan can't be serialised as JSON: {error}"));
     // A file or a pipe hides the overview from the person who runs the command.
     if arguments.out.is_some() || arguments.format != PlanFormat::Text || session.common.quiet {
         let warnings = compared.unprinted().filter(|finding| finding.level == Level::Warning);
         output::warn(warnings.map(Finding::to_string));
     }
+
     let mut refusals = Vec::new();
     let shown = match arguments.format {
-        PlanFormat::Text => {
-            let reader = if arguments.out.is_some() { Reader::File } else { Reader::Terminal };
-            let mut text = format!("{}{}\n", compared.text(reader), compared.summary());
-            if let Some(file) = &arguments.out {
-                output::warn(compared.refusals(session, Allow::ALL)?);
-                let Compared { connection, release, pass, forecast, for_jobs, .. } = &mut compared;
-                let content = Content {
-                    database: session.database()?.place(),
-                    identity: Identity::read(connection).await?,
-                    prefix: session.prefix.clone(),
-                    zone: Some(session.database()?.zone_parameters()),
-                    options: arguments.compare.clone(),
-                    shows_options: true,
-                    own_tables: for_jobs.iter().map(|table| table.name.clone()).collect(),
-                    plan: release.save(connection, pass, forecast).await?,
-                };
-                text = content
-                    .write(&anstream::adapter::strip_str(&text).to_string())
-                    .map_err(unwritable)?;
-                plan_file::forget_progress(file);
-            }
-            text
-        }
+        PlanFormat::Text => match &arguments.out {
+            Some(file) => saved_plan(session, &mut compared, file).await?,
+            None => format!("{}{}\n", compared.text(Reader::Terminal), compared.summary()),
+        },
         PlanFormat::Sql => {
             refusals = compared.script_refusals(session).await?;
             if arguments.out.is_some() && !compared.pass.survey.has_only_statements() {
@@ -433,12 +553,13 @@ async fn write_plan(
         }
         PlanFormat::Json => {
             let Compared { connection, database, pass, forecast, .. } = &compared;
-            let costs =
-                pass.plan.statements.iter().filter_map(|one| connection.cost(one)).collect();
+            let statements = pass.plan.statements.iter();
+            let costs = statements.filter_map(|statement| connection.cost(statement)).collect();
             document::plan(pass, &forecast.statements, costs, database, connection.server())
-                .map_err(unwritable)?
+                .map_err(|error| json_failure(&error))?
         }
     };
+
     match (&arguments.out, arguments.format) {
         (None, PlanFormat::Text) => output::print(&shown)?,
         (None, _) => output::print_raw(&shown)?,
@@ -450,4 +571,37 @@ async fn write_plan(
         }
     }
     Ok(if refusals.is_empty() { Outcome::Done } else { refused(&refusals) })
+}
+
+/// Returns the content of a `file` that `sync --plan` can apply, and forgets the unfinished run of
+/// the plan that the file held before.
+async fn saved_plan(
+    session: &Session<'_>,
+    compared: &mut Compared<'_>,
+    file: &Path,
+) -> Result<String, Failure> {
+    let text = format!("{}{}\n", compared.text(Reader::File), compared.summary());
+    let text = anstream::adapter::strip_str(&text).to_string();
+    output::warn(compared.refusals(session, Allow::ALL)?);
+
+    let content = Content {
+        database: session.database()?.place(),
+        identity: Identity::read(compared.connection).await?,
+        prefix: session.prefix.clone(),
+        zone: Some(session.database()?.zone_parameters()),
+        options: compared.options.clone(),
+        shows_options: true,
+        own_tables: compared.own_tables.iter().map(|table| table.name.clone()).collect(),
+        plan: compared
+            .release
+            .save(compared.connection, &compared.pass, &compared.forecast)
+            .await?,
+    };
+    let whole = content.write(&text).map_err(|error| json_failure(&error))?;
+    plan_file::forget_progress(file);
+    Ok(whole)
+}
+
+fn json_failure(error: &serde_json::Error) -> Failure {
+    Failure::new(format!("the plan can't be serialised as JSON: {error}"))
 }

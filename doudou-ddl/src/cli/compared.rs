@@ -25,13 +25,13 @@ pub(crate) struct Compared<'a> {
     pub(crate) pass: Pass,
     /// The statements that follow those of the pass.
     pub(crate) forecast: Forecast,
-    /// The tables that the package's jobs lack.
-    pub(crate) for_jobs: Vec<Missing>,
+    /// The tables that doudou creates for the package's jobs, logins and topics.
+    pub(crate) own_tables: Vec<Missing>,
     /// The tables that `--records` creates.
     pub(crate) for_records: Vec<&'static str>,
     /// Whether the database accepts only saved plans.
     pub(crate) is_protected: bool,
-    /// The differences in the tables of another program, and their cure.
+    /// The differences in the tables of another program, and the advice on fixing them.
     pub(crate) external: Vec<String>,
     /// The warnings that have been printed.
     pub(crate) warnings: Vec<String>,
@@ -40,9 +40,11 @@ pub(crate) struct Compared<'a> {
 impl Compared<'_> {
     /// Returns the cost of a statement as it would run.
     pub(crate) fn cost(&self, statement: &Statement) -> Option<Cost> {
-        let (algorithm, lock) =
-            self.sync.map(|sync| (sync.algorithm, sync.lock)).unwrap_or_default();
-        let apply = ApplyOptions { algorithm, lock, ..ApplyOptions::default() };
+        let apply = ApplyOptions {
+            algorithm: self.sync.and_then(|sync| sync.algorithm),
+            lock: self.sync.and_then(|sync| sync.lock),
+            ..ApplyOptions::default()
+        };
         self.connection.cost_with(statement, &apply)
     }
 }

@@ -33,7 +33,7 @@ struct Document<'a, T> {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pending: Vec<Pending<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    findings: Vec<Found<'a>>,
+    findings: Vec<FindingEntry<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     tenants: Option<String>,
     /// The dropped constraints, for which the released risks have no level.
@@ -45,7 +45,7 @@ struct Document<'a, T> {
 
 /// The result of a check.
 #[derive(Serialize)]
-struct Found<'a> {
+struct FindingEntry<'a> {
     check: &'static str,
     level: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -53,20 +53,22 @@ struct Found<'a> {
     message: String,
 }
 
-impl<'a> Found<'a> {
-    fn of(finding @ Finding { check, level, table, .. }: &'a Finding) -> Self {
+impl<'a> FindingEntry<'a> {
+    fn of(finding: &'a Finding) -> Self {
+        let Finding { check, level, table, .. } = finding;
         Self { check, level: level.name(), table: table.as_deref(), message: finding.to_string() }
     }
 }
 
 /// Serialises the plan for `database`.
 pub(crate) fn plan(
-    pass @ Pass { plan, survey, .. }: &Pass,
+    pass: &Pass,
     later_statements: &[String],
     costs: Vec<Cost>,
     database: &str,
     server: Option<Server>,
 ) -> serde_json::Result<String> {
+    let Pass { plan, survey, .. } = pass;
     write(&Document {
         version: VERSION,
         database: Some(database),
@@ -76,7 +78,7 @@ pub(crate) fn plan(
         work: survey.work(),
         later_statements,
         pending: pending::list(pass),
-        findings: pass.findings.iter().map(Found::of).collect(),
+        findings: pass.findings.iter().map(FindingEntry::of).collect(),
         tenants: survey.second_tenant(),
         risks: super::text::constraint_risks(plan),
         inexpressible: &[],

@@ -32,9 +32,9 @@ pub(crate) fn read(folder: &Path, session: &Session<'_>) -> Result<Parsed, Failu
         declare(folder, &session.prefix, kind).map_err(|error| Failure::new(error.to_string()))?;
     let diagnostics = &parsed.diagnostics;
     let warnings = diagnostics.warnings_by_cause();
-    let errors = diagnostics.iter().filter(|found| found.severity == Severity::Error);
-    for found in warnings.iter().chain(errors) {
-        output::tell(&format!("{}\n", output::tame(&diagnostics.render(found))));
+    let errors = diagnostics.iter().filter(|diagnostic| diagnostic.severity == Severity::Error);
+    for diagnostic in warnings.iter().chain(errors) {
+        output::tell(&format!("{}\n", output::tame(&diagnostics.render(diagnostic))));
     }
     if diagnostics.has_errors() {
         return Err(Failure::new("the structs have errors; nothing was changed"));
@@ -53,14 +53,22 @@ pub(crate) fn tables_if_valid(session: &Session<'_>, prefix: &str) -> Option<Vec
 
 /// Returns the given domain, or else the default one if it exists.
 pub(crate) fn folder(named: Option<&Path>) -> Result<PathBuf, Failure> {
-    find(named).or(named.map(Path::to_owned)).ok_or_else(|| {
-        let place =
-            declarations().map_or("here".into(), |folder| format!("in {}", folder.display()));
-        Failure::new(format!(
-            "there is neither src/domain nor domain {place}, as a folder or a .rs file: name the \
-             structs with --domain, or generate structs with `sync --reverse`",
-        ))
-    })
+    if let Some(path) = given_or_default(named) {
+        return Ok(path);
+    }
+    let place = match declarations() {
+        Some(folder) => format!("in {}", folder.display()),
+        None => "here".to_owned(),
+    };
+    Err(Failure::new(format!(
+        "there is neither src/domain nor domain {place}, as a folder or a .rs file: name the \
+         structs with --domain, or generate structs with `sync --reverse`",
+    )))
+}
+
+/// Like [`find`], but returns a given path even if it doesn't exist.
+fn given_or_default(named: Option<&Path>) -> Option<PathBuf> {
+    find(named).or(named.map(Path::to_owned))
 }
 
 /// Fails if the package in the working directory has an invalid key `declarations`, or if it is the
@@ -109,11 +117,11 @@ fn find(named: Option<&Path>) -> Option<PathBuf> {
 
 /// Returns the folder or file to write structs to. It may not exist yet.
 pub(crate) fn target(named: Option<&Path>) -> PathBuf {
-    let fresh = || {
-        let package = declarations().unwrap_or_default();
-        package.join(if package.join("src").is_dir() { "src/domain" } else { "domain" })
-    };
-    find(named).or(named.map(Path::to_owned)).unwrap_or_else(fresh)
+    if let Some(path) = given_or_default(named) {
+        return path;
+    }
+    let package = declarations().unwrap_or_default();
+    package.join(if package.join("src").is_dir() { "src/domain" } else { "domain" })
 }
 
 /// Returns the default column types of the package that holds `folder`.

@@ -42,11 +42,13 @@ pub(crate) async fn require_drops(
         if naming.find(release.tables(), &key).is_some() {
             return Err(failure(name, "a struct declares it; remove the struct first"));
         }
-        let mut drops = pass.plan.statements.iter().filter(|one| one.effect() == Effect::Drop);
-        let is_dropped = drops.any(|drop| naming.parse(&drop.table) == key);
+        let is_dropped = pass.plan.statements.iter().any(|statement| {
+            statement.effect() == Effect::Drop && naming.parse(&statement.table) == key
+        });
         // A refusal leaves no statements, and the plan shows what a postponed drop waits for.
         let mut differences = pass.survey.differences_in(&key);
-        let is_pending = differences.any(|one| one.verdict != Verdict::Now || pass.has_refusals());
+        let is_pending =
+            differences.any(|difference| difference.verdict != Verdict::Now || pass.has_refusals());
         if !is_dropped && !is_pending {
             return Err(failure(name, &obstacle(connection, release, options, pass, name).await?));
         }
@@ -68,8 +70,8 @@ async fn obstacle(
         return Ok(kept.reason.clone());
     }
     let mut structs = release.tables().iter();
-    if let Some(own) = structs.find(|own| naming.former(own).any(|former| former == key)) {
-        return Ok(format!("the `rename_from` of `{}` names it", own.full_name()));
+    if let Some(table) = structs.find(|table| naming.former(table).any(|former| former == key)) {
+        return Ok(format!("the `rename_from` of `{}` names it", table.full_name()));
     }
 
     if let Some(table) = pass.survey.table_behind(&key) {

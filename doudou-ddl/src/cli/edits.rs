@@ -7,8 +7,8 @@ use doudou_ddl::emit::FileEdit;
 
 use super::output::{BOLD, DIM, GREEN, RED, YELLOW, tame};
 
-/// Lists the changes to each file. With `lines`, includes a line diff.
-pub(crate) fn edits(edits: &[FileEdit], lines: bool) -> String {
+/// Lists the changes to each file. With `shows_diff`, includes a line diff.
+pub(crate) fn edits(edits: &[FileEdit], shows_diff: bool) -> String {
     let mut text = String::new();
     for edit in edits {
         let (sign, style) = match &edit.before {
@@ -26,7 +26,7 @@ pub(crate) fn edits(edits: &[FileEdit], lines: bool) -> String {
             };
             let _ = writeln!(text, "    {style}{}{style:#}", tame(change));
         }
-        if lines {
+        if shows_diff {
             push_lines(&mut text, edit.before.as_deref().unwrap_or_default(), &edit.after);
         }
         text.push('\n');
@@ -40,31 +40,43 @@ fn short(path: &Path) -> PathBuf {
     path.strip_prefix(here).unwrap_or(path).to_owned()
 }
 
+/// Appends a line diff, with the unchanged lines near each change as context.
 fn push_lines(text: &mut String, before: &str, after: &str) {
-    const AROUND: usize = 2;
-    let lines = compare(&before.lines().collect::<Vec<_>>(), &after.lines().collect::<Vec<_>>());
-    let changed = |at: usize| lines.get(at).is_some_and(|(sign, _)| *sign != ' ');
-    let mut left_out = false;
-    for (at, (sign, line)) in lines.iter().enumerate() {
-        if !(at.saturating_sub(AROUND)..=at + AROUND).any(changed) {
-            left_out = true;
+    const CONTEXT_LINES: usize = 2;
+    let lines = diff(&before.lines().collect::<Vec<_>>(), &after.lines().collect::<Vec<_>>());
+    let is_changed = |at: usize| lines.get(at).is_some_and(|(edit, _)| *edit != LineEdit::Keep);
+    let mut has_skipped = false;
+    for (at, (edit, line)) in lines.iter().enumerate() {
+        let is_near_change =
+            (at.saturating_sub(CONTEXT_LINES)..=at + CONTEXT_LINES).any(is_changed);
+        if !is_near_change {
+            has_skipped = true;
             continue;
         }
-        if std::mem::take(&mut left_out) {
+        if has_skipped {
             let _ = writeln!(text, "      {DIM}…{DIM:#}");
+            has_skipped = false;
         }
-        let style = match sign {
-            '+' => GREEN,
-            '-' => RED,
-            _ => DIM,
+        let (sign, style) = match edit {
+            LineEdit::Add => ('+', GREEN),
+            LineEdit::Remove => ('-', RED),
+            LineEdit::Keep => (' ', DIM),
         };
         let _ = writeln!(text, "      {style}{sign} {}{style:#}", tame(line));
     }
 }
 
-/// Computes a line diff from the longest common subsequence. Marks each line with `-`, `+` or a
-/// space.
-fn compare<'a>(before: &[&'a str], after: &[&'a str]) -> Vec<(char, &'a str)> {
+/// The role of a line in a diff.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LineEdit {
+    Keep,
+    Remove,
+    Add,
+}
+
+/// Computes a line diff from the longest common subsequence.
+fn diff<'a>(before: &[&'a str], after: &[&'a str]) -> Vec<(LineEdit, &'a str)> {
+    // The common start and end are cut off first, because the rest takes quadratic time and memory.
     let same = |(one, other): &(&&str, &&str)| one == other;
     let head = before.iter().zip(after).take_while(same).count();
     let (start, old) = before.split_at(head);
@@ -73,48 +85,43 @@ fn compare<'a>(before: &[&'a str], after: &[&'a str]) -> Vec<(char, &'a str)> {
     let (old, end) = old.split_at(old.len() - tail);
     let new = new.get(..new.len() - tail).unwrap_or_default();
 
-    // `lengths[i][j]` is the length of that subsequence for `old[i..]` and `new[j..]`.
-    let mut lengths = vec![vec![0_usize; new.len() + 1]; old.len() + 1];
-    let length = |lengths: &[Vec<usize>], i: usize, j: usize| {
-        lengths.get(i).and_then(|row| row.get(j)).copied().unwrap_or(0)
-    };
-    for (i, one) in old.iter().enumerate().rev() {
-        for (j, other) in new.iter().enumerate().rev() {
-            let best = if one == other {
-                length(&lengths, i + 1, j + 1) + 1
-            } else {
-                length(&lengths, i + 1, j).max(length(&lengths, i, j + 1))
-            };
-            if let Some(cell) = lengths.get_mut(i).and_then(|row| row.get_mut(j)) {
-                *cell = best;
-            }
-        }
-    }
-    let mut lines: Vec<_> = start.iter().map(|line| (' ', *line)).collect();
+    let lengths = subsequence_lengths(old, new);
+    let mut lines: Vec<_> = start.iter().map(|line| (LineEdit::Keep, *line)).collect();
     let mut i = 0;
     let mut j = 0;
-    loop {
-        match (old.get(i), new.get(j)) {
-            (Some(one), Some(other)) if one == other => {
-                lines.push((' ', *one));
-                i += 1;
-                j += 1;
-            }
-            (Some(one), other)
-                if other.is_none() || length(&lengths, i + 1, j) >= length(&lengths, i, j + 1) =>
-            {
-                lines.push(('-', *one));
-                i += 1;
-            }
-            (_, Some(other)) => {
-                lines.push(('+', *other));
-                j += 1;
-            }
-            (_, None) => break,
+    while i < old.len() && j < new.len() {
+        if old[i] == new[j] {
+            lines.push((LineEdit::Keep, old[i]));
+            i += 1;
+            j += 1;
+        } else if lengths[i + 1][j] >= lengths[i][j + 1] {
+            lines.push((LineEdit::Remove, old[i]));
+            i += 1;
+        } else {
+            lines.push((LineEdit::Add, new[j]));
+            j += 1;
         }
     }
-    lines.extend(end.iter().map(|line| (' ', *line)));
+    lines.extend(old[i..].iter().map(|line| (LineEdit::Remove, *line)));
+    lines.extend(new[j..].iter().map(|line| (LineEdit::Add, *line)));
+    lines.extend(end.iter().map(|line| (LineEdit::Keep, *line)));
     lines
+}
+
+/// Returns a table in which `[i][j]` is the length of the longest common subsequence of `old[i..]`
+/// and `new[j..]`.
+fn subsequence_lengths(old: &[&str], new: &[&str]) -> Vec<Vec<usize>> {
+    let mut lengths = vec![vec![0_usize; new.len() + 1]; old.len() + 1];
+    for (i, old_line) in old.iter().enumerate().rev() {
+        for (j, new_line) in new.iter().enumerate().rev() {
+            lengths[i][j] = if old_line == new_line {
+                lengths[i + 1][j + 1] + 1
+            } else {
+                lengths[i + 1][j].max(lengths[i][j + 1])
+            };
+        }
+    }
+    lengths
 }
 
 #[cfg(test)]

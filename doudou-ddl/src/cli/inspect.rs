@@ -18,14 +18,14 @@ pub(crate) async fn inspect(
         return Err(Failure::new("`--tables` needs `--format mermaid`"));
     }
     let read = async |connection: &mut Connection| {
-        let read = match arguments.format {
+        let text_and_omitted = match arguments.format {
             SchemaFormat::Sql => connection.definitions(&session.prefix).await?,
             SchemaFormat::Json => json(session, connection).await?,
             SchemaFormat::Rust => structs(session, connection).await?,
             SchemaFormat::Mermaid => draw(session, connection, &arguments.tables).await?,
         };
         output::warn(connection.take_warnings());
-        Ok(read)
+        Ok(text_and_omitted)
     };
     let (shown, omitted) = session.connected(Waits::default(), read).await?;
     output::print_raw(&shown)?;
@@ -35,6 +35,7 @@ pub(crate) async fn inspect(
     Ok(Outcome::Done)
 }
 
+/// Returns the schema as JSON, and the tables that it omits.
 async fn json(
     session: &Session<'_>,
     connection: &mut Connection,
@@ -46,6 +47,7 @@ async fn json(
     Ok((shown, omitted))
 }
 
+/// Returns the tables as Rust structs, and the tables that get no struct.
 async fn structs(
     session: &Session<'_>,
     connection: &mut Connection,
@@ -78,27 +80,33 @@ async fn draw(
     selection::only(&connection.naming(), patterns, &session.prefix, &mut described)?;
     let Described { tables, omitted, .. } = described;
     let text = diagram::diagram(&tables, |table, column| connection.column_type(table, column));
-    output::warn((text.chars().count() > diagram::LARGEST).then(|| {
-        "the diagram is larger than Mermaid draws by default: choose some `--tables`".to_owned()
-    }));
+    if text.chars().count() > diagram::LARGEST {
+        output::warn([
+            "the diagram is larger than Mermaid draws by default: choose some `--tables`"
+                .to_owned(),
+        ]);
+    }
     Ok((text, omitted))
 }
 
 pub(crate) async fn lock_status(session: &Session<'_>) -> Result<Outcome, Failure> {
-    let read = async |connection: &mut Connection| {
-        let holder = connection.lock_status().await?;
-        let running = connection.running_changes().await?;
-        let database = connection.database();
-        let mut text = match holder {
-            Some(holder) => format!("`{database}` is being changed by {holder}\n"),
-            None => format!("no sync is running on `{database}`\n"),
-        };
-        for (id, statement) in running {
-            let statement = output::tame(&statement).replace('\n', " ");
-            text += &format!("session {id} is running: {statement:.200}\n");
-        }
-        Ok(text)
-    };
-    output::print(&session.connected(Waits::default(), read).await?)?;
+    let text = session.connected(Waits::default(), describe_lock).await?;
+    output::print(&text)?;
     Ok(Outcome::Done)
+}
+
+/// Names the holder of the migration lock, and each session that is running a change.
+async fn describe_lock(connection: &mut Connection) -> Result<String, Failure> {
+    let holder = connection.lock_status().await?;
+    let running = connection.running_changes().await?;
+    let database = connection.database();
+    let mut text = match holder {
+        Some(holder) => format!("`{database}` is being changed by {holder}\n"),
+        None => format!("no sync is running on `{database}`\n"),
+    };
+    for (id, statement) in running {
+        let statement = output::tame(&statement).replace('\n', " ");
+        text += &format!("session {id} is running: {statement:.200}\n");
+    }
+    Ok(text)
 }

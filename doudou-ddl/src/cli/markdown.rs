@@ -15,6 +15,7 @@ pub(crate) fn plan(database: &str, summary: &str, sections: &[Section], details:
     }
     let details = anstream::adapter::strip_str(details).to_string();
     if !details.is_empty() {
+        // The fence is longer than any run of backticks, so that no statement can end it.
         let longest = details.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
         let fence = "`".repeat(longest.max(2) + 1);
         let details = details.trim_end();
@@ -33,18 +34,24 @@ fn inline(line: &str) -> String {
     let has_spans = line.matches('`').count().is_multiple_of(2) && !line.contains("``");
     let letters: Vec<_> = line.chars().collect();
     let is_letter_at = |at: usize| letters.get(at).is_some_and(|letter| letter.is_alphanumeric());
-    let start = letters.iter().take_while(|letter| letter.is_ascii_digit()).count();
+    // After any leading digits, some characters would begin a list or a heading.
+    let marker_at = letters.iter().take_while(|letter| letter.is_ascii_digit()).count();
+
     let mut text = String::new();
     let mut is_code = false;
     for (at, &letter) in letters.iter().enumerate() {
-        is_code ^= has_spans && letter == '`';
+        if has_spans && letter == '`' {
+            is_code = !is_code;
+        }
         let is_syntax = match letter {
             '`' => !has_spans,
             '_' => !(at > 0 && is_letter_at(at - 1) && is_letter_at(at + 1)),
-            '-' | '+' | '.' | ')' | '#' => at == start,
+            '-' | '+' | '.' | ')' | '#' => at == marker_at,
             _ => "\\*[]<>&|~$".contains(letter),
         };
-        text.extend((is_syntax && !is_code).then_some('\\'));
+        if is_syntax && !is_code {
+            text.push('\\');
+        }
         text.push(letter);
     }
     text

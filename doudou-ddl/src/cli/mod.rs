@@ -74,14 +74,16 @@ pub fn run(program: &str, arguments: impl IntoIterator<Item = OsString>) -> Exit
 }
 
 /// Removes the credentials of URLs that were passed in place of a path.
-fn without_url_arguments(message: String) -> String {
-    let arguments = std::env::args_os().filter_map(|argument| argument.into_string().ok());
-    arguments.fold(message, |message, argument| {
-        match argument.find("://").and_then(|at| argument.get(at..)) {
-            Some(url) => message.replace(url, &doudou_text::secret::without_accounts(url)),
-            None => message,
+fn without_url_arguments(mut message: String) -> String {
+    for argument in std::env::args_os() {
+        if let Some(argument) = argument.to_str()
+            && let Some(start) = argument.find("://")
+            && let Some(url) = argument.get(start..)
+        {
+            message = message.replace(url, &doudou_text::secret::without_accounts(url));
         }
-    })
+    }
+    message
 }
 
 fn no_command(common: &Common) -> clap::Error {

@@ -83,6 +83,7 @@ pub(crate) fn tame(text: &str) -> String {
     let tame = |c: char| match c {
         '\n' => c,
         '\t' => ' ',
+        // Unicode has a visible symbol for each of these, from U+2400 on.
         '\0'..='\x1f' => char::from_u32(0x2400 + u32::from(c)).unwrap_or('\u{fffd}'),
         _ if c.is_control() => '\u{fffd}',
         _ => c,

@@ -86,13 +86,13 @@ fn change_line(table: &str, change: &Change) -> String {
 
 /// Lists the changes that aren't losses. The parts of a new table are left out.
 fn other_changes(compared: &Compared<'_>) -> Vec<String> {
-    let Compared { pass, forecast, for_jobs, .. } = compared;
+    let Compared { pass, forecast, own_tables, .. } = compared;
     let created = created_tables(compared);
     let is_part_of_new_table =
         |table: &str, change: &Change| change.object != Object::Table && created.contains(table);
 
     let mut lines: Vec<_> =
-        for_jobs.iter().map(|table| format!("{}: add table", table.name)).collect();
+        own_tables.iter().map(|table| format!("{}: add table", table.name)).collect();
     for (table, change) in pass.plan.changes_by_table() {
         if !is_loss(change) && !is_part_of_new_table(table, change) {
             lines.push(change_line(table, change));

@@ -28,6 +28,7 @@ fn state(verdict: &Verdict) -> Option<&'static str> {
     })
 }
 
+/// Lists the changes that aren't among the statements, and then the refused ones.
 pub(crate) fn list(pass: &Pass) -> Vec<Pending<'_>> {
     let mut list = Vec::new();
     for Difference { table, change, verdict, .. } in pass.survey.differences() {
@@ -58,6 +59,7 @@ pub(crate) fn section(heading: &str, lines: impl IntoIterator<Item = String>) ->
     if lines.is_empty() { lines } else { format!("{heading}:\n{lines}\n") }
 }
 
+/// Formats each difference that passes `test`.
 pub(crate) fn lines(
     survey: &Survey,
     test: fn(&Difference) -> bool,
@@ -80,17 +82,19 @@ pub(crate) fn remaining(survey: &Survey) -> String {
     waiting + &section("not done", lines(survey, left))
 }
 
-/// Returns the differences in the tables of another program that stop no sync, and then their cure.
+/// Returns the differences in the tables of another program that stop no sync, and then the advice
+/// on fixing them, without duplicates.
 pub(crate) fn external(survey: &Survey) -> Vec<String> {
-    let differences = survey.differences().iter();
-    let differences =
-        differences.filter(|difference| difference.is_external && difference.is_pending());
-    let cures: BTreeSet<_> =
-        differences.clone().map(|difference| difference.verdict.to_string()).collect();
-    differences
-        .map(|Difference { table, change, .. }| format!("{table}: {change}"))
-        .chain(cures)
-        .collect()
+    let mut lines = Vec::new();
+    let mut advice = BTreeSet::new();
+    for difference in survey.differences() {
+        if difference.is_external && difference.is_pending() {
+            lines.push(format!("{}: {}", difference.table, difference.change));
+            advice.insert(difference.verdict.to_string());
+        }
+    }
+    lines.extend(advice);
+    lines
 }
 
 /// Says whether a second tenant may be admitted. Empty unless the tables are getting tenants.

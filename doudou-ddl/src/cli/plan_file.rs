@@ -99,10 +99,10 @@ impl PlanFile {
         }
         let (body, checksum) =
             text.rsplit_once(CHECKSUM).ok_or_else(|| damaged("its end is missing"))?;
-        let (_, data) = body
-            .rsplit_once(DATA)
-            .filter(|_| fingerprint(&[body]) == checksum)
-            .ok_or_else(|| damaged("it was changed after it had been saved"))?;
+        let data = match body.rsplit_once(DATA) {
+            Some((_, data)) if fingerprint(&[body]) == checksum => data,
+            _ => return Err(damaged("it was changed after it had been saved")),
+        };
         let content = serde_json::from_str(data).map_err(|error| damaged(&error.to_string()))?;
         let checksum = checksum.to_owned();
         let path = path.to_owned();
@@ -120,8 +120,9 @@ impl PlanFile {
         binding: Binding,
     ) -> Result<SavedPlan, String> {
         let Content { database, plan, .. } = &self.content;
-        if !self.content.identity.is(identity, database == place) {
-            let now = if database == place {
+        let is_same_address = database == place;
+        if !self.content.identity.is(identity, is_same_address) {
+            let now = if is_same_address {
                 "that address leads to another server now".to_owned()
             } else {
                 format!("the database is {place}")
@@ -129,7 +130,7 @@ impl PlanFile {
             let problem = format!("the plan was saved for {database}, but {now}");
             match binding {
                 Binding::None => {}
-                Binding::ServerOrAddress if database == place => output::warn([problem]),
+                Binding::ServerOrAddress if is_same_address => output::warn([problem]),
                 _ => {
                     return Err(format!(
                         "{problem}; if you mean to apply it here, as after a rehearsal or a \
@@ -141,10 +142,12 @@ impl PlanFile {
             self.other_progress
                 .get_or_init(|| progress_file(&self.path.with_added_extension(hash)));
         }
+
         let mut plan = plan.clone();
         let noted = fs::read(self.progress()).unwrap_or_default();
-        if let Ok((owner, tables)) = serde_json::from_slice::<(String, _)>(&noted)
-            && owner == self.checksum
+        // A progress file with another checksum belongs to another plan.
+        if let Ok((checksum, tables)) = serde_json::from_slice::<(String, _)>(&noted)
+            && checksum == self.checksum
         {
             plan.resume(tables);
         }
@@ -160,8 +163,9 @@ impl PlanFile {
         let _ = fs::remove_file(self.progress());
     }
 
-    /// Notes that a run has begun or, with the tables that it leaves, that it has stopped.
-    pub(crate) fn note(&self, tables: Option<&Snapshot>) {
+    /// Notes that a run is unfinished. `tables` is the state in which it has stopped, or `None` if
+    /// that isn't known, as at its start.
+    pub(crate) fn note_progress(&self, tables: Option<&Snapshot>) {
         let noted = serde_json::json!([self.checksum, tables]).to_string();
         let progress = self.progress();
         if let Err(error) = fs::write(&progress, noted) {

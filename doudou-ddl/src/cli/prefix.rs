@@ -10,7 +10,8 @@ use doudou_schema::declared::Table;
 use super::domain;
 use super::session::Session;
 
-/// Returns the reason why `prefix` doesn't apply, or `None` if it does.
+/// Returns the reason why `prefix` doesn't apply, or `None` if it does. The reason continues the
+/// words "it applies only with `--pre`", and is empty without the edition.
 pub(crate) async fn exception(session: &Session<'_>, prefix: &str) -> Option<&'static str> {
     let common = session.common;
     if !has_edition(&domain::target(common.domain.as_deref())) {
@@ -24,7 +25,9 @@ pub(crate) async fn exception(session: &Session<'_>, prefix: &str) -> Option<&'s
     }
 }
 
-/// Returns `None` if the database can't be read, which the command then reports.
+/// Whether the tables of the structs exist only without the prefix. If there are no structs, all
+/// tables count. Returns `None` if the structs or the database can't be read, which the command
+/// then reports.
 async fn has_only_bare_tables(session: &Session<'_>, prefix: &str) -> Option<bool> {
     session.database().ok()?;
     // The structs come first, so that invalid ones create no database file.
@@ -34,19 +37,21 @@ async fn has_only_bare_tables(session: &Session<'_>, prefix: &str) -> Option<boo
     let existing = connection.table_names().await;
     let _ = connection.close().await;
     let existing: Vec<_> = existing.ok()?.iter().map(|name| local(name).to_lowercase()).collect();
-    let has_any = |tables: &[Table]| {
-        let former =
-            tables.iter().flat_map(|table| table.renamed_from.iter().chain(&table.earlier_names));
-        let mut names = tables.iter().map(|table| &table.name).chain(former);
-        names.any(|name| existing.contains(&name.to_lowercase()))
-    };
+
     if bare.is_empty() {
         let prefix = prefix.to_lowercase();
-        return Some(
-            !existing.is_empty() && !existing.iter().any(|name| name.starts_with(&prefix)),
-        );
+        let has_prefixed = existing.iter().any(|name| name.starts_with(&prefix));
+        return Some(!existing.is_empty() && !has_prefixed);
     }
-    Some(has_any(&bare) && !has_any(&prefixed))
+    Some(any_exists(&bare, &existing) && !any_exists(&prefixed, &existing))
+}
+
+/// Whether any table exists under its present or a former name. `existing` is in lower case.
+fn any_exists(tables: &[Table], existing: &[String]) -> bool {
+    let former =
+        tables.iter().flat_map(|table| table.renamed_from.iter().chain(&table.earlier_names));
+    let mut names = tables.iter().map(|table| &table.name).chain(former);
+    names.any(|name| existing.contains(&name.to_lowercase()))
 }
 
 /// Removes the namespace from the name of a table.

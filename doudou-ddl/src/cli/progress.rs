@@ -29,11 +29,13 @@ const ABANDONED: &str =
 pub(crate) struct Interrupt {
     /// Whether a statement outlives the program.
     has_server: bool,
+    /// Whether the sync has begun to run, so that it may have changed something.
     running: AtomicBool,
     /// Whether no further statement is to start.
     asked: AtomicBool,
     /// Whether the running statement is to be cancelled.
     aborted: Arc<AtomicBool>,
+    /// Whether the process got SIGTERM.
     terminated: AtomicBool,
 }
 
@@ -62,6 +64,8 @@ impl Interrupt {
         interrupt
     }
 
+    /// Handles a signal. Each further one escalates: stop before the next statement, cancel the
+    /// running one, and exit without waiting for the server.
     fn signalled(self: &Arc<Self>) {
         if !self.running.load(Ordering::Relaxed) {
             self.exit("stopped: nothing was changed");
@@ -105,27 +109,34 @@ impl Interrupt {
 pub(crate) struct Watch {
     interrupt: Arc<Interrupt>,
     quiet: bool,
-    /// The summary of each statement of the running plan, with its SQL.
-    summaries: Vec<(String, String)>,
+    /// The statements of the running plan.
+    steps: Vec<Step>,
     spinner: Option<ProgressBar>,
     /// The time of the current statement's last progress line.
     logged: Option<Instant>,
 }
 
+/// A statement, with the summary that the display shows for it.
+#[derive(Debug)]
+struct Step {
+    summary: String,
+    sql: String,
+}
+
 impl Watch {
     pub(crate) fn new(interrupt: Arc<Interrupt>, quiet: bool) -> Self {
-        Self { interrupt, quiet, summaries: Vec::new(), spinner: None, logged: None }
+        Self { interrupt, quiet, steps: Vec::new(), spinner: None, logged: None }
     }
 
     fn line(&self, number: usize) -> String {
-        format!("[{}/{}] {}", number + 1, self.summaries.len(), self.summaries[number].0)
+        format!("[{}/{}] {}", number + 1, self.steps.len(), self.steps[number].summary)
     }
 
     /// Ends the display, and returns the summaries of some statements of the last plan.
     pub(crate) fn finish(self, statements: &[Statement]) -> Vec<String> {
         let wanted: HashSet<_> = statements.iter().map(|statement| &statement.sql).collect();
-        let found = self.summaries.iter().filter(|(_, sql)| wanted.contains(sql));
-        found.map(|(summary, _)| summary.clone()).collect()
+        let steps = self.steps.iter().filter(|step| wanted.contains(&step.sql));
+        steps.map(|step| step.summary.clone()).collect()
     }
 }
 
@@ -139,8 +150,14 @@ impl Drop for Watch {
 
 impl Progress for Watch {
     fn admitted(&mut self, plan: &Plan) {
-        let statements = plan.statements.iter();
-        self.summaries = statements.map(|one| (text::statement(one), one.sql.clone())).collect();
+        self.steps = plan
+            .statements
+            .iter()
+            .map(|statement| Step {
+                summary: text::statement(statement),
+                sql: statement.sql.clone(),
+            })
+            .collect();
         self.interrupt.running.store(true, Ordering::Relaxed);
     }
 
@@ -161,17 +178,23 @@ impl Progress for Watch {
     }
 
     fn poll_interval(&self) -> Option<Duration> {
-        (!self.quiet).then_some(Duration::from_secs(1))
+        if self.quiet { None } else { Some(Duration::from_secs(1)) }
     }
 
     fn advanced(&mut self, number: usize, _: &Statement, stage: &Stage) {
-        let share = stage.fraction.map(|fraction| format!("{:.0}%", (fraction * 100.0).floor()));
-        let left = stage.remaining.map(|time| format!("about {} left", HumanDuration(time)));
-        let parts: Vec<_> = [Some(tame(&stage.name)), share, left].into_iter().flatten().collect();
+        let mut parts = vec![tame(&stage.name)];
+        if let Some(fraction) = stage.fraction {
+            parts.push(format!("{:.0}%", (fraction * 100.0).floor()));
+        }
+        if let Some(time) = stage.remaining {
+            parts.push(format!("about {} left", HumanDuration(time)));
+        }
         let line = format!("{} ({})", self.line(number), parts.join(", "));
+
         let Some(spinner) = &self.spinner else { return };
         if !spinner.is_hidden() {
-            return spinner.set_message(anstream::adapter::strip_str(&line).to_string());
+            spinner.set_message(anstream::adapter::strip_str(&line).to_string());
+            return;
         }
         // In a log, the first line comes with the first estimate.
         let is_due = match self.logged {

@@ -20,20 +20,15 @@ async fn run(
     session: &Session<'_>,
     work: impl AsyncFnOnce(&mut Connection) -> Result<Vec<String>, Error>,
 ) -> Result<Outcome, Failure> {
-    for line in
-        session.connected(Waits::default(), async |connection| Ok(work(connection).await?)).await?
-    {
+    let lines =
+        session.connected(Waits::default(), async |connection| Ok(work(connection).await?)).await?;
+    for line in lines {
         output::print(&format!("{}\n", output::tame(&line)))?;
     }
     Ok(Outcome::Done)
 }
 
 pub(crate) async fn history(session: &Session<'_>, limit: u32) -> Result<Outcome, Failure> {
-    let entry = |Event { started_at, account, caller, statements, outcome, .. }| {
-        let account = if account.is_empty() { account } else { format!(", account {account}") };
-        format!("{started_at} UTC  {caller}{account}: {outcome}\n{statements}")
-            .replace('\n', "\n  ")
-    };
     run(session, async |connection| {
         let events = history::read(connection, limit).await?;
         if events.is_empty() && limit > 0 {
@@ -42,23 +37,41 @@ pub(crate) async fn history(session: &Session<'_>, limit: u32) -> Result<Outcome
                  or after `protect` or `sync --records`",
             );
         }
-        Ok(events.into_iter().map(entry).collect())
+        Ok(events.into_iter().map(history_entry).collect())
     })
     .await
 }
 
+/// Formats an event as a heading, with its statements indented below.
+fn history_entry(event: Event) -> String {
+    let Event { started_at, account, caller, statements, outcome, .. } = event;
+    let account = if account.is_empty() { account } else { format!(", account {account}") };
+    format!("{started_at} UTC  {caller}{account}: {outcome}\n{statements}").replace('\n', "\n  ")
+}
+
 pub(crate) async fn versions(session: &Session<'_>) -> Result<Outcome, Failure> {
-    let line = |version: &Version| {
-        let seen = format!("seen {} min ago", version.absent_for.as_secs() / 60);
-        let state = match version.needed_for {
-            _ if version.is_reader() => version.columns().collect::<Vec<_>>().join(", "),
-            Some(time) => format!("{seen}, kept working for {} min", time.as_secs().div_ceil(60)),
-            None => format!("{seen}, gone"),
-        };
-        format!("{}: {state}", version.label())
-    };
-    run(session, async |connection| Ok(records::list(connection).await?.iter().map(line).collect()))
-        .await
+    run(session, async |connection| {
+        let versions = records::list(connection).await?;
+        Ok(versions.iter().map(version_line).collect())
+    })
+    .await
+}
+
+/// Formats a reader with its columns, or a version with when it was last seen and how long it is
+/// kept working.
+fn version_line(version: &Version) -> String {
+    let label = version.label();
+    if version.is_reader() {
+        return format!("{label}: {}", version.columns().collect::<Vec<_>>().join(", "));
+    }
+
+    let seen = format!("seen {} min ago", version.absent_for.as_secs() / 60);
+    match version.needed_for {
+        Some(time) => {
+            format!("{label}: {seen}, kept working for {} min", time.as_secs().div_ceil(60))
+        }
+        None => format!("{label}: {seen}, gone"),
+    }
 }
 
 pub(crate) async fn reader(
@@ -105,17 +118,20 @@ pub(crate) async fn protect(session: &Session<'_>) -> Result<Outcome, Failure> {
         .iter()
         .map(|prefix| Version::new("", COMMAND_VERSION, kind, &structs(prefix), Duration::ZERO))
         .collect();
+
     run(session, async |connection| {
-        let mut begun = Ok(());
+        let mut first_error = None;
         for version in &versions {
-            begun = begun.and(records::begin(connection, version).await);
+            if let Err(error) = records::begin(connection, version).await {
+                first_error.get_or_insert(error);
+            }
         }
         let is_new = protection::set(connection, true).await?;
-        output::warn(begun.err().map(|error| {
-            format!(
+        if let Some(error) = first_error {
+            output::warn([format!(
                 "the records aren't begun, so a plan may drop an index that SQL has made: {error}"
-            )
-        }));
+            )]);
+        }
         let existing = connection.table_names().await.unwrap_or_default();
         output::warn(unknown_prefix(&existing, &bare, &prefixes));
 
@@ -135,20 +151,22 @@ fn unknown_prefix(
     structs: &[Table],
     known: &BTreeSet<&str>,
 ) -> Option<String> {
-    let mut other = None;
+    let mut first_match = None;
     for table in existing {
         let name = prefix::local(table).to_lowercase();
-        for prefix in structs.iter().filter_map(|own| name.strip_suffix(&own.name.to_lowercase())) {
+        for declared in structs {
+            let Some(prefix) = name.strip_suffix(&declared.name.to_lowercase()) else { continue };
             if known.iter().any(|known| known.to_lowercase() == prefix) {
                 return None;
             }
-            other.get_or_insert(table);
+            first_match.get_or_insert(table);
         }
     }
+
+    let table = first_match?;
     Some(format!(
-        "no struct has its table here, but `{}` exists; if the service has a prefix, repeat this \
-         command with `--pre=PREFIX`, or its own indexes are dropped only with --allow-drop",
-        other?
+        "no struct has its table here, but `{table}` exists; if the service has a prefix, repeat \
+         this command with `--pre=PREFIX`, or its own indexes are dropped only with --allow-drop"
     ))
 }
 

@@ -1,16 +1,17 @@
 //! The `sync --reverse` command: tables → structs.
 
 use std::collections::HashSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use doudou_build::syntax::package_settings;
 use doudou_ddl::Parsed;
 use doudou_ddl::emit::{EmitError, FileEdit, list_as_external, update_for_rows, write};
 use doudou_ddl::model::Mapping;
-use doudou_ddl::parse::{CRUD_PREFIX, external_tables, has_wide_columns, manifest_path};
+use doudou_ddl::parse::{CRUD_PREFIX, external_tables, manifest_path};
 use doudou_schema::connection::{Connection, Waits};
 use doudou_schema::declared::{Described, Table};
-
+use doudou_schema::naming::Naming;
+use doudou_schema::plan::Kept;
 use doudou_schema::release::records::unsynced_fields;
 use doudou_schema::release::undone_declarations;
 use doudou_schema::reverse::{self, Reversed};
@@ -20,114 +21,48 @@ use super::outcome::{Failure, Outcome};
 use super::session::{CONFLICT_REFUSAL, Session};
 use super::{domain, edits, output, selection, text};
 
+/// Edits or creates the structs, so that they match the tables.
 pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let folder = domain::target(session.common.domain.as_deref());
     let parsed = if folder.exists() { domain::read(&folder, session)? } else { Parsed::default() };
     if arguments.overwrite && !arguments.dry_run && session.has_conflict()? {
         return Err(Failure::new(CONFLICT_REFUSAL));
     }
-    let mapping = if has_wide_columns(&folder) { Mapping::Wide } else { Mapping::Narrow };
-    let prefix = &*session.prefix;
-    // A struct may name a table without the prefix.
-    let mut names =
-        parsed.declared.iter().flat_map(|table| table.renamed_from.iter().chain([&table.name]));
-    let scope = if names.all(|name| name.starts_with(prefix)) { prefix } else { "" };
-    let describe = async |connection: &mut Connection| -> Result<_, Failure> {
-        let naming = connection.naming();
-        let mut stored = connection.describe(&[], scope, mapping).await?;
-        selection::leave_out(session, &naming, &parsed.declared, &mut stored);
-        // The other tables need no scan. A table may still have the former name of its struct.
-        let is_chosen =
-            |table: &Table| selection::is_chosen(&naming, &arguments.tables, prefix, table);
-        let chosen = parsed.declared.iter().filter(|table| is_chosen(table));
-        let former: Vec<_> = chosen.flat_map(|table| naming.former(table)).collect();
-        stored.tables.retain(|table| is_chosen(table) || former.contains(&naming.of(table)));
-        if !parsed.declared.is_empty() {
-            // The next description repeats those that matter.
-            connection.take_warnings();
-        }
-        let mut reversed = reverse::describe(connection, &parsed.declared, prefix, &stored).await?;
-        let external = external_tables(&folder);
-        for table in &mut reversed.described.tables {
-            if naming.is_listed(&external, prefix, &table.full_name().to_string())
-                && let Some(own) = naming.find(&parsed.declared, &naming.of(table))
-            {
-                reverse::keep_instants(connection, table, own);
-            }
-        }
-        if arguments.views || !folder.exists() {
-            let mut views = reverse::views(connection, prefix, mapping).await?;
-            // An ordinary struct with such a name may await a rename.
-            views.tables.retain(|view| naming.find(&parsed.declared, &naming.of(view)).is_none());
-            reversed.described.tables.append(&mut views.tables);
-            reversed.described.omitted.append(&mut views.omitted);
-        }
-        reversed
-            .described
-            .approximate
-            .retain(|name| naming.find(&parsed.views, &naming.parse(name)).is_none());
-        selection::leave_out(session, &naming, &parsed.declared, &mut reversed.described);
-        selection::only(&naming, &arguments.tables, prefix, &mut reversed.described)?;
-        // The other structs get themselves as their tables, and so stay as they are.
-        let others = parsed.declared.iter().filter(|table| !is_chosen(table));
-        reversed.described.tables.extend(others.cloned());
-        output::warn(connection.take_warnings());
-        let fresh = if arguments.overwrite {
-            Some(reverse::describe(connection, &[], prefix, &stored).await?.described.tables)
-        } else {
-            None
-        };
-        let unsynced = unsynced_fields(connection, &parsed.declared, &reversed.described.tables);
-        let unsynced = unsynced.await?;
-        Ok((reversed, fresh, unsynced, naming))
-    };
-    let (Reversed { described, optional, warnings, .. }, fresh, unsynced, naming) =
-        session.connected(Waits::default(), describe).await?;
+    let command = Reverse { session, arguments, folder, parsed };
+
+    let read = async |connection: &mut Connection| Box::pin(command.read_tables(connection)).await;
+    let Tables { reversed, fresh, unsynced_fields, naming } =
+        session.connected(Waits::default(), read).await?;
+    let Reversed { described, optional, warnings, .. } = reversed;
+    let Described { tables, omitted, approximate } = described;
+
     output::warn(warnings);
-    output::warn(unsynced.iter().map(|field| {
+    output::warn(unsynced_fields.iter().map(|field| {
         format!("`{field}` has no column, so it stops being stored; if it is new, run `sync` first")
     }));
-    let may_ask = !arguments.dry_run && !arguments.yes && output::can_ask();
-    let kind = session.database()?.kind();
-    let undone = undone_declarations(kind, &naming, &parsed.declared, &described.tables);
-    let asks = may_ask && !(unsynced.is_empty() && undone.is_empty());
-    // Otherwise the list of edits shows them.
-    output::warn(undone.into_iter().filter(|_| asks));
-    if asks && !output::confirm("edit the structs?")? {
+    if !command.confirm(&naming, &tables, &unsynced_fields)? {
         output::tell("nothing was changed");
         return Ok(Outcome::Refused);
     }
-    let Described { tables, omitted: kept, approximate } = described;
-    let edits = update_for_rows(
-        &folder,
-        prefix,
-        &parsed,
+
+    let folder = &command.folder;
+    let mut edits = update_for_rows(
+        folder,
+        &session.prefix,
+        &command.parsed,
         &tables,
         fresh.as_deref(),
         optional,
-        &omitted_prefix(&folder),
-    );
-    let mut edits = edits.map_err(|error| failed(&error))?;
-    let own = parsed
-        .declared
-        .iter()
-        .chain(&parsed.views)
-        .map(|table| naming.of(table))
-        .collect::<HashSet<_>>();
-    let new = tables.iter().filter(|table| !own.contains(&naming.of(table)));
-    edits.extend(list_as_external(&folder, prefix, new));
-    let is_new = !folder.exists() && !edits.is_empty();
+        &omitted_prefix(folder),
+    )
+    .map_err(|error| failed(&error))?;
+    edits.extend(command.list_new_tables_as_external(&naming, &tables));
+    let creates_domain = !folder.exists() && !edits.is_empty();
     if !arguments.dry_run {
         write(&edits).map_err(|error| failed(&error))?;
     }
-    if !session.common.quiet || arguments.dry_run {
-        let changes = edits::edits(&edits, arguments.dry_run);
-        output::print(&format!("{changes}{}{}\n", text::kept(&kept), summary(&edits)))?;
-    } else {
-        output::warn(
-            kept.iter().map(|kept| format!("`{}` is skipped: {}", kept.table, kept.reason)),
-        );
-    }
+
+    command.print_edits(&edits, &omitted)?;
     if !approximate.is_empty() {
         session.note(&format!(
             "another tool made `{}`: the structs fit the rows, but `sync` would convert these \
@@ -135,7 +70,7 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
             approximate.join("`, `")
         ));
     }
-    if is_new {
+    if creates_domain {
         session.note(&format!(
             "{} is new: declare it with `mod` in its parent module",
             folder.display()
@@ -144,13 +79,175 @@ pub(crate) async fn reverse(session: &Session<'_>, arguments: &Sync) -> Result<O
     Ok(Outcome::Done)
 }
 
+/// The inputs of the command.
+struct Reverse<'a> {
+    session: &'a Session<'a>,
+    arguments: &'a Sync,
+    /// The folder or file of the structs. It may not exist yet.
+    folder: PathBuf,
+    /// The existing structs.
+    parsed: Parsed,
+}
+
+/// The tables as the command has read them from the database.
+struct Tables {
+    /// The tables that the structs are to match.
+    reversed: Reversed,
+    /// For `--overwrite`: the tables, described without regard to the existing structs.
+    fresh: Option<Vec<Table>>,
+    /// The fields that have no column.
+    unsynced_fields: Vec<String>,
+    naming: Naming,
+}
+
+impl Reverse<'_> {
+    /// Whether `--tables` names the table, or is absent.
+    fn is_chosen(&self, naming: &Naming, table: &Table) -> bool {
+        selection::is_chosen(naming, &self.arguments.tables, &self.session.prefix, table)
+    }
+
+    async fn read_tables(&self, connection: &mut Connection) -> Result<Tables, Failure> {
+        let prefix = &*self.session.prefix;
+        let declared = &self.parsed.declared;
+        let mapping = domain::mapping(&self.folder);
+        let naming = connection.naming();
+
+        let stored = self.describe_stored(connection, &naming, mapping).await?;
+        if !declared.is_empty() {
+            // Discard the warnings, because the next description repeats those that matter.
+            connection.take_warnings();
+        }
+        let mut reversed = reverse::describe(connection, declared, prefix, &stored).await?;
+        let described = &mut reversed.described;
+        self.keep_external_instants(connection, &naming, &mut described.tables);
+
+        if self.arguments.views || !self.folder.exists() {
+            let mut views = reverse::views(connection, prefix, mapping).await?;
+            // An ordinary struct with such a name may await a rename.
+            views.tables.retain(|view| naming.find(declared, &naming.of(view)).is_none());
+            described.tables.append(&mut views.tables);
+            described.omitted.append(&mut views.omitted);
+        }
+        self.select(&naming, described)?;
+        output::warn(connection.take_warnings());
+
+        let fresh = if self.arguments.overwrite {
+            Some(reverse::describe(connection, &[], prefix, &stored).await?.described.tables)
+        } else {
+            None
+        };
+        let unsynced_fields = unsynced_fields(connection, declared, &described.tables).await?;
+        Ok(Tables { reversed, fresh, unsynced_fields, naming })
+    }
+
+    /// Describes the chosen tables without regard to their structs.
+    async fn describe_stored(
+        &self,
+        connection: &mut Connection,
+        naming: &Naming,
+        mapping: Mapping,
+    ) -> Result<Described, Failure> {
+        let prefix = &*self.session.prefix;
+        let declared = &self.parsed.declared;
+        // A struct may name a table without the prefix.
+        let mut names =
+            declared.iter().flat_map(|table| table.renamed_from.iter().chain([&table.name]));
+        let scope = if names.all(|name| name.starts_with(prefix)) { prefix } else { "" };
+        let mut stored = connection.describe(&[], scope, mapping).await?;
+        selection::leave_out(self.session, naming, declared, &mut stored);
+
+        // Only the chosen tables need a scan. One may still have the former name of its struct.
+        let chosen = declared.iter().filter(|table| self.is_chosen(naming, table));
+        let former: Vec<_> = chosen.flat_map(|table| naming.former(table)).collect();
+        stored
+            .tables
+            .retain(|table| self.is_chosen(naming, table) || former.contains(&naming.of(table)));
+        Ok(stored)
+    }
+
+    /// Applies [`reverse::keep_instants`] to each external table that has a struct.
+    fn keep_external_instants(
+        &self,
+        connection: &Connection,
+        naming: &Naming,
+        tables: &mut [Table],
+    ) {
+        let external = external_tables(&self.folder);
+        for table in tables {
+            if naming.is_listed(&external, &self.session.prefix, &table.full_name().to_string())
+                && let Some(declared) = naming.find(&self.parsed.declared, &naming.of(table))
+            {
+                reverse::keep_instants(connection, table, declared);
+            }
+        }
+    }
+
+    /// Reduces a description to the tables whose structs are to be written or edited, and then adds
+    /// the structs that `--tables` doesn't name.
+    fn select(&self, naming: &Naming, described: &mut Described) -> Result<(), Failure> {
+        let Parsed { declared, views, .. } = &self.parsed;
+        described.approximate.retain(|name| naming.find(views, &naming.parse(name)).is_none());
+        selection::leave_out(self.session, naming, declared, described);
+        selection::only(naming, &self.arguments.tables, &self.session.prefix, described)?;
+
+        // Each other struct is compared with its own declaration, so it stays as it is.
+        let others = declared.iter().filter(|table| !self.is_chosen(naming, table));
+        described.tables.extend(others.cloned());
+        Ok(())
+    }
+
+    /// Asks for confirmation if the structs would lose fields or declarations that the tables lack.
+    /// Returns `false` if the user declines.
+    fn confirm(
+        &self,
+        naming: &Naming,
+        tables: &[Table],
+        unsynced_fields: &[String],
+    ) -> Result<bool, Failure> {
+        let may_ask = !self.arguments.dry_run && !self.arguments.yes && output::can_ask();
+        let kind = self.session.database()?.kind();
+        let undone = undone_declarations(kind, naming, &self.parsed.declared, tables);
+        let loses_nothing = unsynced_fields.is_empty() && undone.is_empty();
+        if !may_ask || loses_nothing {
+            return Ok(true);
+        }
+
+        // Only the question needs these warnings. Otherwise the list of edits shows the same.
+        output::warn(undone);
+        Ok(output::confirm("edit the structs?")?)
+    }
+
+    /// Returns the edit that adds the tables without a struct to `external-tables`, if the package
+    /// has such a list.
+    fn list_new_tables_as_external(&self, naming: &Naming, tables: &[Table]) -> Option<FileEdit> {
+        let structs = self.parsed.declared.iter().chain(&self.parsed.views);
+        let known: HashSet<_> = structs.map(|table| naming.of(table)).collect();
+        let new = tables.iter().filter(|table| !known.contains(&naming.of(table)));
+        list_as_external(&self.folder, &self.session.prefix, new)
+    }
+
+    /// Prints the edits and the skipped tables. With `--quiet`, only warns about those tables.
+    fn print_edits(&self, edits: &[FileEdit], skipped: &[Kept]) -> Result<(), Failure> {
+        let dry_run = self.arguments.dry_run;
+        if !self.session.common.quiet || dry_run {
+            let changes = edits::edits(edits, dry_run);
+            output::print(&format!("{changes}{}{}\n", text::kept(skipped), summary(edits)))?;
+        } else {
+            output::warn(
+                skipped.iter().map(|kept| format!("`{}` is skipped: {}", kept.table, kept.reason)),
+            );
+        }
+        Ok(())
+    }
+}
+
 /// Returns the prefix that the project's structs omit, as `doudou crud` remembers it.
 fn omitted_prefix(domain: &Path) -> String {
     let settings = manifest_path(domain).parent().map(package_settings).unwrap_or_default();
     settings
         .into_iter()
         .find(|(key, _)| key == CRUD_PREFIX)
-        .map(|setting| setting.1)
+        .map(|(_, value)| value)
         .unwrap_or_default()
 }
 

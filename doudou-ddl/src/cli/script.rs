@@ -36,17 +36,25 @@ pub(crate) fn body(
 ) -> String {
     let mut script = String::new();
     let preface = overview.to_owned() + &pending::text(survey, forecast);
-    preface.lines().filter(|line| !line.is_empty()).for_each(|line| comment(&mut script, line));
+    for line in preface.lines().filter(|line| !line.is_empty()) {
+        comment(&mut script, line);
+    }
     if survey.has_only_statements() {
-        losses(plan).for_each(|loss| comment(&mut script, &format!("warning: {loss}")));
+        for loss in losses(plan) {
+            comment(&mut script, &format!("warning: {loss}"));
+        }
         return script + statements;
     }
-    // Without that work, a renamed column would stay empty and count as done.
+
+    // The statements become comments. If they ran without the work on triggers and backfills, a
+    // renamed column would stay empty and count as done.
     comment(
         &mut script,
         &format!("For review only: the statements need the work above. Run `{Program} sync`."),
     );
-    statements.lines().for_each(|line| comment(&mut script, line));
+    for line in statements.lines() {
+        comment(&mut script, line);
+    }
     script
 }
 

@@ -55,31 +55,26 @@ pub(crate) fn leave_out(
     described: &mut Described,
 ) {
     let options = options(session);
-    let names = declared.iter().flat_map(|table| {
-        table.renamed_from.iter().chain([&table.name]).map(move |name| (name.to_lowercase(), table))
-    });
-    let own: HashMap<_, _> = names.collect();
-    // A missing struct is easy to overlook, so a copy must have the columns too, not only the name.
-    let is_copy = |table: &&Table| {
-        let ends = table.name.char_indices().map(|(at, _)| &table.name[at..]);
-        let mut originals =
-            ends.filter_map(|end| own.get(&format!("{}{end}", session.prefix).to_lowercase()));
-        !own.contains_key(&table.name.to_lowercase())
-            && originals.any(|original| {
-                let shared =
-                    table.columns.iter().filter(|column| original.column(&column.name).is_some());
-                2 * shared.count() > table.columns.len()
-            })
-    };
-    let copies = described.tables.iter().filter(is_copy).map(|table| &*table.name);
+    let mut structs = HashMap::new();
+    for table in declared {
+        for name in table.renamed_from.iter().chain([&table.name]) {
+            structs.insert(name.to_lowercase(), table);
+        }
+    }
+    let copies = described
+        .tables
+        .iter()
+        .filter(|table| is_copy(table, &session.prefix, &structs))
+        .map(|table| &*table.name);
     let scope = Scope::new(
         naming,
         &options,
         declared.iter().map(|table| Name::new(&table.name, table.renamed_from.as_ref())),
         copies,
     );
+
     let fate = |name: &str, full_name: &str| {
-        if own.contains_key(&name.to_lowercase()) { Fate::Kept } else { scope.fate(full_name) }
+        if structs.contains_key(&name.to_lowercase()) { Fate::Kept } else { scope.fate(full_name) }
     };
     described.omitted.retain(|kept| fate(&kept.table, &kept.table) != Fate::Ignored);
     described.approximate.retain(|name| fate(name, name) == Fate::Kept);
@@ -93,6 +88,27 @@ pub(crate) fn leave_out(
     });
 }
 
+/// Whether a table without a struct is a copy of a declared table under another prefix, as another
+/// installation has. `structs` has the declared tables by their present and former names, in lower
+/// case.
+fn is_copy(table: &Table, prefix: &str, structs: &HashMap<String, &Table>) -> bool {
+    if structs.contains_key(&table.name.to_lowercase()) {
+        return false;
+    }
+
+    // The other prefix is unknown, so each suffix of the name is tried.
+    for (at, _) in table.name.char_indices() {
+        let original_name = format!("{prefix}{}", &table.name[at..]).to_lowercase();
+        let Some(original) = structs.get(&original_name) else { continue };
+        // A missing struct is easy to overlook, so most of the columns must match too.
+        let shared = table.columns.iter().filter(|column| original.column(&column.name).is_some());
+        if 2 * shared.count() > table.columns.len() {
+            return true;
+        }
+    }
+    false
+}
+
 /// Keeps only the tables that the patterns of `--tables` name, or all if there are none. Fails if a
 /// pattern names no table.
 pub(crate) fn only(
@@ -104,11 +120,13 @@ pub(crate) fn only(
     let Described { tables, omitted, approximate } = described;
     let names = tables.iter().map(|table| table.full_name().to_string());
     let names: Vec<_> = names.chain(omitted.iter().map(|kept| kept.table.clone())).collect();
-    for pattern in patterns.chunks(1) {
-        if !names.iter().any(|name| naming.is_listed(pattern, prefix, name)) {
-            return Err(Failure::new(format!("`--tables`: no table matches `{}`", pattern[0])));
+    for pattern in patterns {
+        let only_this = std::slice::from_ref(pattern);
+        if !names.iter().any(|name| naming.is_listed(only_this, prefix, name)) {
+            return Err(Failure::new(format!("`--tables`: no table matches `{pattern}`")));
         }
     }
+
     tables.retain(|table| is_chosen(naming, patterns, prefix, table));
     let is_in = |name: &str| patterns.is_empty() || naming.is_listed(patterns, prefix, name);
     omitted.retain(|kept| is_in(&kept.table));

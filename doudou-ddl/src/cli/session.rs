@@ -27,14 +27,14 @@ pub(crate) struct Session<'a> {
     pub(crate) unused_prefix: Option<String>,
     pub(crate) variables: Variables,
     database: OnceCell<Database>,
-    /// Whether to warn about the time zone. `forget` is the cure for such a warning.
+    /// Whether to warn about the time zone. `forget` doesn't, because it resolves such a warning.
     checks_zone: bool,
 }
 
 impl<'a> Session<'a> {
-    /// Reads `.env` and resolves the prefix, and names it.
+    /// Reads `.env` and resolves the prefix. Prints a note if the prefix comes from `DB_PREFIX`.
     pub(crate) async fn begin(common: &'a Common, command: &Command) -> Result<Self, Failure> {
-        use Command::{Check, Inspect, Plan, Protect, Sync, Unprotect};
+        use Command::{Check, Inspect, Plan, Protect, Sync};
         domain::check_package()?;
         let variables = Variables::read(common.env.as_deref())?;
         let mut session = Self {
@@ -45,48 +45,58 @@ impl<'a> Session<'a> {
             database: OnceCell::new(),
             checks_zone: !matches!(command, Command::Forget { .. }),
         };
+
         let (prefix, origin) = settings::prefix(common.pre.as_ref(), &session.variables)?;
+        // Only a prefix from `DB_PREFIX` has an origin.
         let Some(origin) = origin else { return Ok(Self { prefix, ..session }) };
-        let is_about_tables =
-            matches!(command, Sync(_) | Plan(_) | Check(_) | Inspect(_) | Protect);
-        if common.pre.is_none() && !is_about_tables {
-            return Ok(session);
-        }
-        let mut exception = None;
+
+        // Without `--pre`, the variable doesn't always apply.
         if common.pre.is_none() {
-            exception = prefix::exception(&session, &prefix).await;
-            if let Some(conflict) = session.variables.other_prefix().filter(|_| exception.is_none())
-            {
+            let is_about_tables =
+                matches!(command, Sync(_) | Plan(_) | Check(_) | Inspect(_) | Protect);
+            if !is_about_tables {
+                return Ok(session);
+            }
+            if let Some(reason) = prefix::exception(&session, &prefix).await {
+                let note = format!(
+                    "no prefix: {origin} is `{prefix}`, but it applies only with `--pre`{reason}"
+                );
+                session.note_prefix(command, &note);
+                session.unused_prefix = Some(prefix);
+                return Ok(session);
+            }
+            if let Some(conflict) = session.variables.other_prefix() {
                 return Err(Failure::new(conflict));
             }
         }
-        let note = match exception {
-            Some(reason) => format!(
-                "no prefix: {origin} is `{prefix}`, but it applies only with `--pre`{reason}"
-            ),
-            None => format!("the prefix is `{prefix}`, from {origin}"),
-        };
-        // The protection holds for every prefix.
-        if !matches!(command, Protect | Unprotect { .. }) {
-            session.note(&note);
-        }
-        match exception {
-            Some(_) => session.unused_prefix = Some(prefix),
-            None => session.prefix = prefix,
-        }
+
+        session.note_prefix(command, &format!("the prefix is `{prefix}`, from {origin}"));
+        session.prefix = prefix;
         Ok(session)
+    }
+
+    /// Prints a note about the prefix, unless the command is about the protection, which holds for
+    /// every prefix.
+    fn note_prefix(&self, command: &Command, note: &str) {
+        if !matches!(command, Command::Protect | Command::Unprotect { .. }) {
+            self.note(note);
+        }
     }
 
     /// Returns the options with which another command reaches the same database.
     pub(crate) fn database_options(&self) -> Vec<String> {
-        let profile = self
-            .common
-            .env
-            .as_ref()
-            .and_then(|name| Some(format!("--env {}", shlex::try_quote(name.to_str()?).ok()?)));
-        // The URL may have a password.
-        let url = self.common.url.as_ref().map(|_| "--url URL".to_owned());
-        profile.into_iter().chain(url).collect()
+        let mut options = Vec::new();
+        if let Some(profile) = &self.common.env
+            && let Some(profile) = profile.to_str()
+            && let Ok(quoted) = shlex::try_quote(profile)
+        {
+            options.push(format!("--env {quoted}"));
+        }
+        if self.common.url.is_some() {
+            // The URL isn't repeated, because it may have a password.
+            options.push("--url URL".to_owned());
+        }
+        options
     }
 
     /// Resolves the database without connecting.
@@ -94,16 +104,17 @@ impl<'a> Session<'a> {
         Ok(&self.chosen()?.target)
     }
 
+    /// Chooses the database on the first call. With the edition, conflicting settings are an error.
     fn chosen(&self) -> Result<&Database, Failure> {
         if let Some(database) = self.database.get() {
             return Ok(database);
         }
         let database = settings::database(self.common, &self.variables)?;
-        match database.conflict {
-            Some(conflict) if has_edition(&domain::target(self.common.domain.as_deref())) => {
+        if let Some(conflict) = database.conflict.clone() {
+            if has_edition(&domain::target(self.common.domain.as_deref())) {
                 return Err(Failure::new(conflict));
             }
-            _ => warn(database.conflict.clone()),
+            warn([conflict]);
         }
         self.detail(&format!("connecting to {}, from {}", database.target, database.origin));
         Ok(self.database.get_or_init(|| database))
@@ -147,7 +158,10 @@ impl<'a> Session<'a> {
         }
         let result = work(&mut connection).await;
         let closed = connection.close().await;
-        result.and_then(|done| Ok(closed.map(|()| done)?))
+        // An error of the work takes precedence over one from closing.
+        let value = result?;
+        closed?;
+        Ok(value)
     }
 
     /// Warns if the server, the rows or the records contradict the time zone.

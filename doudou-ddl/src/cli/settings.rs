@@ -35,19 +35,21 @@ impl Variables {
     /// Describes how the environment overrides the prefix of a profile that this run has named.
     pub(crate) fn other_prefix(&self) -> Option<String> {
         let profile = &self.files.profile;
-        let named = profile.entries.get("DB_PREFIX").filter(|entry| !entry.value.is_empty())?;
-        let used = self.get("DB_PREFIX").ok()??;
+        let in_profile =
+            profile.entries.get("DB_PREFIX").filter(|entry| !entry.value.is_empty())?;
+        let Ok(Some(used)) = self.get("DB_PREFIX") else { return None };
         let is_named = !matches!(profile.selection, Selection::File(_));
-        let is_overridden = used.file.is_none() && used.value != named.value;
-        (is_named && is_overridden).then(|| {
-            format!(
-                "{} has the prefix `{}`, but the environment overrides that with `{}`; unset \
-                 DB_PREFIX, or give `--pre` a value",
-                named.file.display(),
-                named.value,
-                used.value
-            )
-        })
+        let is_overridden = used.file.is_none() && used.value != in_profile.value;
+        if !is_named || !is_overridden {
+            return None;
+        }
+        Some(format!(
+            "{} has the prefix `{}`, but the environment overrides that with `{}`; unset \
+             DB_PREFIX, or give `--pre` a value",
+            in_profile.file.display(),
+            in_profile.value,
+            used.value
+        ))
     }
 
     /// Parses a variable of the ORM, or else its default.
@@ -58,12 +60,15 @@ impl Variables {
 
     /// Returns a variable, preferring the environment to the file. Empty values count as unset.
     fn get(&self, name: &str) -> Result<Option<Variable>, Error> {
-        let exported = self.process.get(OsStr::new(name)).map(|value| value.to_str());
-        if exported == Some(None) {
-            return Err(Error::Options(format!("{name} isn't UTF-8")));
-        }
-        let environment = |_: &str| exported.flatten().map(str::to_owned);
-        if let Some(entry) = self.files.entry(name, &environment).filter(|entry| entry.is_truncated)
+        let exported = match self.process.get(OsStr::new(name)) {
+            Some(value) => {
+                Some(value.to_str().ok_or_else(|| Error::Options(format!("{name} isn't UTF-8")))?)
+            }
+            None => None,
+        };
+        let environment = |_: &str| exported.map(str::to_owned);
+        if let Some(entry) = self.files.entry(name, &environment)
+            && entry.is_truncated
         {
             return Err(Error::Options(format!(
                 "{}: a `$` in {name} starts the name of a variable that is not set; put the \
@@ -112,45 +117,65 @@ pub(crate) struct Database {
 
 /// Chooses the database: that of `--url`, or else the service's.
 pub(crate) fn database(common: &Common, variables: &Variables) -> Result<Database, Failure> {
-    let lookup = |name: &str| variables.get(name);
-    let profile = &variables.files.profile;
-    let (mut target, origin, conflict) = match &common.url {
-        Some(url) => {
-            let (mut target, warnings) =
-                Target::parse_with(url, &|name| Some(lookup(name).ok()??.value))
-                    .map_err(|error| failed(format!("--url: {error}")))?;
-            output::warn(warnings.iter().map(|warning| format!("--url: {warning}")));
-            output::warn(target.read_zone_of(&lookup, profile).map_err(failed)?);
-            let other = target.contradiction(&lookup, profile);
-            let other = other.map(|contradiction| {
-                format!("{contradiction}, but --url selects {}", target.place())
-            });
-            // Two flags contradict each other. The other ways to select a profile always gave way.
-            let conflict = other.clone().filter(|_| profile.selection == Selection::Name);
-            output::warn(other.filter(|_| conflict.is_none()));
-            (target, "--url".to_owned(), conflict)
-        }
-        None => {
-            let chosen = Target::choose(&lookup, profile).map_err(failed)?;
-            chosen.other_port.map_or(Ok(()), |conflict| Err(failed(conflict)))?;
-            output::warn(chosen.warnings);
-            (chosen.target, chosen.origin, chosen.conflict)
-        }
+    let mut database = match &common.url {
+        Some(url) => database_of_url(url, variables)?,
+        None => database_of_service(variables)?,
     };
+
     let flags = TlsFlags {
         mode: common.tls,
         ca: common.tls_ca.clone(),
         certificate: common.tls_cert.clone(),
         key: common.tls_key.clone(),
     };
-    // The variable belongs to the service's database, and `--url` may name another one.
-    let mut direct =
-        if common.url.is_some() { None } else { variables.setting(&DIRECT_URL).map_err(failed)? };
-    for url in [&mut target].into_iter().chain(&mut direct) {
-        flags.clone().apply(url).map_err(failed)?;
+    flags.clone().apply(&mut database.target).map_err(failed)?;
+    if let Some(direct) = &mut database.direct {
+        flags.apply(direct).map_err(failed)?;
     }
-    let other_prefix = variables.other_prefix().filter(|_| common.pre == Some(None));
-    Ok(Database { target, direct, origin, conflict: conflict.or(other_prefix) })
+
+    let has_pre_without_value = common.pre == Some(None);
+    if database.conflict.is_none() && has_pre_without_value {
+        database.conflict = variables.other_prefix();
+    }
+    Ok(database)
+}
+
+/// Returns the database that `--url` names.
+fn database_of_url(url: &str, variables: &Variables) -> Result<Database, Failure> {
+    let lookup = |name: &str| variables.get(name);
+    let profile = &variables.files.profile;
+    let (mut target, warnings) = Target::parse_with(url, &|name| Some(lookup(name).ok()??.value))
+        .map_err(|error| failed(format!("--url: {error}")))?;
+    output::warn(warnings.iter().map(|warning| format!("--url: {warning}")));
+    output::warn(target.read_zone_of(&lookup, profile).map_err(failed)?);
+
+    let mut conflict = None;
+    if let Some(contradiction) = target.contradiction(&lookup, profile) {
+        let message = format!("{contradiction}, but --url selects {}", target.place());
+        // With `--env NAME`, two flags contradict each other. A profile that was selected in
+        // another way has always given way to `--url`.
+        if profile.selection == Selection::Name {
+            conflict = Some(message);
+        } else {
+            output::warn([message]);
+        }
+    }
+
+    // `DB_DIRECT_URL` belongs to the service's database, and `--url` may name another one.
+    Ok(Database { target, direct: None, origin: "--url".to_owned(), conflict })
+}
+
+/// Returns the database that the service's variables name.
+fn database_of_service(variables: &Variables) -> Result<Database, Failure> {
+    let lookup = |name: &str| variables.get(name);
+    let chosen = Target::choose(&lookup, &variables.files.profile).map_err(failed)?;
+    if let Some(conflict) = chosen.other_port {
+        return Err(failed(conflict));
+    }
+    output::warn(chosen.warnings);
+
+    let direct = variables.setting(&DIRECT_URL).map_err(failed)?;
+    Ok(Database { target: chosen.target, direct, origin: chosen.origin, conflict: chosen.conflict })
 }
 
 #[cfg(test)]

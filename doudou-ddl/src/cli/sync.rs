@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _};
-use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,78 +23,27 @@ use super::session::Session;
 use super::wrap::wrap;
 use super::{overview, pending, text};
 
+/// Compares the database with the structs, shows the plan, and runs it unless it is refused.
 pub(crate) async fn sync(session: &Session<'_>, arguments: &Sync) -> Result<Outcome, Failure> {
     let file = arguments.plan.as_deref().map(PlanFile::read).transpose()?;
-    let saved = file.as_ref().map(|file| &file.content);
-    if let Some(saved) = saved
-        && let Some(reason) = mismatch(session, arguments, saved)?
+    let file = file.as_ref();
+    if let Some(file) = file
+        && let Some(reason) = mismatch(session, arguments, &file.content)?
     {
         return Ok(refused(&[output::tame(&reason)]));
     }
-    let work = async |compared: Compared<'_>| {
-        if saved.is_some_and(|saved| !saved.shows_options) {
-            let hidden = overview::saved_guards(&compared).into_iter();
-            output::warn(hidden.map(|guard| format!("the plan's text doesn't show {guard}")));
-        }
-        let verdict = review(session, arguments, &compared)?;
-        let Compared { connection, mut release, declared, pass, for_jobs, warnings, .. } = compared;
-        let outcome = match verdict {
-            Break(outcome) => outcome,
-            Continue(confirmed) => {
-                let options = ApplyOptions {
-                    allow: if session.has_conflict()? { Vec::new() } else { arguments.allowed() },
-                    confirmed,
-                    algorithm: arguments.algorithm,
-                    lock: arguments.lock,
-                    wait: arguments.waits().run.unwrap_or(ApplyOptions::default().wait),
-                };
-                file.iter().for_each(|file| file.note(None));
-                let run = Run {
-                    options,
-                    lock: !arguments.no_advisory_lock,
-                    quiet: session.common.quiet,
-                    declared,
-                    shown: warnings,
-                };
-                // Unboxed, the nested futures would exceed rustc's recursion limit.
-                let mut outcome = Box::pin(apply(connection, &mut release, pass, &run)).await;
-                // Up to here, the sync could be refused.
-                if matches!(outcome, Ok(Outcome::Done)) {
-                    outcome = create_own_tables(connection, &for_jobs, run.quiet).await;
-                }
-                if let Some(file) = &file {
-                    match outcome {
-                        Ok(Outcome::Done) => file.finish(),
-                        _ => file.note(
-                            release.tables_of(connection, &file.content.plan).await.ok().as_ref(),
-                        ),
-                    }
-                }
-                outcome?
-            }
-        };
-        if arguments.records && !arguments.dry_run && outcome == Outcome::Done {
-            records::begin(connection, release.version()).await?;
-        }
-        Ok(outcome)
-    };
-    // A trial says nothing about an algorithm that the user chooses.
-    let online =
-        (arguments.algorithm.is_none() && arguments.lock.is_none()).then_some(&arguments.online);
-    let options = saved.map_or(&arguments.compare, |saved| &saved.options);
-    Box::pin(compare(session, options, Purpose::Sync(arguments, file.as_ref()), online, work)).await
-}
 
-async fn create_own_tables(
-    connection: &mut Connection,
-    tables: &[Missing],
-    quiet: bool,
-) -> Result<Outcome, Failure> {
-    own_tables::create(connection, tables).await?;
-    for table in tables.iter().filter(|_| !quiet) {
-        tell(&output::tame(&format!("created the table {}", table.name)));
-    }
-    Ok(Outcome::Done)
+    let options = match file {
+        Some(file) => &file.content.options,
+        None => &arguments.compare,
+    };
+    // The trial that measures the costs says nothing about an algorithm that the user chooses.
+    let measures_costs = arguments.algorithm.is_none() && arguments.lock.is_none();
+    let online = if measures_costs { Some(&arguments.online) } else { None };
+    let work = async |compared: Compared<'_>| {
+        Box::pin(review_and_run(session, arguments, file, compared)).await
+    };
+    Box::pin(compare(session, options, Purpose::Sync(arguments, file), online, work)).await
 }
 
 /// Returns the reason why a saved plan is not for this command.
@@ -110,163 +58,349 @@ fn mismatch(
             "the plan's text doesn't show the time zone `{zone}`, which applies"
         )]);
     }
-    Ok(if saved.prefix != session.prefix {
-        Some(format!("the plan was saved with another prefix: pass `--pre={}`", saved.prefix))
-    } else if let Some(saved) = saved.zone.as_ref().filter(|saved| **saved != zone) {
-        let [saved, zone] = [saved, &zone].map(|zone| if zone.is_empty() { "UTC" } else { zone });
-        Some(format!("the plan was saved with the time zone `{saved}`, but now it is `{zone}`"))
-    } else {
-        (arguments.compare != Compare::default() && arguments.compare != saved.options).then(|| {
-            "the plan was saved with other options, such as `--prune`: leave them out".to_owned()
-        })
-    })
+
+    if saved.prefix != session.prefix {
+        return Ok(Some(format!(
+            "the plan was saved with another prefix: pass `--pre={}`",
+            saved.prefix
+        )));
+    }
+    if let Some(saved_zone) = &saved.zone
+        && *saved_zone != zone
+    {
+        return Ok(Some(format!(
+            "the plan was saved with the time zone `{}`, but now it is `{}`",
+            zone_or_utc(saved_zone),
+            zone_or_utc(&zone)
+        )));
+    }
+    if arguments.compare != Compare::default() && arguments.compare != saved.options {
+        return Ok(Some(
+            "the plan was saved with other options, such as `--prune`: leave them out".to_owned(),
+        ));
+    }
+    Ok(None)
 }
 
-/// Shows the plan and decides whether it runs. Continues with the plan if the user confirmed it.
+fn zone_or_utc(zone: &str) -> &str {
+    if zone.is_empty() { "UTC" } else { zone }
+}
+
+/// Shows the plan, runs it if it passes the review, and creates the records for `--records`.
+async fn review_and_run(
+    session: &Session<'_>,
+    arguments: &Sync,
+    file: Option<&PlanFile>,
+    compared: Compared<'_>,
+) -> Result<Outcome, Failure> {
+    if file.is_some_and(|file| !file.content.shows_options) {
+        let hidden = overview::saved_guards(&compared).into_iter();
+        output::warn(hidden.map(|guard| format!("the plan's text doesn't show {guard}")));
+    }
+    let decision = review(session, arguments, &compared)?;
+
+    let Compared { connection, mut release, declared, pass, own_tables, warnings, .. } = compared;
+    let outcome = match decision {
+        Decision::Stop(outcome) => outcome,
+        Decision::Run { confirmed } => {
+            let run = Run {
+                options: apply_options(session, arguments, confirmed)?,
+                takes_lock: !arguments.no_advisory_lock,
+                quiet: session.common.quiet,
+                declared,
+                own_tables,
+                printed_warnings: warnings,
+            };
+            run_plan(connection, &mut release, pass, &run, file).await?
+        }
+    };
+
+    if arguments.records && !arguments.dry_run && outcome == Outcome::Done {
+        records::begin(connection, release.version()).await?;
+    }
+    Ok(outcome)
+}
+
+/// The result of reviewing a plan.
+enum Decision {
+    /// The plan doesn't run: it is empty, refused or declined, or this is a dry run.
+    Stop(Outcome),
+    /// The plan runs. If it has been `confirmed`, no riskier plan may run in its place.
+    Run { confirmed: Option<Plan> },
+}
+
+/// Shows the plan and decides whether it runs.
 fn review(
     session: &Session<'_>,
     arguments: &Sync,
     compared: &Compared<'_>,
-) -> Result<ControlFlow<Outcome, Option<Plan>>, Failure> {
+) -> Result<Decision, Failure> {
     let pass = &compared.pass;
+    let later_losses = &compared.forecast.losses;
     let quiet = session.common.quiet;
     if let Some(text) = compared.nothing_to_do() {
         compared.warn();
         if !quiet {
             output::print(&text)?;
         }
-        return Ok(Break(Outcome::Done));
+        return Ok(Decision::Stop(Outcome::Done));
     }
-    let asks = !arguments.yes && output::can_ask();
-    let needs_plan = compared.is_protected && arguments.plan.is_none();
-    let later = &compared.forecast.losses;
-    let mut refusals = compared.refusals(session, &pass.allow)?;
-    for (table, change) in later.iter().filter(|(_, change)| change.is_refused(&pass.allow)) {
-        refusals
-            .push(text::refusal(&RefusedChange { table: table.clone(), change: change.render() }));
-    }
-    let reader = if refusals.is_empty() || needs_plan { Reader::Terminal } else { Reader::Refused };
-    let shown = format!("{}{}\n", compared.text(reader), compared.summary());
+
+    let needs_saved_plan = compared.is_protected && arguments.plan.is_none();
+    let refusals = all_refusals(session, compared)?;
+    let lists_refusals = !refusals.is_empty() && !needs_saved_plan;
+    let reader = if lists_refusals { Reader::Refused } else { Reader::Terminal };
+    let plan_text = format!("{}{}\n", compared.text(reader), compared.summary());
     if !quiet || arguments.dry_run {
-        output::print(&shown)?;
+        output::print(&plan_text)?;
     }
-    if needs_plan {
+
+    if needs_saved_plan {
         let refusal = protection::refusal(&session.database_options(), &session.prefix);
-        return Ok(Break(refused(&[output::tame(&refusal)])));
+        return Ok(Decision::Stop(refused(&[output::tame(&refusal)])));
     }
-    let idle = compared.release.idle_drops(pass, later);
-    output::warn(
-        idle.iter().map(|name| format!("`--allow-drop={name}` names nothing that is dropped")),
-    );
+    for name in compared.release.idle_drops(pass, later_losses) {
+        output::warn([format!("`--allow-drop={name}` names nothing that is dropped")]);
+    }
     if !refusals.is_empty() {
-        output::print(&single_drops(pass, later).filter(|_| !quiet).unwrap_or_default())?;
-        return Ok(Break(refused(&refusals)));
+        if !quiet && let Some(hint) = allow_drop_hint(pass, later_losses) {
+            output::print(&hint)?;
+        }
+        return Ok(Decision::Stop(refused(&refusals)));
     }
     if arguments.dry_run {
         if arguments.plan.is_some() {
             session.note("the saved plan still fits; nothing was changed");
         }
-        return Ok(Break(Outcome::Done));
+        return Ok(Decision::Stop(Outcome::Done));
     }
 
-    if quiet {
-        output::warn(text::constraint_risks(&pass.plan));
-        compared.warn();
-        // Those of the command line are known.
-        output::warn(arguments.plan.iter().flat_map(|_| overview::saved_guards(compared)));
-    }
-    if asks && (quiet || !io::stdout().is_terminal()) {
-        // The question must follow the plan on the same terminal.
-        tell(shown.trim_end());
-    }
-    if asks && !output::confirm("apply?")? {
-        tell("nothing was changed");
-        return Ok(Break(Outcome::Refused));
-    }
-    // The flag allows the loss in the rows that this plan has counted.
-    Ok(Continue(
-        (asks || arguments.allow_data_loss || arguments.plan.is_some()).then(|| pass.plan.render()),
-    ))
+    confirm(session, arguments, compared, &plan_text)
 }
 
-/// Returns the flag that allows only the plan's drops, if one of them is refused.
-fn single_drops(pass: &Pass, later: &[(String, Change)]) -> Option<String> {
-    let all =
-        pass.plan.changes_by_table().chain(later.iter().map(|(table, change)| (&**table, change)));
-    let drops: Vec<_> = all.filter(|(_, change)| change.allow == Some(Allow::Drop)).collect();
-    drops.iter().find(|(_, change)| change.is_refused(&pass.allow))?;
+/// Returns the refusals of the plan, and then those of the changes that follow it.
+fn all_refusals(session: &Session<'_>, compared: &Compared<'_>) -> Result<Vec<String>, Failure> {
+    let allowed = &compared.pass.allow;
+    let mut refusals = compared.refusals(session, allowed)?;
+    for (table, change) in &compared.forecast.losses {
+        if change.is_refused(allowed) {
+            let change = RefusedChange { table: table.clone(), change: change.render() };
+            refusals.push(text::refusal(&change));
+        }
+    }
+    Ok(refusals)
+}
+
+/// Suggests the flag that allows only the plan's drops, if one of them is refused.
+fn allow_drop_hint(pass: &Pass, later: &[(String, Change)]) -> Option<String> {
+    let later = later.iter().map(|(table, change)| (&**table, change));
+    let changes = pass.plan.changes_by_table().chain(later);
+    let drops: Vec<_> = changes.filter(|(_, change)| change.allow == Some(Allow::Drop)).collect();
+    if !drops.iter().any(|(_, change)| change.is_refused(&pass.allow)) {
+        return None;
+    }
+
     let paths: BTreeSet<_> = drops.iter().map(|(table, change)| change.path(table)).collect();
     let paths = paths.into_iter().collect::<Vec<_>>().join(",");
-    Some(output::tame(&format!(
-        "to allow only these drops: --allow-drop={}\n",
-        shlex::try_quote(&paths).ok()?
-    )))
+    let quoted = shlex::try_quote(&paths).ok()?;
+    Some(output::tame(&format!("to allow only these drops: --allow-drop={quoted}\n")))
+}
+
+/// Asks whether to run the plan, unless `--yes` is set or there is no terminal.
+fn confirm(
+    session: &Session<'_>,
+    arguments: &Sync,
+    compared: &Compared<'_>,
+    plan_text: &str,
+) -> Result<Decision, Failure> {
+    let plan = &compared.pass.plan;
+    let quiet = session.common.quiet;
+    if quiet {
+        // The plan wasn't printed, so its risks become warnings.
+        output::warn(text::constraint_risks(plan));
+        compared.warn();
+        // Without a saved plan, the user has just turned these guards off on the command line.
+        if arguments.plan.is_some() {
+            output::warn(overview::saved_guards(compared));
+        }
+    }
+
+    let asks = !arguments.yes && output::can_ask();
+    if asks {
+        if quiet || !io::stdout().is_terminal() {
+            // The question must follow the plan on the same terminal.
+            tell(plan_text.trim_end());
+        }
+        if !output::confirm("apply?")? {
+            tell("nothing was changed");
+            return Ok(Decision::Stop(Outcome::Refused));
+        }
+    }
+
+    // `--allow-data-loss` allows only the loss in the rows that this plan has counted.
+    let is_confirmed = asks || arguments.allow_data_loss || arguments.plan.is_some();
+    let confirmed = if is_confirmed { Some(plan.render()) } else { None };
+    Ok(Decision::Run { confirmed })
 }
 
 /// The settings of a confirmed run.
 struct Run {
     options: ApplyOptions,
-    lock: bool,
+    /// Whether the run takes the migration lock.
+    takes_lock: bool,
     quiet: bool,
     declared: doudou_ddl::Parsed,
-    /// The warnings that have been printed.
-    shown: Vec<String>,
+    /// The tables to create for jobs, logins and topics.
+    own_tables: Vec<Missing>,
+    printed_warnings: Vec<String>,
 }
 
+fn apply_options(
+    session: &Session<'_>,
+    arguments: &Sync,
+    confirmed: Option<Plan>,
+) -> Result<ApplyOptions, Failure> {
+    // Nothing destructive may run while the settings disagree about the database.
+    let allow = if session.has_conflict()? { Vec::new() } else { arguments.allowed() };
+    Ok(ApplyOptions {
+        allow,
+        confirmed,
+        algorithm: arguments.algorithm,
+        lock: arguments.lock,
+        wait: arguments.waits().run.unwrap_or(ApplyOptions::default().wait),
+    })
+}
+
+/// Applies the pass, and then creates doudou's own tables. For a saved plan, also updates the
+/// progress file, from which an unfinished run continues.
+async fn run_plan(
+    connection: &mut Connection,
+    release: &mut Release,
+    pass: Pass,
+    run: &Run,
+    file: Option<&PlanFile>,
+) -> Result<Outcome, Failure> {
+    if let Some(file) = file {
+        file.note_progress(None);
+    }
+
+    // Unboxed, the nested futures would exceed rustc's recursion limit.
+    let mut outcome = Box::pin(apply(connection, release, pass, run)).await;
+    // These tables come last, because until now the sync could be refused.
+    if matches!(outcome, Ok(Outcome::Done)) {
+        outcome = create_own_tables(connection, run).await;
+    }
+
+    if let Some(file) = file {
+        if matches!(outcome, Ok(Outcome::Done)) {
+            file.finish();
+        } else {
+            let tables = release.tables_of(connection, &file.content.plan).await.ok();
+            file.note_progress(tables.as_ref());
+        }
+    }
+    outcome
+}
+
+async fn create_own_tables(connection: &mut Connection, run: &Run) -> Result<Outcome, Failure> {
+    own_tables::create(connection, &run.own_tables).await?;
+    if !run.quiet {
+        for table in &run.own_tables {
+            tell(&output::tame(&format!("created the table {}", table.name)));
+        }
+    }
+    Ok(Outcome::Done)
+}
+
+/// Runs the pass and those that follow it, and prints their progress and result.
 async fn apply(
     connection: &mut Connection,
     release: &mut Release,
     pass: Pass,
     run: &Run,
 ) -> Result<Outcome, Failure> {
-    let Run { ref options, lock, quiet, ref declared, ref shown } = *run;
     if pass.is_empty() {
         return Ok(Outcome::Done);
     }
     let interrupt = Interrupt::listen(connection.server().is_some());
-    let mut watch = Watch::new(Arc::clone(&interrupt), quiet);
-    let has_work = !pass.survey.has_only_statements();
-    let applied = async {
-        let mut migration_lock =
-            MigrationLock::new(if lock { Locking::Within(options.wait) } else { Locking::Never });
-        // Versions may have started since the plan was shown.
-        let pass = release
-            .confirm(connection, &mut migration_lock, pass, &options.allow, &mut watch)
-            .await?;
-        release.run(connection, &migration_lock, pass, options, &mut watch).await
-    }
-    .await;
-    let skipped = watch.finish(applied.as_ref().map_or(&[], |(report, _)| &report.not_tried));
+    let mut watch = Watch::new(Arc::clone(&interrupt), run.quiet);
+    // Tasks are the work on triggers, views and backfills.
+    let has_tasks = !pass.survey.has_only_statements();
+
+    let applied = lock_and_run(connection, release, pass, run, &mut watch).await;
+    let skipped = match &applied {
+        Ok((report, _)) => watch.finish(&report.not_tried),
+        Err(_) => watch.finish(&[]),
+    };
     let warnings = connection.take_warnings().into_iter();
-    output::warn(warnings.filter(|warning| !shown.contains(warning)));
-    match applied {
-        Ok((report, rest)) => {
-            let outcome =
-                print_report(&report, &skipped, quiet || has_work && report.done.is_empty());
-            match if outcome == Outcome::Done { print_rest(&rest) } else { outcome } {
-                Outcome::Done => verify(connection, release).await,
-                Outcome::Failed | Outcome::Interrupted if interrupt.is_aborted() => {
-                    tell("aborted: no statement of this sync is running");
-                    Ok(interrupt.outcome())
-                }
-                outcome => Ok(outcome),
-            }
+    output::warn(warnings.filter(|warning| !run.printed_warnings.contains(warning)));
+    let (report, rest) = match applied {
+        Ok(applied) => applied,
+        Err(error) => return explain_error(error, connection, run, has_tasks),
+    };
+
+    // The report would say that another run did the work, although this one ran the tasks.
+    let ran_only_tasks = has_tasks && report.done.is_empty();
+    let mut outcome = print_report(&report, &skipped, run.quiet || ran_only_tasks);
+    if outcome == Outcome::Done {
+        outcome = print_rest(&rest);
+    }
+    match outcome {
+        Outcome::Done => verify(connection, release).await,
+        Outcome::Failed | Outcome::Interrupted if interrupt.is_aborted() => {
+            tell("aborted: no statement of this sync is running");
+            Ok(interrupt.outcome())
         }
-        Err(Error::Refused(changes)) => Ok(refused(&lines(&changes))),
-        Err(error @ Error::Outdated(_)) => {
+        _ => Ok(outcome),
+    }
+}
+
+/// Runs the passes under the migration lock, which is released on return. Returns the report, and
+/// the first pass that wasn't completed.
+async fn lock_and_run(
+    connection: &mut Connection,
+    release: &mut Release,
+    pass: Pass,
+    run: &Run,
+    watch: &mut Watch,
+) -> Result<(Report, Pass), Error> {
+    let options = &run.options;
+    let locking = if run.takes_lock { Locking::Within(options.wait) } else { Locking::Never };
+    let mut lock = MigrationLock::new(locking);
+    // Versions may have started since the plan was shown.
+    let pass = release.confirm(connection, &mut lock, pass, &options.allow, watch).await?;
+    release.run(connection, &lock, pass, options, watch).await
+}
+
+/// Prints the error of a run if it is a refusal, and otherwise returns it as a failure.
+fn explain_error(
+    error: Error,
+    connection: &Connection,
+    run: &Run,
+    has_tasks: bool,
+) -> Result<Outcome, Failure> {
+    match error {
+        Error::Refused(changes) => {
+            let refusals: Vec<_> = changes.iter().map(text::refusal).collect();
+            Ok(refused(&refusals))
+        }
+        Error::Outdated(_) => {
             tell(&format!("{RED}not done{RED:#}: {}", output::tame(&error.to_string())));
             Ok(Outcome::Refused)
         }
-        Err(Error::Graver(changes)) => {
+        Error::Graver(changes) => {
             tell("the database has changed since the confirmation, and the plan is now riskier:");
-            let again = |change| format!("{}; review the new plan", text::with_rows(change));
-            Ok(refused(&changes.iter().map(again).collect::<Vec<_>>()))
+            let refusals: Vec<_> = changes
+                .iter()
+                .map(|change| format!("{}; review the new plan", text::with_rows(change)))
+                .collect();
+            Ok(refused(&refusals))
         }
-        Err(error @ Error::Conflicts(_)) if !has_work => {
-            let failure = failure(&error, &connection.naming(), &declared.places);
+        Error::Conflicts(_) if !has_tasks => {
+            let failure = failure(&error, &connection.naming(), &run.declared.places);
             Err(Failure::new(format!("{failure}\nnothing was changed")))
         }
-        Err(error) => Err(failure(&error, &connection.naming(), &declared.places)),
+        _ => Err(failure(&error, &connection.naming(), &run.declared.places)),
     }
 }
 
@@ -284,23 +418,16 @@ async fn verify(connection: &mut Connection, release: &mut Release) -> Result<Ou
     Ok(Outcome::Failed)
 }
 
-fn lines(changes: &[RefusedChange]) -> Vec<String> {
-    changes.iter().map(text::refusal).collect()
-}
-
 /// Prints the changes that turned out to need a person after the first pass.
 fn print_rest(rest: &Pass) -> Outcome {
-    let left = rest
-        .survey
-        .differences()
-        .iter()
-        .filter(|difference| matches!(difference.verdict, Verdict::Left(_)));
-    // The plan has named the differences in another program's tables.
-    let lines: Vec<_> = left
-        .filter(|difference| !difference.is_external)
-        .map(|difference| output::tame(&difference.to_string()))
-        .chain(pending::refusals(rest, &rest.allow))
-        .collect();
+    let mut lines = Vec::new();
+    for difference in rest.survey.differences() {
+        // The plan has named the differences in another program's tables.
+        if matches!(difference.verdict, Verdict::Left(_)) && !difference.is_external {
+            lines.push(output::tame(&difference.to_string()));
+        }
+    }
+    lines.extend(pending::refusals(rest, &rest.allow));
     if lines.is_empty() {
         return Outcome::Done;
     }
@@ -308,7 +435,7 @@ fn print_rest(rest: &Pass) -> Outcome {
     Outcome::Refused
 }
 
-/// Prints the result of a run.
+/// Prints the result of a run. With `quiet`, a success prints nothing.
 fn print_report(report: &Report, skipped: &[String], quiet: bool) -> Outcome {
     let done = report.done.len();
     let statements = if done == 1 { "1 statement" } else { &format!("{done} statements") };
@@ -342,7 +469,7 @@ fn not_tried(statements: &[String]) -> String {
     if statements.is_empty() {
         return String::new();
     }
-    let lines = statements.iter().map(|one| format!("\n  {one}"));
+    let lines = statements.iter().map(|statement| format!("\n  {statement}"));
     format!("; not tried:{}", lines.collect::<String>())
 }
 

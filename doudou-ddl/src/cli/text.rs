@@ -42,27 +42,36 @@ pub(crate) fn kept(kept: &[Kept]) -> String {
     text
 }
 
+/// Appends consecutive statements of one table, under a heading with its name and size.
 fn push_group(text: &mut String, group: &[Statement], allowed: Option<&[Allow]>, cost: Costs<'_>) {
     let Some(first) = group.first() else { return };
     let (sign, style) = sign(table_sign(group));
     let table = tame(&first.table);
-    let size = group.iter().find_map(|statement| statement.estimate).map(size);
-    let size = size.map(|size| format!(" {DIM}({size}){DIM:#}")).unwrap_or_default();
+    let size = match group.iter().find_map(|statement| statement.estimate) {
+        Some(estimate) => format!(" {DIM}({}){DIM:#}", size(estimate)),
+        None => String::new(),
+    };
     let _ = writeln!(text, "{style}{sign}{style:#} {BOLD}{table}{BOLD:#}{size}");
     for statement in group {
-        for changes in statement
-            .changes
-            .chunk_by(|one, next| one.sign() == next.sign() && one.title() == next.title())
-        {
-            let (sign, style) = self::sign(changes[0].sign());
-            let _ = writeln!(text, "    {style}{sign}{style:#} {}", tame(&changes[0].title()));
-            changes.iter().for_each(|change| push_risk(text, change, allowed));
-        }
+        push_changes(text, &statement.changes, allowed);
         if let Some(cost) = cost(statement) {
             let _ = writeln!(text, "      {DIM}-- {cost}{DIM:#}");
         }
         for line in tame(&wrap(&statement.sql)).lines() {
             let _ = writeln!(text, "      {DIM}{line}{DIM:#}");
+        }
+    }
+}
+
+/// Appends the changes with their risks. Consecutive changes with the same title share its line.
+fn push_changes(text: &mut String, changes: &[Change], allowed: Option<&[Allow]>) {
+    for group in
+        changes.chunk_by(|one, next| one.sign() == next.sign() && one.title() == next.title())
+    {
+        let (sign, style) = sign(group[0].sign());
+        let _ = writeln!(text, "    {style}{sign}{style:#} {}", tame(&group[0].title()));
+        for change in group {
+            push_risk(text, change, allowed);
         }
     }
 }
@@ -92,8 +101,13 @@ pub(crate) fn risk(change: &Change) -> Option<String> {
         Risk::LosesData if holds_no_data(change) => "drops an unmanaged object",
         Risk::LosesData => "loses data",
     };
-    let lost = lost.filter(|_| change.allow.is_none()).map(|lost| format!("; {lost}"));
-    Some(format!("{words}{}{}", rows(&change.render()), lost.unwrap_or_default()))
+    let mut text = format!("{words}{}", rows(&change.render()));
+    if change.allow.is_none()
+        && let Some(lost) = lost
+    {
+        text += &format!("; {lost}");
+    }
+    Some(text)
 }
 
 fn holds_no_data(change: &Change) -> bool {
@@ -106,14 +120,21 @@ fn holds_no_data(change: &Change) -> bool {
 
 pub(crate) fn lost_constraints(change: &Change) -> Option<String> {
     let names = change.lost_constraints.join(" and the ");
-    (!names.is_empty())
-        .then(|| format!("drops a constraint, so the {names} will reject no more rows"))
+    if names.is_empty() {
+        return None;
+    }
+    Some(format!("drops a constraint, so the {names} will reject no more rows"))
 }
 
 /// Returns one line per change that drops a constraint.
 pub(crate) fn constraint_risks(plan: &Plan) -> Vec<String> {
-    let line = |(table, change)| Some(format!("{table}: {}", lost_constraints(change)?));
-    plan.changes_by_table().filter_map(line).collect()
+    let mut lines = Vec::new();
+    for (table, change) in plan.changes_by_table() {
+        if let Some(lost) = lost_constraints(change) {
+            lines.push(format!("{table}: {lost}"));
+        }
+    }
+    lines
 }
 
 /// Formats the rows at stake, after a semicolon. Empty if the change has none.
@@ -142,12 +163,14 @@ fn flag_or_advice(allow: Option<Allow>, advice: &str) -> String {
 
 /// Returns one line per refused change.
 pub(crate) fn refusals(plan: &Plan, allowed: &[Allow]) -> Vec<String> {
-    let refused = plan.changes_by_table().filter(|(_, change)| change.is_refused(allowed));
-    let line = |(table, change): (&str, &Change)| {
-        let shown = RefusedChange { table: table.to_owned(), change: change.render() };
-        format!("{}; refused {}", with_rows(&shown), remedy(change))
-    };
-    refused.map(line).collect()
+    let mut lines = Vec::new();
+    for (table, change) in plan.changes_by_table() {
+        if change.is_refused(allowed) {
+            let refused = RefusedChange { table: table.to_owned(), change: change.render() };
+            lines.push(format!("{}; refused {}", with_rows(&refused), remedy(change)));
+        }
+    }
+    lines
 }
 
 /// Formats a refused change.
@@ -176,6 +199,8 @@ pub(crate) fn summary(
 ) -> String {
     let changes =
         plan.changes_by_table().chain(later.iter().map(|(table, change)| (&**table, change)));
+
+    // Each table gets one sign. Its creation or drop outweighs its other changes.
     let mut signs: BTreeMap<_, _> =
         filled.iter().map(|table| (naming.parse(table), Sign::Change)).collect();
     for (table, change) in changes.clone() {
@@ -192,6 +217,7 @@ pub(crate) fn summary(
             signs.remove(&naming.parse(from));
         }
     }
+
     let count = |sign: Sign| signs.values().filter(|table_sign| **table_sign == sign).count();
     let drops = count_drops(changes);
     let mut text = format!(
@@ -201,14 +227,21 @@ pub(crate) fn summary(
         drops.values().sum::<usize>()
     );
     if drops.keys().any(|kind| *kind != "table") {
-        let kinds = drops.iter().map(|(kind, count)| match (*count, kind.ends_with('x')) {
-            (1, _) => format!("1 {kind}"),
-            (_, true) => format!("{count} {kind}es"),
-            (_, false) => format!("{count} {kind}s"),
-        });
-        text += &format!(" ({})", kinds.collect::<Vec<_>>().join(", "));
+        let kinds: Vec<_> = drops.iter().map(|(kind, count)| counted(*count, kind)).collect();
+        text += &format!(" ({})", kinds.join(", "));
     }
     text
+}
+
+/// Formats a number of objects, as in `1 table` or `2 indexes`.
+fn counted(count: usize, noun: &str) -> String {
+    if count == 1 {
+        format!("1 {noun}")
+    } else if noun.ends_with('x') {
+        format!("{count} {noun}es")
+    } else {
+        format!("{count} {noun}s")
+    }
 }
 
 /// Returns the verb for a change.

@@ -5,10 +5,10 @@ use doudou_schema::plan::split_alter;
 /// Puts each clause of a long or multi-clause `ALTER TABLE` on its own line.
 pub(crate) fn wrap(sql: &str) -> String {
     const WIDTH: usize = 90;
-    let Some((head, clauses)) = split_alter(sql).filter(|_| sql.starts_with("ALTER TABLE `"))
-    else {
+    if !sql.starts_with("ALTER TABLE `") {
         return sql.to_owned();
-    };
+    }
+    let Some((head, clauses)) = split_alter(sql) else { return sql.to_owned() };
     if clauses.len() == 1 && sql.chars().count() <= WIDTH {
         return sql.to_owned();
     }

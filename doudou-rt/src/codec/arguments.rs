@@ -1,10 +1,10 @@
-//! Puts the arguments of a call of another protocol into the path and the query of a request.
+//! Puts the arguments of a gRPC or MCP call into the path and the query of an HTTP request.
 //!
-//! It refuses only what a request can't carry. The method's own decoder checks types and rules, so
-//! that its refusals are those of the route.
+//! Only values that a request can't carry are refused here. The method's own decoder checks types
+//! and rules, so that a call gets the same errors as over HTTP.
 //!
-//! Layers and caches may go by the URL, so it holds these arguments completely, and a call whose URL
-//! would be too long is refused. The fields of a form are [passed](super::passed) instead.
+//! Layers and caches may depend on the URL, so it holds these arguments in full, and a call whose
+//! URL would be too long is refused. Form fields are [passed](super::passed) as values instead.
 
 use std::borrow::Cow;
 
@@ -22,7 +22,7 @@ use crate::{KeyPlace, Problem, Route, Scheme};
 const IN_SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 const IN_REST: &AsciiSet = &IN_SEGMENT.remove(b'/');
 
-/// The maximum length in bytes of any URL. The work for an unauthenticated caller ends there.
+/// The maximum length in bytes of any URL. It limits the work for an unauthenticated caller.
 pub(crate) const LONGEST: usize = u16::MAX as usize;
 
 /// The parts of a request that hold the arguments.
@@ -61,12 +61,13 @@ fn too_long(name: &str) -> Rejection {
 
 /// Splits a template into its literal texts, each with the parameter that follows it.
 pub(crate) fn pieces(template: &str) -> impl Iterator<Item = (&str, Option<&str>)> {
-    let pieces = template.split('}');
-    pieces
-        .map(|piece| piece.split_once('{').map_or((piece, None), |(text, name)| (text, Some(name))))
+    template.split('}').map(|piece| match piece.split_once('{') {
+        Some((literal, parameter)) => (literal, Some(parameter)),
+        None => (piece, None),
+    })
 }
 
-/// Fills a route's template.
+/// Builds the path for a route's template. `text_of` returns the value of a parameter by its name.
 pub(crate) fn path<'a>(
     template: &str,
     mut text_of: impl FnMut(&str) -> Result<Option<Cow<'a, str>>, Rejection>,
@@ -76,18 +77,23 @@ pub(crate) fn path<'a>(
         let start = path.len();
         path.push_str(literal);
         let Some(parameter) = parameter else { break };
+
         let name = parameter.trim_start_matches('*');
         let text = text_of(name)?.ok_or_else(|| refuse(name, "is missing"))?;
         if matches!(&*text, "" | "." | "..") {
             return Err(refuse(name, "can't be empty, `.` or `..`"));
-        } else if text.len() > LONGEST {
+        }
+        if text.len() > LONGEST {
             return Err(too_long(name));
         }
-        path.extend(utf8_percent_encode(
-            &text,
-            if name == parameter { IN_SEGMENT } else { IN_REST },
-        ));
-        if !literal.contains('/') && last_separator(&path[start..], literal) != Some(0) {
+        let is_rest = parameter.starts_with('*');
+        let escaped = if is_rest { IN_REST } else { IN_SEGMENT };
+        path.extend(utf8_percent_encode(&text, escaped));
+
+        // A literal without a slash separates two parameters of one segment. The router splits the
+        // segment at its last occurrence, which must not lie in this value.
+        let is_separator = !literal.contains('/');
+        if is_separator && last_separator(&path[start..], literal) != Some(0) {
             return Err(refuse(name, &format!("can't contain `{literal}`")));
         }
     }
@@ -118,9 +124,11 @@ pub(crate) fn append(
         && (text.is_empty() || text.contains(separator))
     {
         return Err(refuse(name, &format!("has an item that is empty or contains `{separator}`")));
-    } else if query.len() + text.len() > longest {
+    }
+    if query.len() + text.len() > longest {
         return Err(too_long(name));
     }
+
     // Most pairs need no escape, which the serializer would take much longer to find out.
     let is_plain = |text: &str| text.bytes().all(|byte| byte.is_ascii_alphanumeric());
     if !text.is_empty() && is_plain(name) && is_plain(text) {
@@ -133,12 +141,13 @@ pub(crate) fn append(
         query.push_str(text);
         return Ok(());
     }
+
     let mut pairs = form_urlencoded::Serializer::for_suffix(query, 0);
     // With `=`, an empty text would be a blank input, which stands for no value.
     if text.is_empty() {
-        pairs.append_key_only(name)
+        pairs.append_key_only(name);
     } else {
-        pairs.append_pair(name, text)
-    };
+        pairs.append_pair(name, text);
+    }
     Ok(())
 }

@@ -30,6 +30,7 @@ pub struct BodyKind {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Content {
+    /// No body, or one that [`read`] leaves to other code.
     Elsewhere,
     Json,
     OptionalJson,
@@ -96,6 +97,7 @@ pub fn read(
             _ => {}
         }
         check_encoding(headers)?;
+
         let bytes = collect(body, kind.limit).await?;
         match kind.content {
             Content::AnyJson if is_form(headers) => input::keep_fields(Fields::Form, &bytes),
@@ -107,6 +109,8 @@ pub fn read(
             Content::Message => {}
             _ => input::keep_raw(&bytes),
         }
+
+        // These kinds need no content type for an empty body, so their check must follow the read.
         match kind.content {
             Content::Form if !is_form(headers) && !bytes.is_empty() => {
                 Err(unsupported(headers, FORM))
@@ -115,7 +119,8 @@ pub fn read(
                 Err(unsupported(headers, "text/plain; charset=utf-8"))
             }
             Content::OptionalJson if !bytes.is_empty() => {
-                check_json(headers, false).map(|()| bytes)
+                check_json(headers, bytes.is_empty())?;
+                Ok(bytes)
             }
             _ => Ok(bytes),
         }
@@ -175,6 +180,7 @@ pub fn lenient<'j>(bytes: &'j [u8], shape: &'static Shape) -> Result<Cow<'j, [u8
     conform::normalise(bytes, shape).map_err(|(error, pointer)| not_json(bytes, &error, &pointer))
 }
 
+/// Checks a JSON body against its shape, and returns the JSON to decode.
 pub(super) fn conformed<'j>(bytes: &'j [u8], shape: &Shape) -> Result<Cow<'j, [u8]>, Rejection> {
     conform::check(bytes, shape).map_err(|(error, pointer)| not_json(bytes, &error, &pointer))
 }
@@ -235,6 +241,8 @@ pub(super) fn is_utf8(headers: &HeaderMap) -> bool {
     value.charset.as_deref().is_none_or(is_utf8)
 }
 
+/// Fails unless the content type is JSON. A request with neither a body nor a content type gets a
+/// 400 instead of the 415.
 fn check_json(headers: &HeaderMap, is_empty: bool) -> Result<(), Rejection> {
     // Fast path for the most common value.
     if headers.get(CONTENT_TYPE).is_some_and(|value| value == "application/json") {
@@ -259,6 +267,7 @@ pub(super) fn content_type(headers: &HeaderMap) -> Option<&str> {
     value.split(';').next().map(str::trim)
 }
 
+/// Returns the 415 for a request whose content type isn't `wanted`.
 pub(super) fn unsupported(headers: &HeaderMap, wanted: &str) -> Rejection {
     let found = headers.get(CONTENT_TYPE).map(|value| String::from_utf8_lossy(value.as_bytes()));
     let detail = match found {
@@ -272,18 +281,16 @@ pub(super) fn unsupported(headers: &HeaderMap, wanted: &str) -> Rejection {
 /// decodes (RFC 9110, section 8.4).
 pub(super) fn check_encoding(headers: &HeaderMap) -> Result<(), Rejection> {
     const IDENTITY: &str = "identity";
-    match headers.get(CONTENT_ENCODING) {
-        Some(found) if !found.as_bytes().eq_ignore_ascii_case(IDENTITY.as_bytes()) => {
-            let found = String::from_utf8_lossy(found.as_bytes());
-            let detail = format_args!("the content encoding is `{found}`, send none");
-            let headers = [(ACCEPT_ENCODING, HeaderValue::from_static(IDENTITY))];
-            Err(Rejection::with_headers(
-                shorten::problem(Problem::new(415).with_detail(detail)),
-                headers.into_iter().collect(),
-            ))
-        }
-        _ => Ok(()),
+    let Some(encoding) = headers.get(CONTENT_ENCODING) else { return Ok(()) };
+    if encoding.as_bytes().eq_ignore_ascii_case(IDENTITY.as_bytes()) {
+        return Ok(());
     }
+
+    let encoding = String::from_utf8_lossy(encoding.as_bytes());
+    let detail = format_args!("the content encoding is `{encoding}`, send none");
+    let problem = shorten::problem(Problem::new(415).with_detail(detail));
+    let accepted = HeaderMap::from_iter([(ACCEPT_ENCODING, HeaderValue::from_static(IDENTITY))]);
+    Err(Rejection::with_headers(problem, accepted))
 }
 
 fn expected_json() -> Rejection {
@@ -294,7 +301,8 @@ fn not_json(bytes: &[u8], error: &serde_json::Error, pointer: &str) -> Rejection
     if bytes.is_empty() {
         return expected_json();
     }
-    if matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) {
+    let has_utf16_byte_order_mark = matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
+    if has_utf16_byte_order_mark {
         return Problem::new(400).with_detail("the body is UTF-16, send JSON as UTF-8").into();
     }
     let detail = format!("{}: {error}", InBody(pointer));
@@ -304,6 +312,7 @@ fn not_json(bytes: &[u8], error: &serde_json::Error, pointer: &str) -> Rejection
 
 /// Reads a body to its end. A body that arrives in one frame isn't copied.
 pub(crate) async fn collect(body: &mut Body, limit: u64) -> Result<Bytes, Rejection> {
+    // The first frame stays in `first` until a second one arrives. From then on, `buffer` has all.
     let mut first = Bytes::new();
     let mut buffer = BytesMut::new();
     let too_large = || Problem::from(&BodyError::TooLarge { limit });
@@ -317,6 +326,7 @@ pub(crate) async fn collect(body: &mut Body, limit: u64) -> Result<Bytes, Reject
         let frame = frame.map_err(|error| unreadable(&error))?;
         let Ok(data) = frame.into_data() else { continue };
         remaining = remaining.checked_sub(data.len() as u64).ok_or_else(too_large)?;
+
         // gRPC clients end a request with an empty frame.
         if data.is_empty() {
             continue;
@@ -337,6 +347,7 @@ pub(crate) async fn collect(body: &mut Body, limit: u64) -> Result<Bytes, Reject
     Ok(if buffer.is_empty() { first } else { buffer.freeze() })
 }
 
+/// Returns the rejection for an error while a body is read.
 pub(super) fn unreadable(error: &BoxError) -> Rejection {
     // Other frameworks wrap the errors of a body.
     let outer: &(dyn std::error::Error + 'static) = &**error;

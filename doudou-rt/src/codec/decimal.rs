@@ -16,6 +16,9 @@ const MAX_SCALE: usize = 28;
 /// Maximum length and exponent of a `BigDecimal`, whose parsing and arithmetic take quadratic time.
 const MAX_DIGITS: usize = 1000;
 
+/// Number of bits in the mantissa of a `Decimal`.
+const MANTISSA_BITS: u32 = 96;
+
 /// The name of the newtype in which `jackson::decimal` passes a `RawValue` with a JSON number.
 pub(crate) const JSON_NUMBER: &str = "$doudou::JsonNumber";
 
@@ -24,8 +27,8 @@ pub(crate) fn digits_in<T: serde::Serialize + ?Sized>(newtype: &str, value: &T) 
     if newtype == JSON_NUMBER { serde_json::to_string(value).ok() } else { None }
 }
 
-/// Returns whether a visitor is that of `BigDecimal` or of `Decimal`, or `None` for any other. The
-/// runtime doesn't depend on their crates, so it can match only names.
+/// Returns `Some(true)` for the visitor of `BigDecimal`, `Some(false)` for that of `Decimal`, and
+/// `None` for any other. The runtime doesn't depend on their crates, so it can match only names.
 #[inline]
 pub(super) fn is_big<V>() -> Option<bool> {
     match type_name::<V>() {
@@ -35,7 +38,8 @@ pub(super) fn is_big<V>() -> Option<bool> {
     }
 }
 
-/// Returns what was expected if a number can't be held exactly. Other errors are left to its parser.
+/// Fails if the decimal type can't hold a number exactly. The error describes the expected value.
+/// Other errors are left to the type's parser.
 #[inline]
 pub(super) fn check(text: &str, is_big: bool) -> Result<(), &'static str> {
     if is_short(text.as_bytes()) { Ok(()) } else { check_digits(text, is_big) }
@@ -44,6 +48,7 @@ pub(super) fn check(text: &str, is_big: bool) -> Result<(), &'static str> {
 /// Whether a text has few digits, and neither an exponent nor an escape.
 #[inline]
 pub(super) fn is_short(text: &[u8]) -> bool {
+    // In ASCII, the signs and the point come before `9`, while `e`, `E` and `\` come after it.
     text.len() <= MAX_SCALE && text.iter().all(|byte| *byte <= b'9')
 }
 
@@ -57,38 +62,51 @@ fn check_digits(text: &str, is_big: bool) -> Result<(), &'static str> {
     if is_big {
         return Ok(());
     }
+
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let fraction = fraction.trim_end_matches('0');
-    let mut digits = whole.chars().chain(fraction.chars()).filter_map(|digit| digit.to_digit(10));
-    let mantissa = digits.try_fold(0, |sum: u128, digit| {
-        Some(sum * 10 + u128::from(digit)).filter(|sum| sum >> 96 == 0)
-    });
-    let fits =
-        mantissa.is_some() && fraction.len() + exponent.min(0).unsigned_abs() as usize <= MAX_SCALE;
-    if fits { Ok(()) } else { Err("a decimal of at most 28 digits") }
+    // A negative exponent adds decimal places.
+    let scale = fraction.len() + exponent.min(0).unsigned_abs() as usize;
+    if scale <= MAX_SCALE && fits_mantissa(whole, fraction) {
+        Ok(())
+    } else {
+        Err("a decimal of at most 28 digits")
+    }
 }
 
-fn refusal<E: Error>(text: &str) -> impl FnOnce(&str) -> E {
-    move |wanted| E::custom(mismatch(text, wanted))
+/// Whether the digits before and after the point, read as one integer, fit into a `Decimal`.
+#[cold]
+fn fits_mantissa(whole: &str, fraction: &str) -> bool {
+    let digits = whole.chars().chain(fraction.chars()).filter_map(|digit| digit.to_digit(10));
+    let mut mantissa: u128 = 0;
+    for digit in digits {
+        mantissa = mantissa * 10 + u128::from(digit);
+        if mantissa >> MANTISSA_BITS != 0 {
+            return false;
+        }
+    }
+    true
 }
 
-/// Checks the text for a visitor that may be that of a decimal.
+/// Runs [`check`] if `V` is the visitor of a decimal type.
 #[inline]
 pub(crate) fn check_for<V, E: Error>(text: &str) -> Result<(), E> {
-    is_big::<V>().map_or(Ok(()), |is_big| check(text, is_big).map_err(refusal(text)))
+    let Some(is_big) = is_big::<V>() else { return Ok(()) };
+    check(text, is_big).map_err(|wanted| E::custom(mismatch(text, wanted)))
 }
 
+/// Passes a number to the visitor of a decimal type, if that type can hold it exactly.
 #[inline]
 pub(super) fn visit<'de, V: Visitor<'de>, E: Error>(
     text: &str,
     is_big: bool,
     visitor: V,
 ) -> Result<V::Value, E> {
-    check(text, is_big).map_err(refusal(text))?;
+    check(text, is_big).map_err(|wanted| E::custom(mismatch(text, wanted)))?;
     visitor.visit_str(text)
 }
 
-/// Removes the final zeros of a JSON number's fraction, which state no scale.
+/// Removes the trailing zeros of a JSON number's fraction, so that they don't set the scale.
 pub(super) fn trimmed(number: &str) -> &str {
     let has_zeros = number.ends_with('0') && number.contains('.') && !number.contains(['e', 'E']);
     if has_zeros { number.trim_end_matches('0').trim_end_matches('.') } else { number }
@@ -103,9 +121,11 @@ pub(super) fn from_json<'de, D: Deserializer<'de>, V: Visitor<'de>>(
 ) -> Result<V::Value, D::Error> {
     let json = <&RawValue>::deserialize(deserializer)?.get();
     match json.as_bytes() {
+        // A short string needs neither unescaping nor a check.
         [b'"', text @ .., _] if is_short(text) => visitor.visit_str(&json[1..json.len() - 1]),
         [b'"', ..] => {
-            visit(&serde_json::from_str::<String>(json).map_err(Error::custom)?, is_big, visitor)
+            let text: String = serde_json::from_str(json).map_err(D::Error::custom)?;
+            visit(&text, is_big, visitor)
         }
         [b'-' | b'0'..=b'9', ..] => visit(trimmed(json), is_big, visitor),
         _ => Err(Error::invalid_type(Unexpected::Other(json), &visitor)),

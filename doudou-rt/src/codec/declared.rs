@@ -40,28 +40,38 @@ pub fn status_in(status: u16, declared: RangeInclusive<u16>) -> Result<u16, Reje
     Err(Problem::internal(&io::Error::other(reason)).into())
 }
 
+/// The parts of a response that an error declares.
+#[derive(Clone, Copy)]
+enum Declared {
+    HeadAndBody,
+    Head,
+}
+
 /// The functions that generated implementations of `ProblemType` call.
 #[doc(hidden)]
 impl Problem {
     /// Makes the problem stand for the response that `encode` builds.
     #[must_use]
     pub fn with_response(self, encode: impl FnOnce() -> Result<Response, Rejection>) -> Self {
-        self.declare(encode(), true)
+        self.declare(encode(), Declared::HeadAndBody)
     }
 
     /// Takes the status and headers from the response that `encode` builds.
     #[must_use]
     pub fn with_head(self, encode: impl FnOnce() -> Result<Response, Rejection>) -> Self {
-        self.declare(encode(), false)
+        self.declare(encode(), Declared::Head)
     }
 
-    fn declare(mut self, response: Result<Response, Rejection>, has_body: bool) -> Self {
+    fn declare(mut self, response: Result<Response, Rejection>, declared: Declared) -> Self {
         let Ok((parts, mut body)) = response.map(Response::into_parts) else {
             return Self::logged();
         };
         self.status = parts.status;
         self.title = Self::new(parts.status.as_u16()).title;
-        let body = has_body.then(|| body.take_bytes().unwrap_or_default());
+        let body = match declared {
+            Declared::HeadAndBody => Some(body.take_bytes().unwrap_or_default()),
+            Declared::Head => None,
+        };
         self.with_message(Message { headers: parts.headers, body, is_declared: true })
     }
 
@@ -81,13 +91,15 @@ impl Problem {
         self.media_type().eq_ignore_ascii_case(PROBLEM_JSON)
     }
 
-    /// Like [`may_be`](Self::may_be), where problem details can't be the runtime's own.
+    /// Like [`may_be`](Self::may_be), but also accepts problem details. It is for responses that
+    /// can't be the runtime's own errors, such as those of a foreign server.
     pub fn fits(&self, statuses: RangeInclusive<u16>, declared: &str) -> bool {
-        let found = self.media_type().to_ascii_lowercase();
-        let is_other = found.ends_with("json") && declared.starts_with("text/");
+        let received = self.media_type().to_ascii_lowercase();
+        let is_json_instead_of_text =
+            received.ends_with("json") && declared.starts_with("text/") && received != declared;
         self.headers().is_some()
             && statuses.contains(&self.status.as_u16())
-            && (!is_other || found == declared)
+            && !is_json_instead_of_text
     }
 
     fn media_type(&self) -> &str {
@@ -96,10 +108,13 @@ impl Problem {
 
     /// Decodes a response header.
     pub fn header<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
-        let lines = self.headers().into_iter().flat_map(|headers| headers.get_all(name));
-        let lines: Option<Vec<_>> =
-            lines.map(|line| str::from_utf8(line.as_bytes()).ok()).collect();
-        text::read_header(name, &lines?).ok()
+        let mut lines = Vec::new();
+        if let Some(headers) = self.headers() {
+            for line in headers.get_all(name) {
+                lines.push(str::from_utf8(line.as_bytes()).ok()?);
+            }
+        }
+        text::read_header(name, &lines).ok()
     }
 
     /// Decodes the body as text.

@@ -1,4 +1,7 @@
-//! The method whose request this thread decodes, for the checks that depend on it.
+//! The decoding settings of a method.
+//!
+//! While a request is decoded, a thread-local variable holds the settings of its method, so that
+//! the checks and warnings that depend on them can read them.
 
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -91,7 +94,8 @@ impl Decoder {
         Entered
     }
 
-    /// Applies the settings to a future. The box keeps it out of the coroutine that methods share.
+    /// Applies the settings whenever `work` is polled. `work` is boxed, so that it doesn't enlarge
+    /// the coroutine that methods share.
     pub fn during<F: Future>(&'static self, work: F) -> impl Future<Output = F::Output> {
         let mut work = Box::pin(work);
         poll_fn(move |context| {

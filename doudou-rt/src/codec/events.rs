@@ -32,6 +32,9 @@ const DEFAULT_MAX_STREAM_AGE: Duration = Duration::from_mins(1);
 
 const EVENT_STREAM: &str = "text/event-stream";
 
+/// An empty comment, which clients ignore.
+const EMPTY_COMMENT: &str = ":\n\n";
+
 /// The id of the last event of a finished stream.
 const END_ID: &str = "doudou-end";
 
@@ -46,7 +49,7 @@ pub struct Subscriber {
     /// The header with which a gRPC caller asks for heartbeats.
     #[cfg(feature = "grpc")]
     pub(crate) heartbeat: Option<HeaderValue>,
-    /// Ends with the client's credentials.
+    /// Completes when the client's credentials end, or when the stream reaches its maximum age.
     expiry: Option<BoxFuture<Problem>>,
 }
 
@@ -59,12 +62,16 @@ impl fmt::Debug for Subscriber {
 impl Subscriber {
     /// Reads the request's headers. Returns `None` if the client has received the whole stream.
     pub fn of(headers: &HeaderMap) -> Option<Self> {
-        let has = |name: &str, value: &str| headers.get(name).is_some_and(|found| found == value);
+        let has = |name: &str, value: &str| headers.get(name).is_some_and(|sent| sent == value);
+        if has("last-event-id", END_ID) {
+            return None;
+        }
+
         let is_event_source =
             has(ACCEPT.as_str(), EVENT_STREAM) && has(CACHE_CONTROL.as_str(), "no-cache");
         let last_id = headers.get("last-event-id").filter(|id| !id.is_empty());
         let last_id = last_id.map(|id| id.as_bytes().into());
-        (!has("last-event-id", END_ID)).then_some(Self {
+        Some(Self {
             is_event_source,
             is_resumable: false,
             is_secured: false,
@@ -99,13 +106,14 @@ impl Subscriber {
 
     /// Makes the stream end at its maximum age, if it has one.
     pub(crate) fn limit_age<T>(&mut self, events: &EventStream<T>) {
-        let is_protected =
+        let is_protected_topic =
             events.start.as_ref().is_some_and(|start| self.is_secured || start.has_tenant);
-        if let Some(age) =
-            events.max_age.or((is_protected && self.is_resumable).then_some(DEFAULT_MAX_STREAM_AGE))
-        {
-            self.expiry = Some(super::expiry::limit(self.expiry.take(), age));
-        }
+        let max_age = match events.max_age {
+            Some(max_age) => max_age,
+            None if is_protected_topic && self.is_resumable => DEFAULT_MAX_STREAM_AGE,
+            None => return,
+        };
+        self.expiry = Some(super::expiry::limit(self.expiry.take(), max_age));
     }
 
     /// Builds the response that closes an `EventSource`.
@@ -133,9 +141,12 @@ impl Subscriber {
         respond(status, events, Some(self))
     }
 
-    /// Is ready once the client's credentials have ended.
+    /// Is ready once the client's credentials have ended, or the stream has reached its age limit.
     pub(crate) fn poll_expiry(&mut self, context: &mut Context<'_>) -> Poll<Problem> {
-        self.expiry.as_mut().map_or(Poll::Pending, |expiry| expiry.as_mut().poll(context))
+        match &mut self.expiry {
+            Some(expiry) => expiry.as_mut().poll(context),
+            None => Poll::Pending,
+        }
     }
 
     /// Fails for a topic's stream that doesn't continue after the client's last event.
@@ -178,29 +189,34 @@ fn respond<T: Serialize + 'static>(
     subscriber: Option<Subscriber>,
 ) -> Result<Response, Rejection> {
     let mut id_of = events.id_of.take();
-    let start = events.start.take().map(|start| start.id);
-    let is_topic = start.is_some();
-    // Firefox ignores the id of an event without data.
+    let start_id = events.start.take().map(|start| start.id);
+    let is_topic = start_id.is_some();
+
+    // Firefox ignores the id of an event without data, so an `EventSource` gets empty data for a
+    // position without a value.
     let is_event_source = subscriber.as_ref().is_some_and(|client| client.is_event_source);
     let no_value = if is_event_source { "event: position\ndata:\n" } else { "" };
+
     let texts = stream::poll_fn(move |context| events.poll_item(context)).map(move |item| {
-        let text = item.and_then(|Item { value, source }| match source.filter(|_| is_topic) {
-            Some(source) => topic_message(value.as_ref(), *source, no_value),
-            None => value.map_or_else(
-                || Ok(":\n\n".to_owned()),
-                |value| message(&value, id_of.as_mut().map(|id_of| id_of(&value))),
-            ),
+        let text = item.and_then(|Item { value, source }| {
+            if is_topic && let Some(source) = source {
+                return topic_message(value.as_ref(), *source, no_value);
+            }
+            let Some(value) = value else { return Ok(EMPTY_COMMENT.to_owned()) };
+            let id = id_of.as_mut().map(|id_of| id_of(&value));
+            message(&value, id)
         });
         text.map_err(StreamError::into_problem)
     });
     // A client that loses its connection before the first event needs an id too.
-    let first = start.as_ref().map(|id| Ok(format!("{no_value}id: {id}\n\n")));
+    let first = start_id.as_ref().map(|id| Ok(format!("{no_value}id: {id}\n\n")));
     let texts = stream::iter(first).chain(texts);
+
     let body = Events { texts, subscriber, is_topic, ended: false, keep_alive: None };
     let mut response = with_status(status, Body::stream(body))?;
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(EVENT_STREAM));
-    if let Some(id) = start.and_then(|id| id.try_into().ok()) {
+    if let Some(id) = start_id.and_then(|id| id.try_into().ok()) {
         headers.insert(X_STREAM_START, id);
     }
     disable_buffering(headers);
@@ -215,7 +231,8 @@ fn to_json(value: &impl Serialize) -> Result<Vec<u8>, StreamError> {
 
 /// Formats a field whose value is JSON.
 fn field(name: &str, mut json: Vec<u8>) -> Result<String, StreamError> {
-    // The white space of a `RawValue` may have line breaks, which would end the field.
+    // Turn control characters into spaces. The white space of a `RawValue` may have line breaks,
+    // which would end the field.
     for byte in &mut json {
         *byte = b' '.max(*byte);
     }
@@ -234,18 +251,25 @@ fn message(value: &impl Serialize, id: Option<String>) -> Result<String, StreamE
     Ok(format!("{data}id: {id}\n\n"))
 }
 
-/// Formats a position of a topic, with its event if there is one.
+/// Formats a position of a topic, with its event if there is one. Otherwise, the lines in
+/// `no_value` take the place of the data.
 fn topic_message(
     value: Option<&impl Serialize>,
     source: TopicEntry,
     no_value: &str,
 ) -> Result<String, StreamError> {
     let TopicEntry { id, origin, json } = source;
-    let data = value.map(|value| json.map_or_else(|| to_json(value), |json| Ok(json.into_bytes())));
-    let data = data.map(|json| field("data", json?)).transpose()?;
+    let data = match (value, json) {
+        (Some(_), Some(json)) => Some(field("data", json.into_bytes())?),
+        (Some(value), None) => Some(field("data", to_json(value)?)?),
+        (None, _) => None,
+    };
     let data = data.as_deref().unwrap_or(no_value);
-    let origin = origin.map(|json| field("origin", json.into_bytes())).transpose()?;
-    Ok(format!("{data}{}id: {id}\n\n", origin.unwrap_or_default()))
+    let origin = match origin {
+        Some(origin) => field("origin", origin.into_bytes())?,
+        None => String::new(),
+    };
+    Ok(format!("{data}{origin}id: {id}\n\n"))
 }
 
 fn error_event(problem: &Problem, id: Option<&str>) -> String {
@@ -263,6 +287,7 @@ pub(crate) fn disable_buffering(headers: &mut HeaderMap) {
 }
 
 pin_project! {
+    /// The body of an event stream: the formatted events, keep-alive comments and the final event.
     struct Events<S> {
         #[pin]
         texts: S,
@@ -293,13 +318,15 @@ impl<S: Stream<Item = Result<String, Problem>>> http_body::Body for Events<S> {
             // Without the reserved id, the client reconnects and resumes.
             return Poll::Ready(Some(Ok(Frame::data(error_event(&problem, None).into()))));
         }
+
         let text = match this.texts.poll_next(context) {
             Poll::Ready(Some(Ok(text))) => text,
             Poll::Ready(Some(Err(problem))) => {
                 *this.ended = true;
                 // Another replica, or this one later, may be able to continue a topic.
-                let is_final = !(*this.is_topic && problem.status == 503);
-                error_event(&problem, (this.subscriber.is_some() && is_final).then_some(END_ID))
+                let may_resume = *this.is_topic && problem.status == 503;
+                let id = if this.subscriber.is_some() && !may_resume { Some(END_ID) } else { None };
+                error_event(&problem, id)
             }
             Poll::Ready(None) => {
                 *this.ended = true;
@@ -310,7 +337,7 @@ impl<S: Stream<Item = Result<String, Problem>>> http_body::Body for Events<S> {
                 let keep_alive =
                     this.keep_alive.get_or_insert_with(|| Box::pin(sleep(KEEP_ALIVE_INTERVAL)));
                 ready!(keep_alive.as_mut().poll(context));
-                ":\n\n".to_owned()
+                EMPTY_COMMENT.to_owned()
             }
         };
         if let Some(keep_alive) = this.keep_alive {

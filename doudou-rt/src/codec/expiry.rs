@@ -15,7 +15,8 @@ use crate::{Authenticate, Problem, Route};
 /// Interval at which revocable credentials are verified again.
 const REVOCATION_CHECK_INTERVAL: Duration = Duration::from_secs(15);
 
-/// Returns a future that ends with the credentials, or `None` if they have no known end.
+/// Returns a future that completes when the credentials expire or are revoked, or `None` if they
+/// can do neither.
 pub(super) fn watch<A: Authenticate>(
     validity: Validity,
     auth: &Arc<A>,
@@ -24,11 +25,15 @@ pub(super) fn watch<A: Authenticate>(
 ) -> Option<BoxFuture<Problem>> {
     let revoked: BoxFuture<Problem> = if validity.is_revocable {
         Box::pin(revocation(auth.clone(), route, Arc::new(parts.clone()), validity))
+    } else if validity.end.is_some() {
+        Box::pin(pending())
     } else {
-        Box::pin(validity.end.map(|_| pending())?)
+        return None;
     };
     let Some(end) = validity.end else { return Some(revoked) };
-    let limited = timeout(end.duration_since(SystemTime::now()).unwrap_or_default(), revoked);
+
+    let time_left = end.duration_since(SystemTime::now()).unwrap_or_default();
+    let limited = timeout(time_left, revoked);
     let expired = |_| Problem::new(401).with_detail("the credentials have expired");
     Some(Box::pin(async move { limited.await.unwrap_or_else(expired) }))
 }
@@ -40,7 +45,7 @@ fn interruption() -> Problem {
         .with_detail("the stream must be authorised again; resume it after the last event")
 }
 
-/// Returns a future that ends with `expiry`, or at the latest after `age`.
+/// Returns a future that completes when `expiry` does, or at the latest after `age`.
 pub(super) fn limit(expiry: Option<BoxFuture<Problem>>, age: Duration) -> BoxFuture<Problem> {
     // Streams that began together must not all resume together.
     let age = age - age / 1000 * (doudou_context::random() % 250) as u32;
@@ -53,12 +58,13 @@ fn is_final(problem: &Problem) -> bool {
     problem.status.is_client_error() && !matches!(problem.status.as_u16(), 408 | 429)
 }
 
-/// Waits for a refusal, or for another tenant. An outage of the database or the provider is neither.
+/// Verifies the credentials at intervals, until they are refused or belong to another tenant. An
+/// outage of the database or the provider doesn't count as a refusal.
 async fn revocation<A: Authenticate>(
     auth: Arc<A>,
     route: &'static Route,
     parts: Arc<Parts>,
-    first: Validity,
+    initial: Validity,
 ) -> Problem {
     loop {
         sleep(REVOCATION_CHECK_INTERVAL).await;
@@ -72,7 +78,7 @@ async fn revocation<A: Authenticate>(
                 .map_err(|refusals| refusals.problem)
         };
         match tokio::spawn(RECHECK.scope((), check)).await {
-            Ok(Ok(latest)) if latest.tenant != first.tenant => return interruption(),
+            Ok(Ok(latest)) if latest.tenant != initial.tenant => return interruption(),
             Ok(Err(Some(problem))) if is_final(&problem) => return *problem,
             Ok(_) => {}
             Err(panic) => return Problem::internal(&panic),

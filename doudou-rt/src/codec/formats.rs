@@ -43,12 +43,15 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for WithExample<V> {
     }
 }
 
+/// Replaces `error` by one with an example, if the visitor with this type name is in [`FORMATS`].
 #[cold]
 fn explain<E: Error>(visitor: &str, text: &str, error: E) -> E {
     // A user's visitor may have one of these types as a parameter, but read another format.
     let matches = |name: &str| {
-        visitor.starts_with(name) || visitor.starts_with("serde") && visitor.ends_with(name)
+        visitor.starts_with(name) || (visitor.starts_with("serde") && visitor.ends_with(name))
     };
-    let format = FORMATS.iter().find(|(name, _)| matches(name));
-    format.map_or(error, |(_, wanted)| E::custom(mismatch(text, wanted)))
+    match FORMATS.iter().find(|(name, _)| matches(name)) {
+        Some((_, wanted)) => E::custom(mismatch(text, wanted)),
+        None => error,
+    }
 }

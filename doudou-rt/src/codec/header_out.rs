@@ -20,17 +20,23 @@ pub fn header_out<T: Serialize + ?Sized>(
     let mut result = Ok(());
     let mut headers = HeaderMap::new();
     let written = text::write(value, &mut |text, in_list| {
-        // JSON keeps these words if they are strings, and has `null` for the numbers.
-        if ["NaN", "inf", "-inf"].contains(&text)
-            && serde_json::to_string(value).is_ok_and(|json| !json.contains(text))
-        {
+        // These words may also be strings, which are fine. The value's JSON tells the two apart: it
+        // keeps a string, and has `null` for such a number.
+        let is_non_finite_number = ["NaN", "inf", "-inf"].contains(&text)
+            && serde_json::to_string(value).is_ok_and(|json| !json.contains(text));
+        if is_non_finite_number {
             result = Err(format!("a client can't read the number {text}"));
         } else if result.is_ok() {
+            // An item may contain a comma if a client still reads it as one item, as in quotes.
             let is_ambiguous = in_list && !text::header_list::items(name, text).eq([text]);
             result = append(&mut headers, name, text, is_ambiguous);
         }
     });
-    if let Err(reason) = written.map_err(|error| error.to_string()).and(result) {
+    if let Err(error) = written {
+        result = Err(error.to_string());
+    }
+
+    if let Err(reason) = result {
         let error = io::Error::other(format!("header `{name}`: {reason}"));
         return Err(Problem::internal(&error).into());
     }

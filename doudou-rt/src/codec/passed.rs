@@ -1,7 +1,11 @@
-//! The fields of a form that a call of another protocol passes to its method as values.
+//! Passes the arguments of a gRPC or MCP call to a method that takes form fields.
 //!
-//! No form is written or parsed. Each scalar goes to the decoder of a form's fields, so that a custom
-//! deserializer sees what it sees on the route. The items of a list are decoded one at a time.
+//! Over HTTP, these arguments arrive as a urlencoded form. A gRPC or MCP call already has them as
+//! separate values, so no form is written or parsed. The request carries them in the extension
+//! [`Passed`] instead.
+//!
+//! Each scalar still goes through the decoder of form fields, so that a custom deserializer gets
+//! the same input as over HTTP. The items of a list are decoded one at a time.
 
 #![cfg_attr(not(any(feature = "grpc", feature = "mcp")), allow(dead_code))]
 
@@ -15,10 +19,10 @@ use super::fields::values::{adapt, is_list};
 use super::{Fields, Place, Rejection, Slot, required};
 use crate::Problem;
 
-/// Takes the text of one value.
+/// A callback that gets the text of one value.
 pub(crate) type Receive<'r> = &'r mut dyn FnMut(&str) -> Result<(), Rejection>;
 
-/// The arguments of a call that are fields of its method's form.
+/// The arguments of a gRPC or MCP call that the method declares as form fields.
 pub(crate) trait FormArguments: Send + Sync {
     /// Returns the names, in the order of the method's parameters.
     fn names(&self) -> Vec<&'static str>;
@@ -26,19 +30,21 @@ pub(crate) trait FormArguments: Send + Sync {
     /// Returns the length of a list, or `None` if it wasn't sent.
     fn count(&self, name: &str) -> Result<Option<usize>, Rejection>;
 
-    /// Passes on each value of an argument. An unknown or absent one has none.
+    /// Calls `receive` with each value of an argument. An unknown or absent argument has no values.
     fn each(&self, name: &str, receive: Receive<'_>) -> Result<(), Rejection>;
 
     /// Returns the [`allowance`] of the call's message.
     fn allowance(&self) -> u64;
 }
 
-/// The request extension with these arguments. It is added after the layers.
+/// The request extension that holds the [`FormArguments`]. It is added after the layers have run.
 #[derive(Clone)]
 pub(crate) struct Passed(pub(crate) Arc<dyn FormArguments>);
 
-/// Returns the bytes of memory that the lists of a message with `size` bytes may take. Two bytes can
-/// stand for an item of any size. `limit` is that of the body.
+/// Returns the maximum memory, in bytes, for the decoded lists of a message with `size` bytes.
+/// `limit` is the size limit of the body.
+///
+/// Limiting the message isn't enough, because two of its bytes can decode to an item of any size.
 #[inline]
 pub(crate) fn allowance(size: usize, limit: u64) -> u64 {
     (size as u64).saturating_mul(8).max(limit.saturating_mul(3)).max(32 << 20)
@@ -49,13 +55,15 @@ pub(crate) const TOO_MANY: &str =
     "its items would take more than eight times the size of the message; send fewer per call";
 
 impl Passed {
-    /// Passes on the pieces of the urlencoded form that has the same values, up to an invalid one.
+    /// Encodes the arguments as a urlencoded form, and calls `write` with each piece of its text.
+    /// An invalid value ends its argument without an error.
     #[allow(dead_code, reason = "only idempotency keys need it")]
     pub(crate) fn write_form(&self, mut write: impl FnMut(&str)) {
         let mut separator = "";
         for name in self.0.names() {
             let _ = self.0.each(name, &mut |text| {
-                write(std::mem::replace(&mut separator, "&"));
+                write(separator);
+                separator = "&";
                 form_urlencoded::byte_serialize(name.as_bytes()).for_each(&mut write);
                 write(if text.is_empty() { "" } else { "=" });
                 form_urlencoded::byte_serialize(text.as_bytes()).for_each(&mut write);
@@ -66,7 +74,8 @@ impl Passed {
 }
 
 impl Fields {
-    /// Puts the single values that a call has passed into their slots.
+    /// Puts the arguments of a gRPC or MCP call into their slots. Lists are left to
+    /// [`passed_list`](Self::passed_list).
     ///
     /// # Errors
     ///
@@ -77,10 +86,12 @@ impl Fields {
         request: &Parts,
         slots: &mut [Slot<Cow<'_, str>>],
     ) -> Result<(), Rejection> {
-        let Some(Passed(source)) = request.extensions.get() else { return Ok(()) };
-        let singles = self.members.iter().zip(slots).filter(|((_, shape), _)| !is_list(shape));
-        for ((names, shape), slot) in singles {
-            source.each(names[0], &mut |text| {
+        let Some(Passed(arguments)) = request.extensions.get() else { return Ok(()) };
+        for ((names, shape), slot) in self.members.iter().zip(slots) {
+            if is_list(shape) {
+                continue;
+            }
+            arguments.each(names[0], &mut |text| {
                 *slot = Slot::One(adapt(text.to_owned().into(), shape).unwrap_or_default());
                 Ok(())
             })?;
@@ -88,7 +99,7 @@ impl Fields {
         Ok(())
     }
 
-    /// Decodes the list at `index` in the table, if a call has passed it.
+    /// Decodes the list at `index` in the table. Returns `None` unless a gRPC or MCP call sent it.
     ///
     /// # Errors
     ///
@@ -98,16 +109,19 @@ impl Fields {
         request: &Parts,
         index: usize,
     ) -> Result<Option<Vec<T>>, Rejection> {
-        let Some(Passed(source)) = request.extensions.get() else { return Ok(None) };
+        let Some(Passed(arguments)) = request.extensions.get() else { return Ok(None) };
         let (names, shape) = self.members[index];
-        let Some(count) = source.count(names[0])? else { return Ok(None) };
-        if count.saturating_mul(size_of::<T>()) as u64 > source.allowance() {
-            return Err(too_many(names[0]));
+        let name = names[0];
+        let Some(count) = arguments.count(name)? else { return Ok(None) };
+        let memory = count.saturating_mul(size_of::<T>()) as u64;
+        if memory > arguments.allowance() {
+            return Err(too_many(name));
         }
+
         let mut items = Vec::with_capacity(count);
-        source.each(names[0], &mut |text| {
+        arguments.each(name, &mut |text| {
             let text = adapt(text.into(), shape).unwrap_or_default();
-            items.push(required(Place::Form, names[0], Some(text))?);
+            items.push(required(Place::Form, name, Some(text))?);
             Ok(())
         })?;
         Ok(Some(items))

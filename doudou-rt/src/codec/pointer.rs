@@ -41,17 +41,42 @@ pub(super) fn without_position(message: &str) -> &str {
     message.rsplit_once(" at line ").map_or(message, |(start, _)| start)
 }
 
-/// Returns the pointer to the last value in the start of a JSON text, or to the value that follows.
+/// Returns the pointer to the last value in `start`, which is the beginning of a JSON text. With
+/// `is_ahead`, returns the pointer to the value that would come next.
 pub(crate) fn at_end(start: &[u8], is_ahead: bool) -> String {
-    enum Step<'a> {
-        Index(usize),
-        Key(Option<&'a [u8]>),
+    let mut start = start.trim_ascii_end();
+    // A final comma would advance the path to the next value.
+    if !is_ahead && let Some(without_comma) = start.strip_suffix(b",") {
+        start = without_comma;
     }
-    let start = start.trim_ascii_end();
-    let start = start.strip_suffix(b",").filter(|_| !is_ahead).unwrap_or(start);
+
+    let mut pointer = String::new();
+    for step in open_steps(start) {
+        match step {
+            Step::Index(index) => push(&mut pointer, &index.to_string()),
+            Step::Key(Some(quoted)) => {
+                if let Ok(key) = serde_json::from_slice::<String>(quoted) {
+                    push(&mut pointer, &key);
+                }
+            }
+            Step::Key(None) => {}
+        }
+    }
+    pointer
+}
+
+/// The current position in an array or object that isn't closed yet.
+enum Step<'a> {
+    Index(usize),
+    /// The key as JSON text, with its quotes; `None` until it has been read.
+    Key(Option<&'a [u8]>),
+}
+
+/// Returns a step for each array and object that is open at the end of `json`, outermost first.
+fn open_steps(json: &[u8]) -> Vec<Step<'_>> {
     let mut steps = Vec::new();
     let mut at = 0;
-    while let Some(byte) = start.get(at) {
+    while let Some(byte) = json.get(at) {
         match (byte, steps.last_mut()) {
             (b'[', _) => steps.push(Step::Index(0)),
             (b'{', _) => steps.push(Step::Key(None)),
@@ -59,28 +84,31 @@ pub(crate) fn at_end(start: &[u8], is_ahead: bool) -> String {
             (b',', Some(Step::Index(index))) => *index += 1,
             (b',', Some(Step::Key(key))) => *key = None,
             (b'"', step) => {
-                let first = at;
-                at += 1;
-                while start.get(at).is_some_and(|byte| *byte != b'"') {
-                    at += if start[at] == b'\\' { 2 } else { 1 };
-                }
+                let end = closing_quote(json, at);
+                // The first string of a member is its key.
                 if let Some(Step::Key(key @ None)) = step {
-                    *key = start.get(first..=at);
+                    *key = json.get(at..=end);
                 }
+                at = end;
             }
             _ => {}
         }
         at += 1;
     }
-    let mut found = String::new();
-    for step in steps {
-        let segment = match step {
-            Step::Index(index) => Some(index.to_string()),
-            Step::Key(key) => key.and_then(|key| serde_json::from_slice(key).ok()),
-        };
-        segment.iter().for_each(|segment| push(&mut found, segment));
+    steps
+}
+
+/// Returns the offset of the quote that ends the string at `opening_quote`. The offset lies outside
+/// of `json` if the string is cut off.
+fn closing_quote(json: &[u8], opening_quote: usize) -> usize {
+    let mut at = opening_quote + 1;
+    loop {
+        match json.get(at) {
+            Some(b'"') | None => return at,
+            Some(b'\\') => at += 2,
+            Some(_) => at += 1,
+        }
     }
-    found
 }
 
 /// Formats a pointer as the prefix of a problem's `detail`.

@@ -39,7 +39,8 @@ impl Rejection {
         }
     }
 
-    /// Lets `change` edit each finding of an invalid request, and the sentence that sums them up.
+    /// Lets `change` edit each finding of an invalid request, and the problem's `detail`. The
+    /// result of `change` is ignored; it is an `Option` only so that `change` can use `?`.
     pub(super) fn map_findings(
         self,
         mut change: impl FnMut(&mut serde_json::Value, &mut String) -> Option<()>,

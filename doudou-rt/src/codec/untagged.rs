@@ -13,17 +13,23 @@ pub struct Untagged<T>(pub T);
 impl<'de, T: DeserializeOwned> Deserialize<'de> for Untagged<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        let typed = text.parse().map(Value::Bool).or_else(|_| text.parse().map(Value::Number));
-        let may_round = text.len() > f64::DIGITS as usize;
-        let as_text = || T::deserialize(Value::String(text));
-        let value = match typed.and_then(T::deserialize) {
-            // A variant that takes both is a decimal, which only the text gives all its digits.
-            Ok(value) if may_round => Ok(as_text()
-                .ok()
-                .filter(|exact| discriminant(exact) == discriminant(&value))
-                .unwrap_or(value)),
-            value => value.or_else(|_| as_text()),
+        let scalar = match text.parse::<bool>() {
+            Ok(boolean) => Ok(Value::Bool(boolean)),
+            Err(_) => text.parse().map(Value::Number),
         };
-        value.map(Self).map_err(Error::custom)
+        let Ok(value) = scalar.and_then(T::deserialize) else {
+            return T::deserialize(Value::String(text)).map(Self).map_err(Error::custom);
+        };
+
+        // A variant that takes both a number and a string is a decimal. A long number may have been
+        // rounded to an `f64`, while the string has all its digits.
+        let may_be_rounded = text.len() > f64::DIGITS as usize;
+        if may_be_rounded
+            && let Ok(exact) = T::deserialize(Value::String(text))
+            && discriminant(&exact) == discriminant(&value)
+        {
+            return Ok(Self(exact));
+        }
+        Ok(Self(value))
     }
 }

@@ -22,10 +22,10 @@ impl<'a> Encoded<'a> {
     /// 400 if it isn't UTF-8.
     #[inline]
     pub fn decode(self, name: &str) -> Result<Cow<'a, str>, Rejection> {
-        self.plain
-            .map(Cow::Borrowed)
-            .or_else(|| decode(self.bytes))
-            .ok_or_else(|| not_utf8(self.place, name))
+        match self.plain {
+            Some(text) => Ok(Cow::Borrowed(text)),
+            None => decode(self.bytes).ok_or_else(|| not_utf8(self.place, name)),
+        }
     }
 }
 
@@ -47,7 +47,7 @@ pub fn query_fields(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, 
             let mut is_plain = true;
             for byte in rest.bytes().take_while(|&byte| byte != b'&') {
                 match byte {
-                    b'=' => equals = equals.or(Some(end)),
+                    b'=' if equals.is_none() => equals = Some(end),
                     b'+' | b'%' => is_plain = false,
                     _ => {}
                 }
@@ -55,18 +55,17 @@ pub fn query_fields(query: Option<&str>) -> impl Iterator<Item = (Cow<'_, str>, 
             }
             let field = &rest[..end];
             rest = rest.get(end + 1..).unwrap_or_default();
-            let found = match equals {
-                Some(at) if is_plain => {
-                    let name = &field[..at];
-                    let value = &field[at + 1..];
-                    let bytes = value.as_bytes();
-                    let plain = Some(value);
-                    Some((name.into(), Encoded { place: Place::Query, bytes, plain }))
-                }
-                _ => fields(Place::Query, field.as_bytes()).next(),
-            };
-            if found.is_some() {
-                return found;
+
+            if is_plain && let Some(equals) = equals {
+                let name = &field[..equals];
+                let text = &field[equals + 1..];
+                let value =
+                    Encoded { place: Place::Query, bytes: text.as_bytes(), plain: Some(text) };
+                return Some((Cow::Borrowed(name), value));
+            }
+            // This finds nothing if the field is empty, or if its name isn't UTF-8.
+            if let Some(pair) = fields(Place::Query, field.as_bytes()).next() {
+                return Some(pair);
             }
         }
         None
@@ -97,6 +96,8 @@ pub(super) fn decode(bytes: &[u8]) -> Option<Cow<'_, str>> {
     if !bytes.iter().any(|byte| matches!(byte, b'+' | b'%')) {
         return str::from_utf8(bytes).ok().map(Cow::Borrowed);
     }
+
+    // Each `+` stands for a space. The loop also adds one after the last word, which is removed.
     let mut decoded = Vec::with_capacity(bytes.len() + 1);
     for word in bytes.split(|&byte| byte == b'+') {
         decoded.extend(percent_decode(word));

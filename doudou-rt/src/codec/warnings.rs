@@ -43,10 +43,14 @@ pub(super) fn is_keyed() -> bool {
     KEYED.get()
 }
 
-/// Logs a warning about a name in a request for the current method, unless its comment keeps that
-/// name. `kind` selects the limit on the number of names.
+/// Logs a warning about a name in a request for the current method, unless a `// doudou: keep`
+/// comment exempts that name. [`MOST_NAMES`] applies to each method and `kind` of warning.
 fn report(kind: &str, name: &str, problem: Arguments<'_>) {
-    let Some(decoder) = Decoder::current().filter(|own| !own.kept.contains(&name)) else { return };
+    let Some(decoder) = Decoder::current() else { return };
+    if decoder.kept.contains(&name) {
+        return;
+    }
+
     let name = format!("{name:.64}");
     if is_first(&format!("{kind} {}", decoder.method), &name, MOST_NAMES) {
         tracing::warn!(
@@ -62,8 +66,10 @@ fn report(kind: &str, name: &str, problem: Arguments<'_>) {
 /// idempotency key. Its value is then lost for good, because a repeat gets the recorded response.
 #[cold]
 pub(super) fn ignored(name: &str, meant: Option<&str>) {
+    if Decoder::current().is_some_and(|decoder| decoder.unread.contains(&name)) {
+        return;
+    }
     match meant {
-        _ if Decoder::current().is_some_and(|own| own.unread.contains(&name)) => {}
         Some(meant) => report(
             "misspelled",
             name,
@@ -81,40 +87,51 @@ pub(super) fn ignored(name: &str, meant: Option<&str>) {
     }
 }
 
-/// Whether a sent name is another spelling of a declared one, or one slip away from it. Similar
-/// short names are usually different words, such as `site` and `size`.
+/// Whether a sent name is another spelling of a declared one, or one typing error away from it.
 pub(super) fn is_typo(sent: &str, declared: &str) -> bool {
-    let letters = |name: &str| name.replace(['_', '-'], "").to_lowercase();
-    let digits = |name: &str| name.chars().filter(char::is_ascii_digit).collect::<String>();
-    if !sent
-        .bytes()
-        .next()
-        .zip(declared.bytes().next())
-        .is_some_and(|(one, other)| one.eq_ignore_ascii_case(&other))
-        || sent.len() > 2 * declared.len()
-    {
+    let has_same_initial = match (sent.bytes().next(), declared.bytes().next()) {
+        (Some(one), Some(other)) => one.eq_ignore_ascii_case(&other),
+        _ => false,
+    };
+    if !has_same_initial || sent.len() > 2 * declared.len() {
         return false;
     }
-    let one = letters(sent);
-    let other = letters(declared);
-    let shortest = if one.len() != other.len() {
+    if is_alike(sent, declared) {
+        return true;
+    }
+
+    let sent_letters = folded(sent);
+    let declared_letters = folded(declared);
+    // Similar short names are usually different words, such as `site` and `size`. So each kind of
+    // error needs a name of a minimum length.
+    let min_length = if sent_letters.len() != declared_letters.len() {
+        // A letter was added or left out.
         5
-    } else if strsim::levenshtein(&one, &other) == 2 {
+    } else if strsim::levenshtein(&sent_letters, &declared_letters) == 2 {
         // Two letters have changed places.
         4
     } else {
+        // A letter was replaced.
         8
     };
-    is_alike(sent, declared)
-        || other.len() >= shortest
-            && strsim::osa_distance(&one, &other) == 1
-            && digits(sent) == digits(declared)
+    declared_letters.len() >= min_length
+        && strsim::osa_distance(&sent_letters, &declared_letters) == 1
+        && digits(sent) == digits(declared)
+}
+
+/// Returns a name in lower case, without underscores and hyphens.
+fn folded(name: &str) -> String {
+    name.replace(['_', '-'], "").to_lowercase()
+}
+
+fn digits(name: &str) -> String {
+    name.chars().filter(char::is_ascii_digit).collect()
 }
 
 /// Reports a path parameter whose value is an absolute path, or has a `..` segment.
 #[cold]
 pub(super) fn unsafe_path(name: &str) {
-    if Decoder::current().is_some_and(|own| own.files.contains(&name)) {
+    if Decoder::current().is_some_and(|decoder| decoder.files.contains(&name)) {
         let problem = format_args!(
             "accepted a leading slash or a `..` segment in `{name}`, which is unsafe in a file's \
              path; to refuse such values, write `{{*{name}}}` in the route"
@@ -126,7 +143,10 @@ pub(super) fn unsafe_path(name: &str) {
 /// Reports a single value that was sent several times with different texts. Fails with the edition.
 #[cold]
 pub(super) fn repeated(place: Place, name: &str) -> Result<(), Rejection> {
-    if Decoder::current().is_some_and(|own| own.has_edition && !own.kept.contains(&name)) {
+    if let Some(decoder) = Decoder::current()
+        && decoder.has_edition
+        && !decoder.kept.contains(&name)
+    {
         return Err(invalid(place, name, "it takes one value, but different ones were sent"));
     }
     let problem = format_args!(

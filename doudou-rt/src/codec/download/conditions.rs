@@ -33,7 +33,7 @@ impl Validators {
     /// Evaluates preconditions in the order of the RFC. Entity tags take precedence over dates.
     pub(super) fn evaluate(&self, headers: &HeaderMap) -> Verdict {
         if headers.contains_key(IF_MATCH) {
-            if !self.is_listed(headers, &IF_MATCH, is_same) {
+            if !self.is_listed(headers, &IF_MATCH, is_strong_match) {
                 return Verdict::Failed("if-match");
             }
         } else if let Some(since) = date(text(headers, IF_UNMODIFIED_SINCE))
@@ -41,13 +41,15 @@ impl Validators {
         {
             return Verdict::Failed("if-unmodified-since");
         }
-        let has_it = if headers.contains_key(IF_NONE_MATCH) {
-            self.is_listed(headers, &IF_NONE_MATCH, is_equivalent)
+
+        let is_cache_current = if headers.contains_key(IF_NONE_MATCH) {
+            self.is_listed(headers, &IF_NONE_MATCH, is_weak_match)
+        } else if let Some(since) = date(text(headers, IF_MODIFIED_SINCE)) {
+            self.modified.is_some_and(|modified| modified <= since)
         } else {
-            let since = date(text(headers, IF_MODIFIED_SINCE));
-            since.zip(self.modified).is_some_and(|(since, modified)| modified <= since)
+            false
         };
-        if has_it { Verdict::NotModified } else { Verdict::Send }
+        if is_cache_current { Verdict::NotModified } else { Verdict::Send }
     }
 
     /// Whether the `range` header applies. It is ignored if `if-range` names another version.
@@ -56,12 +58,14 @@ impl Validators {
             return true;
         }
         let Some(wanted) = text(headers, IF_RANGE) else { return false };
+        // The header has either an entity tag, which ends with a quote, or a date.
         if wanted.ends_with('"') {
-            return self.etag.as_deref().is_some_and(|etag| is_same(etag, wanted));
+            return self.etag.as_deref().is_some_and(|etag| is_strong_match(etag, wanted));
         }
         self.modified.is_some() && self.modified == date(Some(wanted))
     }
 
+    /// Whether the header `name` lists `*`, or a tag that matches the response's entity tag.
     fn is_listed(
         &self,
         headers: &HeaderMap,
@@ -86,12 +90,12 @@ fn tags(line: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Strong comparison: weak tags never match.
-fn is_same(one: &str, other: &str) -> bool {
+fn is_strong_match(one: &str, other: &str) -> bool {
     one == other && !one.starts_with("W/")
 }
 
-/// Compares two entity tags by weak comparison.
-fn is_equivalent(one: &str, other: &str) -> bool {
+/// Weak comparison: the prefix `W/` is ignored.
+fn is_weak_match(one: &str, other: &str) -> bool {
     opaque(one) == opaque(other)
 }
 

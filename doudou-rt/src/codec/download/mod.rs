@@ -40,9 +40,11 @@ pub fn download(
         let size = download.size();
         response.extensions_mut().insert(crate::body::Representation { content_type, size });
     }
-    let is_read = matches!(*method, Method::GET | Method::HEAD);
-    let is_plain = is_read && response.status() == StatusCode::OK;
-    if is_plain {
+
+    // Preconditions and ranges apply only to such requests.
+    let is_successful_read =
+        matches!(*method, Method::GET | Method::HEAD) && response.status() == StatusCode::OK;
+    if is_successful_read {
         match validators.evaluate(headers) {
             Verdict::Send => {}
             Verdict::NotModified => {
@@ -58,30 +60,32 @@ pub fn download(
             }
         }
     }
-    let size = download.size();
+
     let (body, length) = match download.into_source() {
         DownloadBody::Content(content) => {
             let size = content.size();
-            let mut part = (0, size);
-            if is_plain {
+            if is_successful_read {
                 response.headers_mut().insert(ACCEPT_RANGES, HeaderValue::from_static("bytes"));
-                if *method == Method::GET && validators.want_range(headers) {
-                    match range::read(headers.get(RANGE), size) {
-                        Range::Whole => {}
-                        Range::Part { first, last } => {
-                            part = (first, last - first + 1);
-                            let range = format!("bytes {first}-{last}/{size}");
-                            response.headers_mut().insert(CONTENT_RANGE, value(&range)?);
-                            *response.status_mut() = StatusCode::PARTIAL_CONTENT;
-                        }
-                        Range::Nothing => return unsatisfiable(size),
-                    }
-                }
             }
-            (content.part(part.0, part.1), Some(part.1))
+            let range_applies =
+                is_successful_read && *method == Method::GET && validators.want_range(headers);
+            let range =
+                if range_applies { range::read(headers.get(RANGE), size) } else { Range::Whole };
+            match range {
+                Range::Whole => (content.whole(), Some(size)),
+                Range::Part { first, last } => {
+                    let content_range = value(&format!("bytes {first}-{last}/{size}"))?;
+                    response.headers_mut().insert(CONTENT_RANGE, content_range);
+                    *response.status_mut() = StatusCode::PARTIAL_CONTENT;
+                    let length = last - first + 1;
+                    (content.part(first, length), Some(length))
+                }
+                Range::Nothing => return unsatisfiable(size),
+            }
         }
-        DownloadBody::Stream(body, _) => (body, size),
+        DownloadBody::Stream(body, size) => (body, size),
     };
+
     if let Some(length) = length {
         response.headers_mut().insert(CONTENT_LENGTH, HeaderValue::from(length));
     }
@@ -114,6 +118,7 @@ fn write_head(headers: &mut HeaderMap, download: &Download) -> Result<Validators
     Ok(Validators::new(headers))
 }
 
+/// Builds the 416 for a range that lies outside of a file of `size` bytes.
 fn unsatisfiable(size: u64) -> Result<Response, Rejection> {
     let detail = format_args!("the range is outside the file, which has {size} bytes");
     let mut response = Problem::new(416).with_detail(detail).into_response();

@@ -19,30 +19,39 @@ pub(super) fn read(header: Option<&HeaderValue>, size: u64) -> Range {
     text.and_then(|text| parse(text, size)).unwrap_or(Range::Whole)
 }
 
+/// Parses `bytes=first-last`, `bytes=first-` or `bytes=-length`. Returns `None` if the header is to
+/// be ignored.
 fn parse(text: &str, size: u64) -> Option<Range> {
     let (unit, range) = text.split_once('=')?;
     if !unit.trim().eq_ignore_ascii_case("bytes") {
         return None;
     }
     let (first, last) = range.trim().split_once('-')?;
-    let (first, last) = match (first, last) {
-        ("", suffix) => match (number(suffix)?, size) {
-            (0, _) => return Some(Range::Nothing),
-            // `content-range` can't describe a range of an empty file.
-            (_, 0) => return None,
-            (suffix, size) => (size.saturating_sub(suffix), u64::MAX),
-        },
-        (first, "") => (number(first)?, u64::MAX),
-        (first, last) => (number(first)?, number(last)?),
-    };
+    if first.is_empty() {
+        return suffix(number(last)?, size);
+    }
+
+    let first = number(first)?;
+    let last = if last.is_empty() { u64::MAX } else { number(last)? };
     if first > last {
         return None;
     }
-    Some(if first < size {
-        Range::Part { first, last: last.min(size - 1) }
-    } else {
-        Range::Nothing
-    })
+    if first >= size {
+        return Some(Range::Nothing);
+    }
+    Some(Range::Part { first, last: last.min(size - 1) })
+}
+
+/// Returns the range of the last `length` bytes, or `None` if the header is to be ignored.
+fn suffix(length: u64, size: u64) -> Option<Range> {
+    if length == 0 {
+        return Some(Range::Nothing);
+    }
+    // `content-range` can't describe a range of an empty file.
+    if size == 0 {
+        return None;
+    }
+    Some(Range::Part { first: size.saturating_sub(length), last: size - 1 })
 }
 
 /// Parses digits, saturating at `u64::MAX`.

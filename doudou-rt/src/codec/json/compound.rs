@@ -24,6 +24,7 @@ impl Compound<'_> {
     #[inline]
     pub(super) fn close(self) -> Result<()> {
         self.writer.levels_left += self.end.len().cast_signed();
+        // Usually, a single bracket can overwrite the comma after the last element.
         match (self.writer.buffer.last_mut(), self.end.as_bytes()) {
             (Some(comma @ b','), &[bracket]) => *comma = bracket,
             _ => self.close_slowly(),

@@ -63,9 +63,11 @@ impl Writer {
         Error::custom(pointer::prefix(&pointer::at_end(&self.buffer, true), reason))
     }
 
+    /// Writes NaN or an infinity as `null` if it is the value of an `Option`, and fails otherwise.
     #[cold]
     fn not_finite(&mut self, number: f64) -> Result<()> {
-        if self.optional_at == self.buffer.len() {
+        let is_optional = self.optional_at == self.buffer.len();
+        if is_optional {
             return self.serialize_none();
         }
         Err(self.refuse(&format!("JSON can't hold the number {number}; use an `Option`")))
@@ -82,6 +84,7 @@ impl Writer {
         self.push(letter.encode_utf8(&mut [0; 4]));
     }
 
+    /// Lets `serde_json` write a value.
     #[inline(never)]
     fn delegate<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<()> {
         serde_json::to_writer(&mut self.buffer, value)
@@ -95,6 +98,7 @@ impl Writer {
         self.push("\"");
         fmt::write(self, text).map_err(Error::custom)?;
         if has_escapes(&self.buffer[start + 1..]) {
+            // Take the text back, and write it again with escapes. Its first byte is the quote.
             let written = self.buffer.split_off(start);
             return self.delegate(str::from_utf8(&written[1..]).map_err(Error::custom)?);
         }
@@ -106,13 +110,15 @@ impl Writer {
     /// time.
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn name(&mut self, name: &'static str) -> Result<()> {
+        // The array is filled with quotes, so only the name and the colon are left to write.
         let mut quoted = [b'"'; 32];
-        if let Some([_, text @ .., _, colon]) = quoted.get_mut(..name.len() + 3)
+        let length = name.len() + 3; // Two quotes and the colon.
+        if let Some([_, text @ .., _, colon]) = quoted.get_mut(..length)
             && !has_escapes(name.as_bytes())
         {
             text.copy_from_slice(name.as_bytes());
             *colon = b':';
-            self.buffer.extend_from_slice(&quoted[..name.len() + 3]);
+            self.buffer.extend_from_slice(&quoted[..length]);
             return Ok(());
         }
         self.serialize_str(name)?;
@@ -120,8 +126,10 @@ impl Writer {
         Ok(())
     }
 
+    /// Writes the opening bracket `start`, and returns a compound that closes with `end`.
     #[inline]
     fn open(&mut self, start: &str, end: &'static str) -> Result<Compound<'_>> {
+        // Each closing bracket stands for one level. A variant may have two.
         self.levels_left -= end.len().cast_signed();
         if self.levels_left < 0 {
             return Err(self.refuse("the value is nested too deeply for a client"));
@@ -142,28 +150,36 @@ impl Writer {
 /// Whether any byte needs an escape. Checks eight bytes at a time.
 #[cfg_attr(not(debug_assertions), inline(always))]
 fn has_escapes(text: &[u8]) -> bool {
-    let Some(&last) = text.last_chunk() else {
-        // The bytes at both ends may overlap.
-        let word = match (text.first_chunk(), text.last_chunk()) {
-            (Some(&first), Some(&last)) => {
-                u64::from(u32::from_ne_bytes(first)) << 32 | u64::from(u32::from_ne_bytes(last))
-            }
-            _ => text.iter().fold(u64::MAX, |word, &byte| word << 8 | u64::from(byte)),
-        };
-        return escapes(word.to_ne_bytes()) != 0;
+    let Some(&last) = text.last_chunk::<8>() else { return escapes(short_word(text)) != 0 };
+    // `last` covers the bytes after the last whole word.
+    let (words, _) = text.as_chunks::<8>();
+    words.iter().fold(escapes(last), |flags, &word| flags | escapes(word)) != 0
+}
+
+/// Packs a text of fewer than eight bytes into one word. It is filled up with repeated bytes of the
+/// text, or with `0xff`, which needs no escape.
+#[cfg_attr(not(debug_assertions), inline(always))]
+fn short_word(text: &[u8]) -> [u8; 8] {
+    let word = match (text.first_chunk::<4>(), text.last_chunk::<4>()) {
+        (Some(&first), Some(&last)) => {
+            u64::from(u32::from_ne_bytes(first)) << 32 | u64::from(u32::from_ne_bytes(last))
+        }
+        _ => text.iter().fold(u64::MAX, |word, &byte| word << 8 | u64::from(byte)),
     };
-    text.as_chunks().0.iter().fold(escapes(last), |found, &word| found | escapes(word)) != 0
+    word.to_ne_bytes()
 }
 
 /// Returns zero unless a byte is a control character, a quote or a backslash.
 #[inline]
 fn escapes(bytes: [u8; 8]) -> u64 {
-    const ONES: u64 = u64::MAX / 255;
+    const ONES: u64 = 0x0101_0101_0101_0101;
+    const HIGH_BITS: u64 = ONES << 7;
     let word = u64::from_ne_bytes(bytes);
     // Subtracting a larger value from an ASCII byte sets its high bit.
     let below = |word: u64, limit: u8| word.wrapping_sub(ONES * u64::from(limit));
     let equal = |byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
-    (below(word, b' ') | equal(b'"') | equal(b'\\')) & !word & (ONES << 7)
+    // `!word` excludes the bytes that aren't ASCII, whose high bit was set from the start.
+    (below(word, b' ') | equal(b'"') | equal(b'\\')) & !word & HIGH_BITS
 }
 
 macro_rules! delegate {

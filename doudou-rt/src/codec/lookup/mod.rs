@@ -17,7 +17,7 @@ use crate::path::canonical;
 use crate::service::RouteError;
 
 /// Number of path segments that are handled without allocating.
-const FEW: usize = 8;
+const STACK_SEGMENTS: usize = 8;
 
 /// The verbs that routes have, in the order of [`Resource::operations`].
 const VERBS: [&str; 6] = ["GET", "HEAD", "POST", "PUT", "DELETE", "PATCH"];
@@ -48,7 +48,8 @@ const FREE: u32 = 0;
 pub struct Lookup {
     routes: &'static [Route],
     index: OnceLock<Index>,
-    /// The parameter positions of each route, unless only a search can find its values.
+    /// For each route, the indexes of the segments that are parameters. `None` if a parameter isn't
+    /// exactly one segment, so that only a search can find its value.
     positions: OnceLock<Vec<Option<Vec<usize>>>>,
 }
 
@@ -77,7 +78,7 @@ impl Lookup {
     /// Returns the index of the matching route. The path needn't be canonical.
     pub fn route(&'static self, method: &Method, path: &str) -> Option<usize> {
         // A path that equals a literal route is already canonical.
-        match self.index().fixed(path) {
+        match self.index().find_literal(path) {
             Some(resource) => resource.choose(method).ok(),
             None => self.route_canonical(method, path),
         }
@@ -92,6 +93,7 @@ impl Lookup {
     #[inline(never)]
     fn route_canonical(&'static self, method: &Method, path: &str) -> Option<usize> {
         match canonical(path) {
+            // The path is unchanged, so the caller has already tried the literal routes.
             Cow::Borrowed(path) => self.index().search(method, path, &mut []).ok(),
             Cow::Owned(path) => self.search(method, &path, &mut []).ok(),
         }
@@ -108,7 +110,7 @@ impl Lookup {
         values: &mut [&'p str],
     ) -> Result<usize, RouteError> {
         let index = self.index();
-        match index.fixed(path) {
+        match index.find_literal(path) {
             Some(resource) => resource.choose(method),
             None => index.search(method, path, values),
         }
@@ -124,17 +126,18 @@ impl Index {
         path: &'p str,
         values: &mut [&'p str],
     ) -> Result<usize, RouteError> {
-        let mut few = [""; FEW];
-        let mut many = Vec::new();
-        let segments = if self.longest <= FEW {
-            &mut few[..self.longest]
+        let mut on_stack = [""; STACK_SEGMENTS];
+        let mut on_heap = Vec::new();
+        let buffer = if self.max_segments <= STACK_SEGMENTS {
+            &mut on_stack[..self.max_segments]
         } else {
-            many.resize(self.longest, "");
-            &mut many[..]
+            on_heap.resize(self.max_segments, "");
+            &mut on_heap[..]
         };
-        let segments = split(path, segments);
+        let segments = split(path, buffer);
+
         for layout in self.layouts(segments.len()) {
-            if let Some(resource) = self.layoutd(layout, segments) {
+            if let Some(resource) = self.find_with_layout(layout, segments) {
                 for (value, &at) in values.iter_mut().zip(&layout.params) {
                     *value = segments[at];
                 }
@@ -152,8 +155,9 @@ impl Index {
         path: &'p str,
         values: &mut [&'p str],
     ) -> Result<usize, RouteError> {
-        let found = self.tree.as_ref().and_then(|tree| tree.find(path, values));
-        self.resources[found.ok_or(RouteError::NotFound)?].choose(method)
+        let Some(tree) = &self.tree else { return Err(RouteError::NotFound) };
+        let resource = tree.find(path, values).ok_or(RouteError::NotFound)?;
+        self.resources[resource].choose(method)
     }
 }
 
@@ -166,7 +170,7 @@ struct Index {
     /// Layouts with parameters, indexed by segment count and sorted by precedence.
     layouts: Vec<Vec<Layout>>,
     /// The number of segments of the longest path with parameters.
-    longest: usize,
+    max_segments: usize,
     /// The routes that the table can't hold, and those that they may take precedence over.
     tree: Option<Tree>,
 }
@@ -176,7 +180,9 @@ struct Index {
 struct Layout {
     /// For each segment, whether it is a parameter.
     is_param: Vec<bool>,
+    /// The indexes of the literal segments.
     literals: Vec<usize>,
+    /// The indexes of the parameters.
     params: Vec<usize>,
     /// Hash seed that distinguishes this layout from others.
     seed: u64,
@@ -190,98 +196,102 @@ struct Resource {
     layout: Option<u64>,
     /// The fixed segments of a path with parameters.
     literals: Vec<&'static str>,
+    /// The index of the route for each of the [`VERBS`].
     operations: [Option<usize>; VERBS.len()],
+    /// The value of the `allow` header.
     allow: String,
 }
 
 impl Index {
     fn new(routes: &'static [Route]) -> Self {
-        let (special, ordinary): (Vec<_>, Vec<_>) =
+        let (tree_routes, table_routes): (Vec<_>, Vec<_>) =
             routes.iter().enumerate().partition(|(_, route)| Tree::is_needed(route.path));
-        let longest = ordinary.iter().filter_map(|(_, route)| Some(segments(route)?.len())).max();
-        let longest = longest.unwrap_or(0);
+        let max_segments = table_routes
+            .iter()
+            .filter_map(|(_, route)| segments_with_params(route))
+            .map(|segments| segments.len())
+            .max()
+            .unwrap_or(0);
         let mut index = Self {
             table: Table::new(routes.len()),
             resources: Vec::new(),
-            layouts: std::iter::repeat_with(Vec::new).take(longest + 1).collect(),
-            longest,
+            layouts: std::iter::repeat_with(Vec::new).take(max_segments + 1).collect(),
+            max_segments,
             tree: None,
         };
-        for (number, route) in special {
-            index.add_to_tree(number, route);
+
+        for (operation, route) in tree_routes {
+            index.add_to_tree(operation, route);
         }
-        for (number, route) in ordinary {
-            match &index.tree {
-                Some(tree) if tree.may_precede(route.path) => index.add_to_tree(number, route),
-                _ => index.add(number, route),
+        for (operation, route) in table_routes {
+            // The table is searched first, so it must not hold a route that should lose to one in
+            // the tree.
+            if index.tree.as_ref().is_some_and(|tree| tree.may_precede(route.path)) {
+                index.add_to_tree(operation, route);
+            } else {
+                index.add_to_table(operation, route);
             }
         }
+
         index.resources.iter_mut().for_each(Resource::finish);
         for layouts in &mut index.layouts {
+            // `false` sorts first, so from left to right, a literal precedes a parameter.
             layouts.sort_by(|a, b| a.is_param.cmp(&b.is_param));
         }
         index
     }
 
-    fn add_to_tree(&mut self, number: usize, route: &'static Route) {
-        let at = *self.tree.get_or_insert_default().entry(route.path).get_or_insert_with(|| {
+    fn add_to_tree(&mut self, operation: usize, route: &'static Route) {
+        let entry = self.tree.get_or_insert_default().entry(route.path);
+        let at = *entry.get_or_insert_with(|| {
             self.resources.push(Resource::default());
             self.resources.len() - 1
         });
-        self.resources[at].add(number, route.method);
+        self.resources[at].add(operation, route.method);
     }
 
-    fn add(&mut self, number: usize, route: &'static Route) {
-        let (hash, layout, literals) = match segments(route) {
-            None => (hash(route.path), None, Vec::new()),
+    fn add_to_table(&mut self, operation: usize, route: &'static Route) {
+        let mut resource = Resource { path: route.path, ..Resource::default() };
+        let path_hash = match segments_with_params(route) {
+            None => hash(route.path),
             Some(segments) => {
-                let layout = self.layout(&segments);
-                let literals: Vec<_> = layout.literals.iter().map(|&at| segments[at]).collect();
-                (layout.hash(&segments), Some(layout.seed), literals)
+                let layout = self.get_or_add_layout(&segments);
+                resource.layout = Some(layout.seed);
+                resource.literals = layout.literals.iter().map(|&at| segments[at]).collect();
+                layout.hash(&segments)
             }
         };
-        let same = self.table.find(hash, |at| {
-            let other = &self.resources[at];
-            other.layout == layout
-                && other.literals == literals
-                && (layout.is_some() || other.path == route.path)
+
+        let existing = self.table.find(path_hash, |at| self.resources[at].has_same_path(&resource));
+        let at = existing.unwrap_or_else(|| {
+            let at = self.resources.len();
+            self.resources.push(resource);
+            self.table.insert(path_hash, at);
+            at
         });
-        let at = same.unwrap_or_else(|| {
-            let path = route.path;
-            let operations = [None; VERBS.len()];
-            let allow = String::new();
-            self.resources.push(Resource { path, layout, literals, operations, allow });
-            self.table.insert(hash, self.resources.len() - 1);
-            self.resources.len() - 1
-        });
-        self.resources[at].add(number, route.method);
+        self.resources[at].add(operation, route.method);
     }
 
-    /// The layout of a path with parameters.
-    fn layout(&mut self, segments: &[&str]) -> &Layout {
+    /// Returns the layout of a path with parameters.
+    fn get_or_add_layout(&mut self, segments: &[&str]) -> &Layout {
         let is_param: Vec<bool> = segments.iter().map(|segment| is_param(segment)).collect();
         let layouts = &mut self.layouts[segments.len()];
-        let at =
-            layouts.iter().position(|layout| layout.is_param == is_param).unwrap_or_else(|| {
-                let place =
-                    |wanted| (0..segments.len()).filter(|&at| is_param[at] == wanted).collect();
-                let seed = is_param.iter().fold(1, |seed, &bit| mix(seed << 1 | u64::from(bit)));
-                let literals = place(false);
-                let params = place(true);
-                layouts.push(Layout { literals, params, seed, is_param: is_param.clone() });
-                layouts.len() - 1
-            });
+        let existing = layouts.iter().position(|layout| layout.is_param == is_param);
+        let at = existing.unwrap_or_else(|| {
+            layouts.push(Layout::new(is_param));
+            layouts.len() - 1
+        });
         &layouts[at]
     }
 
     /// Finds the resource for a path without parameters.
     #[inline(always)]
-    fn fixed(&self, path: &str) -> Option<&Resource> {
-        let is = |at: usize| {
+    fn find_literal(&self, path: &str) -> Option<&Resource> {
+        let is_match = |at: usize| {
             let resource = &self.resources[at];
             is_same(resource.path, path) && resource.layout.is_none()
         };
-        self.table.find(hash(path), is).map(|at| &self.resources[at])
+        self.table.find(hash(path), is_match).map(|at| &self.resources[at])
     }
 
     fn layouts(&self, segments: usize) -> &[Layout] {
@@ -289,35 +299,49 @@ impl Index {
     }
 
     /// Finds the resource of `layout` whose literal segments match those in `segments`.
-    fn layoutd(&self, layout: &Layout, segments: &[&str]) -> Option<&Resource> {
-        let is = |at: usize| {
+    fn find_with_layout(&self, layout: &Layout, segments: &[&str]) -> Option<&Resource> {
+        let is_match = |at: usize| {
             let resource = &self.resources[at];
-            resource.layout == Some(layout.seed)
-                && resource
-                    .literals
-                    .iter()
-                    .zip(&layout.literals)
-                    .all(|(text, &at)| *text == segments[at])
+            if resource.layout != Some(layout.seed) {
+                return false;
+            }
+            let mut literals = resource.literals.iter().zip(&layout.literals);
+            literals.all(|(literal, &position)| *literal == segments[position])
         };
-        self.table.find(layout.hash(segments), is).map(|at| &self.resources[at])
+        self.table.find(layout.hash(segments), is_match).map(|at| &self.resources[at])
     }
 }
 
 impl Layout {
+    fn new(is_param: Vec<bool>) -> Self {
+        let (params, literals): (Vec<usize>, Vec<usize>) =
+            (0..is_param.len()).partition(|&at| is_param[at]);
+        let seed = is_param.iter().fold(1, |seed, &bit| mix(seed << 1 | u64::from(bit)));
+        Self { is_param, literals, params, seed }
+    }
+
+    /// Hashes the segments that are literals in this layout.
     fn hash(&self, segments: &[&str]) -> u64 {
         self.literals.iter().fold(self.seed, |sum, &at| mix(sum ^ hash(segments[at])))
     }
 }
 
 impl Resource {
-    fn add(&mut self, number: usize, verb: &str) {
-        if let Some(at) = VERBS.iter().position(|known| *known == verb) {
-            let operation = &mut self.operations[at];
-            if operation.is_none() {
-                *operation = Some(number);
-                self.allow.push_str(verb);
-                self.allow.push_str(", ");
-            }
+    /// Whether two resources have the same path, apart from the names of its parameters.
+    fn has_same_path(&self, other: &Self) -> bool {
+        match self.layout {
+            Some(_) => self.layout == other.layout && self.literals == other.literals,
+            None => other.layout.is_none() && self.path == other.path,
+        }
+    }
+
+    /// Adds the route with the index `operation`, unless an earlier one has its verb.
+    fn add(&mut self, operation: usize, verb: &str) {
+        let Some(at) = VERBS.iter().position(|known| *known == verb) else { return };
+        if self.operations[at].is_none() {
+            self.operations[at] = Some(operation);
+            self.allow.push_str(verb);
+            self.allow.push_str(", ");
         }
     }
 
@@ -330,7 +354,9 @@ impl Resource {
         self.allow.push_str("OPTIONS");
     }
 
+    /// Returns the index of the route for an HTTP method.
     fn choose(&'static self, method: &Method) -> Result<usize, RouteError> {
+        // These are indexes into `VERBS`. Any other method gets one that is out of range.
         let verb = match *method {
             Method::GET => 0,
             Method::HEAD => 1,
@@ -364,13 +390,13 @@ impl Table {
         Self { slots: vec![Slot { tag: FREE, value: 0 }; slots] }
     }
 
-    /// Returns the first value with this hash that satisfies `is`.
+    /// Returns the first value with this hash that satisfies `is_match`.
     #[inline(always)]
-    fn find(&self, hash: u64, is: impl Fn(usize) -> bool) -> Option<usize> {
+    fn find(&self, hash: u64, is_match: impl Fn(usize) -> bool) -> Option<usize> {
         let mut at = hash as usize;
         loop {
             let slot = self.slots[at & (self.slots.len() - 1)];
-            if slot.tag == tag(hash) && is(slot.value as usize) {
+            if slot.tag == tag(hash) && is_match(slot.value as usize) {
                 return Some(slot.value as usize);
             }
             if slot.tag == FREE {
@@ -399,7 +425,8 @@ fn tag(hash: u64) -> u32 {
 /// routes.
 #[inline]
 fn hash(text: &str) -> u64 {
-    mix(words(text).fold(text.len() as u64, |sum, word| mix(sum ^ word)) ^ last_word(text))
+    let sum = words(text).fold(text.len() as u64, |sum, word| mix(sum ^ word));
+    mix(sum ^ last_word(text))
 }
 
 /// Compares short texts faster than a call of `memcmp`.
@@ -420,9 +447,12 @@ fn words(text: &str) -> impl Iterator<Item = u64> {
 #[inline(always)]
 fn last_word(text: &str) -> u64 {
     let bytes = text.as_bytes();
-    match (bytes.last_chunk(), bytes.first_chunk(), bytes.last_chunk()) {
-        (Some(last), ..) => u64::from_le_bytes(*last),
-        (None, Some(first), Some(last)) => {
+    if let Some(last) = bytes.last_chunk::<8>() {
+        return u64::from_le_bytes(*last);
+    }
+    match (bytes.first_chunk::<4>(), bytes.last_chunk::<4>()) {
+        // The two halves overlap.
+        (Some(first), Some(last)) => {
             u64::from(u32::from_le_bytes(*first)) << 32 | u64::from(u32::from_le_bytes(*last))
         }
         _ => bytes.iter().fold(0, |word, &byte| word << 8 | u64::from(byte)),
@@ -436,10 +466,11 @@ fn mix(number: u64) -> u64 {
     (product >> 64) as u64 ^ product as u64
 }
 
-/// The segments of a path with parameters.
-fn segments(route: &'static Route) -> Option<Vec<&'static str>> {
+/// Returns the segments of a route's path, or `None` if it has no parameters.
+fn segments_with_params(route: &'static Route) -> Option<Vec<&'static str>> {
     let segments: Vec<_> = route.path.split('/').skip(1).collect();
-    segments.iter().any(|segment| is_param(segment)).then_some(segments)
+    let has_params = segments.iter().any(|segment| is_param(segment));
+    if has_params { Some(segments) } else { None }
 }
 
 fn is_param(segment: &str) -> bool {

@@ -1,4 +1,5 @@
-//! Completes a route that the server has already found, or else finds it.
+//! Returns the route and the path parameters of a request. If the server has already found the
+//! route, it usually isn't searched again.
 
 use std::borrow::Cow;
 
@@ -44,7 +45,10 @@ impl Lookup {
         known: Option<usize>,
         request: &Parts,
     ) -> Result<usize, RouteError> {
-        known.map_or_else(|| self.search_request(request), Ok)
+        match known {
+            Some(operation) => Ok(operation),
+            None => self.search_request(request),
+        }
     }
 
     #[inline(never)]
@@ -64,9 +68,11 @@ impl Lookup {
         path: &'p mut Option<OwnedPath>,
     ) -> Result<(usize, [&'p str; N]), RouteError> {
         let mut values = [""; N];
-        Ok((self.fill(known, request, path, &mut values)?, values))
+        let operation = self.fill(known, request, path, &mut values)?;
+        Ok((operation, values))
     }
 
+    /// The part of [`resolve`](Self::resolve) that doesn't depend on the number of parameters.
     fn fill<'p>(
         &'static self,
         known: Option<usize>,
@@ -74,19 +80,31 @@ impl Lookup {
         path: &'p mut Option<OwnedPath>,
         values: &mut [&'p str],
     ) -> Result<usize, RouteError> {
-        let all = self.positions.get_or_init(|| self.routes.iter().map(positions).collect());
-        let known = known.and_then(|route| Some((route, all.get(route)?.as_deref()?)));
-        if let Some((route, [])) = known {
-            return Ok(route);
-        }
+        let positions_by_route =
+            self.positions.get_or_init(|| self.routes.iter().map(positions).collect());
+        // A known route saves the search only if each of its parameters is one whole segment.
+        let known = if let Some(route) = known
+            && let Some(Some(positions)) = positions_by_route.get(route)
+        {
+            if positions.is_empty() {
+                return Ok(route);
+            }
+            Some((route, positions))
+        } else {
+            None
+        };
+
         let path = path.insert(OwnedPath::of(request)).as_str();
         let Some((route, positions)) = known else {
             return self.search(&request.method, path, values);
         };
+
         // For short paths, a set of characters is faster than the search for a single one.
         let mut segments = path.split(['/']).enumerate();
         for (value, position) in values.iter_mut().zip(positions) {
-            *value = segments.find(|(at, _)| at == position).ok_or(RouteError::NotFound)?.1;
+            let (_, segment) =
+                segments.find(|(at, _)| at == position).ok_or(RouteError::NotFound)?;
+            *value = segment;
         }
         Ok(route)
     }
@@ -95,13 +113,19 @@ impl Lookup {
 /// Returns the indexes of the segments that are parameters, or `None` if any parameter is not
 /// exactly one segment.
 fn positions(route: &Route) -> Option<Vec<usize>> {
-    let parameters = route.path.split('/').enumerate().filter(|(_, text)| text.contains('{'));
-    parameters
-        .map(|(at, text)| {
-            let name = text.strip_prefix('{')?.strip_suffix('}')?;
-            (!name.contains(['{', '*'])).then_some(at)
-        })
-        .collect()
+    let mut positions = Vec::new();
+    for (at, segment) in route.path.split('/').enumerate() {
+        if !segment.contains('{') {
+            continue;
+        }
+        let name = segment.strip_prefix('{')?.strip_suffix('}')?;
+        // The segment has several parameters, or a rest parameter.
+        if name.contains(['{', '*']) {
+            return None;
+        }
+        positions.push(at);
+    }
+    Some(positions)
 }
 
 #[cfg(test)]

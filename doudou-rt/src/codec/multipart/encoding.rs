@@ -31,6 +31,7 @@ enum Encoding {
 impl Decoder {
     /// Creates the decoder for a header value. Returns `None` for an unknown encoding.
     pub(super) fn new(header: &str) -> Option<Self> {
+        // Cut off a comment or parameters.
         let name = header.split(['(', ';']).next().unwrap_or_default().to_ascii_lowercase();
         let encoding = match &*name.replace(['-', '"', ' ', '\t'], "") {
             // Some clients write the charset here.
@@ -42,7 +43,8 @@ impl Decoder {
         Some(Self { encoding, pending: Vec::new() })
     }
 
-    /// Decodes the next chunk, or with `None` the rest. An error is the name of the encoding.
+    /// Decodes the next chunk. `None` marks the end of the part, and decodes the pending bytes. For
+    /// invalid input, the error is the name of the encoding.
     pub(super) fn decode(&mut self, chunk: Option<Bytes>) -> Result<Bytes, &'static str> {
         let is_last = chunk.is_none();
         let chunk = chunk.unwrap_or_default();
@@ -60,14 +62,20 @@ impl Decoder {
         let length = self.pending.len();
         let end = if is_last { length } else { length.saturating_sub(1) / 4 * 4 };
         let groups = self.pending.drain(..end);
-        BASE64.decode(groups.as_slice()).ok().filter(|bytes| is_last || bytes.len() == end / 4 * 3)
+        let decoded = BASE64.decode(groups.as_slice()).ok()?;
+
+        // A group without padding decodes to three bytes.
+        let has_early_padding = !is_last && decoded.len() != end / 4 * 3;
+        if has_early_padding { None } else { Some(decoded) }
     }
 
+    /// Decodes quoted-printable (RFC 2045 §6.7).
     fn quoted(&mut self, chunk: &[u8], is_last: bool) -> Option<Vec<u8>> {
         self.pending.extend_from_slice(chunk);
         let mut rest = &self.pending[..];
         let mut decoded = Vec::new();
         while let Some(&first) = rest.first() {
+            // `rest` consists of an optional `=`, any spaces and tabs, and `tail`.
             let is_escape = first == b'=';
             let after = &rest[usize::from(is_escape)..];
             let padding = after.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count();
@@ -75,14 +83,15 @@ impl Decoder {
                 return None;
             }
             let tail = &after[padding..];
+            // It takes two bytes to recognise a line end or the digits of an escape.
             if !is_last && tail.len() < 2 {
                 break;
             }
-            let line_end = [&b"\r\n"[..], b"\n"].into_iter().find(|end| tail.starts_with(end));
-            let line_end = line_end.map(<[u8]>::len).or(tail.is_empty().then_some(0));
-            rest = match (is_escape, line_end) {
+
+            rest = match (is_escape, line_end_length(tail)) {
                 // A soft line break.
                 (true, Some(length)) => &tail[length..],
+                // A byte as two hexadecimal digits.
                 (true, None) => {
                     let digit = |at: usize| char::from(*after.get(at)?).to_digit(16);
                     decoded.push((digit(0)? * 16 + digit(1)?) as u8);
@@ -90,6 +99,7 @@ impl Decoder {
                 }
                 // Transports may pad a line.
                 (false, Some(_)) if padding > 0 => tail,
+                // Spaces and tabs within a line, or any other single byte.
                 (false, _) => {
                     let (text, rest) = rest.split_at(padding.max(1));
                     decoded.extend_from_slice(text);
@@ -99,5 +109,15 @@ impl Decoder {
         }
         self.pending = rest.to_vec();
         Some(decoded)
+    }
+}
+
+/// Returns the length of the line end with which `text` starts. The end of the text counts as one.
+fn line_end_length(text: &[u8]) -> Option<usize> {
+    match text {
+        [b'\r', b'\n', ..] => Some(2),
+        [b'\n', ..] => Some(1),
+        [] => Some(0),
+        _ => None,
     }
 }

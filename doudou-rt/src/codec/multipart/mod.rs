@@ -5,6 +5,7 @@ mod reader;
 mod received;
 
 use super::body::{check_encoding, content_type, unsupported};
+use super::fields::names::Found;
 use super::fields::slots::{NOT_A_LIST, Spellings};
 use super::fields::values::{adapt, is_list};
 use super::fields::{Fields, Slot};
@@ -23,6 +24,7 @@ use http::request::Parts;
 use reader::{Head, Reader};
 pub use received::Multipart;
 use received::Value;
+use std::borrow::Cow;
 
 const MULTIPART: &str = "multipart/form-data";
 
@@ -57,7 +59,7 @@ pub enum PartKind {
     Json,
 }
 
-/// A request, with the parameters of its method.
+/// The headers and the query of a request, and the parameters that its method declares.
 #[derive(Clone, Copy)]
 struct Expected<'r> {
     headers: &'r HeaderMap,
@@ -65,60 +67,169 @@ struct Expected<'r> {
     parts: &'static [Part],
     /// The shapes of `parts`. Without them, names must be exact.
     fields: &'static Fields,
+    /// The method's query parameters.
     in_query: &'static Fields,
+    /// Whether a request without a body and a content type is accepted as one without parts.
+    is_optional: bool,
+}
+
+/// The declared part that a sent name stands for.
+struct Target<'n> {
+    /// The index in [`Expected::parts`].
+    index: usize,
+    /// The sent name, if it differs from the declared one.
+    spelling: Option<Found<'n>>,
+}
+
+/// A part that was skipped, because the method doesn't declare its name.
+struct IgnoredPart {
+    /// The first 64 characters of the name.
+    name: String,
+    is_file: bool,
 }
 
 impl<'r> Expected<'r> {
+    /// Expects parts with exactly these names, and ignores the query.
     fn exactly(headers: &'r HeaderMap, parts: &'static [Part]) -> Self {
-        Self { headers, query: None, parts, fields: &Fields::NONE, in_query: &Fields::NONE }
+        Self {
+            headers,
+            query: None,
+            parts,
+            fields: &Fields::NONE,
+            in_query: &Fields::NONE,
+            is_optional: false,
+        }
     }
 
+    /// Returns a form in which all parts are absent.
     fn empty(self) -> Multipart {
         let slots = self.parts.iter().map(|_| Slot::Absent).collect();
         Multipart { parts: self.parts, slots, names: Vec::new(), shape: None }
     }
 
-    /// Gives the parts that weren't sent their values in the query, as in a urlencoded form.
-    fn complete(self, mut form: Multipart) -> Result<Multipart, Rejection> {
+    /// Returns the shape of the part at `index`.
+    fn shape(self, index: usize) -> &'static Shape {
+        match self.fields.members.get(index) {
+            Some(&(_, shape)) => shape,
+            None => &Shape::Required(&Shape::Any),
+        }
+    }
+
+    /// Finds the declared part for a sent name. `body_shape` is that of the [`BodyFields`], if any.
+    fn find_part<'n>(
+        self,
+        name: &'n str,
+        body_shape: Option<&'static Shape>,
+    ) -> Result<Option<Target<'n>>, Rejection> {
+        if let Some(index) = self.parts.iter().position(|part| part.name == name) {
+            return Ok(Some(Target { index, spelling: None }));
+        }
+
+        let Some(resolved) = self.fields.resolve(Place::Part, name).transpose() else {
+            return Ok(None);
+        };
+        // The exact name of a field of the body wins over another spelling of a part, even if that
+        // spelling is an error.
+        if body_shape.is_some_and(|shape| nested::declares(shape, name)) {
+            return Ok(None);
+        }
+        let spelling = resolved?;
+        Ok(Some(Target { index: spelling.index, spelling: Some(spelling) }))
+    }
+
+    /// Fails if a JSON part is sent item by item: with `[]` or `[0]` after its name, or repeatedly.
+    fn check_whole_json(
+        self,
+        target: &Target<'_>,
+        name: &str,
+        form: &Multipart,
+    ) -> Result<(), Rejection> {
+        let is_json = self.parts[target.index].kind == PartKind::Json;
+        let has_shapes = !self.fields.members.is_empty();
+        let has_brackets = target.spelling.is_some_and(|spelling| spelling.position.is_some());
+        let is_repeated = !form.slots[target.index].is_absent();
+        if is_json && has_shapes && (has_brackets || is_repeated) {
+            return Err(invalid(Place::Part, name, "send the whole value as JSON in one part"));
+        }
+        Ok(())
+    }
+
+    /// Fails if several files were sent for a part that takes only one.
+    fn check_single_files(self, form: &Multipart) -> Result<(), Rejection> {
+        for ((names, shape), slot) in self.fields.members.iter().zip(&form.slots) {
+            let has_several_files = matches!(slot.values(), Some([Value::File(_), _, ..]));
+            if has_several_files && !is_list(shape) {
+                return Err(invalid(Place::Part, names[0], NOT_A_LIST));
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if a urlencoded form has a value for one of the parts, unless the body's type, which
+    /// has `body_shape`, declares that name too.
+    fn check_urlencoded(self, form: &[u8], body_shape: &'static Shape) -> Result<(), Rejection> {
+        for (name, value) in super::form_fields(form) {
+            let is_part = self.fields.may_mean(&name)
+                && !nested::declares(body_shape, &name)
+                && self.fields.resolve(Place::Form, &name)?.is_some();
+            if is_part && !value.decode(&name)?.is_empty() {
+                let detail = "it can only be sent in `multipart/form-data`";
+                return Err(invalid(Place::Form, &name, detail));
+            }
+        }
+        Ok(())
+    }
+
+    /// Fills the parts that weren't sent with their values in the query, as for a urlencoded form.
+    fn fill_from_query(self, mut form: Multipart) -> Result<Multipart, Rejection> {
         let Some(query) = self.query else { return Ok(form) };
-        let mut sent: Vec<_> = self.parts.iter().map(|_| Slot::Absent).collect();
-        self.fields.read(Some(query), &[], &mut sent)?;
-        let slots = self.parts.iter().zip(&mut form.slots).zip(&mut sent);
-        for (index, ((part, slot), sent)) in slots.enumerate() {
-            let Some(texts) = sent.list() else { continue };
+        let mut query_slots: Vec<_> = self.parts.iter().map(|_| Slot::Absent).collect();
+        self.fields.read(Some(query), &[], &mut query_slots)?;
+
+        for (index, part) in self.parts.iter().enumerate() {
+            let Some(texts) = query_slots[index].list() else { continue };
+            // A query can't hold a file, and the name may have another meaning there.
             if part.kind == PartKind::File
                 || self.fields.reserved.contains(&part.name)
                 || self.in_query.resolve(Place::Query, part.name)?.is_some()
             {
                 continue;
             }
-            let mut values = Vec::new();
-            for text in texts {
-                check(part.name, 0, text.as_bytes(), part.limit.unwrap_or(LARGEST_VALUE))?;
-                values.push(match part.kind {
-                    PartKind::Json => Value::Json(text.into_owned().into()),
-                    _ => Value::Text(text.into_owned()),
-                });
+
+            let query_values = values_from_query(part, texts)?;
+            let slot = &mut form.slots[index];
+            let Some(body_values) = slot.values() else {
+                *slot = Slot::Many(query_values, false);
+                continue;
+            };
+            if body_values == query_values {
+                continue;
             }
-            let is_exact = || super::query_fields(Some(query)).any(|(name, _)| name == part.name);
-            match slot.values() {
-                None => *slot = Slot::Many(values, false),
-                Some(own) if own == values => {}
-                Some(_) if is_exact() => {
-                    let shape = self.fields.members[index].1;
-                    slot.check_repeat(values.last(), shape, Place::Part, part.name)?;
-                }
-                Some(_) => {
-                    return Err(invalid(
-                        Place::Part,
-                        part.name,
-                        "the query has another value for it",
-                    ));
-                }
+
+            // Different values are a repetition under the exact name, and otherwise a conflict.
+            let has_exact_name =
+                super::query_fields(Some(query)).any(|(name, _)| name == part.name);
+            if !has_exact_name {
+                return Err(invalid(Place::Part, part.name, "the query has another value for it"));
             }
+            let (_, shape) = self.fields.members[index];
+            slot.check_repeat(query_values.last(), shape, Place::Part, part.name)?;
         }
         Ok(form)
     }
+}
+
+/// Converts the texts that the query has for a text or JSON part, and checks their sizes.
+fn values_from_query(part: &Part, texts: Vec<Cow<'_, str>>) -> Result<Vec<Value>, Rejection> {
+    let mut values = Vec::new();
+    for text in texts {
+        check_size(part.name, 0, text.as_bytes(), part.limit.unwrap_or(LARGEST_VALUE))?;
+        values.push(match part.kind {
+            PartKind::Json => Value::Json(text.into_owned().into()),
+            _ => Value::Text(text.into_owned()),
+        });
+    }
+    Ok(values)
 }
 
 impl Fields {
@@ -136,7 +247,8 @@ impl Fields {
         parts: &'static [Part],
         is_optional: bool,
     ) -> impl Future<Output = Result<Multipart, Rejection>> + Send {
-        read(self.expected(in_query, request, parts), body, is_optional, None)
+        let expected = Expected { is_optional, ..self.expected(in_query, request, parts) };
+        read(expected, body, None)
     }
 
     /// Like [`body_or_parts`], with the arguments of [`multipart`](Self::multipart).
@@ -168,6 +280,7 @@ impl Fields {
             parts,
             fields: self,
             in_query,
+            is_optional: false,
         }
     }
 }
@@ -190,7 +303,7 @@ pub fn multipart(
     body: Body,
     parts: &'static [Part],
 ) -> impl Future<Output = Result<Multipart, Rejection>> + Send {
-    read(Expected::exactly(headers, parts), body, false, None)
+    read(Expected::exactly(headers, parts), body, None)
 }
 
 /// Like [`multipart`], but a request without a body and a content type has no parts.
@@ -203,7 +316,7 @@ pub async fn optional_multipart(
     body: Body,
     parts: &'static [Part],
 ) -> Result<Multipart, Rejection> {
-    read(Expected::exactly(headers, parts), body, true, None).await
+    read(Expected { is_optional: true, ..Expected::exactly(headers, parts) }, body, None).await
 }
 
 /// Reads a body that may be a multipart form, and returns its bytes and its `parts`. The other parts
@@ -231,47 +344,35 @@ async fn read_either(
     if !is_multipart(expected.headers) {
         let bytes =
             super::read(BodyKind::ANY_JSON.at_most(limit), expected.headers, &mut body).await?;
-        let form = if !expected.parts.is_empty() && super::is_form(expected.headers) {
-            &*bytes
-        } else {
-            &[]
-        };
-        for (name, value) in
-            super::form_fields(form).filter(|(name, _)| expected.fields.may_mean(name))
-        {
-            if !nested::declares(shape, &name)
-                && expected.fields.resolve(Place::Form, &name)?.is_some()
-                && !value.decode(&name)?.is_empty()
-            {
-                return Err(invalid(
-                    Place::Form,
-                    &name,
-                    "it can only be sent in `multipart/form-data`",
-                ));
-            }
+        if !expected.parts.is_empty() && super::is_form(expected.headers) {
+            expected.check_urlencoded(&bytes, shape)?;
         }
-        return Ok((bytes, expected.complete(expected.empty())?));
+        let form = expected.fill_from_query(expected.empty())?;
+        return Ok((bytes, form));
     }
-    let mut others = Others { shape, limit, size: 0, fields: Vec::new() };
-    let mut form = read(expected, body, false, Some(&mut others)).await?;
-    if others.fields.is_empty() && matches!(shape, Shape::Optional(_)) {
+
+    let mut body_fields = BodyFields { shape, limit, size: 0, fields: Vec::new() };
+    let mut form = read(expected, body, Some(&mut body_fields)).await?;
+    if body_fields.fields.is_empty() && matches!(shape, Shape::Optional(_)) {
         return Ok((Bytes::new(), form));
     }
-    let json = nested::to_json(&others.fields, shape)?;
-    form.names.extend(others.fields.into_iter().map(|field| field.name));
+    let json = nested::to_json(&body_fields.fields, shape)?;
+    form.names.extend(body_fields.fields.into_iter().map(|field| field.name));
     Ok((json, form))
 }
 
-/// The parts that are fields of one value.
-struct Others {
+/// The parts that aren't parameters of their own, but fields of the method's body.
+struct BodyFields {
+    /// The shape of the body's type.
     shape: &'static Shape,
     /// Maximum size of all fields, in bytes.
     limit: u64,
+    /// Size of the fields so far, in bytes.
     size: u64,
     fields: Vec<nested::Field>,
 }
 
-impl Others {
+impl BodyFields {
     async fn receive(
         &mut self,
         reader: &mut Reader,
@@ -291,21 +392,25 @@ impl Others {
     }
 }
 
+/// Reads all parts of a multipart body. Those that are fields of the method's body go to
+/// `body_fields` instead of the result.
 async fn read(
     expected: Expected<'_>,
     body: Body,
-    is_optional: bool,
-    mut others: Option<&mut Others>,
+    mut body_fields: Option<&mut BodyFields>,
 ) -> Result<Multipart, Rejection> {
-    let Expected { headers, query, parts, fields, in_query } = expected;
+    let Expected { headers, query, parts, fields, in_query, is_optional } = expected;
     let mut form = expected.empty();
     if is_optional && http_body::Body::is_end_stream(&body) && !headers.contains_key(CONTENT_TYPE) {
-        return expected.complete(form);
+        return expected.fill_from_query(form);
     }
+
     let boundary = boundary(headers)?;
     check_encoding(headers)?;
     let mut reader = Reader::new(body, &boundary);
     reader.begin().await?;
+
+    let body_shape = body_fields.as_ref().map(|body_fields| body_fields.shape);
     let mut spellings = Spellings::default();
     let mut misplaced = Vec::new();
     let mut ignored = Vec::new();
@@ -316,79 +421,65 @@ async fn read(
             let detail = format_args!("the multipart body has more than {MOST_PARTS} parts");
             return Err(Problem::new(400).with_detail(detail).into());
         }
+
         let name = head.disposition.name.take().unwrap_or_default();
-        let exact = parts.iter().position(|part| part.name == name);
-        let alike = match exact.map_or_else(|| fields.resolve(Place::Part, &name), |_| Ok(None)) {
-            Ok(None) => None,
-            _ if others.as_ref().is_some_and(|others| nested::declares(others.shape, &name)) => {
-                None
-            }
-            found => found?,
-        };
-        // A browser gives every blob a file name.
+        let target = expected.find_part(&name, body_shape)?;
+        // A browser gives every blob a file name, so a part that has one may still be a field.
         let is_text = head.disposition.file_name.is_none();
-        if let Some(index) = exact.or(alike.map(|found| found.index)) {
-            let shape =
-                fields.members.get(index).map_or(&Shape::Required(&Shape::Any), |member| member.1);
-            let is_item = alike.is_some_and(|found| found.position.is_some())
-                || !form.slots[index].is_absent();
-            if is_item && parts[index].kind == PartKind::Json && !fields.members.is_empty() {
-                return Err(invalid(
-                    Place::Part,
-                    &name,
-                    "send the whole value as JSON in one part",
-                ));
-            }
-            let value = receive(&mut reader, head, &parts[index], &name, shape).await?;
-            if value.is_none() && parts[index].kind == PartKind::File {
+        if let Some(target) = target {
+            expected.check_whole_json(&target, &name, &form)?;
+            let part = &parts[target.index];
+            let shape = expected.shape(target.index);
+            let value = receive(&mut reader, head, part, &name, shape).await?;
+            if value.is_none() && part.kind == PartKind::File {
                 continue;
             }
-            if let Some(found) = alike {
-                spellings.push(found, value)?;
+            if let Some(spelling) = target.spelling {
+                spellings.push(spelling, value)?;
                 form.names.push(name);
             } else {
-                if parts[index].kind == PartKind::Text {
-                    form.slots[index].check_repeat(value.as_ref(), shape, Place::Part, &name)?;
+                let slot = &mut form.slots[target.index];
+                if part.kind == PartKind::Text {
+                    slot.check_repeat(value.as_ref(), shape, Place::Part, &name)?;
                 }
-                form.slots[index]
-                    .push(value, shape)
-                    .map_err(|gap| invalid(Place::Part, &name, gap))?;
+                slot.push(value, shape).map_err(|gap| invalid(Place::Part, &name, gap))?;
             }
-        } else if let Some(others) = &mut others
+        } else if let Some(body_fields) = &mut body_fields
             && !name.is_empty()
-            && (is_text || nested::takes(others.shape, &name))
+            && (is_text || nested::takes(body_fields.shape, &name))
         {
-            others.receive(&mut reader, &head, &name).await?;
+            body_fields.receive(&mut reader, &head, &name).await?;
         } else if in_query.resolve(Place::Part, &name)?.is_some() {
+            // The value belongs in the query. It is tolerated if the query has the same one.
             let bytes = collect(&mut reader, &head, &name, LARGEST_VALUE).await?;
-            misplaced.push((name.into(), [String::from_utf8_lossy(&bytes).into_owned().into()]));
+            let text = String::from_utf8_lossy(&bytes).into_owned();
+            misplaced.push((name.into(), [text.into()]));
         } else {
             let is_file = head.disposition.file_name.as_ref().is_some_and(|name| !name.is_empty());
-            ignored.push((format!("{name:.64}"), is_file));
+            ignored.push(IgnoredPart { name: format!("{name:.64}"), is_file });
             while reader.chunk().await?.is_some() {}
         }
     }
+
     if !misplaced.is_empty() {
         in_query.check_pairs(query, misplaced.into_iter())?;
     }
     spellings.settle(fields, &mut form.slots)?;
-    for ((names, shape), slot) in fields.members.iter().zip(&form.slots) {
-        if matches!(slot.values(), Some([Value::File(_), _, ..])) && !is_list(shape) {
-            return Err(invalid(Place::Part, names[0], NOT_A_LIST));
-        }
-    }
-    expected.complete(form).inspect(|form| report_ignored(form, &ignored))
+    expected.check_single_files(&form)?;
+    let form = expected.fill_from_query(form)?;
+    report_ignored(&form, &ignored);
+    Ok(form)
 }
 
-/// Reports the unknown parts that were probably meant for an absent one. Each has its name, and
-/// whether it is a file.
-fn report_ignored(form: &Multipart, ignored: &[(String, bool)]) {
-    for (name, is_file) in ignored {
-        let mut absent = form.parts.iter().zip(&form.slots).filter(|(_, slot)| slot.is_absent());
-        if let Some((meant, _)) = absent.find(|(part, _)| {
-            *is_file && part.kind == PartKind::File || warnings::is_typo(name, part.name)
-        }) {
-            warnings::ignored(name, Some(meant.name));
+/// Reports the unknown parts that were probably meant for an absent one.
+fn report_ignored(form: &Multipart, ignored: &[IgnoredPart]) {
+    for IgnoredPart { name, is_file } in ignored {
+        for (part, slot) in form.parts.iter().zip(&form.slots) {
+            let both_are_files = *is_file && part.kind == PartKind::File;
+            if slot.is_absent() && (both_are_files || warnings::is_typo(name, part.name)) {
+                warnings::ignored(name, Some(part.name));
+                break;
+            }
         }
     }
 }
@@ -396,51 +487,79 @@ fn report_ignored(form: &Multipart, ignored: &[(String, bool)]) {
 /// Reads the part that was sent as `name` to its end. Returns `None` for an input that was left empty.
 async fn receive(
     reader: &mut Reader,
-    head: Head,
+    mut head: Head,
     part: &'static Part,
     name: &str,
     shape: &'static Shape,
 ) -> Result<Option<Value>, Rejection> {
-    let is_required = matches!(shape, Shape::Required(_));
-    let unlimited = if part.kind == PartKind::File { u64::MAX } else { LARGEST_VALUE };
-    let limit = part.limit.unwrap_or(unlimited);
+    let default_limit = if part.kind == PartKind::File { u64::MAX } else { LARGEST_VALUE };
+    let limit = part.limit.unwrap_or(default_limit);
     if part.kind == PartKind::File {
         let mut spool = Spool::default();
         let mut decoder = Some(decoder(&head, name)?);
         while let Some(chunk) = decoded(reader, &mut decoder, name).await? {
-            check(name, spool.size(), &chunk, limit)?;
+            check_size(name, spool.size(), &chunk, limit)?;
             spool.push(&chunk).await.map_err(|error| Problem::internal(&error))?;
         }
-        let Head { mut disposition, content_type, .. } = head;
-        // Browsers and curl write a quote like this.
-        if let Some(name) = disposition.file_name.as_mut().filter(|name| name.contains('%')) {
-            *name = name.replace("%22", "\"");
-        }
-        if spool.size() == 0
-            && disposition.file_name.as_deref().map_or(content_type.is_none(), str::is_empty)
-        {
+        if spool.size() == 0 && describes_no_file(&head) {
             return Ok(None);
         }
+
         let content = spool.finish().await.map_err(|error| Problem::internal(&error))?;
-        let upload = Upload::received(disposition.safe_file_name(), content_type, content);
+        unescape_file_name(&mut head.disposition);
+        let file_name = head.disposition.safe_file_name();
+        let upload = Upload::received(file_name, head.content_type, content);
         return Ok(Some(Value::File(upload)));
     }
+
     let bytes = collect(reader, &head, name, limit).await?;
     if part.kind == PartKind::Json {
-        // A number input may send `.5` or `007`, which JSON forbids. Only text keeps final zeros.
-        let is_text = matches!(shape, Shape::Decimal(_) | Shape::Required(Shape::Decimal(_)))
-            && match bytes.strip_prefix(b"-").unwrap_or(&bytes) {
-                [b'.' | b'+', ..] | [b'0', b'0'..=b'9', ..] => true,
-                [b'0'..=b'9', .., b'0'] => head.content_type.is_none(),
-                _ => false,
-            };
-        let bytes = if is_text { [b"\"", &*bytes, b"\""].concat() } else { bytes }.into();
-        input::keep_fields(input::Fields::Json, &bytes);
-        return Ok((is_required || !bytes.is_empty()).then_some(Value::Json(bytes)));
+        return Ok(json_value(bytes, &head, shape));
     }
     let text = String::from_utf8(bytes).map_err(|_| not_utf8(Place::Part, name))?;
     input::keep_part(part.name, &text);
     Ok(adapt(text.into(), shape).map(|text| Value::Text(text.into_owned())))
+}
+
+/// Whether a part has an empty file name, or neither a file name nor a content type.
+fn describes_no_file(head: &Head) -> bool {
+    match &head.disposition.file_name {
+        Some(file_name) => file_name.is_empty(),
+        None => head.content_type.is_none(),
+    }
+}
+
+/// Restores the quotes in a file name, which browsers and curl write as `%22`.
+fn unescape_file_name(disposition: &mut Disposition) {
+    if let Some(file_name) = &mut disposition.file_name
+        && file_name.contains('%')
+    {
+        *file_name = file_name.replace("%22", "\"");
+    }
+}
+
+/// Returns the value of a JSON part, or `None` if it is empty and not required.
+fn json_value(mut bytes: Vec<u8>, head: &Head, shape: &Shape) -> Option<Value> {
+    let is_decimal = matches!(shape, Shape::Decimal(_) | Shape::Required(Shape::Decimal(_)));
+    if is_decimal && decimal_needs_quotes(&bytes, head) {
+        bytes = [b"\"", &*bytes, b"\""].concat();
+    }
+    let json = Bytes::from(bytes);
+    input::keep_fields(input::Fields::Json, &json);
+
+    let is_required = matches!(shape, Shape::Required(_));
+    if json.is_empty() && !is_required { None } else { Some(Value::Json(json)) }
+}
+
+/// Whether the text of a decimal must be read as a JSON string instead of a JSON number.
+fn decimal_needs_quotes(text: &[u8], head: &Head) -> bool {
+    match text.strip_prefix(b"-").unwrap_or(text) {
+        // A number input may send `.5` or `007`, which JSON forbids.
+        [b'.' | b'+', ..] | [b'0', b'0'..=b'9', ..] => true,
+        // A decimal keeps its trailing zeros only if it is read from a string.
+        [b'0'..=b'9', .., b'0'] => head.content_type.is_none(),
+        _ => false,
+    }
 }
 
 fn decoder(head: &Head, name: &str) -> Result<Decoder, Rejection> {
@@ -460,13 +579,14 @@ async fn collect(
     let mut bytes = Vec::new();
     let mut decoder = Some(decoder(head, name)?);
     while let Some(chunk) = decoded(reader, &mut decoder, name).await? {
-        check(name, bytes.len() as u64, &chunk, limit)?;
+        check_size(name, bytes.len() as u64, &chunk, limit)?;
         bytes.extend_from_slice(&chunk);
     }
     Ok(bytes)
 }
 
-/// Returns the next decoded bytes of a part; `None` at its end, where the decoder is removed.
+/// Returns the next decoded bytes of a part, or `None` at its end. The call that returns the last
+/// bytes sets `decoder` to `None`, which tells the next call that the part has ended.
 async fn decoded(
     reader: &mut Reader,
     decoder: &mut Option<Decoder>,
@@ -478,11 +598,14 @@ async fn decoded(
     let bytes = running
         .decode(chunk)
         .map_err(|encoding| invalid(Place::Part, name, &format!("it isn't valid {encoding}")))?;
-    *decoder = (!is_last).then_some(running);
+    if !is_last {
+        *decoder = Some(running);
+    }
     Ok(Some(bytes))
 }
 
-fn check(name: &str, size: u64, chunk: &[u8], limit: u64) -> Result<(), Rejection> {
+/// Fails with 413 if `chunk` takes a part that has `size` bytes so far over its limit.
+fn check_size(name: &str, size: u64, chunk: &[u8], limit: u64) -> Result<(), Rejection> {
     if size + chunk.len() as u64 <= limit {
         return Ok(());
     }
@@ -503,13 +626,17 @@ fn boundary(headers: &HeaderMap) -> Result<String, Rejection> {
     }
     let value = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let boundary = value.and_then(|value| Disposition::parse(value).boundary);
-    boundary.filter(|boundary| (1..=LONGEST_BOUNDARY).contains(&boundary.len())).ok_or_else(|| {
-        let detail = format_args!(
-            "the content type has no boundary, send `content-type: {MULTIPART}; boundary=…` with \
-             up to {LONGEST_BOUNDARY} characters"
-        );
-        Problem::new(400).with_detail(detail).into()
-    })
+    if let Some(boundary) = boundary
+        && (1..=LONGEST_BOUNDARY).contains(&boundary.len())
+    {
+        return Ok(boundary);
+    }
+
+    let detail = format_args!(
+        "the content type has no boundary, send `content-type: {MULTIPART}; boundary=…` with up to \
+         {LONGEST_BOUNDARY} characters"
+    );
+    Err(Problem::new(400).with_detail(detail).into())
 }
 
 #[cfg(test)]

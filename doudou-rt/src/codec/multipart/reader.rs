@@ -49,6 +49,7 @@ impl Reader {
     /// Reads the headers of the next part. The previous part must be fully read. After the last
     /// part, drains the body and returns `None`.
     pub(super) async fn head(&mut self) -> Result<Option<Head>, Rejection> {
+        // Two hyphens follow the last boundary.
         while self.buffer.len() < 2 {
             self.fill().await?;
         }
@@ -56,6 +57,8 @@ impl Reader {
             self.finish().await?;
             return Ok(None);
         }
+
+        // An empty line ends the headers.
         let end = loop {
             match find(&self.buffer, b"\r\n\r\n") {
                 Some(at) if at <= LARGEST_HEAD => break at + 4,
@@ -72,18 +75,18 @@ impl Reader {
 
     /// The next bytes of a part; `None` at its end.
     pub(super) async fn chunk(&mut self) -> Result<Option<Bytes>, Rejection> {
-        let delimiter = self.delimiter.needle().len();
+        let delimiter_length = self.delimiter.needle().len();
         loop {
             match self.delimiter.find(&self.buffer) {
                 Some(0) => {
-                    self.buffer.advance(delimiter);
+                    self.buffer.advance(delimiter_length);
                     return Ok(None);
                 }
                 Some(at) => return Ok(Some(self.buffer.split_to(at).freeze())),
                 // The last bytes may be the beginning of the delimiter.
-                None if self.buffer.len() >= delimiter => {
-                    let certain = self.buffer.len() - (delimiter - 1);
-                    return Ok(Some(self.buffer.split_to(certain).freeze()));
+                None if self.buffer.len() >= delimiter_length => {
+                    let content_length = self.buffer.len() - (delimiter_length - 1);
+                    return Ok(Some(self.buffer.split_to(content_length).freeze()));
                 }
                 None => self.fill().await?,
             }
@@ -118,13 +121,14 @@ impl Reader {
 }
 
 /// Reads the rest of the boundary's line and the headers after it.
-fn parse(head: &[u8]) -> Result<Head, Rejection> {
-    let text = String::from_utf8_lossy(head);
-    let is_lossy = text.as_bytes() != head;
+fn parse(bytes: &[u8]) -> Result<Head, Rejection> {
+    let text = String::from_utf8_lossy(bytes);
+    let has_invalid_utf8 = text.as_bytes() != bytes;
     let (padding, headers) = text.split_once("\r\n").unwrap_or_default();
     if !padding.trim_matches([' ', '\t']).is_empty() {
         return Err(broken(&"unexpected text follows a boundary"));
     }
+
     let mut head = Head::default();
     // A line that begins with a blank continues the header before it (RFC 5322 §2.2.3).
     let headers = headers.replace("\r\n ", " ").replace("\r\n\t", "\t");
@@ -139,8 +143,9 @@ fn parse(head: &[u8]) -> Result<Head, Rejection> {
             _ => {}
         }
     }
+
     let file_name = head.disposition.file_name.as_deref().unwrap_or_default();
-    if is_lossy && file_name.contains(char::REPLACEMENT_CHARACTER) {
+    if has_invalid_utf8 && file_name.contains(char::REPLACEMENT_CHARACTER) {
         return Err(broken(&format_args!("the file name `{file_name}` isn't UTF-8")));
     }
     Ok(head)

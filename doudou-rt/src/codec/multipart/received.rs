@@ -71,7 +71,8 @@ impl Multipart {
     /// 400 if the part is ambiguous or exceeds the work limit.
     pub fn lenient(&mut self, name: &str, shape: &'static Shape) -> Result<&mut Self, Rejection> {
         if let Some(bytes) = self.last_json(name)
-            && let Cow::Owned(json) = conform::normalise(bytes, shape).map_err(not_json(name))?
+            && let Cow::Owned(json) =
+                conform::normalise(bytes, shape).map_err(|failure| not_json(name, failure))?
         {
             *bytes = json.into();
         }
@@ -106,7 +107,8 @@ impl Multipart {
     ) -> Result<&mut Self, Rejection> {
         self.shape = Some(shape);
         if let Some(bytes) = self.last_json(name)
-            && let Cow::Owned(json) = conform::check(bytes, shape).map_err(not_json(name))?
+            && let Cow::Owned(json) =
+                conform::check(bytes, shape).map_err(|failure| not_json(name, failure))?
         {
             *bytes = json.into();
         }
@@ -137,7 +139,7 @@ impl Multipart {
         };
         strict::read(&bytes)
             .map(Some)
-            .map_err(|failure| not_json(name)(conform::narrow::<T>(&bytes, shape, failure)))
+            .map_err(|failure| not_json(name, conform::narrow::<T>(&bytes, shape, failure)))
     }
 
     /// Takes a required upload.
@@ -163,12 +165,15 @@ impl Multipart {
         })
     }
 
+    /// Takes all values of a name, and returns those that `of_kind` accepts.
     fn take<T>(&mut self, name: &str, of_kind: impl Fn(Value) -> Option<T>) -> Vec<T> {
-        self.slot(name).and_then(Slot::list).into_iter().flatten().filter_map(of_kind).collect()
+        let values = self.slot(name).and_then(Slot::list);
+        values.into_iter().flatten().filter_map(of_kind).collect()
     }
 
     fn slot(&mut self, name: &str) -> Option<&mut Slot<Value>> {
-        self.slots.get_mut(self.parts.iter().position(|part| part.name == name)?)
+        let index = self.parts.iter().position(|part| part.name == name)?;
+        self.slots.get_mut(index)
     }
 
     fn last_json(&mut self, name: &str) -> Option<&mut Bytes> {
@@ -183,8 +188,9 @@ impl Multipart {
     }
 }
 
-fn not_json(name: &str) -> impl Fn((serde_json::Error, String)) -> Rejection {
-    move |(error, pointer)| match &*pointer {
+/// Returns the 400 for an error in the JSON part `name`, with the pointer to its value.
+fn not_json(name: &str, (error, pointer): (serde_json::Error, String)) -> Rejection {
+    match &*pointer {
         "" if !error.is_data() => invalid(Place::Part, name, &error.to_string()),
         "" => invalid(Place::Part, name, without_position(&error.to_string())),
         pointer => invalid(Place::Part, name, &format!("at `{pointer}`: {error}")),

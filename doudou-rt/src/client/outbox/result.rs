@@ -21,14 +21,21 @@ use crate::envelope::{Envelope, code_text};
 /// Decodes a response as the method's result, and returns the error.
 pub(in crate::client) type Decode<'a> = &'a dyn Fn(Answer) -> Option<String>;
 
-/// Each type of JSON: its name, a sample, and the characters with which it can begin.
-const TYPES: [(&str, &str, &str); 6] = [
-    ("null", "null", "n"),
-    ("boolean", "true", "tf"),
-    ("number", "1", "-0123456789"),
-    ("string", "\"\"", "\""),
-    ("array", "[]", "["),
-    ("object", "{}", "{"),
+/// One of the types of JSON.
+struct JsonType {
+    name: &'static str,
+    sample: &'static str,
+    /// The characters with which a value can begin.
+    starts: &'static str,
+}
+
+const TYPES: [JsonType; 6] = [
+    JsonType { name: "null", sample: "null", starts: "n" },
+    JsonType { name: "boolean", sample: "true", starts: "tf" },
+    JsonType { name: "number", sample: "1", starts: "-0123456789" },
+    JsonType { name: "string", sample: "\"\"", starts: "\"" },
+    JsonType { name: "array", sample: "[]", starts: "[" },
+    JsonType { name: "object", sample: "{}", starts: "{" },
 ];
 
 /// The responses that can be a method's result. By default, that is any but an HTML page.
@@ -64,7 +71,7 @@ impl Outline {
         if !matches!(reads, Reads::Json) {
             return outline;
         }
-        for (name, sample, _) in TYPES {
+        for JsonType { name, sample, .. } in TYPES {
             let sample = Answer::whole(StatusCode::OK, HeaderMap::new(), sample.into());
             let error = decode(sample).unwrap_or_default();
             if !error.contains("invalid type") {
@@ -77,7 +84,7 @@ impl Outline {
         outline
     }
 
-    /// Returns the outline of a result in an envelope, whose code tells enough.
+    /// Returns the outline of a result in an envelope. Only the envelope's code is checked.
     pub(super) fn enveloped(envelope: &Envelope) -> Self {
         let success = (envelope.code_key().to_owned(), envelope.success_code());
         Self { envelope: Some(success), ..Self::default() }
@@ -91,49 +98,77 @@ impl Outline {
         if let Some((key, success)) = &self.envelope {
             return check_code(answer, key, success);
         }
+        // A replayed response was recorded by the callee, so no proxy generated it.
         if answer.headers.contains_key(crate::idempotency::REPLAYED) {
             return Ok(());
         }
         if self.is_empty && has_key && !answer.text::<Problem>().is_ok_and(|text| text.is_empty()) {
             return Err("it has a body".to_owned());
         }
-        let json = || answer.json::<Box<RawValue>, Problem>().map_err(|error| error.to_string());
-        let is_no_page = || answer.reject_html::<Problem>().map_err(|error| error.to_string());
+
         if !self.types.is_empty() {
-            return self.check_json(json()?.get());
+            return self.check_json(read_json(answer)?.get());
         }
         if self.responses.is_empty() {
-            return is_no_page();
+            return check_not_html(answer);
         }
-        let found = media_type::of(&answer.headers);
+        self.check_declared(answer)
+    }
+
+    /// Fails unless a response fits one of those that are declared for its status. The reason is
+    /// that of the last one.
+    fn check_declared(&self, answer: &Answer) -> Result<(), String> {
+        let received = media_type::of(&answer.headers);
         let mut result = Err(format!("the method doesn't declare the status {}", answer.status));
         for (first, last, declared) in &self.responses {
-            if result.is_err() && (*first..=*last).contains(&answer.status.as_u16()) {
-                result = match &**declared {
-                    "" => is_no_page(),
-                    declared if declared.ends_with("json") => json().map(drop),
-                    declared if media_type::matches(declared, found) => Ok(()),
-                    _ => is_no_page(),
-                };
+            if !(*first..=*last).contains(&answer.status.as_u16()) {
+                continue;
+            }
+            result = match &**declared {
+                "" => check_not_html(answer),
+                declared if declared.ends_with("json") => read_json(answer).map(drop),
+                declared if media_type::matches(declared, received) => Ok(()),
+                _ => check_not_html(answer),
+            };
+            if result.is_ok() {
+                break;
             }
         }
         result
     }
 
+    /// Fails if the result can't have the type of `json`, or an object lacks the required member.
     fn check_json(&self, json: &str) -> Result<(), String> {
-        let found =
-            TYPES.iter().find(|(.., starts)| json.starts_with(|first| starts.contains(first)));
-        let found = found.map_or("", |(name, ..)| name);
-        if !self.types.iter().any(|name| name == found) {
-            return Err(format!("it is a JSON {found}"));
+        let received = type_name(json);
+        if !self.types.iter().any(|name| name == received) {
+            return Err(format!("it is a JSON {received}"));
         }
-        match (&self.member, serde_json::from_str::<BTreeMap<String, IgnoredAny>>(json)) {
-            (Some(member), Ok(members)) if !members.contains_key(member) => {
-                Err(format!("it lacks the member `{member}`"))
-            }
-            _ => Ok(()),
+        if let Some(member) = &self.member
+            && let Ok(members) = serde_json::from_str::<BTreeMap<String, IgnoredAny>>(json)
+            && !members.contains_key(member)
+        {
+            return Err(format!("it lacks the member `{member}`"));
+        }
+        Ok(())
+    }
+}
+
+/// Returns the name of a JSON value's type, which its first character tells.
+fn type_name(json: &str) -> &'static str {
+    for JsonType { name, starts, .. } in TYPES {
+        if json.starts_with(|first: char| starts.contains(first)) {
+            return name;
         }
     }
+    ""
+}
+
+fn read_json(answer: &Answer) -> Result<Box<RawValue>, String> {
+    answer.json::<Box<RawValue>, Problem>().map_err(|error| error.to_string())
+}
+
+fn check_not_html(answer: &Answer) -> Result<(), String> {
+    answer.reject_html::<Problem>().map_err(|error| error.to_string())
 }
 
 /// Fails unless an envelope has the code of success, or the response can't have a body.

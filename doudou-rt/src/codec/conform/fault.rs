@@ -46,10 +46,10 @@ impl Mismatch {
         };
         let expected = |what: &str| format!("expected {what}, found {found}");
         let one_of = |names: Vec<String>| expected(&format!("one of `{}`", names.join("`, `")));
+        // The content of such a container isn't indexed, so it only seems to be empty.
+        let is_too_deep = path.len() + 1 == MAX_DEPTH && matches!(tokens.raw(self.at), b"[" | b"{");
         let message = match self.fault {
-            _ if path.len() + 1 == MAX_DEPTH && matches!(tokens.raw(self.at), b"[" | b"{") => {
-                "recursion limit exceeded".to_owned()
-            }
+            _ if is_too_deep => "recursion limit exceeded".to_owned(),
             Fault::Ambiguous(reason) => reason.to_owned(),
             Fault::TooCostly => cost::TooCostly.to_string(),
             Fault::Expected(what) => expected(what),
@@ -58,12 +58,10 @@ impl Mismatch {
                 format!("expected {length} items, found {}", tokens.children(self.at).count())
             }
             Fault::Number(numbers) => one_of(numbers.iter().map(i128::to_string).collect()),
-            Fault::Variant(variants) => one_of(
-                variants
-                    .iter()
-                    .filter_map(|variant| Some((*variant.0.first()?).to_owned()))
-                    .collect(),
-            ),
+            Fault::Variant(variants) => {
+                let names = variants.iter().filter_map(|(names, _)| names.first());
+                one_of(names.map(|&name| name.to_owned()).collect())
+            }
             Fault::Missing(name) => {
                 path.push(name.to_owned());
                 format!("missing field `{name}`")

@@ -1,6 +1,6 @@
 //! Finds the keys of a JSON request that no field takes, for the warnings about them.
 
-use super::object::Object;
+use super::object::{Entry, Field, Object};
 use super::tokens::Tokens;
 use super::walk::accepts;
 use crate::body::shape::Shape;
@@ -25,24 +25,14 @@ struct Search<'t> {
 }
 
 impl Search<'_> {
+    /// Examines the value `at`. `untagged` is the number of untagged enums on the way to it.
     fn visit(&mut self, shape: &Shape, at: usize, untagged: u32) -> Option<()> {
         self.steps = self.steps.checked_sub(1)?;
         let tokens = self.tokens;
         match (shape.unrestricted(), tokens.raw(at)) {
             (Shape::Optional(inner) | Shape::Newtype(inner), _) => self.visit(inner, at, untagged),
             (Shape::Untagged(variants), b"[" | b"{") if untagged < MOST_UNTAGGED => {
-                match variants.iter().find(|shape| accepts(tokens, shape, at)) {
-                    Some(shape)
-                        if matches!(
-                            shape.unrestricted(),
-                            Shape::Struct(..) | Shape::ObjectOnly(_)
-                        ) && tokens.raw(at) == b"{" =>
-                    {
-                        self.object(shape, at, untagged + 1, variants)
-                    }
-                    Some(shape) => self.visit(shape, at, untagged + 1),
-                    None => Some(()),
-                }
+                self.matching_variant(variants, at, untagged + 1)
             }
             (Shape::List(item), b"[") => {
                 tokens.children(at).try_for_each(|at| self.visit(item, at, untagged))
@@ -57,10 +47,27 @@ impl Search<'_> {
         }
     }
 
-    /// A misspelled key may have ruled out one of the `rivals`, which are variants of its enum.
+    /// Examines a value as the first variant of an untagged enum that accepts it.
+    fn matching_variant(&mut self, variants: &[&Shape], at: usize, untagged: u32) -> Option<()> {
+        let Some(variant) = variants.iter().find(|shape| accepts(self.tokens, shape, at)) else {
+            return Some(());
+        };
+        let is_struct = matches!(variant.unrestricted(), Shape::Struct(..) | Shape::ObjectOnly(_));
+        if is_struct && self.tokens.raw(at) == b"{" {
+            self.object(variant, at, untagged, variants)
+        } else {
+            self.visit(variant, at, untagged)
+        }
+    }
+
+    /// Reports the keys of an object that no field takes, and examines the values of the others.
+    ///
+    /// If `shape` is a variant of an untagged enum, `rivals` are all variants of that enum. A
+    /// misspelled key may have ruled one of them out, so it is compared with their fields too.
     fn object(&mut self, shape: &Shape, at: usize, untagged: u32, rivals: &[&Shape]) -> Option<()> {
         let entries: Vec<_> = self.tokens.entries(at).take(self.steps as usize + 1).collect();
         self.steps = self.steps.checked_sub(entries.len() as u32)?;
+
         let object = Object::of(shape, self.tokens, &entries);
         let rivals = rivals.iter().map(|rival| Object::of(rival, self.tokens, &entries));
         let rival_fields: Vec<_> = rivals.flat_map(|rival| rival.fields).collect();
@@ -70,14 +77,7 @@ impl Search<'_> {
                 (None, Some(Shape::Map(item))) => self.visit(item, *value, untagged)?,
                 (None, None) if self.tokens.raw(*value) != b"null" && !object.is_unfit => {
                     let key = String::from_utf8_lossy(key);
-                    let is_sent =
-                        |name: &&str| entries.iter().any(|entry| *entry.0 == *name.as_bytes());
-                    let mut fields = object.fields.iter().chain(&rival_fields);
-                    let meant = fields.find_map(|(names, _)| {
-                        let name = *names.first()?;
-                        (warnings::is_typo(&key, name) && !names.iter().any(is_sent))
-                            .then_some(name)
-                    });
+                    let meant = intended_name(&key, &object.fields, &rival_fields, &entries);
                     warnings::ignored(&key, meant);
                 }
                 _ => {}
@@ -85,4 +85,24 @@ impl Search<'_> {
         }
         Some(())
     }
+}
+
+/// Returns the name of the first field that `key` may be a misspelling of, and that isn't among the
+/// `entries` itself.
+fn intended_name<'s>(
+    key: &str,
+    fields: &[Field<'s>],
+    rival_fields: &[Field<'s>],
+    entries: &[Entry<'_>],
+) -> Option<&'static str> {
+    let is_sent = |name: &&str| entries.iter().any(|(sent, _)| **sent == *name.as_bytes());
+    for (names, _) in fields.iter().chain(rival_fields) {
+        if let Some(&name) = names.first()
+            && warnings::is_typo(key, name)
+            && !names.iter().any(is_sent)
+        {
+            return Some(name);
+        }
+    }
+    None
 }

@@ -8,10 +8,10 @@
 use std::mem;
 
 use super::fault::{Fault, Mismatch};
-use super::object::{Entry, Object, has_name};
+use super::object::{Entry, Field, Object, has_name};
 use super::scalars::{converted, quoted};
 use super::times;
-use super::tokens::{REMOVED, Tokens};
+use super::tokens::{Edit, REMOVED, Tokens};
 use super::walk::accepts;
 use crate::body::shape::Shape;
 use crate::body::shape::cost::{MAX_DEPTH, TEXT_PER_STEP, steps_for};
@@ -22,26 +22,56 @@ pub(super) fn edits(
     tokens: &Tokens<'_>,
     shape: &'static Shape,
     size: usize,
-) -> Result<Vec<(usize, String)>, Mismatch> {
+) -> Result<Vec<Edit>, Mismatch> {
     let steps = steps_for(size as u64);
     let has_edition = Decoder::is_in_edition();
     let mut walk = Walk { tokens, has_edition, steps, depth: 0, reading: Reading::default() };
     walk.visit(shape, 0, None).ok_or(Mismatch { at: 0, fault: Fault::TooCostly })?;
-    walk.reading.ambiguity.map_or(Ok(walk.reading.edits), Err)
+    match walk.reading.ambiguity {
+        Some(mismatch) => Err(mismatch),
+        None => Ok(walk.reading.edits),
+    }
 }
 
 /// The result of reading the document, or of trying one variant of an untagged enum.
 #[derive(Default)]
 struct Reading {
-    edits: Vec<(usize, String)>,
+    edits: Vec<Edit>,
+    /// The first value that has several readings.
     ambiguity: Option<Mismatch>,
     /// Number of members that no field takes. With the edition, `null` doesn't count.
     ignored: usize,
     /// The number that a trial has failed on, because it is out of range or has a fraction.
     misfit: Option<usize>,
+    /// Whether a variant is being tried.
     is_trial: bool,
     /// Whether the variant can't match. Only a trial uses it.
     is_unfit: bool,
+}
+
+impl Reading {
+    fn rank(&self) -> Rank {
+        Rank { ignored: self.ignored, has_edits: !self.edits.is_empty() }
+    }
+}
+
+/// Orders the readings of an untagged enum. The least rank is the best.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    ignored: usize,
+    has_edits: bool,
+}
+
+impl Rank {
+    const BEST: Self = Self { ignored: 0, has_edits: false };
+}
+
+/// The members of an object, assigned to its fields.
+struct Assignment<'e> {
+    /// The token of each field's value, or `None` if the field wasn't sent.
+    values: Vec<Option<usize>>,
+    /// The members that no field takes.
+    left: Vec<Entry<'e>>,
 }
 
 struct Walk<'t> {
@@ -54,12 +84,14 @@ struct Walk<'t> {
 }
 
 impl Walk<'_> {
+    /// Charges for reading a token. Returns `None` if the work or the depth exceeds its limit.
     fn spend(&mut self, at: usize) -> Option<()> {
         let cost = 1 + self.tokens.raw(at).len() / TEXT_PER_STEP;
         self.steps = self.steps.checked_sub(cost as u64)?;
-        (self.depth < MAX_DEPTH).then_some(())
+        if self.depth < MAX_DEPTH { Some(()) } else { None }
     }
 
+    /// Records that a value is ambiguous, unless an earlier one is.
     fn refuse(&mut self, at: usize, reason: &'static str) {
         self.reading.ambiguity.get_or_insert(Mismatch { at, fault: Fault::Ambiguous(reason) });
     }
@@ -75,6 +107,7 @@ impl Walk<'_> {
         self.depth += 1;
         let tokens = self.tokens;
         match (shape.unrestricted(), tokens.raw(at)[0]) {
+            // The rest of a variant that has failed needn't be read.
             _ if self.reading.is_trial && self.reading.is_unfit => {}
             // Go writes an empty slice or map as `null`.
             (_, b'n') if at > 0 && empty(shape).is_some() => {
@@ -95,13 +128,16 @@ impl Walk<'_> {
                 tokens.children(at).try_for_each(|at| self.visit(item, at, None))?;
             }
             (Shape::Tuple(items), b'[') => {
-                self.reading.is_unfit |=
-                    tokens.children(at).take(items.len() + 1).count() != items.len();
+                let length = tokens.children(at).take(items.len() + 1).count();
+                self.reading.is_unfit |= length != items.len();
                 let mut pairs = items.iter().zip(tokens.children(at));
                 pairs.try_for_each(|(item, at)| self.visit(item, at, None))?;
             }
             (_, b'{') => {
-                let entries = left.map_or_else(|| tokens.entries(at).collect(), <[_]>::to_vec);
+                let entries = match left {
+                    Some(left) => left.to_vec(),
+                    None => tokens.entries(at).collect(),
+                };
                 self.object(shape, at, entries)?;
             }
             (scalar, _) => match converted(scalar, tokens, at) {
@@ -113,6 +149,7 @@ impl Walk<'_> {
         Some(())
     }
 
+    /// Leaves a value as it is. In a trial, a value that doesn't match rules the variant out.
     fn keep(&mut self, shape: &Shape, at: usize) {
         if self.reading.is_trial && !accepts(self.tokens, shape, at) {
             self.reading.is_unfit = true;
@@ -121,70 +158,100 @@ impl Walk<'_> {
                 Shape::Integer(..) | Shape::Numbers(_) | Shape::Float
             );
             let is_number = matches!(self.tokens.raw(at), [b'-' | b'0'..=b'9', ..]);
-            self.reading.misfit = (takes_numbers && is_number).then_some(at);
+            self.reading.misfit = if takes_numbers && is_number { Some(at) } else { None };
         }
     }
 
+    /// Reads the `entries` of the object `at`.
     fn object(&mut self, shape: &'static Shape, at: usize, entries: Vec<Entry<'_>>) -> Option<()> {
         let object = Object::of(shape, self.tokens, &entries);
-        let Object { ref fields, others, is_closed, is_unfit } = object;
-        let mut values = vec![None; fields.len()];
-        let mut left = Vec::new();
-        for (key, value) in entries {
-            self.spend(value - 1)?;
-            let mut index = object.position(&key);
-            // With the edition, a key in another letter case belongs to a flattened map.
-            let is_for_map = self.has_edition && matches!(others, Some(Shape::Map(_) | Shape::Any));
-            if index.is_none() && !is_for_map {
-                let mut alike = (0..fields.len()).filter(|&field| has_name(fields[field].0, &key));
-                index = alike.next();
-                if alike.next().is_some() {
-                    self.refuse(value, "several fields have this name; use the letter case of one");
-                }
-                self.reading
-                    .edits
-                    .extend(index.map(|field| (value - 1, quoted(fields[field].0[0]))));
-            }
-            match index.map(|field| values[field].replace(value)) {
-                Some(Some(_)) => {
-                    self.refuse(value, "another key names the same field; send it once");
-                }
-                Some(None) => {}
-                None => left.push((key, value)),
-            }
-        }
-        let is_required = |shape: &Shape| matches!(shape, Shape::Required(_));
-        self.reading.is_unfit |= is_unfit
-            || is_closed && !left.is_empty()
-            || fields
-                .iter()
-                .zip(&values)
-                .any(|(field, value)| value.is_none() && is_required(field.1));
-        for ((_, shape), value) in fields.iter().zip(values) {
+        let Assignment { values, left } = self.assign(&object, entries)?;
+
+        let has_refused_key = object.is_closed && !left.is_empty();
+        let mut fields = object.fields.iter().zip(&values);
+        let lacks_field = fields.any(|((_, shape), value)| value.is_none() && is_required(shape));
+        self.reading.is_unfit |= object.is_unfit || has_refused_key || lacks_field;
+
+        for ((_, shape), value) in object.fields.iter().zip(values) {
             let Some(value) = value else { continue };
-            // With the edition, `null` empties a list or a map even if that has another default.
-            let is_emptied = self.has_edition && empty(shape).is_some();
-            let is_null = self.tokens.raw(value) == b"null" && !is_emptied;
-            let is_omitted = is_null && !accepts(self.tokens, shape, value)
-                || is_blank(shape, self.tokens.raw(value)) && !matches!(shape, Shape::Optional(_));
-            if is_omitted && !is_required(shape) {
+            if self.counts_as_omitted(shape, value) {
                 self.reading.edits.push((value, REMOVED.to_owned()));
             } else {
                 self.visit(shape, value, None)?;
             }
         }
-        match others {
+
+        match object.others {
             Some(Shape::Map(item)) => {
-                left.iter().try_for_each(|entry| self.visit(item, entry.1, None))?;
+                for (_, value) in &left {
+                    self.visit(item, *value, None)?;
+                }
             }
             Some(shape) => self.visit(shape, at, Some(&left))?,
             None => {
-                let counts =
-                    |entry: &&Entry<'_>| !self.has_edition || self.tokens.raw(entry.1) != b"null";
-                self.reading.ignored += left.iter().filter(counts).count();
+                let counts = |value: usize| !self.has_edition || self.tokens.raw(value) != b"null";
+                self.reading.ignored += left.iter().filter(|(_, value)| counts(*value)).count();
             }
         }
         Some(())
+    }
+
+    /// Assigns the members of an object to its fields, and respells keys in another letter case.
+    fn assign<'e>(
+        &mut self,
+        object: &Object<'_>,
+        entries: Vec<Entry<'e>>,
+    ) -> Option<Assignment<'e>> {
+        // With the edition, a key in another letter case belongs to a flattened map.
+        let is_case_sensitive =
+            self.has_edition && matches!(object.others, Some(Shape::Map(_) | Shape::Any));
+        let mut values = vec![None; object.fields.len()];
+        let mut left = Vec::new();
+        for (key, value) in entries {
+            // The token before a value is its key.
+            self.spend(value - 1)?;
+            let mut field = object.position(&key);
+            if field.is_none() && !is_case_sensitive {
+                field = self.respell_key(&object.fields, &key, value);
+            }
+            let Some(field) = field else {
+                left.push((key, value));
+                continue;
+            };
+
+            if values[field].is_some() {
+                self.refuse(value, "another key names the same field; send it once");
+            }
+            values[field] = Some(value);
+        }
+        Some(Assignment { values, left })
+    }
+
+    /// Replaces the `key` of the token `value` with the name of the field that has it in another
+    /// letter case. Returns the index of that field, or `None` if there is none.
+    fn respell_key(&mut self, fields: &[Field<'_>], key: &[u8], value: usize) -> Option<usize> {
+        let mut alike = fields.iter().enumerate().filter(|(_, (names, _))| has_name(names, key));
+        let (index, (names, _)) = alike.next()?;
+        if alike.next().is_some() {
+            self.refuse(value, "several fields have this name; use the letter case of one");
+        }
+        self.reading.edits.push((value - 1, quoted(names[0])));
+        Some(index)
+    }
+
+    /// Whether the value `at` of a field is removed, as if it hadn't been sent. That applies to a
+    /// `null` or a blank string that the field can't hold, unless the field is required.
+    fn counts_as_omitted(&self, shape: &Shape, at: usize) -> bool {
+        if is_required(shape) {
+            return false;
+        }
+        let raw = self.tokens.raw(at);
+        if raw == b"null" {
+            // With the edition, `null` empties a list or a map even if that has another default.
+            let is_emptied = self.has_edition && empty(shape).is_some();
+            return !is_emptied && !accepts(self.tokens, shape, at);
+        }
+        is_blank(shape, raw) && !matches!(shape, Shape::Optional(_))
     }
 
     /// Takes the reading that ignores the fewest members, and of those one that changes nothing.
@@ -198,33 +265,49 @@ impl Walk<'_> {
         let outer = mem::take(&mut self.reading);
         let mut fitting: Vec<Reading> = Vec::new();
         let mut misfits = Vec::new();
-        let rank = |reading: &Reading| (reading.ignored, !reading.edits.is_empty());
         for shape in variants {
             self.reading.is_trial = true;
             self.visit(shape, at, left)?;
-            self.reading.edits.sort_unstable();
-            misfits.extend(self.reading.misfit.filter(|_| self.has_edition));
-            fitting.extend(Some(mem::take(&mut self.reading)).filter(|reading| !reading.is_unfit));
-            if fitting.last().map(rank) == Some((0, false)) {
+            let mut trial = mem::take(&mut self.reading);
+            if self.has_edition {
+                misfits.extend(trial.misfit);
+            }
+            if trial.is_unfit {
+                continue;
+            }
+            // The edits of two readings are compared below.
+            trial.edits.sort_unstable();
+            let is_best = trial.rank() == Rank::BEST;
+            fitting.push(trial);
+            if is_best {
                 break;
             }
         }
         self.reading = outer;
-        fitting.retain(|reading| {
-            !reading.edits.iter().any(|(at, json)| json.starts_with('"') && misfits.contains(at))
-        });
-        self.reading.misfit = self.reading.misfit.or(misfits.pop().filter(|_| fitting.is_empty()));
-        self.reading.is_unfit |= fitting.is_empty();
-        fitting.sort_by_key(rank);
-        let [best, others @ ..] = &mut fitting[..] else { return Some(()) };
-        if others.iter().any(|other| rank(other) == rank(best) && other.edits != best.edits) {
+
+        let quotes_misfit = |(at, json): &Edit| json.starts_with('"') && misfits.contains(at);
+        fitting.retain(|reading| !reading.edits.iter().any(quotes_misfit));
+        fitting.sort_by_key(Reading::rank);
+        let [best, others @ ..] = &mut fitting[..] else {
+            self.reading.is_unfit = true;
+            self.reading.misfit = self.reading.misfit.or(misfits.pop());
+            return Some(());
+        };
+
+        if others.iter().any(|other| other.rank() == best.rank() && other.edits != best.edits) {
             self.refuse(at, "several variants could be meant; use the names and types of one");
         }
-        self.reading.ambiguity = self.reading.ambiguity.take().or(best.ambiguity.take());
+        if self.reading.ambiguity.is_none() {
+            self.reading.ambiguity = best.ambiguity.take();
+        }
         self.reading.ignored += best.ignored;
         self.reading.edits.append(&mut best.edits);
         Some(())
     }
+}
+
+fn is_required(shape: &Shape) -> bool {
+    matches!(shape, Shape::Required(_))
 }
 
 /// Returns the JSON of an empty list or map, if the shape is one.

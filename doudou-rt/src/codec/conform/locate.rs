@@ -1,7 +1,8 @@
 //! Finds the value that caused an error inside one of serde's buffers, such as a malformed date.
 //!
-//! serde reports it at the object that it buffered. The error lasts while later values are removed,
-//! and ends when its own is. So a binary search over the values, in serde's order, finds it.
+//! serde reports the error at the object that it buffered. The error stays when later values are
+//! removed from the text, and goes away when the faulty value is removed too. So a binary search
+//! over the values, in serde's order, finds that value.
 
 use std::collections::HashSet;
 
@@ -15,6 +16,43 @@ use crate::codec::pointer::without_position;
 /// Maximum number of bytes that all probes of a search decode.
 const MAX_BYTES: usize = 2 << 20;
 
+/// The values that may have caused an error. Each is the index of its token.
+#[derive(Default)]
+struct Candidates {
+    /// The values inside the one at which the error was reported, in the order in which serde reads
+    /// them.
+    suspects: Vec<usize>,
+    /// The values that can fail as a whole, as a newtype with `try_from` does.
+    opaque: HashSet<usize>,
+    /// The strings with a format, such as dates.
+    formatted: HashSet<usize>,
+}
+
+impl Candidates {
+    /// Collects the candidates for an error that was reported at the value `outer`.
+    #[cold]
+    fn collect(tokens: &Tokens<'_>, shape: &Shape, outer: usize) -> Self {
+        let mut candidates = Self::default();
+        let mut seen = HashSet::new();
+        walk::observe(tokens, shape, &mut |shape, at| {
+            let is_inside = at != outer && tokens.holds(outer, at);
+            if is_inside && seen.insert(at) {
+                candidates.suspects.push(at);
+            }
+            match shape {
+                Shape::Newtype(_) | Shape::Untagged(_) | Shape::Any => {
+                    candidates.opaque.insert(at);
+                }
+                Shape::Formatted | Shape::Time(_) => {
+                    candidates.formatted.insert(at);
+                }
+                _ => {}
+            }
+        });
+        candidates
+    }
+}
+
 /// Returns a failure of `decode` with a longer pointer, if one is found within the limits.
 #[cold]
 pub(super) fn narrowed(
@@ -23,23 +61,20 @@ pub(super) fn narrowed(
     (error, pointer): &Failure,
     decode: fn(&[u8]) -> Option<Failure>,
 ) -> Option<Failure> {
-    let tokens = Tokens::scan(without_bom(json)).filter(|_| error.is_data())?;
+    if !error.is_data() {
+        return None;
+    }
+    let tokens = Tokens::scan(without_bom(json))?;
     let outer = tokens.find(pointer)?;
-    let mut suspects: Vec<usize> = Vec::new();
-    let [mut seen, mut opaque, mut formatted] = std::array::from_fn(|_| HashSet::<usize>::new());
-    walk::observe(&tokens, shape, &mut |shape, at| {
-        suspects.extend((at != outer && tokens.holds(outer, at) && seen.insert(at)).then_some(at));
-        match shape {
-            // These can fail as a whole, as a newtype with `try_from` does.
-            Shape::Newtype(_) | Shape::Untagged(_) | Shape::Any => opaque.extend([at]),
-            Shape::Formatted | Shape::Time(_) => formatted.extend([at]),
-            _ => {}
-        }
-    });
+    let Candidates { suspects, opaque, formatted } = Candidates::collect(&tokens, shape, outer);
+
+    // Each probe decodes the whole text. This is an upper bound of their number.
     let probes = suspects.len().checked_ilog2()? + 3;
     if json.len() > MAX_BYTES / probes as usize || shape.check_times(json, probes + 1).is_err() {
         return None;
     }
+
+    // Find how many suspects must be kept for the same error to occur. The last of them causes it.
     let message = |error: &serde_json::Error| without_position(&error.to_string()).to_owned();
     let mut reason = message(error);
     let needed = (0..suspects.len()).collect::<Vec<_>>().partition_point(|&kept| {
@@ -48,6 +83,8 @@ pub(super) fn narrowed(
         failure.is_none_or(|(error, at)| at != *pointer || message(&error) != reason)
     });
     let found = suspects[needed.checked_sub(1)?];
+
+    // A value that fails as a whole is reported in place of its parts. The outermost one counts.
     let whole = opaque.into_iter().filter(|&at| at >= outer && tokens.holds(at, found)).min();
     // chrono's errors don't mention a date, but its error for another JSON type does.
     if whole.is_none()
@@ -58,7 +95,10 @@ pub(super) fn narrowed(
     {
         reason.extend([", expected ", wanted]);
     }
+
     let at = whole.unwrap_or(found);
-    (at != outer)
-        .then(|| (serde_json::Error::custom(reason), crate::codec::pointer::of(&tokens.path(at))))
+    if at == outer {
+        return None;
+    }
+    Some((serde_json::Error::custom(reason), crate::codec::pointer::of(&tokens.path(at))))
 }

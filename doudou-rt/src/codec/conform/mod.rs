@@ -23,7 +23,7 @@ pub(super) use scalars::is_number;
 pub use scalars::lenient_texts;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use std::borrow::Cow;
-use tokens::Tokens;
+use tokens::{Edit, Tokens};
 
 /// An error, and its location as a JSON pointer.
 type Failure = (serde_json::Error, String);
@@ -36,11 +36,11 @@ type Failure = (serde_json::Error, String);
 /// Returns the first mismatch and its location as a JSON pointer.
 pub(super) fn check<'j>(json: &'j [u8], shape: &Shape) -> Result<Cow<'j, [u8]>, Failure> {
     rewrite(json, |tokens| {
-        let (edits, may_ignore) = walk::check(tokens, shape)?;
-        if may_ignore || warnings::is_keyed() {
+        let checked = walk::check(tokens, shape)?;
+        if checked.may_ignore || warnings::is_keyed() {
             ignored::report(tokens, shape);
         }
-        Ok(edits)
+        Ok(checked.edits)
     })
 }
 
@@ -76,15 +76,23 @@ pub(super) fn narrow<T: DeserializeOwned>(
     locate::narrowed(json, shape, &failure, |json| strict::read::<T>(json).err()).unwrap_or(failure)
 }
 
+/// Applies the edits that `find_edits` returns, or explains its mismatch.
 fn rewrite(
     json: &[u8],
-    find_edits: impl FnOnce(&Tokens<'_>) -> Result<Vec<(usize, String)>, Mismatch>,
+    find_edits: impl FnOnce(&Tokens<'_>) -> Result<Vec<Edit>, Mismatch>,
 ) -> Result<Cow<'_, [u8]>, Failure> {
     let content = without_bom(json);
     let Some(tokens) = Tokens::scan(content) else { return Ok(json.into()) };
-    match find_edits(&tokens) {
-        Ok(edits) if edits.is_empty() => Ok(json.into()),
-        _ if serde_json::from_slice::<IgnoredAny>(content).is_err() => Ok(json.into()),
+    let outcome = find_edits(&tokens);
+    if outcome.as_ref().is_ok_and(Vec::is_empty) {
+        return Ok(json.into());
+    }
+
+    // The scan doesn't validate the syntax. Malformed JSON is left for the decoder to report.
+    if serde_json::from_slice::<IgnoredAny>(content).is_err() {
+        return Ok(json.into());
+    }
+    match outcome {
         Ok(edits) => Ok(tokens.respell(edits).into()),
         Err(mismatch) => Err(mismatch.explain(&tokens)),
     }

@@ -35,6 +35,7 @@ pub(in crate::codec) fn is_number(shape: &Shape) -> bool {
     matches!(shape, Decimal(_) | Double | Float | Integer(..) | Numbers(_) | WideInteger)
 }
 
+/// Removes the restrictions, `Option`s and newtypes around a shape.
 fn unwrapped(shape: &Shape) -> &Shape {
     match shape.unrestricted() {
         Shape::Optional(inner) | Shape::Newtype(inner) => unwrapped(inner),
@@ -65,7 +66,10 @@ pub(super) fn quoted(text: &str) -> String {
 
 /// Returns the JSON of a scalar that was sent as another type, if that keeps its value.
 pub(super) fn converted(shape: &Shape, tokens: &Tokens<'_>, at: usize) -> Option<String> {
-    let raw = Some(tokens.raw(at)).filter(|raw| raw.len() <= LONGEST_NUMBER)?;
+    let raw = tokens.raw(at);
+    if raw.len() > LONGEST_NUMBER {
+        return None;
+    }
     match (shape, raw) {
         (Shape::Text, [b'-' | b'0'..=b'9' | b't' | b'f', ..]) => {
             str::from_utf8(raw).ok().map(quoted)
@@ -73,21 +77,28 @@ pub(super) fn converted(shape: &Shape, tokens: &Tokens<'_>, at: usize) -> Option
         (Shape::Bool, b"1" | br#""true""# | br#""True""# | br#""TRUE""#) => Some("true".into()),
         (Shape::Bool, b"0" | br#""false""# | br#""False""# | br#""FALSE""#) => Some("false".into()),
         (Shape::Integer(..) | Shape::Numbers(_) | Shape::WideInteger, _) => {
-            let text = tokens.text(at)?;
-            let text = str::from_utf8(&text).ok()?.trim_ascii();
-            let signed = text.parse().map(|number: i128| number.to_string());
-            signed.or_else(|_| text.parse().map(|number: u128| number.to_string())).ok()
+            integer_json(&tokens.text(at)?)
         }
-        (Shape::Float | Shape::Double, _) => {
-            let text = tokens.text(at)?;
-            let text = str::from_utf8(&text).ok()?.trim_ascii();
-            // The digits stay as they are, unless JSON forbids their spelling, such as `.5`.
-            let float = serde_json::Number::from_f64(text.parse().ok()?)?;
-            Some(
-                text.parse::<serde_json::Number>()
-                    .map_or_else(|_| float.to_string(), |_| text.to_owned()),
-            )
-        }
+        (Shape::Float | Shape::Double, _) => float_json(&tokens.text(at)?),
         _ => None,
     }
+}
+
+/// Returns the JSON number for the content of a string, if that is an integer.
+fn integer_json(text: &[u8]) -> Option<String> {
+    let text = str::from_utf8(text).ok()?.trim_ascii();
+    if let Ok(signed) = text.parse::<i128>() {
+        return Some(signed.to_string());
+    }
+    let unsigned: u128 = text.parse().ok()?;
+    Some(unsigned.to_string())
+}
+
+/// Returns the JSON number for the content of a string, if that is a finite float.
+fn float_json(text: &[u8]) -> Option<String> {
+    let text = str::from_utf8(text).ok()?.trim_ascii();
+    let float = serde_json::Number::from_f64(text.parse().ok()?)?;
+    // The digits stay as they are, unless JSON forbids their spelling, such as `.5`.
+    let is_json = text.parse::<serde_json::Number>().is_ok();
+    Some(if is_json { text.to_owned() } else { float.to_string() })
 }

@@ -7,6 +7,9 @@ use std::borrow::Cow;
 
 use serde::de::IgnoredAny;
 
+/// The index of a token, and the JSON that replaces it.
+pub(super) type Edit = (usize, String);
+
 /// The replacement that removes a value, with its key and its comma.
 pub(super) const REMOVED: &str = "";
 
@@ -30,8 +33,10 @@ struct Token {
 impl<'j> Tokens<'j> {
     /// Indexes a text. Returns `None` if it is empty, unbalanced or larger than 4 GiB.
     pub(super) fn scan(json: &'j [u8]) -> Option<Self> {
+        // A token stores its positions as `u32`.
         u32::try_from(json.len()).ok()?;
         let mut all: Vec<Token> = Vec::with_capacity(json.len().min(4096) / 4);
+        // The index of the latest token at each depth. Below `depth`, these are open containers.
         let mut open = [0; MAX_DEPTH];
         let mut depth = 0_usize;
         let mut end = 0;
@@ -60,7 +65,10 @@ impl<'j> Tokens<'j> {
             }
             depth += usize::from(matches!(byte, b'[' | b'{'));
         }
-        (depth == 0 && !all.is_empty()).then_some(Self { json, all })
+        if depth != 0 || all.is_empty() {
+            return None;
+        }
+        Some(Self { json, all })
     }
 
     /// Returns the text of a scalar, or the opening bracket of a container. It is never empty.
@@ -79,7 +87,8 @@ impl<'j> Tokens<'j> {
 
     /// Lists the items of an array, or alternately the keys and values of an object.
     pub(super) fn children(&self, at: usize) -> impl Iterator<Item = usize> {
-        let inside = move |index| Some(index).filter(|index| *index < self.all[at].next as usize);
+        let end = self.all[at].next as usize;
+        let inside = move |index: usize| if index < end { Some(index) } else { None };
         std::iter::successors(inside(at + 1), move |index| inside(self.all[*index].next as usize))
     }
 
@@ -87,7 +96,9 @@ impl<'j> Tokens<'j> {
     pub(super) fn entries(&self, at: usize) -> impl Iterator<Item = (Cow<'j, [u8]>, usize)> {
         let mut children = self.children(at);
         std::iter::from_fn(move || {
-            Some((self.text(children.next()?).unwrap_or_default(), children.next()?))
+            let key = self.text(children.next()?).unwrap_or_default();
+            let value = children.next()?;
+            Some((key, value))
         })
     }
 
@@ -95,10 +106,13 @@ impl<'j> Tokens<'j> {
     pub(super) fn path(&self, target: usize) -> Vec<String> {
         let mut path = Vec::new();
         let mut at = 0;
+        // Tokens are in the order of the text, so the target is in the last child that doesn't
+        // start after it.
         while let Some((index, child)) =
             self.children(at).take_while(|child| *child <= target).enumerate().last()
         {
-            path.push(match self.text(child - 1).filter(|_| self.raw(at) == b"{") {
+            let key = if self.raw(at) == b"{" { self.text(child - 1) } else { None };
+            path.push(match key {
                 Some(key) => String::from_utf8_lossy(&key).into_owned(),
                 None => index.to_string(),
             });
@@ -109,13 +123,17 @@ impl<'j> Tokens<'j> {
 
     /// Returns the value that a JSON pointer leads to.
     pub(super) fn find(&self, pointer: &str) -> Option<usize> {
-        pointer.split('/').skip(1).try_fold(0, |at, segment| {
+        let mut at = 0;
+        for segment in pointer.split('/').skip(1) {
             let name = segment.replace("~1", "/").replace("~0", "~");
-            match self.raw(at) {
-                b"[" => self.children(at).nth(name.parse().ok()?),
-                _ => Some(self.entries(at).find(|(key, _)| **key == *name.as_bytes())?.1),
+            if self.raw(at) == b"[" {
+                at = self.children(at).nth(name.parse().ok()?)?;
+            } else {
+                let (_, value) = self.entries(at).find(|(key, _)| **key == *name.as_bytes())?;
+                at = value;
             }
-        })
+        }
+        Some(at)
     }
 
     /// Whether a token is the value `outer` or a part of it.
@@ -123,30 +141,29 @@ impl<'j> Tokens<'j> {
         (outer..self.all[outer].next as usize).contains(&at)
     }
 
-    /// Returns the text with some scalars, keys or arrays of numbers replaced, and some values [`REMOVED`].
-    pub(super) fn respell(&self, mut edits: Vec<(usize, String)>) -> Vec<u8> {
+    /// Returns the text with some scalars, keys or arrays of numbers replaced, and some values
+    /// [`REMOVED`].
+    pub(super) fn respell(&self, mut edits: Vec<Edit>) -> Vec<u8> {
         edits.sort_unstable();
         let mut json = Vec::with_capacity(self.json.len());
+        // The position up to which the original text has been copied or replaced.
         let mut copied = 0;
         for (index, (at, text)) in edits.iter().enumerate() {
-            let Token { mut start, end, .. } = self.all[*at];
-            let is_key = self.json[end as usize..].trim_ascii_start().starts_with(b":");
-            if text == REMOVED && self.json[..start as usize].trim_ascii_end().ends_with(b":") {
-                start = self.all[at - 1].start;
-            }
-            let start = start as usize;
-            // An edit within a removed member has no effect.
-            if start < copied || is_key && edits.get(index + 1) == Some(&(at + 1, REMOVED.into())) {
+            let at = *at;
+            let is_removal = text == REMOVED;
+            let start = if is_removal { self.start_with_key(at) } else { self.start(at) };
+
+            // An edit within a removed member has no effect. That includes an edit of its key,
+            // which comes just before the removal.
+            let is_removed_key =
+                self.is_key(at) && edits.get(index + 1) == Some(&(at + 1, REMOVED.into()));
+            if start < copied || is_removed_key {
                 continue;
             }
+
             json.extend(&self.json[copied..start]);
             json.extend(text.bytes());
-            let end = end as usize;
-            copied = match self.raw(*at) {
-                _ if text == REMOVED => self.skip(*at, &mut json),
-                b"[" => memchr::memchr(b']', &self.json[end..]).map_or(end, |at| end + at + 1),
-                _ => end,
-            };
+            copied = if is_removal { self.skip(at, &mut json) } else { self.replaced_end(at) };
             // The padding keeps the positions that later errors report.
             let gap = self.json[start..copied].iter().skip(text.len());
             json.extend(gap.map(|&byte| if byte == b'\n' { byte } else { b' ' }));
@@ -155,21 +172,49 @@ impl<'j> Tokens<'j> {
         json
     }
 
-    /// Returns the position after a value and its comma. A last value takes the comma from `before`.
+    fn start(&self, at: usize) -> usize {
+        self.all[at].start as usize
+    }
+
+    /// Returns the position of a value's key, or of the value itself if it has no key.
+    fn start_with_key(&self, at: usize) -> usize {
+        let has_key = self.json[..self.start(at)].trim_ascii_end().ends_with(b":");
+        if has_key { self.start(at - 1) } else { self.start(at) }
+    }
+
+    fn is_key(&self, at: usize) -> bool {
+        self.json[self.all[at].end as usize..].trim_ascii_start().starts_with(b":")
+    }
+
+    /// Returns the position after a scalar, a key or an array of numbers.
+    fn replaced_end(&self, at: usize) -> usize {
+        let end = self.all[at].end as usize;
+        if self.raw(at) == b"["
+            && let Some(bracket) = memchr::memchr(b']', &self.json[end..])
+        {
+            return end + bracket + 1;
+        }
+        end
+    }
+
+    /// Returns the position after a value and its comma. The last value of a container has none, so
+    /// the comma at the end of `before` is blanked instead.
     fn skip(&self, at: usize, before: &mut [u8]) -> usize {
-        let rest = &self.json[self.all[at].start as usize..];
+        let rest = &self.json[self.start(at)..];
         let mut values = serde_json::Deserializer::from_slice(rest).into_iter::<IgnoredAny>();
         // Malformed text is skipped to its end, so that it isn't scanned again.
         let Some(Ok(_)) = values.next() else { return self.json.len() };
         let rest = rest[values.byte_offset()..].trim_ascii_start();
-        let after = rest.strip_prefix(b",");
-        if after.is_none()
-            && let Some(last) = before.iter_mut().rfind(|byte| !byte.is_ascii_whitespace())
+        if let Some(after_comma) = rest.strip_prefix(b",") {
+            return self.json.len() - after_comma.len();
+        }
+
+        if let Some(last) = before.iter_mut().rfind(|byte| !byte.is_ascii_whitespace())
             && *last == b','
         {
             *last = b' ';
         }
-        self.json.len() - after.unwrap_or(rest).len()
+        self.json.len() - rest.len()
     }
 }
 

@@ -2,7 +2,7 @@
 //! work limit's estimate does, so that limit bounds it too.
 
 use super::fault::{Fault, Mismatch};
-use super::tokens::Tokens;
+use super::tokens::{Edit, Tokens};
 use crate::body::shape::{Member, Shape, find_member};
 use crate::codec::strict::exact_integer;
 use crate::codec::{Decoder, decimal};
@@ -17,21 +17,23 @@ pub(super) const LONGEST_NUMBER: usize = 256;
 /// still choose its variant.
 const ROUNDED: &str = "";
 
-/// Returns the tokens of numbers that serde would misread, each with its replacement, and whether
-/// serde may ignore a key.
-pub(super) fn check(
-    tokens: &Tokens<'_>,
-    shape: &Shape,
-) -> Result<(Vec<(usize, String)>, bool), Mismatch> {
+/// The result of checking a document that matches its shape.
+pub(super) struct Checked {
+    /// The replacements of the numbers that serde would misread.
+    pub(super) edits: Vec<Edit>,
+    /// Whether serde may ignore a key.
+    pub(super) may_ignore: bool,
+}
+
+/// Checks a whole document.
+pub(super) fn check(tokens: &Tokens<'_>, shape: &Shape) -> Result<Checked, Mismatch> {
     let mut walk = Walk::new(tokens, None);
     walk.visit(shape, Value::at(0))?;
-    match walk.numbers.iter().find(|(_, text)| text == ROUNDED) {
-        Some(&(at, _)) => Err(Mismatch {
-            at,
-            fault: Fault::Expected("a string with no more digits than the decimal holds"),
-        }),
-        None => Ok((walk.numbers, walk.may_ignore)),
+    if let Some(&(at, _)) = walk.numbers.iter().find(|(_, text)| text == ROUNDED) {
+        let fault = Fault::Expected("a string with no more digits than the decimal holds");
+        return Err(Mismatch { at, fault });
     }
+    Ok(Checked { edits: walk.numbers, may_ignore: walk.may_ignore })
 }
 
 /// Whether one value matches a shape.
@@ -71,13 +73,23 @@ type Outcome = Result<(), Mismatch>;
 
 struct Walk<'t> {
     tokens: &'t Tokens<'t>,
-    numbers: Vec<(usize, String)>,
+    /// The replacements of the numbers that serde would misread.
+    numbers: Vec<Edit>,
     observer: Option<Observer<'t>>,
     /// The tokens that were read as floats or decimals, while variants are compared.
     floats: Option<Vec<usize>>,
     /// Number of members that fields and maps have taken.
     taken: usize,
+    /// Whether serde may ignore a key.
     may_ignore: bool,
+}
+
+/// The state of a [`Walk`] before an untagged enum. The trial of each variant starts from it.
+#[derive(Clone, Copy)]
+struct Checkpoint {
+    numbers_len: usize,
+    floats_len: usize,
+    taken: usize,
 }
 
 impl<'t> Walk<'t> {
@@ -91,8 +103,8 @@ impl<'t> Walk<'t> {
         }
         let tokens = self.tokens;
         let first = tokens.raw(value.at)[0];
-        if let (Some(floats), Shape::Float | Shape::Double | Shape::Decimal(_)) =
-            (&mut self.floats, shape)
+        if let Some(floats) = &mut self.floats
+            && matches!(shape, Shape::Float | Shape::Double | Shape::Decimal(_))
         {
             floats.push(value.at);
         }
@@ -144,6 +156,7 @@ impl<'t> Walk<'t> {
             }
             Shape::Untagged(variants) => self.untagged(variants, value),
             Shape::External(variants) => self.external(variants, value),
+            // All remaining shapes are objects.
             _ if first != b'{' => expect(false, "an object"),
             Shape::Map(item) => self.entries(value).try_for_each(|(_, at)| {
                 self.taken += 1;
@@ -151,44 +164,54 @@ impl<'t> Walk<'t> {
             }),
             Shape::Closed(inner) => {
                 self.visit(inner, value)?;
-                let unknown = self.entries(value).find(|(key, _)| !takes(inner, key));
-                unknown.map_or(Ok(()), |(_, at)| Err(Mismatch { at, fault: Fault::UnknownField }))
+                match self.entries(value).find(|(key, _)| !takes(inner, key)) {
+                    Some((_, at)) => Err(Mismatch { at, fault: Fault::UnknownField }),
+                    None => Ok(()),
+                }
             }
             Shape::Struct(fields, flattened) => {
-                self.may_ignore |= self.fields(fields, value)? && flattened.is_empty();
+                let has_other_keys = self.fields(fields, value)?;
+                self.may_ignore |= has_other_keys && flattened.is_empty();
                 self.flattened(flattened, value, shape)
             }
             Shape::Internal(tag, variants) => self.internal(tag, variants, value),
             Shape::Adjacent(tag, content, variants) => {
-                match (self.variant(tag, variants, value)?, self.field(content, value)) {
-                    (shape, Ok(content)) => self.visit(shape, content),
-                    (Shape::Required(_), Err(missing)) => Err(missing),
-                    _ => Ok(()),
+                let variant = self.variant(tag, variants, value)?;
+                match self.field(content, value) {
+                    Ok(content) => self.visit(variant, content),
+                    Err(missing) if matches!(variant, Shape::Required(_)) => Err(missing),
+                    Err(_) => Ok(()),
                 }
             }
         }
     }
 
     fn number<N: FromStr>(&self, at: usize) -> Option<N> {
-        let raw = Some(self.tokens.raw(at)).filter(|raw| raw.len() <= LONGEST_NUMBER)?;
+        let raw = self.tokens.raw(at);
+        if raw.len() > LONGEST_NUMBER {
+            return None;
+        }
         str::from_utf8(raw).ok()?.parse().ok()
     }
 
-    /// Reads an integer, and records it if serde would see a float.
+    /// Reads an integer, and records it if serde would see a float, as in `1.0` and `-0`.
     fn integer(&mut self, at: usize) -> Option<i128> {
-        self.number(at).filter(|_| self.tokens.raw(at) != b"-0").or_else(|| {
-            let integer = exact_integer(self.number(at)?)?;
-            self.numbers.push((at, integer.to_string()));
-            Some(integer.into())
-        })
+        if let Some(integer) = self.number::<i128>(at)
+            && self.tokens.raw(at) != b"-0"
+        {
+            return Some(integer);
+        }
+        let integer = exact_integer(self.number(at)?)?;
+        self.numbers.push((at, integer.to_string()));
+        Some(integer.into())
     }
 
     /// Records a decimal that would be rounded: as a string if that keeps it, or else as [`ROUNDED`].
     fn decimal(&mut self, value: Value<'_>, is_big: bool) -> Outcome {
         let raw = self.tokens.raw(value.at);
-        if decimal::is_short(raw)
-            && (raw[0] == b'"' || !is_big && raw.len() <= f64::DIGITS as usize)
-        {
+        let is_string = raw[0] == b'"';
+        let may_pass_as_float = !is_big && raw.len() <= f64::DIGITS as usize;
+        if decimal::is_short(raw) && (is_string || may_pass_as_float) {
             return Ok(());
         }
         let is_number = matches!(raw[0], b'-' | b'0'..=b'9');
@@ -196,26 +219,25 @@ impl<'t> Walk<'t> {
             self.numbers.push((value.at, ROUNDED.to_owned()));
             return Ok(());
         }
+
         let text = self.tokens.text(value.at).unwrap_or(raw.into());
         let text = String::from_utf8_lossy(&text);
         let is_numeric = text.bytes().all(|byte| b"0123456789+-._eE".contains(&byte));
+        // The digits of a `Decimal` are stored in 96 bits.
         let overflows =
             !is_big && text.parse().is_ok_and(|float: f64| float.abs() > 2_f64.powi(96));
         value.require(is_numeric && !overflows, Fault::Expected("a decimal"))?;
-        let number = decimal::trimmed(&text);
-        let digits = |number: &str| {
-            let mantissa = number.split(['e', 'E']).next().unwrap_or_default();
-            mantissa.replace(['.', '-'], "").trim_matches('0').to_owned()
-        };
-        let survives = |float: f64| !is_big && digits(&format!("{float:e}")) == digits(number);
+
         if decimal::check(&text, is_big).is_err() {
             self.numbers.push((value.at, ROUNDED.to_owned()));
-        } else if is_number && text.parse::<i64>().is_err() && !text.parse().is_ok_and(survives) {
+        } else if is_number && !is_read_exactly(&text, is_big) {
+            let number = decimal::trimmed(&text);
             self.numbers.push((value.at, format!("\"{number}\"")));
         }
         Ok(())
     }
 
+    /// Lists the members of an object that no enclosing type has taken.
     fn entries<'v>(
         &self,
         object: Value<'v>,
@@ -231,7 +253,7 @@ impl<'t> Walk<'t> {
     /// Checks the named fields of an object, and returns whether it has other keys.
     fn fields(&mut self, fields: &'static [Member], object: Value<'_>) -> Result<bool, Mismatch> {
         let is_required = |shape: &Shape| matches!(shape, Shape::Required(_));
-        let mut present = 0;
+        let mut required_present = 0;
         let mut has_others = false;
         for (key, at) in self.entries(object) {
             let Some(shape) = find_member(fields, &key) else {
@@ -239,12 +261,12 @@ impl<'t> Walk<'t> {
                 continue;
             };
             self.taken += 1;
-            present += usize::from(is_required(shape));
+            required_present += usize::from(is_required(shape));
             self.visit(shape, Value::at(at))?;
         }
         // A repeated key may hide a missing one, but serde rejects the repetition.
         let required = fields.iter().filter(|(_, shape)| is_required(shape));
-        if present < required.clone().count() {
+        if required_present < required.clone().count() {
             for (names, _) in required {
                 let is_there = names.iter().any(|name| self.field(name, object).is_ok());
                 object.require(is_there, Fault::Missing(names[0]))?;
@@ -264,11 +286,14 @@ impl<'t> Walk<'t> {
             (Err(_), Shape::Optional(_)) => self.numbers.truncate(recorded),
             (outcome, _) => outcome?,
         }
-        let previous = match if let Shape::Optional(inner) = shape { inner } else { shape } {
-            // A struct with flattened fields of its own reads keys without taking them.
-            Shape::Struct(_, [_, ..]) => &Shape::Any,
-            shape => *shape,
+
+        let current = match *shape {
+            Shape::Optional(inner) => *inner,
+            other => other,
         };
+        // A struct with flattened fields of its own reads keys without taking them.
+        let leaves_keys = matches!(current, Shape::Struct(_, [_, ..]));
+        let previous = if leaves_keys { &Shape::Any } else { current };
         self.flattened(later, rest, previous)
     }
 
@@ -297,6 +322,8 @@ impl<'t> Walk<'t> {
         }
     }
 
+    /// Checks an externally tagged enum: a string for a unit variant, otherwise an object with one
+    /// member.
     fn external(&mut self, variants: &'static [Member], value: Value<'_>) -> Outcome {
         let unknown = || value.mismatch(Fault::Variant(variants));
         if let Some(name) = self.tokens.text(value.at) {
@@ -314,54 +341,106 @@ impl<'t> Walk<'t> {
         }
     }
 
-    /// Takes the first variant that matches, so that `1.0` selects the same one as `1`. The exception
-    /// is the first variant that takes the number as it is written, if that declares a float there
-    /// and loses no member. Without the edition, it is enough that it ignores no member.
+    /// Takes the first variant that matches, so that `1.0` selects the same one as `1`. For the
+    /// exception, see [`choose_integer_or_float`](Self::choose_integer_or_float).
     fn untagged(&mut self, variants: &[&Shape], value: Value<'_>) -> Outcome {
-        let recorded = self.numbers.len();
-        let taken = self.taken;
-        let floats = self.floats.as_ref().map(Vec::len);
-        let mut later = variants.iter();
-        let try_variant = |walk: &mut Self, shape| {
-            walk.numbers.truncate(recorded);
-            walk.floats.iter_mut().for_each(|own| own.truncate(floats.unwrap_or(0)));
-            walk.taken = taken;
-            walk.visit(shape, value).is_ok()
+        let start = Checkpoint {
+            numbers_len: self.numbers.len(),
+            floats_len: self.floats.as_ref().map_or(0, Vec::len),
+            taken: self.taken,
         };
-        let is_found = later.any(|shape| try_variant(self, shape));
-        value.require(is_found, Fault::Expected("a value that matches one of the variants"))?;
-        let respelled = self.numbers.split_off(recorded);
-        let most = self.taken;
-        // As a string, a decimal could select another variant.
+        let Some(first) = variants.iter().position(|shape| self.try_variant(shape, value, start))
+        else {
+            let fault = Fault::Expected("a value that matches one of the variants");
+            return Err(value.mismatch(fault));
+        };
+
+        let respelled = self.numbers.split_off(start.numbers_len);
+        // A replacement that is no integer belongs to a decimal. As a string, that could select
+        // another variant.
         if let Some((at, _)) = respelled.iter().find(|(_, text)| text.parse::<i64>().is_err()) {
             self.numbers.push((*at, ROUNDED.to_owned()));
         } else if !respelled.is_empty() {
-            let of_first = self.floats.get_or_insert_default().split_off(floats.unwrap_or(0));
-            let may_ignore = std::mem::take(&mut self.may_ignore);
-            // serde would select this variant, and not a later one.
-            let is_taken_as_written = later.any(|shape| {
-                self.may_ignore = false;
-                try_variant(self, shape) && self.numbers.len() == recorded
-            });
-            let declares_floats = || {
-                // A set keeps the work linear.
-                let own = self.floats.iter().flat_map(|all| &all[floats.unwrap_or(0)..]);
-                let own: BTreeSet<_> = own.collect();
-                respelled.iter().all(|(at, _)| own.contains(at))
-            };
-            let is_float = is_taken_as_written
-                && (!self.may_ignore && !Decoder::is_in_edition()
-                    || self.taken >= most && declares_floats());
-            self.may_ignore |= may_ignore;
-            if !is_float {
-                self.numbers.splice(recorded.., respelled);
-                self.floats.get_or_insert_default().splice(floats.unwrap_or(0).., of_first);
-                self.taken = most;
-            }
-            self.floats = self.floats.take().filter(|_| floats.is_some());
+            self.choose_integer_or_float(respelled, &variants[first + 1..], value, start);
         }
         Ok(())
     }
+
+    /// Returns to `start`, and checks whether a value matches the variant `shape`.
+    fn try_variant(&mut self, shape: &Shape, value: Value<'_>, start: Checkpoint) -> bool {
+        self.numbers.truncate(start.numbers_len);
+        if let Some(floats) = &mut self.floats {
+            floats.truncate(start.floats_len);
+        }
+        self.taken = start.taken;
+        self.visit(shape, value).is_ok()
+    }
+
+    /// Chooses between the variant that has just matched, for which numbers such as `1.0` must be
+    /// `respelled`, and the first of the `later` variants that takes them as they are written.
+    ///
+    /// The later variant wins if it declares a float for each of these numbers and loses no member.
+    /// Without the edition, it is enough that it ignores no member.
+    fn choose_integer_or_float(
+        &mut self,
+        respelled: Vec<Edit>,
+        later: &[&Shape],
+        value: Value<'_>,
+        start: Checkpoint,
+    ) {
+        // Put the results of the first variant aside, and start to record floats.
+        let was_recording_floats = self.floats.is_some();
+        let floats_of_first = self.floats.get_or_insert_default().split_off(start.floats_len);
+        let taken_by_first = self.taken;
+        let earlier_may_ignore = std::mem::take(&mut self.may_ignore);
+
+        // Only the first such variant counts, because serde would select it.
+        let is_taken_as_written = later.iter().any(|shape| {
+            self.may_ignore = false;
+            self.try_variant(shape, value, start) && self.numbers.len() == start.numbers_len
+        });
+        let wins_without_edition = !self.may_ignore && !Decoder::is_in_edition();
+        let loses_no_member = self.taken >= taken_by_first;
+        let later_wins = is_taken_as_written
+            && (wins_without_edition || (loses_no_member && self.are_floats(&respelled, start)));
+
+        self.may_ignore |= earlier_may_ignore;
+        if !later_wins {
+            self.numbers.splice(start.numbers_len.., respelled);
+            self.floats.get_or_insert_default().splice(start.floats_len.., floats_of_first);
+            self.taken = taken_by_first;
+        }
+        if !was_recording_floats {
+            self.floats = None;
+        }
+    }
+
+    /// Whether all of `numbers` have been read as floats or decimals since `start`.
+    fn are_floats(&self, numbers: &[Edit], start: Checkpoint) -> bool {
+        // A set keeps the work linear.
+        let floats: BTreeSet<_> =
+            self.floats.iter().flat_map(|floats| &floats[start.floats_len..]).collect();
+        numbers.iter().all(|(at, _)| floats.contains(at))
+    }
+}
+
+/// Whether a JSON number reaches its decimal unchanged, although serde buffers it as an integer or
+/// an `f64`.
+fn is_read_exactly(number: &str, is_big: bool) -> bool {
+    if number.parse::<i64>().is_ok() {
+        return true;
+    }
+    if is_big {
+        return false;
+    }
+    let Ok(float) = number.parse::<f64>() else { return false };
+    significant_digits(&format!("{float:e}")) == significant_digits(decimal::trimmed(number))
+}
+
+/// Returns the digits of a number without its exponent and its outer zeros: `12` for `-0.120e5`.
+fn significant_digits(number: &str) -> String {
+    let mantissa = number.split(['e', 'E']).next().unwrap_or_default();
+    mantissa.replace(['.', '-'], "").trim_matches('0').to_owned()
 }
 
 /// Whether a key is one of a shape's named fields.

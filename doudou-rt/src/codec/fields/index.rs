@@ -5,12 +5,14 @@ use crate::body::shape::Member;
 /// A summary of the declared names, by the low five bits of their first letter, which ignore case.
 #[derive(Debug)]
 pub(super) struct Index {
-    /// The position at which the search for a member starts.
+    /// The position of the first member with each initial, or `u8::MAX` if there is none before
+    /// that position. The search for a member starts there.
     starts: [u8; 32],
-    /// The [`signature`]s of all names.
+    /// The union of the [`signature`]s of the names with each initial.
     signatures: [u32; 32],
 }
 
+/// Returns the low five bits of the first byte, which index the arrays of an [`Index`].
 const fn initial(name: &str) -> usize {
     if let [first, ..] = name.as_bytes() { *first as usize % 32 } else { 0 }
 }
@@ -30,6 +32,7 @@ const fn signature(name: &str) -> Option<u32> {
         }
         rest = later;
     }
+    // The two cases of a letter differ by 32, so they give the same bit.
     Some(1 << (sum % 32))
 }
 
@@ -37,6 +40,7 @@ impl Index {
     pub(super) const fn new(mut members: &[Member], structs: &[&str]) -> Self {
         let mut index = Self { starts: [u8::MAX; 32], signatures: [0; 32] };
         index.add(structs);
+        // Go backwards, so that the first member with an initial overwrites the later ones.
         while let [earlier @ .., (names, _)] = members {
             if earlier.len() < u8::MAX as usize {
                 index.starts[initial(names[0])] = earlier.len() as u8;
@@ -49,8 +53,11 @@ impl Index {
 
     const fn add(&mut self, mut names: &[&str]) {
         while let [name, later @ ..] = names {
-            self.signatures[initial(name)] |=
-                if let Some(bit) = signature(name) { bit } else { u32::MAX };
+            self.signatures[initial(name)] |= match signature(name) {
+                Some(bit) => bit,
+                // Any field with this initial may be meant for a name that has no signature.
+                None => u32::MAX,
+            };
             names = later;
         }
     }
@@ -71,10 +78,12 @@ impl Index {
     /// Whether a field may be meant for a declared name.
     #[inline]
     pub(super) fn may_mean(&self, field: &str) -> bool {
-        match self.signatures[initial(field)] {
-            0 if matches!(field.as_bytes(), [b'a'..=b'z' | b'_', ..]) => false,
-            known => signature(field).is_none_or(|bit| known & bit != 0),
+        let signatures = self.signatures[initial(field)];
+        // No declared name has this initial, so the rest of the field needn't be read.
+        if signatures == 0 && matches!(field.as_bytes(), [b'a'..=b'z' | b'_', ..]) {
+            return false;
         }
+        signature(field).is_none_or(|bit| signatures & bit != 0)
     }
 }
 

@@ -22,6 +22,13 @@ use crate::{Body, Problem};
 
 type Check<'r> = Pin<Box<dyn Future<Output = Result<(), Rejection>> + Send + 'r>>;
 
+/// The fields of a body that are meant for one query parameter.
+struct InBody<'b> {
+    /// The name of the first field, for the error.
+    name: Cow<'b, str>,
+    texts: Vec<Cow<'b, str>>,
+}
+
 /// Returns the check of a body, if one is sent to a method that has only these query parameters.
 #[inline]
 pub fn unread_body<'r>(
@@ -30,11 +37,20 @@ pub fn unread_body<'r>(
     body: &'r mut Body,
 ) -> Option<Check<'r>> {
     let fields = fields?;
-    (!body.is_end_stream()).then(|| fields.check_body(request, body))
+    if body.is_end_stream() {
+        return None;
+    }
+    Some(fields.check_body(request, body))
 }
 
 fn misplaced(name: &str) -> Rejection {
     invalid(Place::Query, name, "it was sent in the body; send it in the query of the URL")
+}
+
+/// Returns the content of a JSON string, or the JSON of any other value.
+#[cold]
+fn parameter_text(value: &RawValue) -> Cow<'_, str> {
+    Cow::Owned(serde_json::from_str(value.get()).unwrap_or_else(|_| value.to_string()))
 }
 
 impl Fields {
@@ -54,6 +70,7 @@ impl Fields {
             let query = request.uri.query();
             // The content type is often a client's default, such as `text/plain` for JSON.
             match without_bom(&bytes).trim_ascii() {
+                // `0xfe` and `0xff` begin the byte order marks of UTF-16.
                 json @ [b'{' | 0xfe | 0xff, ..] => self.check_json(query, json, &[]),
                 [b'[', ..] if self.members.iter().any(|(_, shape)| is_list(shape)) => {
                     let detail = "this method reads no body; send the list in the query of the URL";
@@ -80,7 +97,10 @@ impl Fields {
         shape: Option<&Shape>,
         own: &[&str],
     ) -> Result<T, Rejection> {
-        let json = shape.map_or(Ok(json.into()), |shape| conformed(json, shape))?;
+        let json = match shape {
+            Some(shape) => conformed(json, shape)?,
+            None => Cow::Borrowed(json),
+        };
         let mut reader = strict::Reader::new(&json, |_, error, pointer| (error, pointer));
         let value = reader.read();
         if reader.has_skipped() && value.is_ok() {
@@ -89,16 +109,17 @@ impl Fields {
         value.map_err(|failure| located::<T>(&json, shape, failure))
     }
 
+    /// Applies [`check_pairs`](Self::check_pairs) to the members of a JSON object, except `null`s
+    /// and the body's `own` fields.
     #[cold]
     fn check_json(&self, query: Option<&str>, json: &[u8], own: &[&str]) -> Result<(), Rejection> {
         let mut members: BTreeMap<String, Box<RawValue>> = from_json(json)?;
         members.retain(|name, value| value.get() != "null" && !own.contains(&&**name));
-        let text = |value: &RawValue| {
-            Cow::Owned(serde_json::from_str(value.get()).unwrap_or_else(|_| value.to_string()))
-        };
         let pairs = members.iter().map(|(name, value)| {
-            let items = serde_json::from_str(value.get()).unwrap_or_else(|_| vec![&**value]);
-            (name.into(), items.into_iter().map(text))
+            // A value that isn't an array counts as one item.
+            let items: Vec<&RawValue> =
+                serde_json::from_str(value.get()).unwrap_or_else(|_| vec![&**value]);
+            (name.into(), items.into_iter().map(parameter_text))
         });
         self.check_pairs(query, pairs)
     }
@@ -109,19 +130,26 @@ impl Fields {
         query: Option<&str>,
         pairs: impl Iterator<Item = (Cow<'b, str>, impl IntoIterator<Item = Cow<'b, str>>)>,
     ) -> Result<(), Rejection> {
-        let mut sent: BTreeMap<usize, (_, Vec<Cow<'b, str>>)> = BTreeMap::new();
+        let mut by_member: BTreeMap<usize, InBody<'b>> = BTreeMap::new();
         for (name, texts) in pairs {
             match self.resolve(Place::Query, &name)?.map(|found| found.index) {
-                Some(index) => sent.entry(index).or_insert((name, Vec::new())).1.extend(texts),
+                Some(index) => {
+                    let sent = by_member.entry(index).or_insert(InBody { name, texts: Vec::new() });
+                    sent.texts.extend(texts);
+                }
                 None if self.is_struct(&name) => return Err(misplaced(&name)),
                 None => {}
             }
         }
-        sent.retain(|index, (_, texts)| *texts != [""] || is_list(self.members[*index].1));
-        let mut slots: Vec<_> = self.members.iter().map(|_| Slot::Absent).collect();
-        self.read(query, &[], &mut slots)?;
-        let differing =
-            sent.iter().find(|(index, (_, texts))| slots[**index].values() != Some(texts));
-        differing.map_or(Ok(()), |(_, (name, _))| Err(misplaced(name)))
+
+        let mut in_query: Vec<_> = self.members.iter().map(|_| Slot::Absent).collect();
+        self.read(query, &[], &mut in_query)?;
+        for (&index, InBody { name, texts }) in &by_member {
+            let is_blank = *texts == [""] && !is_list(self.members[index].1);
+            if !is_blank && in_query[index].values() != Some(texts.as_slice()) {
+                return Err(misplaced(name));
+            }
+        }
+        Ok(())
     }
 }

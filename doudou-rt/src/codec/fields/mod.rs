@@ -20,7 +20,7 @@ use serde::de::DeserializeOwned;
 use super::parameter::read_struct;
 use super::place::{invalid, not_utf8};
 use super::{Place, Rejection, urlencoded, warnings};
-use crate::body::shape::Member;
+use crate::body::shape::{Member, Shape};
 use index::Index;
 pub use misplaced::unread_body;
 pub use slots::Slot;
@@ -80,20 +80,24 @@ impl Fields {
         if !form.is_empty() {
             match str::from_utf8(form) {
                 Ok(text) => self.read_text(Place::Form, text, slots, &mut spellings)?,
-                Err(_) => form
-                    .split(|byte| *byte == b'&')
-                    .try_for_each(|field| self.add(Place::Form, field, slots, &mut spellings))?,
+                Err(_) => {
+                    for field in form.split(|byte| *byte == b'&') {
+                        self.add(Place::Form, field, slots, &mut spellings)?;
+                    }
+                }
             }
         }
+
         let has_unknown = spellings.has_unknown;
         spellings.settle(self, slots)?;
         if has_unknown && (slots.iter().any(Slot::is_absent) || warnings::is_keyed()) {
-            self.report_ignored([query.unwrap_or_default().as_bytes(), form], slots);
+            self.report_ignored(query.unwrap_or_default(), form, slots);
         }
         Ok(())
     }
 
-    /// Takes the fields that need no change, skips unrelated ones, and adds the rest.
+    /// Reads the fields of a query or a form. Common fields take a fast path, unrelated ones are
+    /// skipped, and the rest go to [`add`](Self::add).
     fn read_text<'a>(
         &self,
         place: Place,
@@ -102,28 +106,27 @@ impl Fields {
         spellings: &mut Spellings<Cow<'a, str>>,
     ) -> Result<(), Rejection> {
         while !text.is_empty() {
-            let found = self.index.find(self.members, text);
-            let is_plain = |index: usize, slot: &Slot<_>| {
-                let shape = self.members[index].1;
-                values::layout(shape).is_none() && (slot.is_absent() || values::is_list(shape))
-            };
-            if let Some((index, rest)) = found
+            let declared = self.index.find(self.members, text);
+            // The fastest path: a declared name, and a value without escapes.
+            if let Some((index, rest)) = declared
                 && let Some((value, later)) = index::plain_value(rest)
-                && is_plain(index, &slots[index])
+                && self.can_append(index, &slots[index])
                 && slots[index].append(value.into())
             {
                 text = later;
                 continue;
             }
-            let (field, later) =
-                text.split_at(text.bytes().position(|byte| byte == b'&').unwrap_or(text.len()));
-            if let Some((index, rest)) = found
+
+            let end = text.bytes().position(|byte| byte == b'&').unwrap_or(text.len());
+            let (field, later) = text.split_at(end);
+            if let Some((index, rest)) = declared
                 && let Some(encoded @ [_, ..]) = field.as_bytes().get(text.len() - rest.len()..)
-                && is_plain(index, &slots[index])
-                && urlencoded::decode(encoded).is_some_and(|value| slots[index].append(value))
+                && self.can_append(index, &slots[index])
+                && let Some(value) = urlencoded::decode(encoded)
+                && slots[index].append(value)
             {
                 // The value needed only its escapes decoded.
-            } else if found.is_some() || self.is_closed || self.index.may_mean(field) {
+            } else if declared.is_some() || self.is_closed || self.index.may_mean(field) {
                 self.add(place, field.as_bytes(), slots, spellings)?;
             } else {
                 spellings.has_unknown = true;
@@ -131,6 +134,14 @@ impl Fields {
             text = later.get(1..).unwrap_or_default();
         }
         Ok(())
+    }
+
+    /// Whether a value that isn't empty can go straight into the `slot` of the member `index`. A
+    /// time must be adapted first, and a second value is checked unless the member is a list.
+    #[inline]
+    fn can_append(&self, index: usize, slot: &Slot<Cow<'_, str>>) -> bool {
+        let shape = self.members[index].1;
+        values::layout(shape).is_none() && (slot.is_absent() || values::is_list(shape))
     }
 
     /// Adds an encoded field.
@@ -142,42 +153,29 @@ impl Fields {
         slots: &mut [Slot<Cow<'a, str>>],
         spellings: &mut Spellings<Cow<'a, str>>,
     ) -> Result<(), Rejection> {
-        let (name, rest) =
-            field.split_at(field.iter().position(|byte| *byte == b'=').unwrap_or(field.len()));
-        let value = |name: &str, index: usize| match rest.get(1..).map(urlencoded::decode) {
-            Some(Some(text)) => Ok(values::adapt(text, self.members[index].1)),
-            Some(None) => Err(not_utf8(place, name)),
-            // `?verbose` isn't a blank input.
-            None => Ok(Some("".into())),
+        let (name, encoded) = match field.iter().position(|byte| *byte == b'=') {
+            Some(equals) => (&field[..equals], Some(&field[equals + 1..])),
+            None => (field, None),
         };
-        let mut push = |index: usize| {
-            let name = self.name(index);
-            let shape = self.members[index].1;
-            let value = value(name, index)?;
-            slots[index].check_repeat(value.as_ref(), shape, place, name)?;
-            slots[index].push(value, shape).map_err(|gap| invalid(place, name, gap))
-        };
-        let exact =
-            |name: &[u8]| self.members.iter().position(|(names, _)| names[0].as_bytes() == name);
-        if let Some(index) = exact(name) {
-            return push(index);
+        if let Some(index) = self.exact_index(name) {
+            return self.add_exact(place, index, encoded, &mut slots[index]);
         }
-        let Some(name) = urlencoded::decode(name).filter(|_| !field.is_empty()) else {
+        if field.is_empty() {
             return Ok(());
-        };
+        }
+
+        // The name may be a declared one with escapes or a byte order mark, or another spelling.
+        let Some(name) = urlencoded::decode(name) else { return Ok(()) };
         let name = name.trim_start_matches('\u{feff}');
-        if let Some(index) = exact(name.as_bytes()) {
-            return push(index);
+        if let Some(index) = self.exact_index(name.as_bytes()) {
+            return self.add_exact(place, index, encoded, &mut slots[index]);
         }
         if let Some(found) = self.resolve(place, name)? {
-            return spellings.push(found, value(name, found.index)?);
+            let value = decode_value(place, name, encoded, self.members[found.index].1)?;
+            return spellings.push(found, value);
         }
-        // For an object, clients send its JSON, `[object Object]`, or only its keys.
-        let is_object = |text: Cow<'_, str>| {
-            text.starts_with(['{', '[']) || matches!(self.resolve(place, &text), Ok(Some(_)))
-        };
-        if self.is_struct(name) && rest.get(1..).and_then(urlencoded::decode).is_some_and(is_object)
-        {
+
+        if self.is_struct(name) && encoded.is_some_and(|value| self.is_whole_object(place, value)) {
             return Err(invalid(place, name, "send each of its fields as a parameter"));
         }
         if self.is_closed && !self.reserved.contains(&name) {
@@ -187,6 +185,33 @@ impl Fields {
         }
         spellings.has_unknown = true;
         Ok(())
+    }
+
+    /// Returns the index of the member with exactly this name. Aliases don't count.
+    fn exact_index(&self, name: &[u8]) -> Option<usize> {
+        self.members.iter().position(|(names, _)| names[0].as_bytes() == name)
+    }
+
+    /// Adds a value that was sent under the exact name of the member `index` to its `slot`.
+    fn add_exact<'a>(
+        &self,
+        place: Place,
+        index: usize,
+        encoded: Option<&'a [u8]>,
+        slot: &mut Slot<Cow<'a, str>>,
+    ) -> Result<(), Rejection> {
+        let name = self.name(index);
+        let shape = self.members[index].1;
+        let value = decode_value(place, name, encoded, shape)?;
+        slot.check_repeat(value.as_ref(), shape, place, name)?;
+        slot.push(value, shape).map_err(|gap| invalid(place, name, gap))
+    }
+
+    /// Whether an encoded value stands for a whole object. For one, clients send its JSON,
+    /// `[object Object]`, or only its keys.
+    fn is_whole_object(&self, place: Place, encoded: &[u8]) -> bool {
+        let Some(text) = urlencoded::decode(encoded) else { return false };
+        text.starts_with(['{', '[']) || matches!(self.resolve(place, &text), Ok(Some(_)))
     }
 
     /// Whether a name may stand for a declared one. Most unrelated names fail this quick test.
@@ -212,17 +237,32 @@ impl Fields {
     ) -> Result<T, Rejection> {
         let members = &self.members[range.clone()];
         let mut pairs = Vec::with_capacity(members.len());
-        let mut empty = Vec::new();
+        let mut empty_lists = Vec::new();
         for ((names, shape), slot) in members.iter().zip(&slots[range]) {
             match slot.values() {
-                Some([]) if values::is_list(shape) => empty.push(names[0].to_owned()),
+                Some([]) if values::is_list(shape) => empty_lists.push(names[0].to_owned()),
                 Some(texts) => {
-                    pairs
-                        .extend(texts.iter().map(|text| (names[0].into(), Some((&**text).into()))));
+                    let values = texts.iter().map(|text| Cow::Borrowed(&**text));
+                    pairs.extend(values.map(|value| (Cow::Borrowed(names[0]), Some(value))));
                 }
                 None => {}
             }
         }
-        read_struct(if is_flattened { members } else { &[] }, pairs, &empty)
+        // The shapes are needed only if serde buffers the fields, which hides their types.
+        read_struct(if is_flattened { members } else { &[] }, pairs, &empty_lists)
     }
+}
+
+/// Decodes the value of the field `name`, and adapts it to `shape`. `encoded` is `None` if the
+/// field has no `=`. Returns `None` for a blank input.
+fn decode_value<'a>(
+    place: Place,
+    name: &str,
+    encoded: Option<&'a [u8]>,
+    shape: &Shape,
+) -> Result<Option<Cow<'a, str>>, Rejection> {
+    // `?verbose` isn't a blank input.
+    let Some(encoded) = encoded else { return Ok(Some("".into())) };
+    let text = urlencoded::decode(encoded).ok_or_else(|| not_utf8(place, name))?;
+    Ok(values::adapt(text, shape))
 }

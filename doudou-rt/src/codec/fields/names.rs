@@ -9,6 +9,7 @@ use crate::codec::{Place, Rejection};
 /// A sent name that stands for a declared one.
 #[derive(Clone, Copy)]
 pub(in crate::codec) struct Found<'n> {
+    /// The index of the member that it stands for.
     pub(in crate::codec) index: usize,
     pub(super) place: Place,
     /// The name without a final `[]` or `[0]`.
@@ -19,9 +20,8 @@ pub(in crate::codec) struct Found<'n> {
 
 /// Refuses a name that is a whole object or list. `curl -d` and jQuery label any text as a form.
 pub(in crate::codec) fn refuse_json(place: Place, name: &str) -> Result<(), Rejection> {
-    if name.trim_ascii_start().trim_start_matches('\'').starts_with(['{', '['])
-        && name.contains(['"', ':', ',', ' '])
-    {
+    let unquoted = name.trim_ascii_start().trim_start_matches('\'');
+    if unquoted.starts_with(['{', '[']) && name.contains(['"', ':', ',', ' ']) {
         // The text isn't quoted, because it may hold secrets.
         return Err(invalid(place, "{…}", "this is JSON; send `name=value` pairs"));
     }
@@ -44,15 +44,34 @@ pub(in crate::codec) fn choose<K: PartialEq>(
     }
 }
 
-/// Splits a final `[]` or `[0]` off a name.
+/// Splits a final `[]` or `[0]` off a name. Returns the rest and the number, which is the maximum
+/// for `[]`.
 pub(super) fn split_item(name: &str) -> Option<(&str, u32)> {
     let (stem, number) = name.strip_suffix(']')?.rsplit_once('[')?;
     Some((stem, if number.is_empty() { u32::MAX } else { number.parse().ok()? }))
 }
 
 impl Fields {
+    /// Whether a name is a spelling of a struct parameter's name.
     pub(super) fn is_struct(&self, name: &str) -> bool {
-        self.structs.iter().any(|own| is_alike(own, name))
+        self.structs.iter().any(|declared| is_alike(declared, name))
+    }
+
+    /// Returns the index of the member that a name is a spelling of. The name of a struct parameter
+    /// may come first, as in `filter[ids]` and `filter.ids`. Fails if several members fit.
+    fn member_like(&self, sent: &str) -> Result<Option<usize>, String> {
+        let members = self.members.iter().enumerate();
+        let declared =
+            members.flat_map(|(index, (names, _))| names.iter().map(move |name| (*name, index)));
+        if let Some(index) = choose(declared.clone(), sent)? {
+            return Ok(Some(index));
+        }
+        match sent.split_once(['[', '.']) {
+            Some((outer, field)) if self.is_struct(outer) => {
+                choose(declared, field.trim_end_matches(']'))
+            }
+            _ => Ok(None),
+        }
     }
 
     /// Returns the meaning of a name, or `None` if it is unrelated.
@@ -65,18 +84,9 @@ impl Fields {
             return Ok(None);
         }
         refuse_json(place, name)?;
-        let members = self.members.iter().enumerate();
-        let declared =
-            members.flat_map(|(index, (names, _))| names.iter().map(move |name| (*name, index)));
-        let find = |stem: &str| {
-            let found = match (choose(declared.clone(), stem), stem.split_once(['[', '.'])) {
-                (Ok(None), Some((outer, field))) if self.is_struct(outer) => {
-                    choose(declared.clone(), field.trim_end_matches(']'))
-                }
-                (found, _) => found,
-            };
-            found.map_err(|detail| invalid(place, name, &detail))
-        };
+
+        let find =
+            |stem: &str| self.member_like(stem).map_err(|detail| invalid(place, name, &detail));
         if let Some((stem, position)) = split_item(name)
             && let Some(index) = find(stem)?
         {
@@ -86,6 +96,9 @@ impl Fields {
         if let Some(index) = find(name.trim_end_matches("{}"))? {
             return Ok(Some(Found { index, place, stem: name, position: None }));
         }
+
+        // Refuse a path into a member. The member ends at the first bracket, as in `ids[a]`, or at
+        // the second, as in `filter[ids][a]`.
         for (at, _) in name.match_indices('[').take(2) {
             if let Some(index) = find(&name[..at])? {
                 let json = if place == Place::Part { ", as JSON if it has fields" } else { "" };

@@ -20,6 +20,7 @@ use crate::codec::{Multipart, Place, Rejection, form_pairs, is_form, pairs};
 /// The name and the text of a field.
 type Sent<'a> = (Cow<'a, str>, Cow<'a, str>);
 
+/// The sent fields, grouped by their declared name or by the [`letters`] of their path.
 type Groups<'a> = BTreeMap<String, Vec<&'a Sent<'a>>>;
 
 impl Fields {
@@ -98,12 +99,22 @@ fn letters(path: &str) -> String {
     path.replace(['_', '-', '.', '[', ']'], "").to_ascii_lowercase()
 }
 
-/// Returns the name of the field that a JSON pointer leads to.
+/// Returns the name of the field that a JSON pointer leads to. If the form has no such field, it is
+/// the pointer in the notation of a form: `owner[age]`.
 fn field_at(pointer: &str, form: &Groups<'_>, detail: &str) -> Option<String> {
     let mut steps =
         pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~"));
     let first = steps.next()?;
     let path = steps.fold(first, |path, step| format!("{path}[{step}]"));
     let find = |path: &str| Some(culprit(form.get(&letters(path))?, detail).to_owned());
-    Some(find(&path).or_else(|| find(split_item(&path)?.0)).unwrap_or(path))
+    if let Some(name) = find(&path) {
+        return Some(name);
+    }
+    // The items of a list may have been sent without their numbers.
+    if let Some((list, _)) = split_item(&path)
+        && let Some(name) = find(list)
+    {
+        return Some(name);
+    }
+    Some(path)
 }

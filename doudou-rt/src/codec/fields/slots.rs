@@ -51,13 +51,15 @@ impl<T> Slot<T> {
         true
     }
 
-    /// Adds a value or a blank input, which ends a list and clears anything else.
+    /// Adds a value, or a blank input if it is `None`. A blank input ends a list, so that a further
+    /// item fails with [`GAP`]. For any other shape, it clears the slot, and a value may follow.
     pub(in crate::codec) fn push(
         &mut self,
         value: Option<T>,
         shape: &Shape,
     ) -> Result<(), &'static str> {
-        if !is_list(shape) && (value.is_none() || matches!(self, Self::Many(_, true))) {
+        let follows_blank = matches!(self, Self::Many(_, true));
+        if !is_list(shape) && (value.is_none() || follows_blank) {
             *self = Self::Absent;
         }
         let Some(value) = value else {
@@ -136,13 +138,24 @@ pub(in crate::codec) struct Spellings<T> {
     pub(super) has_unknown: bool,
 }
 
+/// A field whose name isn't spelled as declared.
 struct Spelled<T> {
+    /// The index of the member that it stands for.
     index: usize,
     place: Place,
     /// The sent name, without the number of an item.
     name: String,
+    /// The number of an item, as in [`Found`].
     position: Option<u32>,
+    /// `None` for a blank input.
     value: Option<T>,
+}
+
+/// The values that were sent under one spelling of a name.
+struct Group<T> {
+    /// The place of the first value.
+    place: Place,
+    slot: Slot<T>,
 }
 
 impl<T> Default for Spellings<T> {
@@ -157,7 +170,8 @@ impl<T: PartialEq> Spellings<T> {
         Found { index, place, stem, position }: Found<'_>,
         value: Option<T>,
     ) -> Result<(), Rejection> {
-        let name = [stem, position.map_or("", |_| "[]")].concat();
+        let suffix = if position.is_some() { "[]" } else { "" };
+        let name = [stem, suffix].concat();
         if self.spelled.len() == MOST_FIELDS {
             return Err(invalid(
                 place,
@@ -181,32 +195,33 @@ impl<T: PartialEq> Spellings<T> {
 
     #[cold]
     fn compare(mut self, fields: &Fields, slots: &mut [Slot<T>]) -> Result<(), Rejection> {
+        // Collect the values of each spelling, with numbered items in the order of their numbers.
         self.spelled.sort_by_key(|field| field.position);
         let mut groups = BTreeMap::new();
         for Spelled { index, place, name, value, .. } in self.spelled {
-            let (_, slot) = groups.entry((index, name.clone())).or_insert((place, Slot::Absent));
+            let shape = fields.members[index].1;
+            let group =
+                groups.entry((index, name.clone())).or_insert(Group { place, slot: Slot::Absent });
             if !name.ends_with("[]") {
-                slot.check_repeat(
-                    value.as_ref(),
-                    fields.members[index].1,
-                    place,
-                    fields.name(index),
-                )?;
+                group.slot.check_repeat(value.as_ref(), shape, place, fields.name(index))?;
             }
-            slot.push(value, fields.members[index].1).map_err(|gap| invalid(place, &name, gap))?;
+            group.slot.push(value, shape).map_err(|gap| invalid(place, &name, gap))?;
         }
-        let mut sources = BTreeMap::new();
-        for ((index, name), (place, mut slot)) in groups {
+
+        // Each spelling must agree with the one that has filled the slot. At first, that is the
+        // declared name.
+        let mut filled_by = BTreeMap::new();
+        for ((index, name), Group { place, mut slot }) in groups {
             let values = slot.list().unwrap_or_default();
             if values.len() > 1 && name.ends_with("[]") && !is_list(fields.members[index].1) {
                 return Err(invalid(place, &name, NOT_A_LIST));
             }
             if slots[index].values().is_some_and(|earlier| earlier != values) {
-                let other = sources.get(&index).map_or(fields.name(index), String::as_str);
+                let other = filled_by.get(&index).map_or(fields.name(index), String::as_str);
                 return Err(conflict(place, &name, other));
             }
             slots[index] = Slot::Many(values, false);
-            sources.insert(index, name);
+            filled_by.insert(index, name);
         }
         Ok(())
     }

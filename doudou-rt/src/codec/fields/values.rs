@@ -20,8 +20,10 @@ pub(in crate::codec) fn keeps_blank(shape: &Shape) -> bool {
 /// Returns the text to decode, or `None` for a blank input.
 #[inline]
 pub(in crate::codec) fn adapt<'a>(text: Cow<'a, str>, shape: &Shape) -> Option<Cow<'a, str>> {
+    if text.is_empty() {
+        return if keeps_blank(shape) { Some(text) } else { None };
+    }
     match layout(shape) {
-        _ if text.is_empty() => keeps_blank(shape).then_some(text),
         Some(layout) => Some(time(text, layout)),
         None => Some(text),
     }
@@ -42,12 +44,13 @@ pub(super) fn layout(shape: &Shape) -> Option<&'static str> {
 /// Python puts a space after the date.
 fn time<'a>(mut text: Cow<'a, str>, layout: &str) -> Cow<'a, str> {
     const DATE: usize = "2026-01-31".len();
-    if let (Some(sent @ ("T" | " ")), Some(wanted)) =
-        (text.get(DATE..=DATE), layout.get(DATE..=DATE))
+    if let Some(sent @ ("T" | " ")) = text.get(DATE..=DATE)
+        && let Some(wanted) = layout.get(DATE..=DATE)
         && sent != wanted
     {
         text.to_mut().replace_range(DATE..=DATE, wanted);
     }
+    // A text that ends with minutes or seconds gets the zeros that the layout has after them.
     if let Some(rest @ (":00" | ":00.0" | ".0")) = layout.get(text.len()..)
         && text.bytes().nth_back(2) == Some(b':')
     {
@@ -59,7 +62,10 @@ fn time<'a>(mut text: Cow<'a, str>, layout: &str) -> Cow<'a, str> {
 /// Reads a boolean. A checkbox sends `on`, and Python `True`.
 #[inline]
 pub(in crate::codec) fn boolean(text: &str) -> Option<bool> {
+    if let Ok(flag) = text.parse::<bool>() {
+        return Some(flag);
+    }
     let words = [("true", true), ("false", false), ("on", true), ("off", false)];
-    let other = || words.into_iter().find(|(word, _)| word.eq_ignore_ascii_case(text));
-    text.parse().ok().or_else(|| Some(other()?.1))
+    let (_, flag) = words.into_iter().find(|(word, _)| word.eq_ignore_ascii_case(text))?;
+    Some(flag)
 }

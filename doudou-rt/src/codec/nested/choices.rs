@@ -14,7 +14,7 @@ impl Choices {
     pub(super) fn of(shapes: impl IntoIterator<Item = &'static Shape>) -> Self {
         let mut pending: Vec<_> = shapes.into_iter().collect();
         let mut seen = Vec::new();
-        let mut found = Vec::new();
+        let mut choices = Vec::new();
         while let Some(shape) = pending.pop() {
             if seen.contains(&std::ptr::from_ref(shape)) {
                 continue;
@@ -29,10 +29,10 @@ impl Choices {
                 | Shape::NotNull(inner)
                 | Shape::Length(_, inner) => pending.push(inner),
                 Shape::Untagged(variants) => pending.extend(variants),
-                _ => found.push(shape),
+                _ => choices.push(shape),
             }
         }
-        Self(if found.is_empty() { vec![&Shape::Any] } else { found })
+        Self(if choices.is_empty() { vec![&Shape::Any] } else { choices })
     }
 
     pub(super) fn has(&self, test: impl Fn(&Shape) -> bool) -> bool {
@@ -41,10 +41,11 @@ impl Choices {
 
     /// Returns the text to decode, or `None` for a blank input. That of a union stays as it is.
     pub(super) fn adapt<'t>(&self, text: &'t str) -> Option<Cow<'t, str>> {
-        match self.0[..] {
-            [shape] => adapt(text.into(), shape),
-            _ => self.has(|shape| adapt(text.into(), shape).is_some()).then_some(text.into()),
+        if let [shape] = self.0[..] {
+            return adapt(text.into(), shape);
         }
+        let is_value = self.has(|shape| adapt(text.into(), shape).is_some());
+        if is_value { Some(text.into()) } else { None }
     }
 
     /// Returns the choices for the item of a list at `index`.
@@ -62,10 +63,6 @@ impl Choices {
         let mut pending = self.0.clone();
         let mut members = Members::default();
         let mut seen = Vec::new();
-        let selected = |key: &str, variants: &[Member]| match tag(key) {
-            Some(name) => find_member(variants, name.as_bytes()).into_iter().collect::<Vec<_>>(),
-            None => variants.iter().map(|variant| variant.1).collect(),
-        };
         while let Some(shape) = pending.pop() {
             if seen.contains(&std::ptr::from_ref(shape)) {
                 continue;
@@ -80,15 +77,15 @@ impl Choices {
                 Shape::External(variants) => members.add(variants),
                 Shape::Internal(key, variants) => {
                     members.named.push((key, &Shape::Text));
-                    pending.extend(
-                        selected(key, variants).into_iter().flat_map(|shape| Self::of([shape]).0),
-                    );
+                    for variant in possible_variants(variants, tag(key)) {
+                        pending.extend(Self::of([variant]).0);
+                    }
                 }
                 Shape::Adjacent(key, content, variants) => {
                     members.named.push((key, &Shape::Text));
-                    members
-                        .named
-                        .extend(selected(key, variants).into_iter().map(|shape| (content, shape)));
+                    for variant in possible_variants(variants, tag(key)) {
+                        members.named.push((content, variant));
+                    }
                 }
                 Shape::Map(value) => members.others.push(value),
                 Shape::Any => members.others.push(shape),
@@ -102,8 +99,16 @@ impl Choices {
     pub(super) fn required_lists(&self) -> impl Iterator<Item = &'static str> {
         let fields = if let [Shape::Struct(fields, _)] = self.0[..] { *fields } else { &[] };
         let lists =
-            fields.iter().filter(|field| matches!(field.1, Shape::Required(Shape::List(_))));
+            fields.iter().filter(|(_, shape)| matches!(shape, Shape::Required(Shape::List(_))));
         lists.filter_map(|(names, _)| names.first().copied())
+    }
+}
+
+/// Returns the shape of the variant that a tag names, or those of all variants if no tag was sent.
+fn possible_variants(variants: &[Member], tag: Option<&str>) -> Vec<&'static Shape> {
+    match tag {
+        Some(name) => find_member(variants, name.as_bytes()).into_iter().collect(),
+        None => variants.iter().map(|(_, shape)| *shape).collect(),
     }
 }
 
@@ -123,14 +128,18 @@ impl Members {
     }
 
     pub(super) fn declares(&self, name: &str) -> bool {
-        self.named.iter().any(|member| member.0 == name)
+        self.named.iter().any(|(declared, _)| *declared == name)
     }
 
     /// Returns the member that another spelling stands for. A map takes such names by itself.
     pub(super) fn alike(&self, name: &str) -> Result<Option<&'static str>, String> {
-        choose(self.named.iter().filter(|_| !self.is_open()).map(|(name, _)| (*name, *name)), name)
+        if self.is_open() {
+            return Ok(None);
+        }
+        choose(self.named.iter().map(|(declared, _)| (*declared, *declared)), name)
     }
 
+    /// Whether the object takes members with any name.
     pub(super) fn is_open(&self) -> bool {
         !self.others.is_empty()
     }
@@ -140,9 +149,11 @@ impl Members {
         self.is_open() && Choices::of(self.others.iter().copied()).has(is_container)
     }
 
+    /// Returns the choices for the value of the member `name`.
     pub(super) fn choices(&self, name: &str) -> Choices {
         if self.declares(name) {
-            Choices::of(self.named.iter().filter(|member| member.0 == name).map(|member| member.1))
+            let members = self.named.iter().filter(|(declared, _)| *declared == name);
+            Choices::of(members.map(|(_, shape)| *shape))
         } else {
             Choices::of(self.others.iter().copied())
         }

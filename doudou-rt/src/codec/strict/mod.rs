@@ -94,7 +94,8 @@ fn locate(error: serde_json::Error, trail: Trail, json: &[u8]) -> (serde_json::E
 
 /// Converts a whole number below 2^53. A larger one may have been rounded when it was parsed.
 pub(crate) fn exact_integer(number: f64) -> Option<i64> {
-    (number.fract() == 0.0 && number.abs() < 9_007_199_254_740_992.0).then_some(number as i64)
+    let is_exact = number.fract() == 0.0 && number.abs() < 9_007_199_254_740_992.0;
+    if is_exact { Some(number as i64) } else { None }
 }
 
 /// The notes that are taken while reading.
@@ -106,6 +107,7 @@ struct Trail {
 }
 
 impl Trail {
+    /// Records that `error` is in the element with this index, and returns it.
     #[cold]
     fn step<E>(&self, number: usize, error: E) -> E {
         self.steps.borrow_mut().push(number);
@@ -123,6 +125,7 @@ impl Trail {
 
 /// Converts the indexes of a [`Trail`] to a pointer by rereading the JSON text.
 struct Walk {
+    /// The indexes that are still to be followed, innermost first.
     numbers: Vec<usize>,
     pointer: String,
 }

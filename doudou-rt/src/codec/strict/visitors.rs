@@ -52,8 +52,16 @@ pub(super) fn wide_integer<'de, N: FromStr + TryFrom<i64>, D: Deserializer<'de>>
     expected: &dyn Expected,
 ) -> Result<N, D::Error> {
     let text = <&RawValue>::deserialize(deserializer)?.get();
-    let integer = text.parse().ok().or_else(|| exact_integer(text.parse().ok()?)?.try_into().ok());
-    integer.ok_or_else(|| Error::invalid_value(Unexpected::Other(text), expected))
+    if let Ok(integer) = text.parse::<N>() {
+        return Ok(integer);
+    }
+    if let Ok(float) = text.parse::<f64>()
+        && let Some(whole) = exact_integer(float)
+        && let Ok(integer) = N::try_from(whole)
+    {
+        return Ok(integer);
+    }
+    Err(Error::invalid_value(Unexpected::Other(text), expected))
 }
 
 /// Applies [`Strict`] to nested values.
@@ -126,9 +134,11 @@ impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Part<'_, S> {
     }
 }
 
+/// Reads the items of an array through [`Strict`], and records the index of one that fails.
 struct Elements<'t, A> {
     inner: A,
     trail: &'t Trail,
+    /// The index of the next item.
     number: usize,
 }
 
@@ -154,9 +164,11 @@ impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Elements<'_, A> {
     }
 }
 
+/// Reads the members of an object through [`Strict`], and records the index of one that fails.
 struct Entries<'t, A> {
     inner: A,
     trail: &'t Trail,
+    /// The index of the member whose value is read next.
     number: usize,
 }
 

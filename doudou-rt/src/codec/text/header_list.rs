@@ -9,6 +9,7 @@ pub(in crate::codec) fn items<'l>(
     line: &'l str,
 ) -> impl Iterator<Item = &'l str> + use<'l> {
     let is_split = !UNSPLIT.iter().any(|unsplit| unsplit.eq_ignore_ascii_case(name));
+    // Within quotes or angle brackets, this is the character that ends them.
     let mut closing = None;
     let mut is_escaped = false;
     let is_separator = move |c: char| {

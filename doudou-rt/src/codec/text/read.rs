@@ -19,8 +19,10 @@ pub(crate) fn read<T: DeserializeOwned>(text: Cow<'_, str>) -> Result<T, TextErr
 /// Reads an HTTP date as a type that expects RFC 3339, with an offset or without.
 #[cold]
 pub(crate) fn read_http_date<T: DeserializeOwned>(text: &str) -> Option<T> {
-    let time = humantime::format_rfc3339_seconds(httpdate::parse_http_date(text).ok()?).to_string();
-    [&time, time.trim_end_matches('Z')].into_iter().find_map(|text| read(text.into()).ok())
+    let time = httpdate::parse_http_date(text).ok()?;
+    let with_offset = humantime::format_rfc3339_seconds(time).to_string();
+    let without_offset = with_offset.trim_end_matches('Z');
+    [with_offset.as_str(), without_offset].into_iter().find_map(|text| read(text.into()).ok())
 }
 
 /// A deserializer for one scalar.

@@ -27,24 +27,29 @@ pub(crate) fn read_fields<T: DeserializeOwned>(
     pairs: &[Pair<'_>],
     empty: &[String],
 ) -> Result<T, TextError> {
-    let read_only = |members: &[Member]| {
-        let mut pairs = pairs.to_vec();
-        pairs.retain(|(name, _)| find_member(members, name.as_bytes()).is_some());
-        read_grouped::<T>(members, &pairs, &[])
-    };
-    read_grouped(members, pairs, empty).map_err(|error| {
-        // An error from serde's buffer names no field. It lasts until its field is removed.
-        let mut suspects = members;
-        while let (TextError::Invalid { field: None, .. }, [earlier @ .., ([name, ..], _)]) =
-            (&error, suspects)
-        {
-            if read_only(earlier).err().as_ref() != Some(&error) {
-                return error.of(name);
-            }
-            suspects = earlier;
+    read_grouped(members, pairs, empty).map_err(|error| with_field::<T>(error, members, pairs))
+}
+
+/// Adds the field to an error that names none, because it comes from serde's buffer. Fields are
+/// removed from the end until the error goes away; the last one removed has caused it.
+fn with_field<T: DeserializeOwned>(
+    error: TextError,
+    members: &[Member],
+    pairs: &[Pair<'_>],
+) -> TextError {
+    if !matches!(error, TextError::Invalid { field: None, .. }) {
+        return error;
+    }
+    let mut suspects = members;
+    while let [earlier @ .., ([name, ..], _)] = suspects {
+        let mut kept = pairs.to_vec();
+        kept.retain(|(sent, _)| find_member(earlier, sent.as_bytes()).is_some());
+        if read_grouped::<T>(earlier, &kept, &[]).err().as_ref() != Some(&error) {
+            return error.of(name);
         }
-        error
-    })
+        suspects = earlier;
+    }
+    error
 }
 
 fn read_grouped<T: DeserializeOwned>(
@@ -56,12 +61,8 @@ fn read_grouped<T: DeserializeOwned>(
     // present but without values, which only a list accepts.
     let mut absent = empty.to_vec();
     loop {
-        match T::deserialize(Fields {
-            members,
-            pairs,
-            absent: &absent,
-            value: Values(&[], "", None),
-        }) {
+        let value = Values::without_shape(&[], "");
+        match T::deserialize(Fields { members, pairs, absent: &absent, value }) {
             Err(TextError::Missing(field)) if !absent.contains(&field) => absent.push(field),
             result => return result,
         }
@@ -72,18 +73,18 @@ fn read_grouped<T: DeserializeOwned>(
 /// `Option`, a list or a unit accepts a missing header.
 pub(crate) fn read_header<T: DeserializeOwned>(name: &str, lines: &[&str]) -> Result<T, TextError> {
     // Only a list can be read from zero values.
-    let empty = T::deserialize(Values(&[], name, None));
+    let empty_list = T::deserialize(Values::without_shape(&[], name));
     if lines.is_empty() {
-        return T::deserialize(UnitDeserializer::<TextError>::new()).or(empty);
+        return T::deserialize(UnitDeserializer::<TextError>::new()).or(empty_list);
     }
     let pair = |text| (Cow::Borrowed(name), Some(Cow::Borrowed(text)));
-    let pairs: Vec<Pair<'_>> = if empty.is_ok() {
+    let pairs: Vec<Pair<'_>> = if empty_list.is_ok() {
         let elements = lines.iter().flat_map(|line| super::header_list::items(name, line));
         elements.map(pair).collect()
     } else {
         lines.iter().copied().map(pair).collect()
     };
-    T::deserialize(Values(&pairs, name, None))
+    T::deserialize(Values::without_shape(&pairs, name))
         .or_else(|error| read_http_date(lines[0]).ok_or(error))
 }
 
@@ -144,11 +145,13 @@ impl<'de> MapAccess<'de> for Fields<'de> {
             let count = self.pairs.iter().take_while(|(other, _)| other == name).count();
             let (values, rest) = self.pairs.split_at(count);
             self.pairs = rest;
-            self.value = Values(values, name, find_member(self.members, name.as_bytes()));
+            let shape = find_member(self.members, name.as_bytes());
+            self.value = Values { pairs: values, name, shape };
             name
         } else if let Some((name, rest)) = self.absent.split_first() {
             self.absent = rest;
-            self.value = Values(&[], name, find_member(self.members, name.as_bytes()));
+            let shape = find_member(self.members, name.as_bytes());
+            self.value = Values { pairs: &[], name, shape };
             name
         } else {
             return Ok(None);
@@ -157,14 +160,20 @@ impl<'de> MapAccess<'de> for Fields<'de> {
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, TextError> {
-        let name = self.value.1;
+        let name = self.value.name;
         seed.deserialize(self.value).map_err(|error| error.of(name))
     }
 }
 
-/// One field's values in input order, the field's name, and its shape if serde may buffer it.
+/// A deserializer for the values of one field.
 #[derive(Clone, Copy)]
-struct Values<'de>(&'de [Pair<'de>], &'de str, Option<&'static Shape>);
+struct Values<'de> {
+    /// The field's pairs, in input order.
+    pairs: &'de [Pair<'de>],
+    name: &'de str,
+    /// The field's shape, if serde may buffer it.
+    shape: Option<&'static Shape>,
+}
 
 impl<'de> IntoDeserializer<'de, TextError> for Values<'de> {
     type Deserializer = Self;
@@ -175,15 +184,19 @@ impl<'de> IntoDeserializer<'de, TextError> for Values<'de> {
 }
 
 impl<'de> Values<'de> {
+    fn without_shape(pairs: &'de [Pair<'de>], name: &'de str) -> Self {
+        Self { pairs, name, shape: None }
+    }
+
     fn last(self) -> Result<Text<'de>, TextError> {
-        self.all()?.next_back().ok_or_else(|| TextError::Missing(self.1.to_owned()))
+        self.all()?.next_back().ok_or_else(|| TextError::Missing(self.name.to_owned()))
     }
 
     fn all(self) -> Result<impl DoubleEndedIterator<Item = Text<'de>>, TextError> {
-        if self.0.iter().any(|(_, value)| value.is_none()) {
+        if self.pairs.iter().any(|(_, value)| value.is_none()) {
             return Err(TextError::new(NOT_UTF8));
         }
-        Ok(self.0.iter().filter_map(|(_, value)| Some(Text(Cow::Borrowed(value.as_deref()?)))))
+        Ok(self.pairs.iter().filter_map(|(_, value)| Some(Text(Cow::Borrowed(value.as_deref()?)))))
     }
 }
 
@@ -206,24 +219,27 @@ impl<'de> Deserializer<'de> for Values<'de> {
         deserialize_map
     }
 
+    /// Chooses the type by the shape, because serde names none for a field that it buffers.
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TextError> {
-        match self.2 {
+        match self.shape {
             Some(Shape::List(item)) => {
-                let items = self.0.chunks(1).map(|pair| Self(pair, self.1, Some(item)));
+                let items =
+                    self.pairs.chunks(1).map(|pairs| Self { pairs, shape: Some(*item), ..self });
                 visitor.visit_seq(SeqDeserializer::new(items))
             }
             Some(Shape::Required(shape)) => {
-                Self(self.0, self.1, Some(shape)).deserialize_any(visitor)
+                Self { shape: Some(*shape), ..self }.deserialize_any(visitor)
             }
             Some(Shape::Decimal(is_big)) => decimal::visit(&self.last()?.0, *is_big, visitor),
             Some(Shape::Bool) => self.deserialize_bool(visitor),
             Some(Shape::Float) => self.deserialize_f32(visitor),
             Some(Shape::Double) => self.deserialize_f64(visitor),
+            // A negative minimum means a signed type.
             Some(Shape::Integer(..0, _)) if self.last()?.0.parse::<u64>().is_err() => {
                 self.deserialize_i64(visitor)
             }
             Some(Shape::Integer(..)) => self.deserialize_u64(visitor),
-            None if self.0.len() > 1 => self.deserialize_seq(visitor),
+            None if self.pairs.len() > 1 => self.deserialize_seq(visitor),
             _ => self.last()?.deserialize_any(visitor),
         }
     }

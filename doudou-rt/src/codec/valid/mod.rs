@@ -10,6 +10,7 @@ mod violation;
 
 pub use checkable::{Checkable, Unchecked};
 use path::components;
+use survey::Overflow;
 pub use survey::Survey;
 use violation::ViolatedLimit;
 pub use violation::Violations;
@@ -59,6 +60,7 @@ impl Names {
     /// A table without fields, which keeps every index and key.
     pub const EMPTY: &'static Self = &NONE;
 
+    /// Returns the field with this Rust name, or else the wildcard.
     fn find(&self, rust: &str) -> Option<&'static Name> {
         let field = |rust| self.fields.iter().find(|name| plain(name.rust) == rust);
         field(plain(rust)).or_else(|| field(EVERY))
@@ -109,10 +111,10 @@ impl fmt::Debug for Name {
 pub struct Findings {
     /// The violations that the response lists.
     listed: Vec<Violation>,
+    /// Number of all violations, including those that aren't listed.
     count: usize,
-    /// The result of a survey, which replaces the next validation: violations to list, and the
-    /// number of the others.
-    surveyed: Option<(Report, usize)>,
+    /// The result of a survey, which replaces the next validation.
+    surveyed: Option<Overflow>,
 }
 
 impl Findings {
@@ -244,9 +246,9 @@ impl Findings {
     }
 
     fn validate<T: Validate<Context: Default>>(&mut self, value: &T) -> Result<(), Report> {
-        let Some((report, unlisted)) = self.surveyed.take() else { return value.validate() };
-        self.count += unlisted;
-        Err(report)
+        let Some(overflow) = self.surveyed.take() else { return value.validate() };
+        self.count += overflow.unlisted;
+        Err(overflow.listed)
     }
 
     fn record(&mut self, rule: &'static str, result: garde::Result, at: &dyn Fn() -> Location) {
@@ -255,6 +257,7 @@ impl Findings {
         }
     }
 
+    /// Records the violations of a report. `at` returns the location for a path of wire names.
     fn report(&mut self, report: &Report, names: &'static Names, at: &dyn Fn(&[&str]) -> Location) {
         for (path, error) in report.iter() {
             self.push(|| {
@@ -266,6 +269,7 @@ impl Findings {
         }
     }
 
+    /// Counts a violation, and builds it only if the response has room for it.
     fn push(&mut self, finding: impl FnOnce() -> Violation) {
         self.count += 1;
         if self.listed.len() < MAX_LISTED {

@@ -13,7 +13,10 @@ use crate::codec::shorten;
 /// that the violation points at the whole value.
 pub(super) fn components(path: &impl Serialize) -> Vec<String> {
     let mut reader = Reader::default();
-    path.serialize(&mut reader).map(|()| reader.components).unwrap_or_default()
+    match path.serialize(&mut reader) {
+        Ok(()) => reader.components,
+        Err(_) => Vec::new(),
+    }
 }
 
 #[derive(Default)]
@@ -61,8 +64,9 @@ impl Serializer for &mut Reader {
     }
 
     fn serialize_str(self, text: &str) -> Result {
+        let kind = self.kind.take().ok_or(Error)?;
         // The value of an `Option` adds no component.
-        if self.kind.take().ok_or(Error)? != "none" {
+        if kind != "none" {
             // This keeps more of both ends than a response shows.
             self.components.push(shorten::text(text, 2 * shorten::MAX_TEXT).into_owned());
         }

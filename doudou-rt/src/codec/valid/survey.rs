@@ -36,8 +36,16 @@ struct State<C> {
     count: Cell<usize>,
 }
 
-/// Returns the first violations and the number of the others, if a response can't list them all.
-pub(super) fn run<C: Default>(visit: &dyn Fn(&Survey<'_, C>)) -> Option<(Report, usize)> {
+/// The violations of a value that has more than a response lists.
+#[derive(Debug)]
+pub(super) struct Overflow {
+    pub(super) listed: Report,
+    /// Number of the other violations.
+    pub(super) unlisted: usize,
+}
+
+/// Surveys a value if it is large. Returns its violations if a response can't list them all.
+pub(super) fn run<C: Default>(visit: &dyn Fn(&Survey<'_, C>)) -> Option<Overflow> {
     let state = State {
         context: LazyCell::new(C::default as fn() -> C),
         budget: Cell::new(None),
@@ -49,7 +57,10 @@ pub(super) fn run<C: Default>(visit: &dyn Fn(&Survey<'_, C>)) -> Option<(Report,
         visit(&survey);
     }
     let unlisted = state.count.get().saturating_sub(MAX_LISTED);
-    (unlisted > 0).then(|| (state.listed.into_inner(), unlisted))
+    if unlisted == 0 {
+        return None;
+    }
+    Some(Overflow { listed: state.listed.into_inner(), unlisted })
 }
 
 impl<C> Survey<'_, C> {
@@ -99,6 +110,7 @@ impl<C> Survey<'_, C> {
         visit(&Survey { state: self.state, path: &|| Path::clone(&path) });
     }
 
+    /// Measures a value by visiting its `parts`, without validating them.
     fn is_large(&self, parts: &dyn Fn(&Survey<'_, C>)) -> bool {
         self.state.budget.set(Some(LARGE));
         parts(self);
@@ -117,12 +129,15 @@ impl<C> Survey<'_, C> {
         budget != Some(0) && self.state.count.get() < MAX_COUNTED
     }
 
+    /// Returns the path for the next violation. It is built only if that will be listed.
     fn path(&self) -> Path {
         if self.state.count.get() < MAX_LISTED { (self.path)() } else { Path::empty() }
     }
 
     fn add(&self, path: Path, error: garde::Error) {
-        if self.state.count.replace(self.state.count.get() + 1) < MAX_LISTED {
+        let earlier = self.state.count.get();
+        self.state.count.set(earlier + 1);
+        if earlier < MAX_LISTED {
             self.state.listed.borrow_mut().append(path, error);
         }
     }

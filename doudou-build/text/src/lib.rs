@@ -17,6 +17,7 @@ pub mod log;
 pub mod notation;
 mod once;
 pub mod secret;
+pub mod serde_message;
 pub mod shell;
 mod similar;
 pub mod stack;

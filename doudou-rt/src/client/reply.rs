@@ -13,6 +13,7 @@ use crate::codec::{Shape, text};
 use crate::{Body, Download, EventStream};
 use bytes::Bytes;
 use doudou_text::escape::OneLine;
+use doudou_text::serde_message::{self, Container};
 use http::{HeaderMap, StatusCode};
 use serde::de::{DeserializeOwned, Error, IgnoredAny};
 use std::any::Any;
@@ -371,12 +372,9 @@ fn empty_container(json: &[u8], error: &serde_json::Error) -> Option<&'static [u
     if json.trim_ascii() != b"null" {
         return None;
     }
-    let message = error.to_string();
-    if message.contains("expected a sequence") {
-        Some(b"[]".as_slice())
-    } else if message.contains("expected a map") {
-        Some(b"{}".as_slice())
-    } else {
-        None
+    match serde_message::expected_container(&error.to_string())? {
+        Container::List => Some(b"[]"),
+        Container::Map => Some(b"{}"),
+        _ => None,
     }
 }

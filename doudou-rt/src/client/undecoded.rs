@@ -4,6 +4,7 @@ use std::error::Error;
 use std::{fmt, io};
 
 use bytes::Bytes;
+use doudou_text::serde_message;
 use http::HeaderMap;
 use serde::de::Error as _;
 
@@ -56,13 +57,10 @@ pub(super) fn locate(error: serde_json::Error, json: &[u8]) -> serde_json::Error
     }
     let message = error.to_string();
     // serde_json's position is before an unexpected list or object, but after any other value.
-    let is_ahead = message.contains("type: map,") || message.contains("type: sequence,");
+    let is_ahead = serde_message::is_unexpected_container(&message);
     let at = pointer::at_end(&json[..byte_offset(&error, json)], is_ahead);
 
-    // chrono's text for a date-time without an offset reads like a broken connection.
-    let message =
-        message.replace("premature end of input", "the date, time or offset is incomplete");
-    let located = pointer::prefix(&at, &message);
+    let located = pointer::prefix(&at, &serde_message::with_plain_date_error(&message));
     if located.starts_with("at `") {
         serde_json::Error::custom(format!("body {located}"))
     } else {

@@ -1,6 +1,6 @@
 //! Request bodies: JSON, urlencoded forms, texts and bytes.
 
-use super::pointer::InBody;
+use super::finding::{Finding, Location};
 use super::{Rejection, Shape, conform, shorten, strict};
 use crate::body::BodyError;
 use crate::body::disposition::Disposition;
@@ -305,9 +305,8 @@ fn not_json(bytes: &[u8], error: &serde_json::Error, pointer: &str) -> Rejection
     if has_utf16_byte_order_mark {
         return Problem::new(400).with_detail("the body is UTF-16, send JSON as UTF-8").into();
     }
-    let detail = format!("{}: {error}", InBody(pointer));
-    let error = serde_json::json!({ "pointer": pointer, "detail": error.to_string() });
-    Problem::new(400).with_detail(detail).with("errors", [error]).into()
+    let at = Location::Body { pointer: pointer.to_owned() };
+    Rejection::of_finding(Finding::new(at, error.to_string()))
 }
 
 /// Reads a body to its end. A body that arrives in one frame isn't copied.
@@ -419,7 +418,7 @@ mod tests {
     }
 
     async fn refused(headers: &HeaderMap, body: impl Into<Body>) -> Problem {
-        json(headers, body).await.unwrap_err().problem().unwrap().clone()
+        json(headers, body).await.unwrap_err().problem().unwrap()
     }
 
     #[tokio::test]
@@ -575,8 +574,8 @@ mod tests {
         }
         let body = Body::from(b"ab\xff".to_vec());
         let failure = text(&typed("text/plain"), body).await.unwrap_err();
-        let detail = failure.problem().unwrap().detail.as_deref();
-        assert_eq!(detail, Some("body: it isn't UTF-8 from byte 2 on"));
+        let detail = failure.problem().unwrap().detail;
+        assert_eq!(detail.as_deref(), Some("body: it isn't UTF-8 from byte 2 on"));
     }
 
     #[tokio::test]

@@ -18,6 +18,7 @@ mod download;
 mod events;
 mod expiry;
 mod fields;
+mod finding;
 mod formats;
 pub(crate) mod header_out;
 pub(crate) mod json;

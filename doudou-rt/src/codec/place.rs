@@ -5,11 +5,9 @@ use std::fmt;
 use serde::Serialize;
 
 use super::Rejection;
+use super::finding::{Finding, Location};
 use super::text::NOT_UTF8;
 use crate::Problem;
-
-/// The finding for an absent parameter.
-pub(super) const MISSING: &str = "is missing";
 
 /// Location of a parameter in a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -49,12 +47,12 @@ pub(super) fn not_utf8(place: Place, name: &str) -> Rejection {
 
 /// Returns the 400 for a required parameter that wasn't sent.
 pub(super) fn missing(place: Place, name: &str) -> Rejection {
-    refuse(400, place, name, MISSING, &format_args!("{place} `{name}` is missing"))
+    Rejection::of_finding(Finding::missing(Location::parameter(place, name)))
 }
 
 /// Returns the 400 for a parameter with a wrong value. `detail` says what is wrong.
 pub(super) fn invalid(place: Place, name: &str, detail: &str) -> Rejection {
-    refuse(400, place, name, detail, &format_args!("{place} `{name}`: {detail}"))
+    Rejection::of_finding(Finding::new(Location::parameter(place, name), detail.to_owned()))
 }
 
 /// Returns the error for a field whose value differs from that of the spelling `other`.
@@ -62,15 +60,11 @@ pub(super) fn conflict(place: Place, name: &str, other: &str) -> Rejection {
     invalid(place, name, &format!("it is also sent as `{other}`, with another value"))
 }
 
-/// Returns the rejection of a parameter. `sentence` becomes the detail of the problem, and `detail`
-/// that of its only finding in `errors`.
-pub(super) fn refuse(
-    status: u16,
-    place: Place,
-    name: &str,
-    detail: &str,
-    sentence: &dyn fmt::Display,
-) -> Rejection {
-    let error = serde_json::json!({ "parameter": name, "in": place, "detail": detail });
-    Problem::new(status).with_detail(sentence).with("errors", [error]).into()
+/// Returns the 413 for a part of a multipart form that has more than `limit` bytes.
+pub(super) fn part_too_large(name: &str, limit: u64) -> Rejection {
+    let part = Location::parameter(Place::Part, name);
+    let problem =
+        Problem::new(413).with_detail(format!("{part} is larger than its limit of {limit} bytes"));
+    let finding = Finding::new(part, format!("it is larger than its limit of {limit} bytes"));
+    problem.with("errors", [finding]).into()
 }

@@ -36,11 +36,6 @@ pub(crate) fn prefix(pointer: &str, message: &str) -> String {
     }
 }
 
-/// Removes the line and the column from a message of `serde_json`.
-pub(super) fn without_position(message: &str) -> &str {
-    message.rsplit_once(" at line ").map_or(message, |(start, _)| start)
-}
-
 /// Returns the pointer to the last value in `start`, which is the beginning of a JSON text. With
 /// `is_ahead`, returns the pointer to the value that would come next.
 pub(crate) fn at_end(start: &[u8], is_ahead: bool) -> String {

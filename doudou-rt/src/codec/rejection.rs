@@ -1,5 +1,6 @@
 //! Rejected requests and their responses.
 
+use super::finding::{Finding, InvalidRequest, More};
 use super::shorten;
 use crate::service::RouteError;
 use crate::{Problem, ProblemType, Response};
@@ -12,6 +13,8 @@ pub struct Rejection(Kind);
 
 #[derive(Debug)]
 enum Kind {
+    /// Findings that aren't rendered yet.
+    Findings(Box<InvalidRequest>),
     Problem(Box<Refusal>),
     RouteError(RouteError),
 }
@@ -25,57 +28,89 @@ struct Refusal {
     is_invalid_request: bool,
 }
 
+impl Refusal {
+    /// Shortens the problem's `detail` and `errors`, which may quote the request.
+    fn new(problem: Problem) -> Box<Self> {
+        let is_invalid_request = problem.status == 400;
+        let problem = shorten::problem(problem);
+        Box::new(Self { problem, headers: HeaderMap::new(), is_invalid_request })
+    }
+}
+
 impl Rejection {
     /// Creates a rejection with additional response headers.
     pub(crate) fn with_headers(problem: Problem, headers: HeaderMap) -> Self {
         Self(Kind::Problem(Box::new(Refusal { problem, headers, is_invalid_request: false })))
     }
 
-    #[cfg(feature = "grpc")]
-    pub(crate) fn into_problem(self) -> Problem {
-        match self.0 {
-            Kind::Problem(refusal) => refusal.problem,
-            Kind::RouteError(_) => RouteError::not_found(),
+    /// Creates the 400 for a request with one finding.
+    pub(super) fn of_finding(finding: Finding) -> Self {
+        Self::of_invalid_request(InvalidRequest { findings: vec![finding], more: More::Exactly(0) })
+    }
+
+    pub(super) fn of_invalid_request(request: InvalidRequest) -> Self {
+        Self(Kind::Findings(Box::new(request)))
+    }
+
+    /// Returns the findings of an invalid request. Other rejections have none.
+    pub(super) fn findings_mut(&mut self) -> &mut [Finding] {
+        match &mut self.0 {
+            Kind::Findings(request) => &mut request.findings,
+            Kind::Problem(_) | Kind::RouteError(_) => &mut [],
         }
     }
 
-    /// Lets `change` edit each finding of an invalid request, and the problem's `detail`. The
-    /// result of `change` is ignored; it is an `Option` only so that `change` can use `?`.
-    pub(super) fn map_findings(
-        self,
-        mut change: impl FnMut(&mut serde_json::Value, &mut String) -> Option<()>,
-    ) -> Self {
-        let mut problem = match self.0 {
-            Kind::Problem(refusal) if refusal.is_invalid_request => refusal.problem,
-            _ => return self,
-        };
-        let mut sentence = problem.detail.take().unwrap_or_default();
-        let findings = problem.extension_mut("errors").and_then(|errors| errors.as_array_mut());
-        for finding in findings.into_iter().flatten() {
-            change(finding, &mut sentence);
+    /// Renders the findings, if there are any. A routing error has no problem.
+    fn into_refusal(self) -> Result<Box<Refusal>, RouteError> {
+        match self.0 {
+            Kind::Findings(request) => Ok(Refusal::new(request.to_problem())),
+            Kind::Problem(refusal) => Ok(refusal),
+            Kind::RouteError(error) => Err(error),
         }
-        problem.with_detail(sentence).into()
+    }
+
+    #[cfg(feature = "grpc")]
+    pub(crate) fn into_problem(self) -> Problem {
+        match self.into_refusal() {
+            Ok(refusal) => refusal.problem,
+            Err(_) => RouteError::not_found(),
+        }
+    }
+
+    /// Replaces the status of an invalid request.
+    fn with_invalid_status(self, status: u16) -> Self {
+        let mut refusal = match self.into_refusal() {
+            Ok(refusal) => refusal,
+            Err(error) => return error.into(),
+        };
+        if refusal.is_invalid_request {
+            let Problem { status, title, .. } = Problem::new(status);
+            refusal.problem.status = status;
+            refusal.problem.title = title;
+        }
+        Self(Kind::Problem(refusal))
     }
 
     /// Builds the response.
     pub fn into_response(self) -> Response {
-        match self.0 {
-            Kind::Problem(refusal) => {
+        match self.into_refusal() {
+            Ok(refusal) => {
                 let Refusal { problem, headers, .. } = *refusal;
                 let mut response = problem.into_response();
                 response.headers_mut().extend(headers);
                 response
             }
-            Kind::RouteError(error) => error.into_response(),
+            Err(error) => error.into_response(),
         }
     }
 }
 
 #[cfg(test)]
 impl Rejection {
-    pub(super) fn problem(&self) -> Option<&Problem> {
+    pub(super) fn problem(&self) -> Option<Problem> {
         match &self.0 {
-            Kind::Problem(refusal) => Some(&refusal.problem),
+            Kind::Findings(request) => Some(Refusal::new(request.to_problem()).problem),
+            Kind::Problem(refusal) => Some(refusal.problem.clone()),
             Kind::RouteError(_) => None,
         }
     }
@@ -84,10 +119,7 @@ impl Rejection {
 impl From<Problem> for Rejection {
     /// Shortens `detail` and `errors`, which may quote the request.
     fn from(problem: Problem) -> Self {
-        let is_invalid_request = problem.status == 400;
-        let problem = shorten::problem(problem);
-        let refusal = Refusal { problem, headers: HeaderMap::new(), is_invalid_request };
-        Self(Kind::Problem(Box::new(refusal)))
+        Self(Kind::Problem(Refusal::new(problem)))
     }
 }
 
@@ -108,16 +140,7 @@ pub fn with_invalid_status<F: Future<Output = Result<Response, Rejection>>>(
     status: u16,
     answer: F,
 ) -> impl Future<Output = F::Output> {
-    answer.map_err(move |mut rejection| {
-        if let Kind::Problem(refusal) = &mut rejection.0
-            && refusal.is_invalid_request
-        {
-            let Problem { status, title, .. } = Problem::new(status);
-            refusal.problem.status = status;
-            refusal.problem.title = title;
-        }
-        rejection
-    })
+    answer.map_err(move |rejection| rejection.with_invalid_status(status))
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use doudou_text::serde_message;
 use http::{HeaderMap, StatusCode};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -74,11 +75,11 @@ impl Outline {
         for JsonType { name, sample, .. } in TYPES {
             let sample = Answer::whole(StatusCode::OK, HeaderMap::new(), sample.into());
             let error = decode(sample).unwrap_or_default();
-            if !error.contains("invalid type") {
+            if !serde_message::is_invalid_type(&error) {
                 outline.types.push(name.to_owned());
             }
-            if let Some((_, rest)) = error.split_once("missing field `") {
-                outline.member = rest.split_once('`').map(|(member, _)| member.to_owned());
+            if let Some(member) = serde_message::missing_field_in(&error) {
+                outline.member = Some(member.to_owned());
             }
         }
         outline

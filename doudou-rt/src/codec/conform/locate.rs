@@ -11,7 +11,7 @@ use serde::de::Error as _;
 use super::tokens::{REMOVED, Tokens};
 use super::{Failure, walk};
 use crate::body::shape::{Shape, without_bom};
-use crate::codec::pointer::without_position;
+use doudou_text::serde_message::{expectation, without_position};
 
 /// Maximum number of bytes that all probes of a search decode.
 const MAX_BYTES: usize = 2 << 20;
@@ -90,7 +90,7 @@ pub(super) fn narrowed(
     if whole.is_none()
         && formatted.contains(&found)
         && let Some((other, _)) = decode(&tokens.respell(vec![(found, "[]".to_owned())]))
-        && let Some((_, wanted)) = message(&other).split_once(", expected ")
+        && let Some(wanted) = expectation(&message(&other))
         && !reason.ends_with(wanted)
     {
         reason.extend([", expected ", wanted]);

@@ -6,15 +6,15 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use doudou_text::serde_message::{quoted_value, without_position};
+use http::HeaderMap;
 use http::request::Parts;
-use serde_json::Value;
 
 use super::names::split_item;
 use super::{Fields, MOST_FIELDS};
+use crate::codec::finding::{Finding, FormField, Location};
 use crate::codec::multipart::is_multipart;
 use crate::codec::parameter::cookies;
-use crate::codec::place::MISSING;
-use crate::codec::pointer::{InBody, without_position};
 use crate::codec::{Multipart, Place, Rejection, form_pairs, is_form, pairs};
 
 /// The name and the text of a field.
@@ -28,7 +28,7 @@ impl Fields {
     #[cold]
     pub fn as_sent(
         &self,
-        rejection: Rejection,
+        mut rejection: Rejection,
         request: &Parts,
         body: &[u8],
         parts: Option<&Multipart>,
@@ -44,6 +44,7 @@ impl Fields {
             _ => (None, Vec::new()),
         };
         let query: Vec<_> = pairs(request.uri.query()).collect();
+
         let mut by_declared = Groups::new();
         for field in form.iter().chain(&query) {
             if let Ok(Some(found)) = self.resolve(Place::Query, &field.0) {
@@ -54,44 +55,76 @@ impl Fields {
         for field in form.iter().filter(|(name, _)| !name.starts_with('_')) {
             by_letters.entry(letters(&field.0)).or_default().push(field);
         }
-        rejection.map_findings(|finding, sentence| {
-            let text = |key| finding.get(key).and_then(Value::as_str).map(str::to_owned);
-            let detail = text("detail")?;
-            if let Some(declared) = text("parameter") {
-                let name = match &*text("in")? {
-                    "path" | "header" => return None,
-                    _ if detail == MISSING => return None,
-                    "cookie" => {
-                        cookies(&request.headers, &declared)
-                            .min_by_key(|(name, _)| *name != declared)?
-                            .0
-                    }
-                    _ => culprit(by_declared.get(&declared)?, &detail),
-                };
-                *sentence = sentence.replacen(&format!("`{declared}`"), &format!("`{name}`"), 1);
-                finding["parameter"] = name.into();
-                return Some(());
-            }
-            // The JSON that a form was converted to means nothing to the client.
-            let (place, pointer) = form_place.zip(text("pointer"))?;
-            let plain = without_position(&detail);
-            *sentence = sentence.replacen(&detail, plain, 1);
-            finding["detail"] = plain.into();
-            let name = field_at(&pointer, &by_letters, &detail)?;
-            *sentence =
-                sentence.replacen(&InBody(&pointer).to_string(), &format!("{place} `{name}`"), 1);
-            finding["parameter"] = name.into();
-            finding["in"] = serde_json::json!(place);
-            Some(())
-        })
+
+        let sent = SentFields { headers: &request.headers, form_place, by_declared, by_letters };
+        for finding in rejection.findings_mut() {
+            sent.rename(finding);
+        }
+        rejection
     }
 }
 
-/// Returns the name of the field whose text an error quotes, or else of the first one.
+/// The fields that a request has.
+struct SentFields<'a> {
+    headers: &'a HeaderMap,
+    /// The place of the body's fields; `None` if the body is no form.
+    form_place: Option<Place>,
+    /// The fields of the form and the query.
+    by_declared: Groups<'a>,
+    /// The fields of the form.
+    by_letters: Groups<'a>,
+}
+
+impl SentFields<'_> {
+    fn rename(&self, finding: &mut Finding) {
+        if finding.is_missing {
+            return;
+        }
+        let (name, place) = match &mut finding.at {
+            #[cfg(feature = "garde")]
+            Location::Part { parameter, place, .. } => (parameter, *place),
+            Location::Parameter { parameter: Some(parameter), place } => (parameter, *place),
+            Location::Parameter { parameter: None, .. } => return,
+            Location::Body { pointer } => {
+                let Some(place) = self.form_place else { return };
+                // The JSON that a form was converted to means nothing to the client.
+                let field = field_at(pointer, &self.by_letters, &finding.detail);
+                finding.form_field = field.map(|parameter| FormField { parameter, place });
+                finding.detail = without_position(&finding.detail).to_owned();
+                return;
+            }
+        };
+        if let Some(spelling) = self.spelling(place, name, &finding.detail) {
+            *name = spelling;
+        }
+    }
+
+    /// Returns the name under which the parameter `declared` was sent.
+    fn spelling(&self, place: Place, declared: &str, detail: &str) -> Option<String> {
+        let name = match place {
+            Place::Path | Place::Header => return None,
+            Place::Cookie => {
+                // The decoder prefers the declared spelling too.
+                let (name, _) =
+                    cookies(self.headers, declared).min_by_key(|(name, _)| *name != declared)?;
+                name
+            }
+            Place::Query | Place::Form | Place::Part => {
+                culprit(self.by_declared.get(declared)?, detail)
+            }
+        };
+        Some(name.to_owned())
+    }
+}
+
+/// Returns the name of the field whose text a decoder's error quotes, or else of the first one.
 fn culprit<'a>(fields: &[&'a Sent<'a>], detail: &str) -> &'a str {
-    let quoted = detail.split('`').nth(1);
-    let found = quoted.and_then(|quoted| fields.iter().find(|(_, text)| text == quoted));
-    &found.unwrap_or(&fields[0]).0
+    if let Some(quoted) = quoted_value(detail)
+        && let Some((name, _)) = fields.iter().find(|(_, text)| text == quoted)
+    {
+        return name;
+    }
+    &fields[0].0
 }
 
 /// Returns the text that all spellings of a path share.

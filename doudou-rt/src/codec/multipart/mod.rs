@@ -9,7 +9,7 @@ use super::fields::names::Found;
 use super::fields::slots::{NOT_A_LIST, Spellings};
 use super::fields::values::{adapt, is_list};
 use super::fields::{Fields, Slot};
-use super::place::{invalid, not_utf8, refuse};
+use super::place::{invalid, not_utf8, part_too_large};
 use super::{BodyKind, Place, Rejection, Shape, nested, warnings};
 use crate::body::BodyError;
 use crate::body::content::Spool;
@@ -609,10 +609,7 @@ fn check_size(name: &str, size: u64, chunk: &[u8], limit: u64) -> Result<(), Rej
     if size + chunk.len() as u64 <= limit {
         return Ok(());
     }
-    let detail = format!("it is larger than its limit of {limit} bytes");
-    let sentence =
-        format_args!("{} `{name}` is larger than its limit of {limit} bytes", Place::Part);
-    Err(refuse(413, Place::Part, name, &detail, &sentence))
+    Err(part_too_large(name, limit))
 }
 
 pub(super) fn is_multipart(headers: &HeaderMap) -> bool {

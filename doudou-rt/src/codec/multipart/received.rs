@@ -9,8 +9,8 @@ use serde::de::DeserializeOwned;
 use super::Part;
 use crate::Upload;
 use crate::codec::place::{invalid, missing};
-use crate::codec::pointer::without_position;
 use crate::codec::{Place, Rejection, Shape, Slot, conform, strict};
+use doudou_text::serde_message::without_position;
 
 /// The received parts of a body. Reading a part removes it.
 pub struct Multipart {

@@ -13,6 +13,7 @@ mod visitors;
 use super::formats::WithExample;
 use super::{decimal, pointer};
 use crate::body::shape::without_bom;
+use doudou_text::serde_message;
 use serde::de::{
     DeserializeOwned, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor,
 };
@@ -83,10 +84,7 @@ fn locate(error: serde_json::Error, trail: Trail, json: &[u8]) -> (serde_json::E
     let message = error.to_string();
     let mut at = trail.pointer(json);
     // serde reports these at the object, and names the field only in the message.
-    let rest = ["missing field `", "duplicate field `"]
-        .iter()
-        .find_map(|prefix| message.strip_prefix(prefix));
-    if let Some((field, _)) = rest.and_then(|rest| rest.rsplit_once('`')) {
+    if let Some(field) = serde_message::missing_or_duplicate_field(&message) {
         pointer::push(&mut at, field);
     }
     (error, at)

@@ -12,12 +12,11 @@ pub use checkable::{Checkable, Unchecked};
 use path::components;
 use survey::Overflow;
 pub use survey::Survey;
-use violation::ViolatedLimit;
 pub use violation::Violations;
 
-use super::pointer::{self, InBody};
-use super::{Place, Rejection};
-use crate::{Problem, ProblemType};
+use super::finding::{Finding, InvalidRequest, Location, More, ViolatedLimit};
+use super::{Place, Rejection, pointer};
+use crate::ProblemType;
 use garde::{Report, Validate};
 use serde::Serialize;
 use std::fmt;
@@ -224,13 +223,16 @@ impl Findings {
     /// location, rule name (`custom` for user-defined rules) and detail, and the `min` or `max` that
     /// failed.
     pub fn finish(self) -> Result<(), Rejection> {
-        let Some(first) = self.listed.first() else { return Ok(()) };
-        let mut detail = first.to_string();
-        if self.count > 1 {
-            let bound = if self.count < survey::MAX_COUNTED { "" } else { "at least " };
-            detail.push_str(&format!(" (and {bound}{} more)", self.count - 1));
+        if self.listed.is_empty() {
+            return Ok(());
         }
-        Err(Problem::new(400).with_detail(detail).with("errors", self.listed).into())
+        let more = if self.count < survey::MAX_COUNTED {
+            More::Exactly(self.count - 1)
+        } else {
+            More::AtLeast(self.count - 1)
+        };
+        let findings = self.listed.into_iter().map(Finding::from).collect();
+        Err(Rejection::of_invalid_request(InvalidRequest { findings, more }))
     }
 
     /// Returns `Ok` if no violation was recorded.
@@ -289,51 +291,15 @@ pub struct Violation {
     bound: Option<ViolatedLimit>,
 }
 
-#[derive(Debug, Serialize)]
-#[serde(untagged)]
-enum Location {
-    Part {
-        parameter: String,
-        #[serde(rename = "in")]
-        place: Place,
-        pointer: String,
-    },
-    /// One parameter, or all parameters in the location if there is no name.
-    Parameter {
-        #[serde(skip_serializing_if = "Option::is_none")]
-        parameter: Option<String>,
-        #[serde(rename = "in")]
-        place: Place,
-    },
-    Body {
-        pointer: String,
-    },
-}
-
-impl Location {
-    fn parameter(place: Place, name: &str) -> Self {
-        Self::Parameter { parameter: Some(name.to_owned()), place }
-    }
-
-    fn part(name: &str, pointer: String) -> Self {
-        Self::Part { parameter: name.to_owned(), place: Place::Part, pointer }
+impl From<Violation> for Finding {
+    fn from(Violation { at, rule, detail, bound }: Violation) -> Self {
+        Self { rule: Some(rule), bound, ..Self::new(at, detail) }
     }
 }
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.at {
-            Location::Part { parameter: name, place, pointer } if !pointer.is_empty() => {
-                write!(f, "{place} `{name}` at `{pointer}`")?;
-            }
-            Location::Part { parameter: name, place, .. }
-            | Location::Parameter { parameter: Some(name), place } => {
-                write!(f, "{place} `{name}`")?;
-            }
-            Location::Parameter { parameter: None, place } => write!(f, "{place}s")?,
-            Location::Body { pointer } => write!(f, "{}", InBody(pointer))?,
-        }
-        write!(f, ": {}", self.detail)
+        write!(f, "{}: {}", self.at, self.detail)
     }
 }
 

@@ -1,4 +1,5 @@
 use super::*;
+use crate::Problem;
 use garde::I18n;
 use garde::i18n::{
     DefaultI18n, InvalidCreditCard, InvalidEmail, InvalidPhoneNumber, InvalidUrl, IpKind,
@@ -96,7 +97,7 @@ fn good() -> Team {
 }
 
 fn problem(findings: Findings) -> Problem {
-    findings.finish().unwrap_err().problem().unwrap().clone()
+    findings.finish().unwrap_err().problem().unwrap()
 }
 
 fn found(team: &Team) -> Vec<(String, String)> {

@@ -1,9 +1,7 @@
 //! Rule violations as a service's own error type sees them.
 
-use serde::Serialize;
-use serde_json::Number;
-
-use super::{Location, Violation};
+use super::Violation;
+use crate::codec::finding::{Location, ViolatedLimit};
 
 /// The rules that a request violates: at least one and at most 100.
 ///
@@ -34,14 +32,6 @@ impl Violations {
     pub fn all(&self) -> &[Violation] {
         &self.0
     }
-}
-
-/// The bound of `length` or `range` that a value is beyond.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub(super) enum ViolatedLimit {
-    Min(Number),
-    Max(Number),
 }
 
 impl ViolatedLimit {

@@ -278,5 +278,5 @@ fn can_be_logged(reason: &BoxError) -> bool {
         return true;
     }
     let json_error = reason.downcast_ref::<serde_json::Error>();
-    json_error.is_some_and(|error| error.to_string().starts_with("missing field"))
+    json_error.is_some_and(|error| doudou_text::serde_message::is_missing_field(&error.to_string()))
 }

@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join;
+use http::HeaderName;
 use tokio::sync::{oneshot, watch};
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::timeout;
@@ -37,6 +38,7 @@ use crate::Config;
 use crate::config::Overrides;
 use crate::config::variables::{HEALTH_ENABLE, HTTP2_STREAMS, LOAD_SHEDDING, REGISTER_AS};
 use crate::context::propagation;
+use crate::layer::Defaults;
 use crate::manage::{self, Endpoints};
 use crate::recording::Records;
 use crate::service::BoxFuture;
@@ -105,8 +107,7 @@ pub(super) struct Listening {
     layers: Layers,
     services: Services,
     shared: Arc<Shared>,
-    /// Listener and state of the separate management port, if any.
-    manage: Option<(Vec<TcpListener>, Arc<Shared>)>,
+    manage: Option<ManagePort>,
     hooks: Vec<Hook>,
     jobs: Jobs,
     discovery: Discovery,
@@ -122,6 +123,53 @@ struct Discovery {
     registrations: Registrations,
 }
 
+/// The separate port of the management.
+struct ManagePort {
+    listeners: Vec<TcpListener>,
+    shared: Arc<Shared>,
+}
+
+/// The parts from which each port of a server gets its own [`Pipeline`].
+struct PipelineParts<'a> {
+    config: &'a Config,
+    services: &'a Services,
+    observers: &'a Observers,
+    defaults: Defaults,
+    timeouts: Box<[Option<Duration>]>,
+    propagated: Box<[HeaderName]>,
+    ready_path: Option<String>,
+    sheds_load: bool,
+    /// Whether a layer, a fallback or a method may read the header with the request's id.
+    reads_ids: bool,
+}
+
+impl PipelineParts<'_> {
+    fn build(&self) -> Pipeline {
+        let mut pipeline = Pipeline::new(
+            self.config,
+            self.defaults,
+            self.observers.metrics.clone(),
+            self.services.router.clone(),
+            self.services.routes().collect(),
+            manage::routes(&self.services.descriptions),
+            self.timeouts.clone(),
+        );
+        pipeline.propagated.clone_from(&self.propagated);
+        pipeline.ready_path.clone_from(&self.ready_path);
+        pipeline.failures.clone_from(&self.observers.failures);
+        if let Some(records) = &self.observers.records {
+            pipeline.record_to(records.recorder.clone());
+        }
+        if self.sheds_load {
+            pipeline.shed_load();
+        }
+        if !self.reads_ids {
+            pipeline.omit_id_header();
+        }
+        pipeline
+    }
+}
+
 impl Listening {
     /// Binds the service and management ports, unless `sockets` provides them.
     pub(super) async fn new(
@@ -131,6 +179,7 @@ impl Listening {
         options: Options,
         sockets: Inherited,
     ) -> Result<Self, ServeError> {
+        // Check the services, and read the settings.
         config.check()?;
         services.check()?;
         let timeouts = services.timeouts()?;
@@ -144,6 +193,7 @@ impl Listening {
         let record_limit = overrides.record_limit(&config, options.owns_process)?;
         let sheds_load = overrides.read(&LOAD_SHEDDING)?;
         let http2_streams = overrides.read(&HTTP2_STREAMS)?;
+        // Only validated here, because the code that uses this setting ignores an invalid value.
         overrides.read(&REGISTER_AS)?;
         let propagated = propagation::names(&overrides, services.routes())?;
         let reads_ids = layered || fallback.is_some() || services.need_peer();
@@ -168,20 +218,26 @@ impl Listening {
         )
         .map_err(ServeError::Grpc)?;
         config.publish_output();
+
         // Report certificate errors before any port is opened.
         let tls = Tls::new(&config)?;
         let mut jobs = options.jobs;
         jobs.prepare(&config, &overrides).await?;
-        let Sockets { service: listeners, address, manage: manage_listener } =
+
+        // Open the ports.
+        let Sockets { service: listeners, address, manage: manage_listeners } =
             listen::open(&config, per_core, sockets).await?;
-        let manage_address = manage_listener.as_ref().map(|all| all[0].local_addr()).transpose();
-        let manage_address = manage_address.map_err(ServeError::Listener)?;
+        let manage_address = match &manage_listeners {
+            Some(listeners) => Some(listeners[0].local_addr().map_err(ServeError::Listener)?),
+            None => None,
+        };
         end_guard.0.set_addresses(address, manage_address);
         if let Some(tls) = &tls {
             end_guard.0.set_tls(tls.clone());
         }
 
-        let Services { descriptions, router } = &services;
+        // Prepare service discovery. Nothing is announced until the server serves.
+        let descriptions = &services.descriptions;
         let metadata = options.metadata;
         let registrations =
             Registrations::start(options.announcers, &end_guard.0, metadata.registry.as_ref());
@@ -189,6 +245,8 @@ impl Listening {
         let (cluster, callees) =
             Cluster::bind(&config, &overrides, descriptions, metadata, address, manage_address)
                 .await?;
+
+        // Start the metrics, the health checks and the recording.
         let observed = Observed {
             config: &config,
             overrides: &overrides,
@@ -198,71 +256,63 @@ impl Listening {
             owns_process: options.owns_process,
         };
         let observers = Observers::start(observed, checks, record_limit)?;
-        let Observers { metrics, health, records, .. } = &observers;
+        let Observers { health, records, .. } = &observers;
         end_guard.0.set_health(health);
         hooks.extend(records.as_ref().and_then(Records::export));
-        let manage = Some(Endpoints {
+        let endpoints = Endpoints {
             pages: observers.pages(observed, address),
-            health: usage.serves_health.then(|| health.clone()),
+            health: if usage.serves_health { Some(health.clone()) } else { None },
             ready_path: ready_path.clone(),
-        });
-        let pipeline = || {
-            let metrics = metrics.clone();
-            let routes = services.routes().collect();
-            let mut pipeline = Pipeline::new(
-                &config,
-                defaults,
-                metrics,
-                router.clone(),
-                routes,
-                manage::routes(descriptions),
-                timeouts.clone(),
-            );
-            pipeline.propagated.clone_from(&propagated);
-            pipeline.ready_path.clone_from(&ready_path);
-            pipeline.failures.clone_from(&observers.failures);
-            if let Some(records) = records {
-                pipeline.record_to(records.recorder.clone());
+        };
+
+        // Build the state of each port. The management endpoints go to exactly one of them.
+        let parts = PipelineParts {
+            config: &config,
+            services: &services,
+            observers: &observers,
+            defaults,
+            timeouts,
+            propagated,
+            ready_path,
+            sheds_load,
+            reads_ids,
+        };
+        let (manage, service_endpoints) = match manage_listeners {
+            Some(listeners) => {
+                // The management port stays reachable when the service is at its limit.
+                let config = Config { max_connections: 0, ..config.clone() };
+                let options =
+                    PortOptions { only_manage: true, http2_streams, ..PortOptions::default() };
+                let shared = Shared::new(
+                    config,
+                    parts.build(),
+                    Some(endpoints),
+                    health.clone(),
+                    options,
+                    tls.clone(),
+                );
+                (Some(ManagePort { listeners, shared: Arc::new(shared) }), None)
             }
-            if sheds_load {
-                pipeline.shed_load();
-            }
-            if !reads_ids {
-                pipeline.keep_ids_from_requests();
-            }
-            pipeline
+            None => (None, Some(endpoints)),
         };
         let options = PortOptions {
             cancel_on_disconnect,
             per_core,
+            needs_peer: services.need_peer(),
             http2_streams,
             only_manage: false,
             cors,
             fallback,
             callees,
         };
-        let (here, elsewhere) = match manage_listener {
-            Some(listener) => {
-                // The management port stays reachable when the service is at its limit.
-                let config = Config { max_connections: 0, ..config.clone() };
-                let options =
-                    PortOptions { only_manage: true, http2_streams, ..PortOptions::default() };
-                let health = health.clone();
-                let tls = tls.clone();
-                let shared = Shared::new(config, pipeline(), manage, health, false, options, tls);
-                (None, Some((listener, Arc::new(shared))))
-            }
-            None => (manage, None),
-        };
-        let pipeline = pipeline();
-        let peer = services.need_peer();
-        let shared = Shared::new(config, pipeline, here, health.clone(), peer, options, tls);
+        let pipeline = parts.build();
+        let shared = Shared::new(config, pipeline, service_endpoints, health.clone(), options, tls);
         #[cfg(feature = "mcp")]
         let shared = shared.with_tools(tools);
         #[cfg(feature = "grpc")]
         let shared = shared.with_rpcs(rpcs);
         let shared = Arc::new(shared);
-        let manage = elsewhere;
+
         Ok(Self {
             end_guard,
             listeners,
@@ -293,7 +343,7 @@ impl Listening {
         if let Listeners::PerCore(listeners) = &self.listeners {
             tracing::info!("{} runtimes, one for each core", listeners.len());
         }
-        let management = self.manage.as_ref().map_or(&self.shared, |(_, shared)| shared);
+        let management = self.manage.as_ref().map_or(&self.shared, |port| &port.shared);
         let announcement = Announcement {
             config: &self.shared.config,
             services: &self.services,
@@ -319,32 +369,40 @@ impl Listening {
         let Self { end_guard, listeners, layers, shared, manage, hooks, jobs, discovery, .. } =
             self;
         let handle = end_guard.0.clone();
-        let work = async {
-            match listeners {
-                Listeners::One(listener) => {
-                    // A spawned task accepts on a worker thread, so a new connection wakes no other
-                    // thread.
-                    let ticks = Ticks::start(&shared.config)?;
-                    let shared = shared.clone();
-                    let work = worker::serve(listener, layers, shared, ticks, handle.stage());
-                    let mut tasks = JoinSet::new();
-                    tasks.spawn(work);
-                    match tasks.join_next().await {
-                        Some(end) => end.map_err(io::Error::other)?,
-                        None => Ok(0),
-                    }
-                }
-                Listeners::PerCore(listeners) => {
-                    Workers::start(listeners, &layers, &shared, &handle)?.ended().await
-                }
-            }
-        };
+        let work = run_workers(listeners, layers, &shared, &handle);
         let stop = handle.commanded(Command::Stop);
         tokio::select! {
             biased;
             () = handle.commanded(Command::StopAtOnce) => Err(ServeError::EndedAtOnce),
             end = serve_and_stop(work, stop, &shared, &handle, discovery, jobs, hooks) => end,
             error = serve_management(manage) => Err(ServeError::Listener(error)),
+        }
+    }
+}
+
+/// Runs the accept loops of the service port until they have drained. Returns the number of
+/// connections that were aborted.
+async fn run_workers(
+    listeners: Listeners,
+    layers: Layers,
+    shared: &Arc<Shared>,
+    handle: &Handle,
+) -> io::Result<usize> {
+    match listeners {
+        Listeners::One(listeners) => {
+            // A spawned task accepts on a worker thread, so a new connection wakes no other thread.
+            let ticks = Ticks::start(&shared.config)?;
+            let work = worker::serve(listeners, layers, Arc::clone(shared), ticks, handle.stage());
+            let mut tasks = JoinSet::new();
+            tasks.spawn(work);
+            match tasks.join_next().await {
+                Some(end) => end.map_err(io::Error::other)?,
+                None => Ok(0),
+            }
+        }
+        Listeners::PerCore(listeners) => {
+            let workers = Workers::start(listeners, &layers, shared, handle)?;
+            workers.ended().await
         }
     }
 }
@@ -361,7 +419,8 @@ async fn serve_and_stop(
     hooks: Vec<Hook>,
 ) -> Result<(), ServeError> {
     let mut drain_start = None;
-    // A failed listener ends the serving without a shutdown.
+    // A failed listener ends the serving without a shutdown. The jobs learn of that when `serving`
+    // is dropped.
     let (serving, ended) = oneshot::channel::<()>();
     let serve = async {
         let _serving = serving;
@@ -374,9 +433,14 @@ async fn serve_and_stop(
         }
     };
     let (drained, ()) = tokio::join!(serve, jobs.run(stop_jobs, shared.config.grace_timeout));
-    let start = drain_start.unwrap_or_else(Instant::now);
-    let closed = run(hooks, || shared.config.grace_timeout.saturating_sub(start.elapsed())).await;
-    drained.and(closed).inspect(|()| tracing::info!("stopped"))
+
+    // The hooks run even if the draining has failed.
+    let grace_start = drain_start.unwrap_or_else(Instant::now);
+    let closed = run_hooks(hooks, grace_start, shared.config.grace_timeout).await;
+    drained?;
+    closed?;
+    tracing::info!("stopped");
+    Ok(())
 }
 
 /// Serves by polling `work` until shutdown, then finishes the open requests. Sets `drain_start`
@@ -392,8 +456,11 @@ async fn serve_and_drain(
     let Config { shutdown_delay, grace_timeout, mem_drain, .. } = shared.config;
     let Discovery { cluster, registrations } = discovery;
     let mut work = pin!(work);
+
+    // A node with readiness checks joins as unready, until their first result is announced.
+    let is_ready_at_once = !shared.health.has_announced_checks();
     let registry = cluster.as_ref().map(Cluster::registry);
-    let membership = cluster.map(|cluster| cluster.start(!shared.health.has_announced_checks()));
+    let membership = cluster.map(|cluster| cluster.start(is_ready_at_once));
     shared.health.set_ready(true);
     handle.enter(Stage::Serving);
     tokio::select! {
@@ -418,33 +485,38 @@ async fn serve_and_drain(
 
     *drain_start = Some(Instant::now());
     handle.enter(Stage::Draining);
-    let cut = match timeout(grace_timeout, &mut work).await {
-        Ok(cut) => cut.map_err(ServeError::Listener)?,
+    let aborted = match timeout(grace_timeout, &mut work).await {
+        Ok(end) => end.map_err(ServeError::Listener)?,
         Err(_) => {
             handle.enter(Stage::Aborting);
             match timeout(ABORT_TIMEOUT, work).await {
-                Ok(cut) => cut.map_err(ServeError::Listener)?,
+                Ok(end) => end.map_err(ServeError::Listener)?,
                 // A handler is blocking its thread.
                 Err(_) => 1,
             }
         }
     };
-    if cut > 0 {
+    if aborted > 0 {
         tracing::warn!(
-            connections = cut,
+            connections = aborted,
             "aborted connections after GDD_GRACE_TIMEOUT; end endless responses when \
              `Handle::stopping` returns"
         );
-        return Err(ServeError::CutOff { connections: cut });
+        return Err(ServeError::CutOff { connections: aborted });
     }
     Ok(())
 }
 
-/// Runs the hooks in order. `rest` returns the remaining grace time.
-async fn run(hooks: Vec<Hook>, rest: impl Fn() -> Duration) -> Result<(), ServeError> {
+/// Runs the hooks in order. Each gets the rest of the grace timeout that began at `grace_start`.
+async fn run_hooks(
+    hooks: Vec<Hook>,
+    grace_start: Instant,
+    grace_timeout: Duration,
+) -> Result<(), ServeError> {
     let mut end = Ok(());
     for mut hook in hooks {
-        match timeout(rest().max(MIN_HOOK_TIME), catch_panic(hook.as_mut())).await {
+        let remaining = grace_timeout.saturating_sub(grace_start.elapsed());
+        match timeout(remaining.max(MIN_HOOK_TIME), catch_panic(hook.as_mut())).await {
             Ok(Ok(())) => {}
             Ok(Err(panic)) => {
                 tracing::error!(error = panic.message(), "a shutdown hook panicked");
@@ -460,13 +532,13 @@ async fn run(hooks: Vec<Hook>, rest: impl Fn() -> Duration) -> Result<(), ServeE
 }
 
 /// Serves the management on its own port, as long as it is polled.
-async fn serve_management(manage: Option<(Vec<TcpListener>, Arc<Shared>)>) -> io::Error {
-    let Some((listener, shared)) = manage else { return pending().await };
+async fn serve_management(manage: Option<ManagePort>) -> io::Error {
+    let Some(ManagePort { listeners, shared }) = manage else { return pending().await };
     // The management port stays open until the service has stopped.
     let (_serving, stage) = watch::channel(Stage::Serving);
     let work = async {
         let ticks = Ticks::start(&shared.config)?;
-        worker::serve(listener, Layers::default(), shared, ticks, stage).await
+        worker::serve(listeners, Layers::default(), shared, ticks, stage).await
     };
     match work.await {
         Ok(_) => pending().await,

@@ -56,32 +56,37 @@ impl Cluster {
         if config.mode == Mode::Mono && registry.is_none() {
             return Ok((None, Vec::new()));
         }
-        let mut plan = node_config(config, Some(address.ip())).map_err(JoinError::from)?;
+
+        let mut settings = node_config(config, Some(address.ip())).map_err(JoinError::from)?;
+        let manage_port = manage.unwrap_or(address).port();
         let listening = Ports {
             service: Some(address.port()),
-            manage: config.manage_enable.then(|| manage.unwrap_or(address).port()),
-            gossip: Some(config.mem_port).filter(|port| *port != 0),
+            manage: if config.manage_enable { Some(manage_port) } else { None },
+            // A port that the system picks isn't known yet.
+            gossip: if config.mem_port == 0 { None } else { Some(config.mem_port) },
         };
         let ports = listening.published(overrides)?;
-        plan.published_port = ports.gossip;
+        settings.published_port = ports.gossip;
+
         let data = data.transpose().map_err(JoinError::Data)?.unwrap_or_default();
         let about = About { data, build_user, build_time };
-        let record = describe(config, overrides, &plan, services, ports, about);
-        let callees = plan.callees(&record).into_iter().map(Into::into).collect();
-        match (config.mode, registry) {
-            (Mode::Micro, registry) => {
+        let record = describe(config, overrides, &settings, services, ports, about);
+        let callees = settings.callees(&record).into_iter().map(Into::into).collect();
+
+        match config.mode {
+            Mode::Micro => {
                 let registry = registry.unwrap_or_default();
                 let needs_seeds = !config.mem_seed.is_empty() && registry.0.needs_peers(&record);
                 let default_wait = if needs_seeds { JOIN_WAIT } else { Duration::ZERO };
                 let given_wait = config.given_join_wait();
                 let join_wait = given_wait.unwrap_or(default_wait);
                 let is_default_wait = given_wait.is_none();
-                let node = Node::bind(plan, record).await.map_err(JoinError::from)?;
+                let node = Node::bind(settings, record).await.map_err(JoinError::from)?;
                 Ok((Some(Self { node, registry, join_wait, is_default_wait }), callees))
             }
-            (Mode::Mono, registry) => {
+            Mode::Mono => {
                 if let Some(registry) = registry {
-                    registry.stand_alone(&plan, record);
+                    registry.stand_alone(&settings, record);
                 }
                 Ok((None, callees))
             }
@@ -101,17 +106,20 @@ impl Cluster {
         let check = move || {
             let status = registry.join_status();
             // Stay ready after the first join, even if all other nodes are lost.
-            let result = match status.state {
-                _ if status.has_joined || start.elapsed() >= wait => Ok(()),
-                // The first node of a cluster has nobody to join.
-                _ if is_default_wait && status.is_own_only_seed => Ok(()),
-                JoinState::Failed(failure) => Err(format!("this node can't join: {failure}")),
-                _ => Err("no node has been joined yet".to_owned()),
+            let is_wait_over = status.has_joined || start.elapsed() >= wait;
+            // The first node of a cluster has no other node to join.
+            let is_first_node = is_default_wait && status.is_own_only_seed;
+            let result = if is_wait_over || is_first_node {
+                Ok(())
+            } else if let JoinState::Failed(failure) = status.state {
+                Err(format!("this node can't join: {failure}"))
+            } else {
+                Err("no node has been joined yet".to_owned())
             };
             std::future::ready(result)
         };
         let mut check = Check::new("cluster".to_owned(), check);
-        // Any node that could learn its result has been joined.
+        // The result needn't be announced: once it could reach another node, this one has joined.
         check.is_for_probes = true;
         Some(check)
     }

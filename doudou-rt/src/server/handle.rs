@@ -69,22 +69,29 @@ pub struct Handle(Arc<State>);
 struct State {
     stage: watch::Sender<Stage>,
     command: watch::Sender<Command>,
-    addresses: OnceLock<(SocketAddr, Option<SocketAddr>)>,
+    addresses: OnceLock<Addresses>,
     tls: OnceLock<Arc<Tls>>,
     /// Weak, because the checks may own resources that must end with the server.
     health: OnceLock<Weak<Health>>,
+}
+
+/// The addresses on which a server listens.
+struct Addresses {
+    service: SocketAddr,
+    /// `None` unless the management has a port of its own.
+    manage: Option<SocketAddr>,
 }
 
 impl Handle {
     /// Returns the listening address with the actual port; `None` before
     /// [`bind`](super::Server::bind).
     pub fn local_addr(&self) -> Option<SocketAddr> {
-        self.0.addresses.get().map(|(address, _)| *address)
+        Some(self.0.addresses.get()?.service)
     }
 
     /// The address of `/go-doudou/` when it has a port of its own.
     pub fn manage_addr(&self) -> Option<SocketAddr> {
-        self.0.addresses.get()?.1
+        self.0.addresses.get()?.manage
     }
 
     /// Whether the server is serving and its shutdown has not begun.
@@ -161,11 +168,14 @@ impl Handle {
         self.0.health.get()?.upgrade()
     }
 
+    /// Gives a command, unless it or a stronger one has been given.
     fn raise(&self, command: Command) {
         self.0.command.send_if_modified(|current| {
-            let raised = *current < command;
-            *current = (*current).max(command);
-            raised
+            let is_stronger = command > *current;
+            if is_stronger {
+                *current = command;
+            }
+            is_stronger
         });
     }
 
@@ -179,7 +189,7 @@ impl Handle {
 
     pub(super) fn set_addresses(&self, service: SocketAddr, manage: Option<SocketAddr>) {
         // Cannot fail: a server is bound only once.
-        let _ = self.0.addresses.set((service, manage));
+        let _ = self.0.addresses.set(Addresses { service, manage });
     }
 
     pub(super) async fn reached(&self, stage: Stage) {

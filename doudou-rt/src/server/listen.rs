@@ -39,11 +39,7 @@ async fn listen(
     let listeners = if host.is_empty() {
         bind_everywhere(port).map(|listener| vec![listener])
     } else {
-        resolve(host).await.and_then(|ips| {
-            let retries = if port == 0 { FREE_PORT_RETRIES } else { 0 };
-            (0..retries)
-                .fold(bind_all(&ips, port), |bound, _| bound.or_else(|_| bind_all(&ips, port)))
-        })
+        resolve(host).await.and_then(|addresses| bind_with_retries(&addresses, port))
     };
     listeners.map_err(|source| {
         let host = if host.is_empty() { "all interfaces" } else { unless_secret(host) };
@@ -67,6 +63,18 @@ async fn resolve(host: &str) -> io::Result<Vec<SocketAddr>> {
     Ok(addresses)
 }
 
+/// Like [`bind_all`], but tries again for port 0. The port that the system picks for the first
+/// address may be in use on another.
+fn bind_with_retries(addresses: &[SocketAddr], port: u16) -> io::Result<Vec<StdListener>> {
+    let retries = if port == 0 { FREE_PORT_RETRIES } else { 0 };
+    for _ in 0..retries {
+        if let Ok(listeners) = bind_all(addresses, port) {
+            return Ok(listeners);
+        }
+    }
+    bind_all(addresses, port)
+}
+
 /// Binds one port on each address that this machine has. Fails if any of them is in use.
 fn bind_all(addresses: &[SocketAddr], mut port: u16) -> io::Result<Vec<StdListener>> {
     let mut listeners = Vec::new();
@@ -75,6 +83,7 @@ fn bind_all(addresses: &[SocketAddr], mut port: u16) -> io::Result<Vec<StdListen
         address.set_port(port);
         match bind(address, |_| Ok(())) {
             Ok(listener) => {
+                // For port 0, the other addresses get the port that the system has picked.
                 port = listener.local_addr()?.port();
                 listeners.push(listener);
             }
@@ -143,9 +152,10 @@ fn spread(first: StdListener, count: usize) -> io::Result<Vec<StdListener>> {
         socket.set_reuse_port(true)
     };
     match (1..count).map(|_| bind(address, configure)).collect::<io::Result<Vec<_>>>() {
+        Ok(others) => Ok([first].into_iter().chain(others).collect()),
         // A sandbox may ignore the option on a socket that is already bound.
         Err(error) if error.kind() == io::ErrorKind::AddrInUse => share(first, count),
-        others => Ok([first].into_iter().chain(others?).collect()),
+        Err(error) => Err(error),
     }
 }
 
@@ -203,27 +213,42 @@ pub(super) async fn open(
     Inherited { service, manage }: Inherited,
 ) -> Result<Sockets, ServeError> {
     let Config { host, port, .. } = config;
-    // systemd keeps its socket open, so the address cannot be bound again.
-    let several = if service.is_empty() { spread } else { share };
-    let listeners =
-        if service.is_empty() { listen(host, *port, "GDD_PORT").await? } else { service };
+    let is_inherited = !service.is_empty();
+    let listeners = if is_inherited { service } else { listen(host, *port, "GDD_PORT").await? };
     let address = listeners[0].local_addr().map_err(ServeError::Listener)?;
     let service = if per_core {
-        let mut cores: Vec<_> = (0..cores::count()).map(|_| Vec::new()).collect();
-        for listener in listeners {
-            let copies = several(listener, cores.len()).map_err(ServeError::Listener)?;
-            cores.iter_mut().zip(copies).for_each(|(core, copy)| core.push(copy));
-        }
-        Listeners::PerCore(cores)
+        Listeners::PerCore(copy_per_core(listeners, is_inherited).map_err(ServeError::Listener)?)
     } else {
         Listeners::One(listeners)
     };
-    let manage = match config.manage_port.filter(|_| config.manage_enable) {
-        _ if !manage.is_empty() => Some(manage),
-        None => None,
-        Some(port) => Some(listen(host, port, "GDD_MANAGE_PORT").await?),
+
+    let manage = if !manage.is_empty() {
+        Some(manage)
+    } else if config.manage_enable
+        && let Some(port) = config.manage_port
+    {
+        Some(listen(host, port, "GDD_MANAGE_PORT").await?)
+    } else {
+        None
     };
     Ok(Sockets { service, address, manage })
+}
+
+/// Returns a list for each core, with a listener for the address of each of `listeners`.
+fn copy_per_core(
+    listeners: Vec<StdListener>,
+    is_inherited: bool,
+) -> io::Result<Vec<Vec<StdListener>>> {
+    let count = cores::count();
+    let mut per_core: Vec<Vec<StdListener>> = (0..count).map(|_| Vec::new()).collect();
+    for listener in listeners {
+        // systemd keeps its socket open, so the address cannot be bound again.
+        let copies = if is_inherited { share(listener, count)? } else { spread(listener, count)? };
+        for (core, copy) in per_core.iter_mut().zip(copies) {
+            core.push(copy);
+        }
+    }
+    Ok(per_core)
 }
 
 #[cfg(all(test, unix))]

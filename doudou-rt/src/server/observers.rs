@@ -49,6 +49,7 @@ impl Observers {
         let descriptions = &services.descriptions;
         let service = crate::registry::service_name(config, overrides, descriptions);
         checks.extend(cluster.and_then(Cluster::check));
+
         let metrics = if config.manage_enable {
             let routes = services.routes().chain(manage::routes(descriptions));
             Some(Arc::new(Metrics::new(config, descriptions, routes)?))
@@ -59,21 +60,30 @@ impl Observers {
             metrics.show(cluster.metrics()?)?;
         }
         let health = Arc::new(Health::new(checks, config.ready_timeout));
+
         let peers =
             cluster.map(|cluster| Peers::new(config, cluster.registry(), cluster.questions()));
-        let records = record_limit.or(Records::are_exported().then_some(0)).map(|limit| {
+        let keeps_records = record_limit.is_some();
+        // This call may log a warning, so it is made in any case.
+        let exports_spans = Records::are_exported();
+        let records = if keeps_records || exports_spans {
+            // A recorder that only exports keeps nothing.
+            let limit = record_limit.unwrap_or(0);
             let routes: Vec<_> = services.routes().collect();
-            Records::new(config, limit, service.clone(), &routes, peers.clone())
-        });
-        let is_watched = config.manage_enable || record_limit.is_some();
-        let failures = is_watched.then(|| Failures::new(metrics.as_deref())).transpose()?;
+            Some(Records::new(config, limit, service.clone(), &routes, peers.clone()))
+        } else {
+            None
+        };
+
+        let is_watched = config.manage_enable || keeps_records;
+        let failures = if is_watched { Some(Failures::new(metrics.as_deref())?) } else { None };
         let watch = failures.clone().map(|failures| {
             Watch::start(Sources {
                 failures,
                 owns_process: observed.owns_process,
                 service,
                 peers,
-                records: record_limit.and(records.clone()),
+                records: if keeps_records { records.clone() } else { None },
                 export_error: records.as_ref().map(|records| records.export_error.clone()),
                 metrics: metrics.clone(),
                 health: health.clone(),
@@ -86,12 +96,14 @@ impl Observers {
 
     /// Returns the management pages, if they are enabled. `address` is that of the service.
     pub(super) fn pages(&self, observed: Observed<'_>, address: SocketAddr) -> Option<Manage> {
+        // There are metrics if and only if the pages are enabled.
+        let metrics = self.metrics.clone()?;
         let pages = Manage::new(
             observed.config,
             observed.overrides,
             &observed.services.descriptions,
             address,
-            self.metrics.clone()?,
+            metrics,
             self.health.clone(),
             observed.cluster.map(Cluster::registry),
         );

@@ -40,26 +40,38 @@ pub(super) fn install_hook(names: Arc<SecretNames>, is_json: bool) {
             if !CATCHING.get() {
                 tracing::error!(location, %error, "a task or thread panicked");
             }
+
             if is_json && is_default && tracing::enabled!(tracing::Level::ERROR) {
-                let backtrace = Backtrace::capture();
-                if backtrace.status() == BacktraceStatus::Captured {
-                    tracing::error!(location, %backtrace, "source of the panic");
-                } else if CATCHING.get() {
-                    tracing::error!(location, "source of the panic");
-                }
-                return;
-            }
-            if !is_default || error == message {
-                return previous(panic);
-            }
-            // Standard error usually ends up in the same log as standard output.
-            let _ = writeln!(io::stderr(), "panicked at {location}: {error}");
-            let backtrace = Backtrace::capture();
-            if backtrace.status() == BacktraceStatus::Captured {
-                let _ = writeln!(io::stderr(), "{backtrace}");
+                log_source(&location);
+            } else if is_default && error != message {
+                // The default hook would print the message without the redaction and the escapes.
+                print_panic(&location, &error);
+            } else {
+                previous(panic);
             }
         }));
     });
+}
+
+/// Logs the backtrace of a panic, if backtraces are on. Otherwise logs only the location of a
+/// caught panic; that of any other has been logged with its message.
+fn log_source(location: &str) {
+    let backtrace = Backtrace::capture();
+    if backtrace.status() == BacktraceStatus::Captured {
+        tracing::error!(location, %backtrace, "source of the panic");
+    } else if CATCHING.get() {
+        tracing::error!(location, "source of the panic");
+    }
+}
+
+/// Prints a panic in place of the default hook. `error` must be redacted, because standard error
+/// usually ends up in the same log as standard output.
+fn print_panic(location: &str, error: &str) {
+    let _ = writeln!(io::stderr(), "panicked at {location}: {error}");
+    let backtrace = Backtrace::capture();
+    if backtrace.status() == BacktraceStatus::Captured {
+        let _ = writeln!(io::stderr(), "{backtrace}");
+    }
 }
 
 /// Runs a future and returns its panic as an error.

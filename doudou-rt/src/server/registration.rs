@@ -45,15 +45,15 @@ impl<S> Server<S> {
     #[must_use]
     #[doc(alias("Nacos", "Consul", "service registration"))]
     pub fn announce(mut self, registry: impl Announce) -> Self {
-        // The node's address and record are published there.
+        // The announcer reads the node's address and record from the server's local registry.
         self.options.metadata.registry.get_or_insert_default();
-        self.options.announcers.push(Box::new(move |server, own, has_registered| {
+        self.options.announcers.push(Box::new(move |server, local_registry, has_registered| {
             Box::pin(async move {
-                if has_started(server.clone(), own.clone()).await {
-                    let stopping = follow_checks(server, own.clone());
+                if has_started(server.clone(), local_registry.clone()).await {
+                    let stopping = follow_checks(server, local_registry.clone());
                     announce_until(
                         &registry,
-                        &own.0,
+                        &local_registry.0,
                         has_registered,
                         stopping,
                         DEREGISTRATION_DELAY,
@@ -66,26 +66,27 @@ impl<S> Server<S> {
     }
 }
 
-/// Lists a server in one registry, given the view in which its node is published.
+/// Lists a server in one external registry. It gets the server, the local registry in which its
+/// node is published, and a sender that reports the first registration.
 pub(super) type Announcer =
     Box<dyn FnOnce(Handle, Registry, watch::Sender<bool>) -> BoxFuture<()> + Send>;
 
 /// Waits until the server serves and its readiness is known. Returns `false` if it stops first.
-pub(super) async fn has_started(server: Handle, own: Registry) -> bool {
+pub(super) async fn has_started(server: Handle, local_registry: Registry) -> bool {
     if server.ready().await
         && let Some(health) = server.health()
     {
-        health.announce(&own).await;
+        health.announce(&local_registry).await;
     }
     server.is_ready()
 }
 
 /// Publishes the result of the readiness checks until the shutdown begins.
-pub(super) async fn follow_checks(server: Handle, own: Registry) {
+pub(super) async fn follow_checks(server: Handle, local_registry: Registry) {
     let Some(health) = server.health() else { return };
     tokio::select! {
         () = server.stopping() => {}
-        _ = health.keep_announcing(Some(&own)) => {}
+        _ = health.keep_announcing(Some(&local_registry)) => {}
     }
 }
 
@@ -101,15 +102,15 @@ impl Registrations {
     pub(super) fn start(
         announcers: Vec<Announcer>,
         server: &Handle,
-        own: Option<&Registry>,
+        local_registry: Option<&Registry>,
     ) -> Self {
         let mut tasks = JoinSet::new();
         let mut have_registered = Vec::new();
-        if let Some(own) = own {
+        if let Some(local_registry) = local_registry {
             for announcer in announcers {
                 let (sender, receiver) = watch::channel(false);
                 have_registered.push(receiver);
-                tasks.spawn(announcer(server.clone(), own.clone(), sender));
+                tasks.spawn(announcer(server.clone(), local_registry.clone(), sender));
             }
         }
         Self { tasks, have_registered }

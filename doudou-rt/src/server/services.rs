@@ -29,13 +29,7 @@ impl Services {
 
     /// Returns each route's `timeout` annotation; empty if no route has one.
     pub(super) fn timeouts(&self) -> Result<Box<[Option<Duration>]>, ServeError> {
-        let timeout = |route: &'static Route| {
-            let Some(value) = route.annotation("timeout") else { return Ok(None) };
-            let wrong = WrongAnnotation { route: *route, value };
-            let timeout = duration(value).filter(|timeout| !timeout.is_zero());
-            timeout.map(Some).ok_or(ServeError::Timeout(wrong))
-        };
-        let timeouts: Vec<_> = self.routes().map(timeout).collect::<Result<_, _>>()?;
+        let timeouts: Vec<_> = self.routes().map(timeout_of).collect::<Result<_, _>>()?;
         let has_any = timeouts.iter().any(Option::is_some);
         Ok(if has_any { timeouts.into() } else { Box::default() })
     }
@@ -68,24 +62,57 @@ impl Services {
         if let Some(conflict) = crate::mcp::conflict(&self.router.tools, self.routes()) {
             return Err(ServeError::Tools(conflict));
         }
-        let routes: Vec<(usize, &Description, &Route)> = (0..)
-            .zip(&self.descriptions)
-            .flat_map(|(number, description)| {
-                description.routes.iter().map(move |route| (number, description, route))
-            })
-            .collect();
-        let conflict = |&(number, description, route): &(usize, &Description, &Route)| {
-            let method = Method::from_bytes(route.method.as_bytes()).ok()?;
-            let found = self.router.index(self.router.find(&method, &probe(route.path))?);
-            let &(winner_number, winner, taken_by) = routes.get(found)?;
-            (winner_number < number).then_some(Conflict {
-                service: description.name,
-                route: *route,
-                winner: winner.name,
-                taken_by: *taken_by,
-            })
-        };
-        let conflicts: Vec<Conflict> = routes.iter().filter_map(conflict).collect();
+        let conflicts = self.conflicts();
         if conflicts.is_empty() { Ok(()) } else { Err(ServeError::Conflicts(conflicts)) }
+    }
+
+    /// Returns the routes whose requests go to an earlier service.
+    fn conflicts(&self) -> Vec<Conflict> {
+        let mut routes = Vec::new();
+        for (position, description) in self.descriptions.iter().enumerate() {
+            for route in description.routes {
+                routes.push(ServiceRoute { position, service: description.name, route });
+            }
+        }
+
+        let mut conflicts = Vec::new();
+        for declared in &routes {
+            if let Some(index) = self.index_of_receiver(declared.route)
+                && let Some(winner) = routes.get(index)
+                && winner.position < declared.position
+            {
+                conflicts.push(Conflict {
+                    service: declared.service,
+                    route: *declared.route,
+                    winner: winner.service,
+                    taken_by: *winner.route,
+                });
+            }
+        }
+        conflicts
+    }
+
+    /// Routes a sample request for `route`, and returns the index of the route that receives it.
+    fn index_of_receiver(&self, route: &Route) -> Option<usize> {
+        let method = Method::from_bytes(route.method.as_bytes()).ok()?;
+        let found = self.router.find(&method, &probe(route.path))?;
+        Some(self.router.index(found))
+    }
+}
+
+/// A route with the service that declares it.
+struct ServiceRoute {
+    /// The position of the service in the matching order.
+    position: usize,
+    service: &'static str,
+    route: &'static Route,
+}
+
+/// Parses the `timeout` annotation of a route. Fails unless it is a duration above zero.
+fn timeout_of(route: &Route) -> Result<Option<Duration>, ServeError> {
+    let Some(value) = route.annotation("timeout") else { return Ok(None) };
+    match duration(value) {
+        Some(timeout) if !timeout.is_zero() => Ok(Some(timeout)),
+        _ => Err(ServeError::Timeout(WrongAnnotation { route: *route, value })),
     }
 }

@@ -89,6 +89,7 @@ impl Server<Layers> {
         }
     }
 
+    /// Binds the ports. The address of [`Server::listen`] replaces the host and port of `config`.
     async fn bind_to(
         mut self,
         mut config: Config,
@@ -98,10 +99,11 @@ impl Server<Layers> {
         if let Some(address) = &address {
             (config.host, config.port) = listen::split_address(address)?;
         }
-        match (
-            Listening::new(self.service, self.services, config, self.options, sockets).await,
-            address,
-        ) {
+
+        let bound =
+            Listening::new(self.service, self.services, config, self.options, sockets).await;
+        match (bound, address) {
+            // The error must not advise setting `GDD_PORT`, which had no effect.
             (Err(ServeError::Bind { variable: "GDD_PORT", source, .. }), Some(address)) => {
                 Err(ServeError::Listen { address, source })
             }

@@ -96,25 +96,34 @@ pub(crate) struct Limits {
     write: Option<u32>,
     idle: Option<u32>,
     linger: Option<u32>,
+    /// The interval of HTTP/2 pings.
     ping: Option<u32>,
+    /// How long a client may send nothing after a ping.
     pong: Option<u32>,
 }
 
 impl Limits {
     pub(crate) fn new(config: &Config, clock: &Clock) -> Self {
+        let quarter_of_idle = config.idle_timeout / 4;
+        let ping_interval = if quarter_of_idle.is_zero() {
+            PING_INTERVAL
+        } else {
+            quarter_of_idle.min(PING_INTERVAL)
+        };
+        // Without an idle timeout, a client that doesn't answer a ping stays connected.
+        let pong = if config.idle_timeout.is_zero() {
+            None
+        } else {
+            clock.limit(PING_TIMEOUT.max(config.idle_timeout))
+        };
+
         Self {
             read: clock.limit(config.read_timeout),
             write: clock.limit(config.write_timeout),
             idle: clock.limit(config.idle_timeout),
             linger: clock.limit(LINGER_TIMEOUT),
-            ping: clock
-                .limit(config.idle_timeout / 4)
-                .into_iter()
-                .chain(clock.limit(PING_INTERVAL))
-                .min(),
-            pong: clock
-                .limit(config.idle_timeout)
-                .and(clock.limit(PING_TIMEOUT.max(config.idle_timeout))),
+            ping: clock.limit(ping_interval),
+            pong,
         }
     }
 
@@ -124,6 +133,11 @@ impl Limits {
         const IDLE: u32 = 2;
         Self { idle: Some(self.idle.map_or(IDLE, |idle| idle.min(IDLE))), ..self }
     }
+}
+
+/// Whether at least `limit` ticks lie between `since` and `now`. A limit of `None` never passes.
+fn has_passed(limit: Option<u32>, since: u32, now: u32) -> bool {
+    limit.is_some_and(|limit| now.wrapping_sub(since) >= limit)
 }
 
 /// The result of checking a connection's timeouts.
@@ -247,14 +261,16 @@ impl Activity {
             self.blocked.store(0, Relaxed);
         }
         let is_progress = count >= PROGRESS || !self.is_multiplexed();
-        if is_progress {
-            // Only the connection's task writes this value.
-            self.written.store(self.written.load(Relaxed) + count as u64, Relaxed);
+        if !is_progress {
+            return;
         }
-        if is_progress && self.phase() == Phase::Idle {
+
+        // Only the connection's task writes this value.
+        self.written.store(self.written.load(Relaxed) + count as u64, Relaxed);
+        if self.phase() == Phase::Idle {
             self.since.store(self.clock.now(), Relaxed);
         }
-        if is_progress && self.offered.load(Relaxed) > 0 {
+        if self.offered.load(Relaxed) > 0 {
             self.taken.store(self.clock.now(), Relaxed);
         }
     }
@@ -331,8 +347,9 @@ impl Activity {
     /// Whether an expendable connection has made no progress for the linger time. `stop` is the
     /// tick at which the server stopped listening.
     pub(crate) fn is_abandoned(&self, limits: &Limits, stop: u32, now: u32) -> bool {
-        let quiet = now.wrapping_sub(stop).min(now.wrapping_sub(self.since.load(Relaxed)));
-        limits.linger.is_some_and(|linger| quiet >= linger) && self.is_expendable()
+        has_passed(limits.linger, stop, now)
+            && has_passed(limits.linger, self.since.load(Relaxed), now)
+            && self.is_expendable()
     }
 
     pub(crate) fn copies_responses(&self) -> bool {
@@ -419,52 +436,66 @@ impl Activity {
 
     /// Checks the timeouts at tick `now`, and asks for a ping if one is due. Call it once per tick.
     pub(crate) fn verdict(&self, limits: &Limits, now: u32) -> Verdict {
-        let passed = |since: u32, limit: Option<u32>| {
-            limit.is_some_and(|limit| now.wrapping_sub(since) >= limit)
-        };
         let blocked = self.blocked.load(Relaxed);
-        let is_stuck = blocked != 0 && passed(blocked.wrapping_sub(1), limits.write);
-        let is_offered = self.offered.load(Relaxed) > 0;
-        let is_stalled = is_stuck || is_offered && passed(self.taken.load(Relaxed), limits.write);
+        let is_blocked = blocked != 0;
+        let is_socket_stalled =
+            is_blocked && has_passed(limits.write, blocked.wrapping_sub(1), now);
+        let is_window_stalled = self.offered.load(Relaxed) > 0
+            && has_passed(limits.write, self.taken.load(Relaxed), now);
         // A shutdown needs the estimate even without a write timeout.
         let ticks = limits.write.or(limits.linger);
         let may_be_reading = ticks.is_some_and(|ticks| self.drain_estimate(ticks) > 0);
-        if is_stalled && !may_be_reading {
+        if (is_socket_stalled || is_window_stalled) && !may_be_reading {
             return Verdict::Drop("write timeout");
         }
+
         if self.is_multiplexed() {
-            let Pings { since, is_requested, is_unanswered } = &self.pings;
-            let pinged = since.load(Relaxed);
-            if is_unanswered.load(Relaxed) {
+            if self.pings.is_unanswered.load(Relaxed) {
+                let is_overdue = has_passed(limits.pong, self.pings.since.load(Relaxed), now);
                 // The ping may wait behind a response, for which the write timeout applies.
-                if passed(pinged, limits.pong) && blocked == 0 && !may_be_reading {
+                if is_overdue && !is_blocked && !may_be_reading {
                     return Verdict::Drop("the client didn't answer a ping");
                 }
-            } else if self.open_requests() == 0 {
-                since.store(now, Relaxed);
-            } else if passed(pinged, limits.ping) {
-                since.store(now, Relaxed);
-                is_unanswered.store(true, Relaxed);
-                is_requested.store(true, Relaxed);
-                self.wake();
+            } else {
+                self.request_ping_if_due(limits, now);
             }
         }
+
         // The end of a response may still wait in hyper's buffer.
-        if self.in_flight.load(Acquire) > 0 || blocked != 0 {
+        if self.in_flight.load(Acquire) > 0 || is_blocked {
             return Verdict::Keep;
         }
+        self.verdict_without_requests(limits, now)
+    }
+
+    /// Asks the stream for a ping, if the connection has had open requests for a whole interval.
+    fn request_ping_if_due(&self, limits: &Limits, now: u32) {
+        let Pings { since, is_requested, is_unanswered } = &self.pings;
+        if self.open_requests() == 0 {
+            since.store(now, Relaxed);
+        } else if has_passed(limits.ping, since.load(Relaxed), now) {
+            since.store(now, Relaxed);
+            is_unanswered.store(true, Relaxed);
+            is_requested.store(true, Relaxed);
+            self.wake();
+        }
+    }
+
+    /// Checks the timeout of the current phase. An idle connection that has timed out enters
+    /// [`Phase::Closing`].
+    fn verdict_without_requests(&self, limits: &Limits, now: u32) -> Verdict {
         // In the other order, a request that arrives now could be charged with the idle time.
         let phase = self.phase();
         let since = self.since.load(Relaxed);
         match phase {
-            Phase::New | Phase::Head if passed(since, limits.read) => {
+            Phase::New | Phase::Head if has_passed(limits.read, since, now) => {
                 Verdict::Drop("timeout while reading the request head")
             }
-            Phase::Idle if passed(since, limits.idle) => {
+            Phase::Idle if has_passed(limits.idle, since, now) => {
                 self.enter(Phase::Closing);
                 Verdict::Close
             }
-            Phase::Closing if passed(since, limits.linger) => {
+            Phase::Closing if has_passed(limits.linger, since, now) => {
                 Verdict::Drop("the client didn't close")
             }
             _ => Verdict::Keep,

@@ -18,10 +18,12 @@ use tokio::time::{Sleep, sleep};
 /// The interval of checks while unread bytes keep the socket readable, so that no event wakes it.
 const DISCONNECT_CHECK_INTERVAL: Duration = Duration::from_millis(25);
 
+/// A request's question whether its client has left, and the socket's answer.
 #[derive(Debug, Default)]
 pub(super) struct Departure {
     is_asked: AtomicBool,
     has_left: AtomicBool,
+    /// The waker of the queued write. It is woken once the client has left.
     waiter: Mutex<Option<Waker>>,
 }
 
@@ -30,9 +32,14 @@ impl Departure {
     pub(super) fn ask(&self, waiter: Option<Waker>) -> bool {
         let has_left = self.has_left.load(Relaxed);
         self.is_asked.store(!has_left, Relaxed);
-        let mut kept = self.waiter.lock().unwrap_or_else(PoisonError::into_inner);
-        *kept = waiter.or(kept.take());
-        kept.take_if(|_| has_left).into_iter().for_each(Waker::wake);
+
+        let mut stored = self.waiter.lock().unwrap_or_else(PoisonError::into_inner);
+        if waiter.is_some() {
+            *stored = waiter;
+        }
+        if has_left && let Some(waiter) = stored.take() {
+            waiter.wake();
+        }
         has_left
     }
 

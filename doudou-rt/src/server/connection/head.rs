@@ -30,7 +30,13 @@ impl HeadLimit {
     /// Returns the maximum number of HTTP/1 headers, if it exceeds hyper's default. A higher number
     /// costs two allocations per request, so it needs a limit above the default.
     pub(crate) fn max_headers(self) -> Option<usize> {
-        (self.0 > 64 * 1024).then(|| (self.0 / 64).min(10_000))
+        const DEFAULT_LIMIT: usize = 64 * 1024;
+        const BYTES_PER_HEADER: usize = 64;
+        const MAX_HEADERS: usize = 10_000;
+        if self.0 <= DEFAULT_LIMIT {
+            return None;
+        }
+        Some((self.0 / BYTES_PER_HEADER).min(MAX_HEADERS))
     }
 
     /// Returns the limit for h2, which refuses a head without telling the server. It is higher than
@@ -48,7 +54,7 @@ impl HeadLimit {
         let lines = request.headers().iter();
         let headers: usize =
             lines.map(|(name, value)| name.as_str().len() + value.len() + ": \r\n".len()).sum();
-        (target + headers > self.0).then(|| self.too_large(target))
+        if target + headers > self.0 { Some(self.too_large(target)) } else { None }
     }
 
     /// Returns the problem for an HTTP/1 head that hyper refused, and a valid head that stands for
@@ -59,33 +65,33 @@ impl HeadLimit {
             // hyper may have consumed the head, so the buffer says nothing about it.
             return (Problem::new(400).with_detail(detail), substitute(b""));
         }
+
+        // hyper's error doesn't say which limit was exceeded.
         let max_headers = self.max_headers().unwrap_or(INLINE_HEADERS);
-        let first_line = memchr::memchr(b'\n', unparsed).unwrap_or(unparsed.len());
-        let problem = if header_lines(unparsed).count() > max_headers {
-            Problem::new(431).with_detail(format_args!(
+        if header_lines(unparsed).count() > max_headers {
+            let problem = Problem::new(431).with_detail(format_args!(
                 "the request has more than {max_headers} headers; a GDD_HEADER_LIMIT above 64KiB \
                  allows one per 64 bytes, up to 10000"
-            ))
-        } else if unparsed.len() >= self.0.min(MAX_TARGET) {
-            self.too_large(first_line)
-        } else {
-            return (
-                Problem::new(431).with_detail("the content length is too large"),
-                substitute(b""),
-            );
-        };
-        (problem, substitute(unparsed))
+            ));
+            return (problem, substitute(unparsed));
+        }
+        if unparsed.len() >= self.0.min(MAX_TARGET) {
+            let first_line_length = memchr::memchr(b'\n', unparsed).unwrap_or(unparsed.len());
+            return (self.too_large(first_line_length), substitute(unparsed));
+        }
+        (Problem::new(431).with_detail("the content length is too large"), substitute(b""))
     }
 
     /// Returns a 414 if the length of the `target` alone is too large, otherwise a 431.
     pub(crate) fn too_large(self, target: usize) -> Problem {
         let limit = format!("the limit of {} bytes (GDD_HEADER_LIMIT)", self.0);
-        let (status, detail) = match target {
-            _ if target >= self.0 => (414, format!("the URL is longer than {limit}")),
-            MAX_TARGET.. => (414, format!("the URL is longer than {MAX_TARGET} bytes")),
-            _ => (431, format!("the request head is larger than {limit}")),
-        };
-        Problem::new(status).with_detail(detail)
+        if target >= self.0 {
+            Problem::new(414).with_detail(format!("the URL is longer than {limit}"))
+        } else if target >= MAX_TARGET {
+            Problem::new(414).with_detail(format!("the URL is longer than {MAX_TARGET} bytes"))
+        } else {
+            Problem::new(431).with_detail(format!("the request head is larger than {limit}"))
+        }
     }
 }
 
@@ -98,24 +104,12 @@ fn header_lines(head: &[u8]) -> impl Iterator<Item = &[u8]> {
         .take_while(|line| !line.is_empty())
 }
 
-/// Builds a small, valid head from a refused one. An unknown method is `-`, and an unknown path
-/// `*`.
+/// Builds a small, valid head from a refused one.
 fn substitute(head: &[u8]) -> Vec<u8> {
-    let mut words =
-        head.split(|byte| b" ?".contains(byte)).take_while(|word| word.len() <= MAX_COPIED);
-    let method = words.next().and_then(|word| Method::from_bytes(word).ok());
-    let path = words.next().filter(|word| word.starts_with(b"/"));
-    let path = path.and_then(|word| PathAndQuery::try_from(word).ok());
-    let method = method.as_ref().map_or("-", Method::as_str);
-    let path = path.as_ref().map_or("*", PathAndQuery::path);
-    let mut substitute = format!("{method} {path} HTTP/1.1\r\n").into_bytes();
+    let mut substitute = substitute_request_line(head).into_bytes();
     for name in COPIED {
-        let has_name = |line: &&[u8]| {
-            line.get(name.len()) == Some(&b':')
-                && line[..name.len()].eq_ignore_ascii_case(name.as_bytes())
-        };
         // The nearest proxy writes the last line.
-        if let Some(line) = header_lines(head).filter(has_name).last()
+        if let Some(line) = header_lines(head).filter(|line| has_name(line, name)).last()
             && line.len() <= MAX_COPIED
             && HeaderValue::from_bytes(line).is_ok()
         {
@@ -124,4 +118,25 @@ fn substitute(head: &[u8]) -> Vec<u8> {
     }
     substitute.extend(b"\r\n");
     substitute
+}
+
+/// Builds a request line with the method and the path of a refused head, without its query. An
+/// unknown method is `-`, and an unknown path `*`.
+fn substitute_request_line(head: &[u8]) -> String {
+    let mut words =
+        head.split(|byte| b" ?".contains(byte)).take_while(|word| word.len() <= MAX_COPIED);
+    let method = words.next().and_then(|word| Method::from_bytes(word).ok());
+    let path = match words.next() {
+        Some(word) if word.starts_with(b"/") => PathAndQuery::try_from(word).ok(),
+        _ => None,
+    };
+
+    let method = method.as_ref().map_or("-", Method::as_str);
+    let path = path.as_ref().map_or("*", PathAndQuery::path);
+    format!("{method} {path} HTTP/1.1\r\n")
+}
+
+/// Whether a header line has this name, in any case.
+fn has_name(line: &[u8], name: &str) -> bool {
+    line.get(name.len()) == Some(&b':') && line[..name.len()].eq_ignore_ascii_case(name.as_bytes())
 }

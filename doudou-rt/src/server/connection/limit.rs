@@ -8,9 +8,13 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub(crate) struct ConnectionLimit(Option<Arc<Semaphore>>);
 
 impl ConnectionLimit {
+    /// Creates the limit. 0 means no limit.
     pub(crate) fn new(max_connections: u32) -> Self {
+        if max_connections == 0 {
+            return Self(None);
+        }
         let limit = usize::try_from(max_connections).unwrap_or(usize::MAX);
-        Self((limit > 0).then(|| Arc::new(Semaphore::new(limit.min(Semaphore::MAX_PERMITS)))))
+        Self(Some(Arc::new(Semaphore::new(limit.min(Semaphore::MAX_PERMITS)))))
     }
 
     /// Waits until a permit is available, without keeping it. An idle runtime must not hold

@@ -33,7 +33,7 @@ impl Pieces {
             activity.note_large_body();
         }
         if self.filled == PIECE && activity.copies_responses() {
-            self.rest = (data.len() > room).then(|| data.split_off(room));
+            self.rest = if data.len() > room { Some(data.split_off(room)) } else { None };
             self.filled = 0;
             activity.await_flush();
         }

@@ -24,16 +24,31 @@ const TYPE: usize = 3;
 /// A frame type for experiments, which h2 ignores.
 const IGNORED: u8 = 0xff;
 
-/// A PING and its acknowledgement. Their payload is random, so that no other data equals them.
-static FRAMES: LazyLock<[Vec<u8>; 2]> = LazyLock::new(|| {
+/// The frame type of a PING, and the flag of its acknowledgement (RFC 9113 §6.7).
+const PING: u8 = 6;
+const ACK: u8 = 1;
+
+/// The frames of all pings. Their payload is random, so that no other data equals them.
+static FRAMES: LazyLock<Frames> = LazyLock::new(|| {
     let payload = doudou_context::random().to_be_bytes();
-    [0, 1].map(|flags| [&[0, 0, 8, 6, flags, 0, 0, 0, 0][..], &payload].concat())
+    Frames { ping: ping_frame(0, payload), acknowledgement: ping_frame(ACK, payload) }
 });
+
+struct Frames {
+    ping: Vec<u8>,
+    acknowledgement: Vec<u8>,
+}
+
+fn ping_frame(flags: u8, payload: [u8; 8]) -> Vec<u8> {
+    // The payload's length in three bytes, the type, the flags, and stream 0 in four bytes.
+    let header = [0, 0, 8, PING, flags, 0, 0, 0, 0];
+    [header.as_slice(), payload.as_slice()].concat()
+}
 
 /// The state of a connection's pings.
 #[derive(Debug, Default)]
 pub(super) struct Pings {
-    /// The tick of the last ping, or the last one that needed none.
+    /// The tick of the last ping, or the last tick at which no request was open.
     pub(super) since: AtomicU32,
     /// Set from the request for a ping until the stream begins to write it.
     pub(super) is_requested: AtomicBool,
@@ -62,7 +77,7 @@ impl<T> Pinging<T> {
     #[cold]
     fn note_answer(&mut self, input: &mut [u8]) {
         self.connection.activity.pings.is_unanswered.store(false, Relaxed);
-        while let Some(start) = memchr::memmem::find(input, &FRAMES[1]) {
+        while let Some(start) = memchr::memmem::find(input, &FRAMES.acknowledgement) {
             input[start + TYPE] = IGNORED;
             self.outstanding = self.outstanding.saturating_sub(1);
         }
@@ -70,6 +85,7 @@ impl<T> Pinging<T> {
 }
 
 impl<T: AsyncWrite + Unpin> Pinging<T> {
+    /// Writes the rest of the current ping, if there is one.
     #[inline]
     fn poll_ping(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         while !self.unsent.is_empty() {
@@ -131,7 +147,7 @@ impl<T: AsyncWrite + Unpin> AsyncWrite for Pinging<T> {
         let is_requested = &self.connection.activity.pings.is_requested;
         if is_requested.load(Relaxed) && self.unsent.is_empty() {
             is_requested.store(false, Relaxed);
-            self.unsent = &FRAMES[0];
+            self.unsent = &FRAMES.ping;
             self.outstanding = self.outstanding.saturating_add(1);
         }
         ready!(self.poll_ping(context))?;

@@ -27,7 +27,7 @@ pub(crate) struct Shared {
     pub(crate) manage: Option<Arc<Endpoints>>,
     pub(crate) health: Arc<Health>,
     /// Whether requests get the [`Peer`](crate::Peer) extension.
-    pub(crate) peer: bool,
+    pub(crate) needs_peer: bool,
     /// Whether this port serves only the management pages.
     pub(crate) only_manage: bool,
     /// Whether a request ends when its client closes its side.
@@ -56,6 +56,8 @@ pub(crate) struct Shared {
 pub(crate) struct PortOptions {
     pub(crate) cancel_on_disconnect: bool,
     pub(crate) per_core: bool,
+    /// Whether requests get the [`Peer`](crate::Peer) extension.
+    pub(crate) needs_peer: bool,
     /// The most open requests of an HTTP/2 connection.
     pub(crate) http2_streams: u32,
     /// Whether this port serves only the management pages.
@@ -72,7 +74,6 @@ impl Shared {
         pipeline: Pipeline,
         manage: Option<Endpoints>,
         health: Arc<Health>,
-        peer: bool,
         options: PortOptions,
         tls: Option<Arc<Tls>>,
     ) -> Self {
@@ -81,6 +82,7 @@ impl Shared {
         let draining = AtomicBool::new(false);
         let connection_limit = ConnectionLimit::new(config.max_connections);
         let PortOptions {
+            needs_peer,
             only_manage,
             cors,
             fallback,
@@ -89,9 +91,11 @@ impl Shared {
             callees,
             ..
         } = options;
+
         // A copy slows down files, and the access log would count copied bytes as sent.
         let has_files = !pipeline.router.sends_only_json || fallback.is_some();
         let may_copy = (per_core || !has_files) && !config.access_log;
+
         // The second path of the readiness check precedes routes with parameters.
         let is_route = |path: &str| pipeline.router.has_path(&http::Method::GET, path);
         let is_direct = pipeline.router.is_generated()
@@ -100,6 +104,7 @@ impl Shared {
             && config.route_root_path.is_empty()
             && cors.is_none()
             && !only_manage;
+
         Self {
             config,
             http1,
@@ -107,7 +112,7 @@ impl Shared {
             pipeline,
             manage: manage.map(Arc::new),
             health,
-            peer,
+            needs_peer,
             only_manage,
             cancel_on_disconnect,
             may_copy,
@@ -129,8 +134,9 @@ impl Shared {
     /// Adds the endpoint of the tools. Its paths precede routes with parameters.
     #[cfg(feature = "mcp")]
     pub(crate) fn with_tools(mut self, tools: Option<crate::mcp::Endpoint>) -> Self {
-        self.is_direct &=
-            !tools.as_ref().is_some_and(|tools| tools.overlaps(&self.pipeline.router));
+        if tools.as_ref().is_some_and(|tools| tools.overlaps(&self.pipeline.router)) {
+            self.is_direct = false;
+        }
         Self { tools: tools.map(Arc::new), ..self }
     }
 
@@ -138,7 +144,9 @@ impl Shared {
     #[cfg(feature = "grpc")]
     pub(crate) fn with_rpcs(mut self, rpcs: Option<crate::grpc::endpoint::Endpoint>) -> Self {
         let is_route = |path: &String| self.pipeline.router.has_path(&http::Method::POST, path);
-        self.is_direct &= !rpcs.as_ref().is_some_and(|rpcs| rpcs.paths().any(is_route));
+        if rpcs.as_ref().is_some_and(|rpcs| rpcs.paths().any(is_route)) {
+            self.is_direct = false;
+        }
         Self { rpcs: rpcs.map(Arc::new), ..self }
     }
 
@@ -159,17 +167,18 @@ impl Shared {
 fn http1(config: &Config, options: &PortOptions) -> http1::Builder {
     /// hyper's default maximum buffer size for HTTP/1, in bytes.
     const BUFFER: usize = 8192 + 4096 * 100;
-    let head @ HeadLimit(header_limit) = HeadLimit::of(config);
     let mut http1 = http1::Builder::new();
     // With `half_close` hyper doesn't read ahead to notice a client that leaves, which would
     // take an 8 KiB buffer and a system call for every request. The timeout for the head is
     // kept by `Activity`; hyper's allocates a timer for every request.
     http1.half_close(!options.cancel_on_disconnect).header_read_timeout(None);
-    http1.max_header_size(header_limit);
-    if header_limit > BUFFER {
-        http1.max_buf_size(header_limit);
+
+    let limit = HeadLimit::of(config);
+    http1.max_header_size(limit.0);
+    if limit.0 > BUFFER {
+        http1.max_buf_size(limit.0);
     }
-    if let Some(count) = head.max_headers() {
+    if let Some(count) = limit.max_headers() {
         http1.max_headers(count);
     }
     http1

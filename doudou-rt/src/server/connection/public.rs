@@ -21,14 +21,13 @@ impl Shared {
         }
         #[cfg(feature = "grpc")]
         if let Some(target) = self.rpcs.as_ref().and_then(|rpcs| rpcs.target(root, path)) {
-            return matches!(target, crate::grpc::protocols::Target::Method(rpc) if rpc.route.is_exposed);
+            use crate::grpc::protocols::Target;
+            return matches!(target, Target::Method(rpc) if rpc.route.is_exposed);
         }
-        match self.pipeline.route(self.pipeline.index(method, path)) {
-            Some(route) => route.is_exposed,
-            None => {
-                method == Method::OPTIONS
-                    && root.strip(path).is_some_and(|inner| !Manage::owns(&inner))
-            }
+        if let Some(route) = self.pipeline.route(self.pipeline.index(method, path)) {
+            return route.is_exposed;
         }
+        // A CORS preflight matches no route.
+        method == Method::OPTIONS && root.strip(path).is_some_and(|inner| !Manage::owns(&inner))
     }
 }

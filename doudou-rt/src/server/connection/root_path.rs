@@ -35,7 +35,9 @@ impl RootStripper {
         let Ok(path) = PathAndQuery::from_maybe_shared(path) else { return false };
         let mut parts = std::mem::take(uri).into_parts();
         parts.path_and_query = Some(path);
-        Uri::from_parts(parts).map(|entered| *uri = entered).is_ok()
+        let Ok(stripped) = Uri::from_parts(parts) else { return false };
+        *uri = stripped;
+        true
     }
 }
 

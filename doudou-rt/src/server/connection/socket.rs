@@ -27,7 +27,8 @@ const MSG_NOSIGNAL: i32 = 0x4000;
 pub(crate) struct Socket {
     stream: TcpStream,
     connection: Arc<Connection>,
-    shut: bool,
+    /// Whether the server has closed its side.
+    is_shut_down: bool,
     /// Whether the client has closed its side.
     is_at_end: bool,
     /// Whether bytes have been read since the last write.
@@ -38,9 +39,17 @@ pub(crate) struct Socket {
 
 impl Socket {
     pub(crate) fn new(stream: TcpStream, connection: Arc<Connection>) -> Self {
-        Self { stream, connection, shut: false, is_at_end: false, has_read: false, _recheck: None }
+        Self {
+            stream,
+            connection,
+            is_shut_down: false,
+            is_at_end: false,
+            has_read: false,
+            _recheck: None,
+        }
     }
 
+    /// Reports the result of a write to the connection's activity, and returns it.
     fn note(&self, written: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
         match &written {
             Poll::Ready(Ok(count)) => self.connection.activity.sent(*count),
@@ -154,9 +163,9 @@ impl AsyncWrite for Socket {
         if self.is_at_end && !self.connection.activity.is_responding() {
             return Poll::Ready(Ok(()));
         }
-        if !self.shut {
+        if !self.is_shut_down {
             ready!(Pin::new(&mut self.stream).poll_shutdown(context))?;
-            self.shut = true;
+            self.is_shut_down = true;
             // The rest of a rejected head must be drained too.
             if self.connection.activity.is_within_head() {
                 self.connection.activity.leave_unread();

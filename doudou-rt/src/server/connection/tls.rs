@@ -3,7 +3,7 @@
 use std::fs;
 use std::future::poll_fn;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::task::Poll;
@@ -75,34 +75,10 @@ impl Tls {
 }
 
 /// Loads a certificate chain and its private key.
-fn load(cert: &PathBuf, key: &PathBuf) -> Result<ServerConfig, TlsError> {
-    let chain = read(CERT, cert, |pem| CertificateDer::pem_slice_iter(pem).collect())?;
-    let malformed = |variable, file: &PathBuf, problem: String| TlsError::Malformed {
-        variable,
-        file: file.clone(),
-        problem,
-    };
-    let chain: Vec<CertificateDer<'static>> = chain;
-    if chain.is_empty() {
-        let problem = "holds no certificate in PEM form (`-----BEGIN CERTIFICATE-----`)";
-        return Err(malformed(CERT, cert, problem.to_owned()));
-    }
-    let private: Vec<PrivateKeyDer<'static>> =
-        read(KEY, key, |pem| PrivateKeyDer::pem_slice_iter(pem).collect())?;
-    let Some(private) = private.into_iter().next() else {
-        let problem = "holds no private key in PEM form (`-----BEGIN PRIVATE KEY-----`) that isn't \
-                       encrypted";
-        return Err(malformed(KEY, key, problem.to_owned()));
-    };
-    let fit = |error| match error {
-        Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
-            TlsError::Mismatch { cert: cert.clone(), key: key.clone() }
-        }
-        Error::InvalidCertificate(error) => {
-            malformed(CERT, cert, format!("holds a certificate that can't be read ({error:?})"))
-        }
-        error => malformed(KEY, key, format!("holds a key that can't be used ({error})")),
-    };
+fn load(cert: &Path, key: &Path) -> Result<ServerConfig, TlsError> {
+    let chain = read_chain(cert)?;
+    let private_key = read_private_key(key)?;
+
     // rustls 0.23.48 deprecates ring for its lack of post-quantum algorithms. The database and etcd
     // clients use ring too, and aws-lc would add a large C library to the build.
     #[allow(deprecated)]
@@ -110,32 +86,70 @@ fn load(cert: &PathBuf, key: &PathBuf) -> Result<ServerConfig, TlsError> {
     let provider = Arc::new(ring::default_provider());
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
-        .map_err(fit)?
+        .map_err(|error| explain(&error, cert, key))?
         .with_no_client_auth()
-        .with_single_cert(chain, private)
-        .map_err(fit)?;
+        .with_single_cert(chain, private_key)
+        .map_err(|error| explain(&error, cert, key))?;
     config.alpn_protocols =
         ["h2", "http/1.1", "http/1.0"].map(|protocol| protocol.as_bytes().to_vec()).to_vec();
     Ok(config)
 }
 
+/// Reads the certificates of a file. Fails if it has none.
+fn read_chain(file: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+    let chain: Vec<CertificateDer<'static>> =
+        read(CERT, file, |pem| CertificateDer::pem_slice_iter(pem).collect())?;
+    if chain.is_empty() {
+        let problem = "holds no certificate in PEM form (`-----BEGIN CERTIFICATE-----`)";
+        return Err(malformed(CERT, file, problem.to_owned()));
+    }
+    Ok(chain)
+}
+
+/// Reads the first private key of a file.
+fn read_private_key(file: &Path) -> Result<PrivateKeyDer<'static>, TlsError> {
+    let keys: Vec<PrivateKeyDer<'static>> =
+        read(KEY, file, |pem| PrivateKeyDer::pem_slice_iter(pem).collect())?;
+    let Some(key) = keys.into_iter().next() else {
+        let problem = "holds no private key in PEM form (`-----BEGIN PRIVATE KEY-----`) that isn't \
+                       encrypted";
+        return Err(malformed(KEY, file, problem.to_owned()));
+    };
+    Ok(key)
+}
+
 /// Reads the PEM sections of a file.
 fn read<T>(
     variable: &'static str,
-    file: &PathBuf,
-    items: impl Fn(&[u8]) -> Result<Vec<T>, PemError>,
+    file: &Path,
+    parse: impl Fn(&[u8]) -> Result<Vec<T>, PemError>,
 ) -> Result<Vec<T>, TlsError> {
-    let unreadable = |source| TlsError::Unreadable { variable, file: file.clone(), source };
+    let unreadable = |source| TlsError::Unreadable { variable, file: file.to_owned(), source };
     let pem = fs::read(file).map_err(unreadable)?;
-    // The parser's own messages quote lines of the file, which may hold the key.
-    let reason = |error| match error {
-        PemError::MissingSectionEnd { .. } => "a section has no `-----END` line",
-        PemError::IllegalSectionStart { .. } => "a `-----BEGIN` line is malformed",
-        _ => "a section cannot be decoded",
-    };
-    items(&pem).map_err(|error| TlsError::Malformed {
-        variable,
-        file: file.clone(),
-        problem: format!("isn't well-formed PEM ({})", reason(error)),
+    parse(&pem).map_err(|error| {
+        // The parser's own messages quote lines of the file, which may hold the key.
+        let reason = match error {
+            PemError::MissingSectionEnd { .. } => "a section has no `-----END` line",
+            PemError::IllegalSectionStart { .. } => "a `-----BEGIN` line is malformed",
+            _ => "a section cannot be decoded",
+        };
+        malformed(variable, file, format!("isn't well-formed PEM ({reason})"))
     })
+}
+
+/// Converts an error of rustls to one that names the file at fault.
+fn explain(error: &Error, cert: &Path, key: &Path) -> TlsError {
+    match error {
+        Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
+            TlsError::Mismatch { cert: cert.to_owned(), key: key.to_owned() }
+        }
+        Error::InvalidCertificate(error) => {
+            malformed(CERT, cert, format!("holds a certificate that can't be read ({error:?})"))
+        }
+        _ => malformed(KEY, key, format!("holds a key that can't be used ({error})")),
+    }
+}
+
+fn malformed(variable: &'static str, file: &Path, problem: String) -> TlsError {
+    TlsError::Malformed { variable, file: file.to_owned(), problem }
 }

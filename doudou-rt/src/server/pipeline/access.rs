@@ -45,6 +45,9 @@ impl Record {
 impl Drop for Record {
     fn drop(&mut self) {
         let bytes = *self.sent.get_mut();
+        let is_complete = self.length.get().is_some_and(|&length| bytes >= length);
+        // The entry of a complete response doesn't have this field.
+        let aborted = if is_complete { None } else { Some(true) };
         tracing::info!(
             target: ACCESS,
             request_id = self.request_id.as_ref().and_then(text),
@@ -59,7 +62,7 @@ impl Drop for Record {
             ms = self.start.elapsed().as_secs_f64() * 1_000.0,
             bytes,
             user_agent = self.user_agent.as_ref().and_then(text),
-            aborted = self.length.get().is_none_or(|&length| bytes < length).then_some(true),
+            aborted,
         );
     }
 }

@@ -9,6 +9,7 @@ use crate::context::blame::Dependency;
 use crate::context::input::Input;
 
 impl Pipeline {
+    /// Reports a response with status 429 or 5xx, and the reason for it.
     #[cold]
     pub(in crate::server) fn observe_failure(
         &self,
@@ -19,21 +20,27 @@ impl Pipeline {
         recording: Option<&mut Root>,
     ) {
         let Some(failures) = &self.failures else { return };
+
         let mut blame = input.blame().map(std::mem::take).unwrap_or_default();
         if let Some((resource, Verdict::Shed)) = ticket.overload {
-            blame.error = Some(format!("the request was shed: its method {}", resource.texts()[1]));
+            let [_, trouble, _] = resource.texts();
+            blame.error = Some(format!("the request was shed: its method {trouble}"));
             blame.dependencies.extend(Dependency::of(resource));
         } else {
             blame.error = blame.error.map(|error| input.loggable(&error));
         }
-        match (recording, &blame.error) {
-            (Some(recording), Some(error)) if !recording.has_error() => recording.add_error(error),
-            // A cancelled call names its service, but a cancelled statement leaves no error.
-            (None, _) if status == StatusCode::GATEWAY_TIMEOUT && blame.dependencies.is_empty() => {
-                blame.dependencies.insert(Dependency::Database);
+
+        if let Some(recording) = recording {
+            if let Some(error) = &blame.error
+                && !recording.has_error()
+            {
+                recording.add_error(error);
             }
-            _ => {}
+        } else if status == StatusCode::GATEWAY_TIMEOUT && blame.dependencies.is_empty() {
+            // A cancelled call names its service, but a cancelled statement leaves no error.
+            blame.dependencies.insert(Dependency::Database);
         }
+
         match self.route(route) {
             Some(route) => failures.add(route.method, &self.root.join(route.path), status, blame),
             None => failures.add("any", "unmatched", status, blame),

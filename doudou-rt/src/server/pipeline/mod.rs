@@ -153,8 +153,8 @@ impl Pipeline {
             if defaults.forwarded { config.trusted_proxies.clone() } else { Vec::new() };
         let secret_names = Arc::new(SecretNames::new(&config.log_redact, &services));
         let has_secret_paths = services.iter().any(|route| secret_names.in_template(route.path));
-        let metrics = metrics.filter(|_| defaults.metrics);
-        let logs = Logs::new(config).filter(|_| defaults.access_log);
+        let metrics = if defaults.metrics { metrics } else { None };
+        let logs = if defaults.access_log { Logs::new(config) } else { None };
         let needs_route =
             router.uses_matches() || metrics.is_some() || logs.is_some() || has_secret_paths;
 
@@ -162,7 +162,7 @@ impl Pipeline {
             needs_route,
             copies_all_headers: PUBLIC.iter().any(|name| secret_names.contains(name)),
             metrics,
-            ids: defaults.request_id.then(RequestIds::new),
+            ids: if defaults.request_id { Some(RequestIds::new()) } else { None },
             adds_id_header: true,
             trusted_proxies,
             propagated: Box::default(),
@@ -183,7 +183,7 @@ impl Pipeline {
     }
 
     /// Stops adding ids to request headers, for servers in which no code reads them.
-    pub(super) fn keep_ids_from_requests(&mut self) {
+    pub(super) fn omit_id_header(&mut self) {
         self.adds_id_header = false;
     }
 

@@ -19,7 +19,8 @@ impl Pipeline {
         arrival: &mut Arrival,
         peer: &SocketAddr,
     ) -> Option<Root> {
-        Some(self.begin(self.recorder.as_ref()?, request, input, arrival, peer))
+        let recorder = self.recorder.as_ref()?;
+        Some(self.begin(recorder, request, input, arrival, peer))
     }
 
     #[inline(never)]
@@ -31,19 +32,25 @@ impl Pipeline {
         arrival: &mut Arrival,
         peer: &SocketAddr,
     ) -> Root {
-        let route = arrival
-            .route
-            .map_or(self.service_route_count, |route| route.min(self.service_route_count));
+        // The recorder knows only the routes of the services. Any other request gets the index
+        // after the last one.
+        let unmatched = self.service_route_count;
         let origin = Origin::Request {
-            route,
+            route: arrival.route.map_or(unmatched, |route| route.min(unmatched)),
             peer: arrival.peer().map_or(peer.ip(), |address| address.ip()),
         };
-        // Readers redact the query and the headers. Only the route tells the secrets of a path.
-        let hidden = self.has_secret_paths.then(|| {
+
+        // The query and the headers are redacted when the recording is read. The path is redacted
+        // now, because only the route shows which of its parts are secret.
+        let redacted_target = if self.has_secret_paths {
             let (path, query) = input.target().split_at(input.path().len());
-            self.loggable_path(request.method(), path.to_owned()) + query
-        });
-        let target = hidden.as_deref().unwrap_or(input.target());
+            Some(self.loggable_path(request.method(), path.to_owned()) + query)
+        } else {
+            None
+        };
+        let target = redacted_target.as_deref().unwrap_or(input.target());
+
+        // HTTP/2 has the host in the URI, and not in a header.
         let authority =
             request.uri().authority().map(|authority| ("host", authority.as_str().as_bytes()));
         let headers =

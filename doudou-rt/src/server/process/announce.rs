@@ -34,17 +34,27 @@ impl Announcement<'_> {
     /// Writes the startup output. The startup began at `start`.
     pub(crate) fn write(&self, start: Instant) {
         let config = self.config;
-        let root = &self.config.route_root_path;
         if config.banner {
-            self.banner();
+            self.write_banner();
         }
-        self.addresses();
-        let overridden = config::value_warnings(config, self.overrides);
-        for warning in overridden.chain(unused::warnings(config, self.usage)) {
+        self.log_addresses();
+
+        let value_warnings = config::value_warnings(config, self.overrides);
+        for warning in value_warnings.chain(unused::warnings(config, self.usage)) {
             tracing::warn!(target: TARGET, "{warning}");
         }
         self.warn_of_passed_sockets();
         self.warn_of_capped_limits();
+        self.advise_on_management();
+
+        let names = self.services.names();
+        tracing::info!(target: TARGET, "{names} started in {:.1?}", start.elapsed());
+    }
+
+    /// Says how to enable the management pages, or warns if they need a password.
+    fn advise_on_management(&self) {
+        let config = self.config;
+        let root = &config.route_root_path;
         match self.endpoints.and_then(|endpoints| endpoints.pages.as_ref()) {
             None => tracing::info!(
                 target: TARGET,
@@ -57,11 +67,10 @@ impl Announcement<'_> {
             ),
             Some(_) => {}
         }
-        let names = self.services.names();
-        tracing::info!(target: TARGET, "{names} started in {:.1?}", start.elapsed());
     }
 
-    fn banner(&self) {
+    /// Prints the banner and the route table. A JSON log gets one line per route instead.
+    fn write_banner(&self) {
         let Config { route_root_path: root, banner_text, log_format, .. } = self.config;
         let rows = routes::rows(self.services, self.endpoints, self.usage.has_fallback, root);
         if *log_format == LogFormat::Json {
@@ -78,23 +87,27 @@ impl Announcement<'_> {
     }
 
     /// Logs the addresses. A port that the system picked is reported at every log level.
-    fn addresses(&self) {
+    fn log_addresses(&self) {
         let config = self.config;
         for address in &self.addresses {
-            self.address("listening on", *address, config.port == 0);
+            self.log_address("listening on", *address, config.port == 0);
         }
         if let Some(address) = self.manage_address {
-            self.address(&format!("{PREFIX} is on"), address, config.manage_port == Some(0));
+            self.log_address(&format!("{PREFIX} is on"), address, config.manage_port == Some(0));
         }
-        let node_logs_it = !config.mem_log_disable
+
+        let node_logs_address = !config.mem_log_disable
             && tracing::enabled!(target: doudou_cluster::node::TARGET, Level::INFO);
-        if let Some(address) = self.gossip_address.filter(|_| config.mem_port == 0 && !node_logs_it)
+        if let Some(address) = self.gossip_address
+            && config.mem_port == 0
+            && !node_logs_address
         {
             notice(format_args!("gossip address is {address}"));
         }
     }
 
-    fn address(&self, what: &str, address: SocketAddr, is_picked: bool) {
+    /// Logs `what` and the URL of an address. `is_picked` says that the system chose its port.
+    fn log_address(&self, what: &str, address: SocketAddr, is_picked: bool) {
         let scheme = self.scheme;
         let root = &self.config.route_root_path;
         let url = if address.ip().is_unspecified() {
@@ -112,7 +125,9 @@ impl Announcement<'_> {
     fn warn_of_capped_limits(&self) {
         for route in self.services.routes() {
             let limit = route.annotation("#[limit]").and_then(|bytes| bytes.parse::<u64>().ok());
-            if let Some(limit) = limit.filter(|limit| *limit > self.config.body_limit) {
+            if let Some(limit) = limit
+                && limit > self.config.body_limit
+            {
                 tracing::warn!(
                     target: TARGET,
                     "`{}` has a `#[limit]` of {limit} bytes, but GDD_BODY_LIMIT refuses a body of \
@@ -127,18 +142,24 @@ impl Announcement<'_> {
     /// Warns if the actual addresses differ from the settings.
     fn warn_of_passed_sockets(&self) {
         let Config { host, port, manage_port, .. } = self.config;
-        let differs = |(port, address): (u16, SocketAddr)| port != 0 && port != address.port();
-        let all = || self.addresses.iter();
+        // Port 0 asks for any port.
+        let differs = |port: u16, address: SocketAddr| port != 0 && port != address.port();
+
+        let is_host_replaced = match host.parse::<IpAddr>() {
+            Ok(ip) => self.addresses.iter().all(|address| address.ip() != ip),
+            Err(_) => false,
+        };
+        let is_port_replaced = *port != Config::default().port
+            && self.addresses.iter().all(|address| differs(*port, *address));
+        let is_manage_port_replaced = match (*manage_port, self.manage_address) {
+            (Some(port), Some(address)) => differs(port, address),
+            _ => false,
+        };
+
         for (name, is_replaced) in [
-            (
-                "GDD_HOST",
-                host.parse().is_ok_and(|ip: IpAddr| all().all(|address| ip != address.ip())),
-            ),
-            (
-                "GDD_PORT",
-                *port != Config::default().port && all().all(|address| differs((*port, *address))),
-            ),
-            ("GDD_MANAGE_PORT", manage_port.zip(self.manage_address).is_some_and(differs)),
+            ("GDD_HOST", is_host_replaced),
+            ("GDD_PORT", is_port_replaced),
+            ("GDD_MANAGE_PORT", is_manage_port_replaced),
         ] {
             if is_replaced {
                 tracing::warn!(target: TARGET, "{name} has no effect: LISTEN_FDS passes a socket");

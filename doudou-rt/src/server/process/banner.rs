@@ -16,8 +16,8 @@ pub(crate) fn banner(text: &str, colour: bool) -> String {
     if glyphs.is_empty() {
         return lines;
     }
-    for pair in [[0, 1], [2, 3], [4, 5]] {
-        let line: Vec<String> = glyphs.iter().map(|glyph| glyph.line(pair)).collect();
+    for upper_row in [0, 2, 4] {
+        let line: Vec<String> = glyphs.iter().map(|glyph| glyph.line(upper_row)).collect();
         let line = line.join(" ");
         // 32 is green, as in go-doudou.
         let _ = if colour {
@@ -58,7 +58,9 @@ struct Glyph {
 }
 
 impl Glyph {
-    fn line(&self, [upper, lower]: [usize; 2]) -> String {
+    /// Renders the pixel row `upper` and the one below it as one line of text.
+    fn line(&self, upper: usize) -> String {
+        let lower = upper + 1;
         let pixel = |row: usize, column: u8| self.rows[row] >> column & 1 == 1;
         (0..self.width)
             .rev()

@@ -58,10 +58,7 @@ pub fn init_logging() {
 /// its own logging.
 pub(crate) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), ServeError> {
     if let Some(first) = INSTALLED.get() {
-        let [old, new] = [first, config].map(|config| {
-            (config.log_level, config.log_format, &config.log_path, &config.log_redact)
-        });
-        if old != new {
+        if !has_same_log_settings(first, config) {
             notice(format_args!(
                 "the log settings of this server's `Config` have no effect, because `init_logging` \
                  or another server has set up logging; set the variables GDD_LOG_* instead"
@@ -69,6 +66,7 @@ pub(crate) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), Serve
         }
         return Ok(());
     }
+
     let (filter, warnings) = filter(config);
     let has_file = !config.log_path.as_os_str().is_empty();
     let writer = if has_file {
@@ -84,6 +82,7 @@ pub(crate) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), Serve
     let colours = !has_file && io::stdout().is_terminal();
     let builder =
         tracing_subscriber::fmt().with_env_filter(filter).with_ansi(colours).with_writer(writer);
+
     let recording = RecordingLayer(names.clone());
     // This fails if the program has installed a subscriber, which then stays.
     let installed = match config.log_format {
@@ -97,39 +96,42 @@ pub(crate) fn init(config: &Config, names: Arc<SecretNames>) -> Result<(), Serve
             builder.finish().with(recording).try_init()
         }
     };
+
     if installed.is_ok() {
         INSTALLED.get_or_init(|| config.clone());
         for warning in warnings {
             notice(format_args!("{warning}"));
         }
     } else {
-        let of_subscriber = ["GDD_LOG_LEVEL", "GDD_LOG_FORMAT", "GDD_LOG_PATH"];
-        for name in changed_variables(config).filter(|name| of_subscriber.contains(name)) {
+        let subscriber_variables = ["GDD_LOG_LEVEL", "GDD_LOG_FORMAT", "GDD_LOG_PATH"];
+        for name in changed_variables(config).filter(|name| subscriber_variables.contains(name)) {
             tracing::warn!(target: "doudou_rt::server::logging", "{name} has no effect: the program has set up its own logging");
         }
     }
     Ok(())
 }
 
+fn has_same_log_settings(first: &Config, second: &Config) -> bool {
+    first.log_level == second.log_level
+        && first.log_format == second.log_format
+        && first.log_path == second.log_path
+        && first.log_redact == second.log_redact
+}
+
 /// Builds the filter from `RUST_LOG` or the level. Also returns warnings about what it ignored.
 fn filter(config: &Config) -> (EnvFilter, Vec<String>) {
-    let is_exported = |name| env::var_os(name).is_some_and(|value| !value.is_empty());
+    let mut warnings: Vec<String> = Vec::new();
     let rust_log = non_empty("RUST_LOG").unwrap_or_default();
-    let mut directives = Vec::new();
-    let mut warnings = Vec::new();
-    if !rust_log.is_empty() && log::overrides_rust_log(&dotenv::process) {
+    let mut directives = if !rust_log.is_empty() && log::overrides_rust_log(&dotenv::process) {
         warnings
             .push("RUST_LOG has no effect: GDD_LOG_LEVEL in the environment overrides it".into());
+        Vec::new()
     } else {
-        for directive in
-            rust_log.split(',').map(str::trim).filter(|directive| !directive.is_empty())
-        {
-            match directive.parse::<Directive>() {
-                Ok(_) => directives.push(directive),
-                Err(error) => warnings.push(format!("ignoring `{directive}` in RUST_LOG: {error}")),
-            }
-        }
-    }
+        valid_directives(&rust_log, &mut warnings)
+    };
+
+    let is_exported = env::var_os("RUST_LOG").is_some_and(|value| !value.is_empty());
+    let has_global_level = directives.iter().any(|directive| directive.parse::<Level>().is_ok());
     if directives.is_empty() {
         directives.push(if config.is_log_disabled() { "off" } else { config.log_level.as_str() });
         // Never make the cluster's log more verbose than the rest.
@@ -138,9 +140,7 @@ fn filter(config: &Config) -> (EnvFilter, Vec<String>) {
         }
     } else if config.log_level != Level::INFO {
         warnings.push("GDD_LOG_LEVEL has no effect: RUST_LOG overrides it".into());
-    } else if !is_exported("RUST_LOG")
-        && directives.iter().all(|directive| directive.parse::<Level>().is_err())
-    {
+    } else if !is_exported && !has_global_level {
         warnings.push(
             "RUST_LOG in a .env file applies (earlier versions ignored it) and hides even the \
              errors of other targets; add a level for them, like `info,my_crate=debug`"
@@ -148,6 +148,18 @@ fn filter(config: &Config) -> (EnvFilter, Vec<String>) {
         );
     }
     (EnvFilter::new(format!("{},{NOTICE}=warn", directives.join(","))), warnings)
+}
+
+/// Returns the valid directives of `RUST_LOG`, and adds a warning for each invalid one.
+fn valid_directives<'a>(rust_log: &'a str, warnings: &mut Vec<String>) -> Vec<&'a str> {
+    let mut directives = Vec::new();
+    for directive in rust_log.split(',').map(str::trim).filter(|directive| !directive.is_empty()) {
+        match directive.parse::<Directive>() {
+            Ok(_) => directives.push(directive),
+            Err(error) => warnings.push(format!("ignoring `{directive}` in RUST_LOG: {error}")),
+        }
+    }
+    directives
 }
 
 /// Formats the fields of events and spans as text, redacted and with control characters escaped.
@@ -194,10 +206,16 @@ impl Visit for Redacting<'_> {
 /// Returns the id and the tenant of the current request, unless the event has fields for them.
 fn missing_fields(event: &Event<'_>) -> Vec<(&'static str, String)> {
     let current = Current::get();
-    let all = [("request_id", current.request_id()), ("tenant", current.tenant.as_deref())];
-    let missing =
-        all.into_iter().filter(|(name, _)| event.fields().all(|field| field.name() != *name));
-    missing.filter_map(|(name, value)| Some((name, value?.to_owned()))).collect()
+    let fields = [("request_id", current.request_id()), ("tenant", current.tenant.as_deref())];
+    let mut missing = Vec::new();
+    for (name, value) in fields {
+        if let Some(value) = value
+            && event.fields().all(|field| field.name() != name)
+        {
+            missing.push((name, value.to_owned()));
+        }
+    }
+    missing
 }
 
 /// Adds the id of the current request to the text format.
@@ -222,7 +240,9 @@ where
         let mut line = String::new();
         self.0.format_event(context, Writer::new(&mut line), event)?;
         writer.write_str(line.trim_end_matches('\n'))?;
-        missing.iter().try_for_each(|(name, value)| write!(writer, " {name}={value:?}"))?;
+        for (name, value) in &missing {
+            write!(writer, " {name}={value:?}")?;
+        }
         writeln!(writer)
     }
 }
@@ -245,6 +265,7 @@ where
     ) -> fmt::Result {
         let mut line = String::new();
         self.0.format_event(context, Writer::new(&mut line), event)?;
+        // Each field is inserted at the start of the object, so the last one goes first.
         for (name, value) in missing_fields(event).into_iter().rev() {
             let Some((head, fields)) = line.split_once("\"fields\":{") else { break };
             let value = serde_json::Value::from(value);

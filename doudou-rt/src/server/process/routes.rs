@@ -21,63 +21,88 @@ pub(super) fn rows(
     has_fallback: bool,
     root: &RootPath,
 ) -> Vec<Row> {
-    let row = |route: &Route, access| {
-        [Cow::Borrowed(route.name), Cow::Borrowed(route.method), root.join(route.path), access]
+    let row = |name: Cow<'static, str>, route: &Route, access: Cow<'static, str>| -> Row {
+        [name, Cow::Borrowed(route.method), root.join(route.path), access]
     };
     let mut rows = Vec::new();
+
     for service in &services.descriptions {
-        rows.extend(service.routes.iter().map(|route| {
-            let mut row = row(route, access(route, USES_SESSIONS.load(Relaxed)).into());
-            if services.descriptions.len() > 1 {
-                row[0] = format!("{}.{}", service.name, route.name).into();
-            }
-            row
-        }));
+        for route in service.routes {
+            let name = if services.descriptions.len() > 1 {
+                Cow::Owned(format!("{}.{}", service.name, route.name))
+            } else {
+                Cow::Borrowed(route.name)
+            };
+            rows.push(row(name, route, access(route, USES_SESSIONS.load(Relaxed)).into()));
+        }
     }
-    rows.extend(services.tool_route().map(|route| row(route, "that of each tool".into())));
-    let pages = manage::routes(&services.descriptions).iter();
-    for page in pages.filter(|page| endpoints.is_some_and(|endpoints| endpoints.serves(page.path)))
-    {
-        let access = match endpoints.and_then(|endpoints| endpoints.pages.as_ref()) {
-            Some(pages) if !Endpoints::is_health(page.path) => {
-                if pages.is_open() {
-                    "this machine"
-                } else {
-                    "GDD_MANAGE_USER"
-                }
-            }
-            _ => PUBLIC,
-        };
-        rows.push(row(page, access.into()));
+    if let Some(route) = services.tool_route() {
+        rows.push(row(route.name.into(), route, "that of each tool".into()));
     }
-    let fallback = ["fallback", "any", "any other", "public, unless the fallback checks"];
-    rows.extend(has_fallback.then(|| fallback.map(Cow::Borrowed)));
+    if let Some(endpoints) = endpoints {
+        for page in manage::routes(&services.descriptions) {
+            if endpoints.serves(page.path) {
+                rows.push(row(page.name.into(), page, page_access(page, endpoints).into()));
+            }
+        }
+    }
+    if has_fallback {
+        let fallback = ["fallback", "any", "any other", "public, unless the fallback checks"];
+        rows.push(fallback.map(Cow::Borrowed));
+    }
     rows
+}
+
+/// Describes the callers that a management route admits.
+fn page_access(page: &Route, endpoints: &Endpoints) -> &'static str {
+    if Endpoints::is_health(page.path) {
+        return PUBLIC;
+    }
+    match &endpoints.pages {
+        Some(pages) if pages.is_open() => "this machine",
+        Some(_) => "GDD_MANAGE_USER",
+        None => PUBLIC,
+    }
 }
 
 /// Describes the callers that a route admits.
 fn access(route: &Route, has_sessions: bool) -> String {
-    let list = |label: &str, names: &[&str], separator| {
-        (!names.is_empty()).then(|| format!("{label} {}", names.join(separator)))
-    };
-    let carries_session = |scheme: &Scheme| match scheme {
+    let mut parts = Vec::new();
+
+    let callers: Vec<_> = route.callers().collect();
+    if !callers.is_empty() {
+        parts.push(format!("service {}", callers.join(" or ")));
+    }
+
+    let mut schemes = Vec::new();
+    if callers.is_empty() && (route.anonymous || route.security.is_empty()) {
+        schemes.push(PUBLIC.to_owned());
+    }
+    schemes.extend(route.security.iter().map(|scheme| scheme.describe()));
+    if !schemes.is_empty() {
+        parts.push(schemes.join(" or "));
+    }
+
+    if !route.roles.is_empty() {
+        parts.push(format!("role {}", route.roles.join(" or ")));
+    }
+
+    if !route.scopes.is_empty() {
+        let admits_sessions = has_sessions && route.security.iter().any(can_carry_session);
+        let note = if admits_sessions { " (any session passes)" } else { "" };
+        parts.push(format!("scope {}{note}", route.scopes.join(" and ")));
+    } else if has_sessions && route.refuses_scoped_keys {
+        parts.push("no key with scopes".to_owned());
+    }
+    parts.join("; ")
+}
+
+/// Whether a client can send the token of a session with this scheme.
+fn can_carry_session(scheme: &Scheme) -> bool {
+    match scheme {
         Scheme::ApiKey { place, .. } => *place == KeyPlace::Cookie,
         other => *other != Scheme::Basic,
-    };
-    let mut scopes = list("scope", route.scopes, " and ");
-    if has_sessions && route.security.iter().any(carries_session) {
-        scopes = scopes.map(|scopes| scopes + " (any session passes)");
     }
-    if has_sessions && route.refuses_scoped_keys {
-        scopes = scopes.or_else(|| Some("no key with scopes".to_owned()));
-    }
-    let callers = list("service", &route.callers().collect::<Vec<_>>(), " or ");
-    let is_public = callers.is_none() && (route.anonymous || route.security.is_empty());
-    let schemes = route.security.iter().map(|scheme| scheme.describe());
-    let schemes: Vec<_> = is_public.then(|| PUBLIC.to_owned()).into_iter().chain(schemes).collect();
-    let schemes = (!schemes.is_empty()).then(|| schemes.join(" or "));
-    let parts = [callers, schemes, list("role", route.roles, " or "), scopes];
-    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
 #[cfg(test)]

@@ -45,7 +45,9 @@ pub(crate) struct Hangups(Option<(Signal, Arc<Tls>)>);
 #[cfg(unix)]
 impl Hangups {
     pub(crate) fn install(tls: Option<Arc<Tls>>) -> io::Result<Self> {
-        tls.map(|tls| Ok((signal(SignalKind::hangup())?, tls))).transpose().map(Self)
+        let Some(tls) = tls else { return Ok(Self(None)) };
+        let hangup = signal(SignalKind::hangup())?;
+        Ok(Self(Some((hangup, tls))))
     }
 
     /// Reloads the certificate on every signal. Never returns.

@@ -3,6 +3,7 @@
 //! See `sd_notify(3)` and `sd_listen_fds(3)` of systemd. Without its variables nothing happens.
 
 use std::ffi::OsStr;
+use std::net::TcpListener;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::sync::{Mutex, PoisonError};
 use std::{env, io};
@@ -53,37 +54,70 @@ pub(crate) fn sockets(config: &Config) -> Result<Inherited, ServeError> {
     /// Serializes access, because `ListenFd` modifies the environment.
     static TAKING: Mutex<()> = Mutex::new(());
     let _taking = TAKING.lock().unwrap_or_else(PoisonError::into_inner);
-    let mut given = ListenFd::from_env();
-    let names = env::var("LISTEN_FDNAMES").unwrap_or_default();
-    let mut listeners = Vec::new();
-    let mut labels = Vec::new();
-    for (index, name) in (0..given.len()).zip(names.split(':').chain(std::iter::repeat(""))) {
-        if let Some(listener) = given.take_tcp_listener(index).map_err(ServeError::Inherited)? {
-            labels.push((name, listener.local_addr().map_err(ServeError::Inherited)?.port()));
-            listeners.push(listener);
-        }
+
+    let mut descriptors = ListenFd::from_env();
+    let name_list = env::var("LISTEN_FDNAMES").unwrap_or_default();
+    let mut names = name_list.split(':');
+    let mut passed = Vec::new();
+    for index in 0..descriptors.len() {
+        let name = names.next().unwrap_or_default();
+        let listener = descriptors.take_tcp_listener(index).map_err(ServeError::Inherited)?;
+        let Some(listener) = listener else { continue };
+        let port = listener.local_addr().map_err(ServeError::Inherited)?.port();
+        passed.push(PassedSocket { listener, name, port });
     }
-    let mut inherited = Inherited::default();
-    for (listener, is_manage) in listeners.into_iter().zip(select_manage(&labels, config)) {
-        let list = if is_manage { &mut inherited.manage } else { &mut inherited.service };
-        list.push(listener);
-    }
-    Ok(inherited)
+    Ok(split_by_purpose(passed, config))
 }
 
-/// Returns for each socket, given by name and port, whether it is for the management pages.
-fn select_manage(sockets: &[(&str, u16)], config: &Config) -> Vec<bool> {
-    let is_named = |(name, _): &(&str, u16)| {
-        MANAGE_NAMES.iter().any(|manage_name| manage_name.eq_ignore_ascii_case(name))
-    };
-    if sockets.iter().any(is_named) {
-        return sockets.iter().map(is_named).collect();
+/// A listener that systemd has passed.
+struct PassedSocket<'a> {
+    listener: TcpListener,
+    /// Its `FileDescriptorName=`, or empty if systemd gives no name.
+    name: &'a str,
+    port: u16,
+}
+
+impl PassedSocket<'_> {
+    fn has_manage_name(&self) -> bool {
+        MANAGE_NAMES.iter().any(|name| name.eq_ignore_ascii_case(self.name))
     }
-    let port = config.manage_port.filter(|_| config.manage_enable).map(|port| match sockets {
-        _ if sockets.iter().any(|socket| socket.1 == port) => port,
-        // Sockets with one name come from one unit, so their order is defined.
-        [first, second, ..] if first.0 == second.0 && first.1 != second.1 => second.1,
-        _ => port,
-    });
-    sockets.iter().map(|socket| Some(socket.1) == port).collect()
+}
+
+/// Separates the management's sockets from the service's. Names decide if any socket has one of
+/// [`MANAGE_NAMES`], and otherwise ports do.
+fn split_by_purpose(sockets: Vec<PassedSocket<'_>>, config: &Config) -> Inherited {
+    let is_by_name = sockets.iter().any(PassedSocket::has_manage_name);
+    let manage_port = manage_port(&sockets, config);
+
+    let mut inherited = Inherited::default();
+    for socket in sockets {
+        let is_manage =
+            if is_by_name { socket.has_manage_name() } else { Some(socket.port) == manage_port };
+        if is_manage {
+            inherited.manage.push(socket.listener);
+        } else {
+            inherited.service.push(socket.listener);
+        }
+    }
+    inherited
+}
+
+/// Returns the port of the sockets that are for the management, if it has a separate port. That is
+/// `GDD_MANAGE_PORT`, or the port of a unit's second socket if no socket has that one.
+fn manage_port(sockets: &[PassedSocket<'_>], config: &Config) -> Option<u16> {
+    if !config.manage_enable {
+        return None;
+    }
+    let configured = config.manage_port?;
+    if sockets.iter().any(|socket| socket.port == configured) {
+        return Some(configured);
+    }
+    // Sockets with one name come from one unit, so their order is defined.
+    if let [first, second, ..] = sockets
+        && first.name == second.name
+        && first.port != second.port
+    {
+        return Some(second.port);
+    }
+    Some(configured)
 }

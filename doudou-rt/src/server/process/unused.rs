@@ -27,20 +27,22 @@ pub(crate) struct Usage {
 
 /// Returns a warning for each setting that differs from its default and has no effect.
 pub(crate) fn warnings(config: &Config, usage: Usage) -> impl Iterator<Item = String> {
-    let fieldless =
-        [MCP_URL.name, MCP_LIMIT.name, REGISTER_AS.name, PUBLISHED_PORTS.name].into_iter();
-    let fieldless =
-        fieldless.filter(|name| config::var(name).is_some_and(|value| !value.is_empty()));
-    config::changed_variables(config).chain(fieldless).filter_map(move |name| {
+    // These variables have no field in `Config`, so `changed_variables` doesn't report them.
+    let set_without_field = [MCP_URL.name, MCP_LIMIT.name, REGISTER_AS.name, PUBLISHED_PORTS.name]
+        .into_iter()
+        .filter(|name| config::var(name).is_some_and(|value| !value.is_empty()));
+    config::changed_variables(config).chain(set_without_field).filter_map(move |name| {
         let short = name.strip_prefix("GDD_")?;
-        let reason = of_server(short, config, usage)
-            .or_else(|| of_cluster(short, config, usage))
-            .or_else(|| of_etcd(short, config))?;
+        let reason = server_reason(short, config, usage)
+            .or_else(|| cluster_reason(short, config, usage))
+            .or_else(|| etcd_reason(short, config))?;
         Some(format!("{name} has no effect{reason}"))
     })
 }
 
-fn of_server(name: &str, config: &Config, usage: Usage) -> Option<&'static str> {
+/// Returns why a setting of the server has no effect, worded to follow "has no effect". `name` is
+/// that of the variable, without `GDD_`.
+fn server_reason(name: &str, config: &Config, usage: Usage) -> Option<&'static str> {
     const STEP_IS_OFF: &str = ": `Server::bare` or `Server::defaults` turns its step off";
     Some(match name {
         "BANNER_TEXT" if !config.banner => " with GDD_BANNER=off",
@@ -70,7 +72,8 @@ fn of_server(name: &str, config: &Config, usage: Usage) -> Option<&'static str> 
     })
 }
 
-fn of_cluster(name: &str, config: &Config, usage: Usage) -> Option<&'static str> {
+/// Like [`server_reason`], for the settings of the cluster.
+fn cluster_reason(name: &str, config: &Config, usage: Usage) -> Option<&'static str> {
     const STANDALONE: &str = ": with GDD_MODE=mono there is no cluster";
     let gossips = config.mode == Mode::Micro || USES_CLUSTER.load(Relaxed);
     // A standalone server publishes its record to its registry, and through that to external ones.
@@ -86,7 +89,13 @@ fn of_cluster(name: &str, config: &Config, usage: Usage) -> Option<&'static str>
         "SERVICE_NAME" | "REGISTER_AS" if config.manage_enable => None,
         "WEIGHT" if config.mem_weight.is_some() => Some(": GDD_MEM_WEIGHT overrides it"),
         "SERVICE_NAME" | "REGISTER_AS" | "PUBLISHED_PORTS" | "WEIGHT" | "MEM_WEIGHT"
-        | "MEM_NAME" | "MEM_HOST" | "MEM_ZONE" => (!has_record).then_some(STANDALONE),
+        | "MEM_NAME" | "MEM_HOST" | "MEM_ZONE" => {
+            if has_record {
+                None
+            } else {
+                Some(STANDALONE)
+            }
+        }
         "MEM_CLUSTER" if USES_ETCD.load(Relaxed) => None,
         "MEM_CLUSTER" | "MEM_DRAIN" | "MEM_JOIN_WAIT" if usage.is_announced => None,
         _ if name.starts_with("MEM_") && !gossips => Some(STANDALONE),
@@ -97,7 +106,8 @@ fn of_cluster(name: &str, config: &Config, usage: Usage) -> Option<&'static str>
     }
 }
 
-fn of_etcd(name: &str, config: &Config) -> Option<&'static str> {
+/// Like [`server_reason`], for the settings of etcd.
+fn etcd_reason(name: &str, config: &Config) -> Option<&'static str> {
     match name.strip_prefix("ETCD_")? {
         _ if cfg!(not(feature = "etcd")) => Some(" without the feature `etcd` of doudou-rt"),
         _ if config.etcd_endpoints.is_empty() => Some(" without GDD_ETCD_ENDPOINTS"),

@@ -105,22 +105,14 @@ impl Bridge {
         };
         let found = shared.pipeline.find(&method, &path).filter(is_intended);
         let found = found.ok_or_else(|| other_route(route))?;
-        let text = match (shared.config.route_root_path.as_str(), &*query) {
-            ("", "") => path,
-            (root, query) => {
-                let mark = if query.is_empty() { "" } else { "?" };
-                // With spare capacity, the conversion would allocate again.
-                let length = root.len() + path.len() + mark.len() + query.len();
-                let mut text = String::with_capacity(length);
-                text.extend([root, &path, mark, query]);
-                text
-            }
-        };
-        let length = text.len();
+
+        let target = join_target(shared.config.route_root_path.as_str(), path, &query);
+        let length = target.len();
         let limit = HeadLimit::of(&shared.config);
-        let target = text.try_into().ok().filter(|_| length < limit.0);
-        let target = target.ok_or_else(|| limit.too_large(length))?;
-        Ok(MethodRequest { found, method, target, content })
+        match PathAndQuery::try_from(target) {
+            Ok(target) if length < limit.0 => Ok(MethodRequest { found, method, target, content }),
+            _ => Err(limit.too_large(length).into()),
+        }
     }
 
     /// Passes a request through the steps and the layers to `call`, which calls its method.
@@ -133,6 +125,8 @@ impl Bridge {
         let passed = content.as_mut().and_then(|content| content.passed.take());
         self.head.method = method;
         self.set_target(target);
+
+        // The innermost service calls the receiver, after the request has passed the layers.
         let router = self.steps.connection.shared.pipeline.router.clone();
         let receiver = move |mut head: Parts, mut body| -> BoxFuture<Response> {
             // A layer may have changed the path, for example by removing a final slash.
@@ -190,12 +184,14 @@ impl Bridge {
         self.head.uri = Uri::from_parts(parts).unwrap_or_default();
     }
 
+    /// Starts the inner request. It has the outer head, with the headers that describe `content`.
     fn send(self, content: Option<Content>, receiver: Receiver) -> Exchange {
         let Self { steps, mut head } = self;
         let is_outer = |name: &&HeaderName| OUTER_HEADERS.contains(name);
         while let Some(name) = head.headers.keys().find(is_outer).cloned() {
             head.headers.remove(name);
         }
+
         let mut bytes = Bytes::new();
         if let Some(content) = content {
             let media_type = Bytes::from_static(content.media_type.as_bytes());
@@ -208,6 +204,7 @@ impl Bridge {
         } else {
             head.headers.remove(CONTENT_TYPE);
         }
+
         let request = http::Request::from_parts(head, Inner { bytes, receiver });
         let (input, present) = steps.connection.shared.pipeline.input(&request);
         steps.call_in_steps(request, input, present)
@@ -221,11 +218,28 @@ pub(super) async fn buffer(exchange: Exchange, limit: u64) -> Buffered {
     Buffered::from_parts(head, body.read(limit).await)
 }
 
+/// Joins the root path, the path and the query of a request.
+#[inline]
+fn join_target(root: &str, path: String, query: &str) -> String {
+    if root.is_empty() && query.is_empty() {
+        return path;
+    }
+    let separator = if query.is_empty() { "" } else { "?" };
+    // With spare capacity, the conversion to a `PathAndQuery` would allocate again.
+    let length = root.len() + path.len() + separator.len() + query.len();
+    let mut target = String::with_capacity(length);
+    target.extend([root, &path, separator, query]);
+    target
+}
+
+/// Returns the 400 for a request that was built for `route`, but doesn't reach it.
 fn other_route(route: &Route) -> Rejection {
-    let names: Vec<_> = arguments::pieces(route.path).filter_map(|(_, name)| name).collect();
-    let detail = match names.join("` or `").replace('*', "") {
-        names if names.is_empty() => "a layer of the server has changed the route".to_owned(),
-        names => format!("the value of `{names}` is reserved for another route; use another value"),
+    let parameters: Vec<_> = arguments::pieces(route.path).filter_map(|(_, name)| name).collect();
+    let names = parameters.join("` or `").replace('*', "");
+    let detail = if names.is_empty() {
+        "a layer of the server has changed the route".to_owned()
+    } else {
+        format!("the value of `{names}` is reserved for another route; use another value")
     };
     Problem::new(400).with_detail(detail).into()
 }

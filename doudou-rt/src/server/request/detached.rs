@@ -18,7 +18,14 @@ use super::outgoing::Outgoing;
 use crate::BoxError;
 
 /// Number of bytes after which no further event joins a write.
-const WRITE: usize = 16 * 1024;
+const BATCH_SIZE: usize = 16 * 1024;
+
+/// The encoded data of one write.
+struct Batch {
+    bytes: Vec<u8>,
+    /// Whether the body ends with these bytes.
+    is_last: bool,
+}
 
 /// Sends a body whose head has been sent, and closes the connection.
 pub(crate) async fn send(
@@ -34,7 +41,7 @@ pub(crate) async fn send(
             }
             poll_ready_frames(&mut body, context)
         });
-        let (bytes, is_last) = next.await?;
+        let Batch { bytes, is_last } = next.await?;
         stream.write_all(&bytes).await?;
         stream.flush().await?;
         if is_last {
@@ -58,14 +65,14 @@ fn check_open(stream: &mut (impl AsyncRead + Unpin), context: &mut Context<'_>) 
     }
 }
 
-/// Encodes the data that is ready (RFC 9112 §7.1). Also returns whether the body has ended.
+/// Encodes the data that is ready, as chunks (RFC 9112 §7.1) unless the client uses HTTP/1.0.
 fn poll_ready_frames(
     body: &mut Outgoing,
     context: &mut Context<'_>,
-) -> Poll<Result<(Vec<u8>, bool), BoxError>> {
+) -> Poll<Result<Batch, BoxError>> {
     let is_chunked = !body.in_flight.connection.is_http_10.load(Ordering::Relaxed);
     let mut bytes = Vec::new();
-    while bytes.len() < WRITE
+    while bytes.len() < BATCH_SIZE
         && let Poll::Ready(frame) = Pin::new(&mut *body).poll_frame(context)?
     {
         match frame.map(http_body::Frame::into_data) {
@@ -74,13 +81,14 @@ fn poll_ready_frames(
                 bytes.put(data.chain(&b"\r\n"[..]));
             }
             Some(Ok(data)) => bytes.put(data),
+            // Trailers end the body too, and aren't sent.
             Some(Err(_)) | None => {
                 if is_chunked {
                     bytes.extend(b"0\r\n\r\n");
                 }
-                return Poll::Ready(Ok((bytes, true)));
+                return Poll::Ready(Ok(Batch { bytes, is_last: true }));
             }
         }
     }
-    if bytes.is_empty() { Poll::Pending } else { Poll::Ready(Ok((bytes, false))) }
+    if bytes.is_empty() { Poll::Pending } else { Poll::Ready(Ok(Batch { bytes, is_last: false })) }
 }

@@ -110,7 +110,7 @@ impl hyper::service::Service<Request> for Dispatcher {
     #[inline]
     fn call(&self, mut request: Request) -> Exchange {
         let connection = &*self.steps.connection;
-        let Shared { pipeline, peer: needs_peer, .. } = &*connection.shared;
+        let Shared { pipeline, needs_peer, .. } = &*connection.shared;
         let (input, mut present) = pipeline.input(&request);
         // From here on, `present.callee` means that the request was meant for another node.
         if present.callee {
@@ -217,7 +217,7 @@ impl Steps {
             arrival.route = found.map(|found| pipeline.router.index(found));
         }
         pipeline.routed(&mut arrival, &mut input, &request, connection.peer);
-        if shared.peer {
+        if shared.needs_peer {
             request.extensions_mut().insert(Peer(arrival.peer().unwrap_or(connection.peer)));
         }
 

@@ -23,11 +23,11 @@ pub(super) struct Relayed;
 
 /// Whether these are the headers of an event stream of unknown length.
 pub(crate) fn is_event_stream(headers: &HeaderMap) -> bool {
-    let essence =
-        headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()?.split(';').next());
-    essence.is_some_and(|essence| {
-        TYPES.iter().any(|media_type| essence.trim().eq_ignore_ascii_case(media_type))
-    }) && !headers.contains_key(CONTENT_LENGTH)
+    let Some(content_type) = headers.get(CONTENT_TYPE) else { return false };
+    let Ok(content_type) = content_type.to_str() else { return false };
+    let media_type = content_type.split(';').next().unwrap_or_default().trim();
+    let is_live_feed = TYPES.iter().any(|feed| media_type.eq_ignore_ascii_case(feed));
+    is_live_feed && !headers.contains_key(CONTENT_LENGTH)
 }
 
 /// The shutdown state of one event stream.

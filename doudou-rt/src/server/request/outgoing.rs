@@ -27,7 +27,7 @@ const H2_FRAME: usize = 16 * 1024;
 pub(crate) struct InFlight {
     pub(crate) connection: Arc<Connection>,
     /// Whether a response frame is waiting for the client.
-    offers: bool,
+    is_waiting: bool,
     is_event_stream: bool,
     /// Unset for the inner request of a bridge, whose outer request is counted.
     is_counted: bool,
@@ -36,12 +36,24 @@ pub(crate) struct InFlight {
 impl InFlight {
     pub(crate) fn begin(connection: Arc<Connection>) -> Self {
         connection.activity.begin();
-        Self { connection, offers: false, is_event_stream: false, is_counted: true }
+        Self { connection, is_waiting: false, is_event_stream: false, is_counted: true }
     }
 
     /// Returns the state of a request that runs within another.
     pub(crate) fn inner(connection: Arc<Connection>) -> Self {
-        Self { connection, offers: false, is_event_stream: false, is_counted: false }
+        Self { connection, is_waiting: false, is_event_stream: false, is_counted: false }
+    }
+
+    /// Counts this request once more, for data that waits for HTTP/2 flow control and may outlive
+    /// the body.
+    #[inline]
+    fn for_waiting_data(&self) -> Box<Self> {
+        let mut in_flight = Self::begin(self.connection.clone());
+        in_flight.set_waiting(true);
+        if self.is_event_stream {
+            in_flight.mark_event_stream();
+        }
+        Box::new(in_flight)
     }
 
     /// Whether this is an HTTP/1 request whose body hasn't been read to its end.
@@ -60,18 +72,18 @@ impl InFlight {
 
     /// Records whether a frame is waiting for HTTP/2 flow control. For HTTP/1 the socket tracks
     /// this.
-    fn offer(&mut self, offers: bool) {
+    fn set_waiting(&mut self, is_waiting: bool) {
         let activity = &self.connection.activity;
-        if offers != self.offers && activity.is_multiplexed() {
-            self.offers = offers;
-            if offers { activity.offer() } else { activity.take() }
+        if is_waiting != self.is_waiting && activity.is_multiplexed() {
+            self.is_waiting = is_waiting;
+            if is_waiting { activity.offer() } else { activity.take() }
         }
     }
 }
 
 impl Drop for InFlight {
     fn drop(&mut self) {
-        self.offer(false);
+        self.set_waiting(false);
         if self.is_event_stream {
             self.connection.activity.end_event_stream();
         }
@@ -135,6 +147,8 @@ impl Observers {
         }
     }
 
+    /// Exchanges the request's input and context with those of the thread. Call it before and after
+    /// polling the body.
     fn swap_request(&mut self) {
         if let Some(request) = &mut self.request {
             request.input.swap();
@@ -142,6 +156,7 @@ impl Observers {
         }
     }
 
+    /// Polls the body until a shutdown stops it, and passes its data to the logs.
     fn poll_watched(
         &mut self,
         mut body: Pin<&mut crate::Body>,
@@ -209,7 +224,9 @@ impl Outgoing {
         futures_util::stream::poll_fn(move |context| {
             observers.poll(&mut body, &shared.pipeline, context).map_ok(|frame| {
                 let data = frame.into_data().unwrap_or_default();
-                record.iter().for_each(|record| record.add_sent(data.len()));
+                if let Some(record) = &record {
+                    record.add_sent(data.len());
+                }
                 data
             })
         })
@@ -218,16 +235,18 @@ impl Outgoing {
     /// Takes a body that is in memory, if no log wants to see it.
     #[cfg(feature = "grpc")]
     pub(super) fn take_unobserved(&mut self) -> Option<Bytes> {
-        (self.observers.is_none() && self.body.is_in_memory())
-            .then(|| self.body.take_bytes().unwrap_or_default())
+        if self.observers.is_some() || !self.body.is_in_memory() {
+            return None;
+        }
+        Some(self.body.take_bytes().unwrap_or_default())
     }
 
     /// Collects [`into_data`](Self::into_data), up to `limit` bytes.
     #[cfg(any(feature = "grpc", feature = "mcp"))]
     pub(super) async fn read(self, limit: u64) -> Result<Bytes, BoxError> {
-        let mut all = self.into_data();
+        let mut stream = self.into_data();
         let mut bytes = Vec::new();
-        while let Some(data) = futures_util::TryStreamExt::try_next(&mut all).await? {
+        while let Some(data) = futures_util::TryStreamExt::try_next(&mut stream).await? {
             if (bytes.len() + data.len()) as u64 > limit {
                 return Err(crate::body::BodyError::TooLarge { limit }.into());
             }
@@ -236,6 +255,7 @@ impl Outgoing {
         Ok(bytes.into())
     }
 
+    /// Moves the body into the error that carries it out of hyper.
     #[cold]
     fn detach(&mut self) -> BoxError {
         let mut in_flight = InFlight::begin(self.in_flight.connection.clone());
@@ -256,8 +276,9 @@ impl Outgoing {
         if observers.as_mut().is_some_and(|observers| mem::take(&mut observers.detaches)) {
             return Poll::Ready(Some(Err(self.detach())));
         }
+
         // A frame counts as waiting until hyper polls for the next one.
-        in_flight.offer(false);
+        in_flight.set_waiting(false);
         let mut frame = match observers {
             Some(observers) => observers.poll(body, &in_flight.connection.shared.pipeline, context),
             None => Pin::new(body).poll_frame(context),
@@ -267,7 +288,9 @@ impl Outgoing {
             let pipeline = &in_flight.connection.shared.pipeline;
             observers.log_failure(pipeline, "a response body failed", &error.to_string());
         }
-        in_flight.offer(matches!(frame, Poll::Ready(Some(Ok(_)))));
+        in_flight.set_waiting(matches!(frame, Poll::Ready(Some(Ok(_)))));
+
+        // Large data is handed over in pieces, if hyper would copy it into its buffer.
         if let Poll::Ready(Some(Ok(frame))) = &mut frame
             && let Some(data) = frame.data_mut()
             && (observers.is_some() || data.len() > SMALL)
@@ -325,16 +348,8 @@ pub(crate) enum Chunk {
 impl Chunk {
     #[inline]
     fn new(bytes: Bytes, watch: Option<&Watch>, request: &InFlight) -> Self {
-        let connection = &request.connection;
-        let in_flight =
-            (bytes.len() > H2_FRAME && connection.activity.is_multiplexed()).then(|| {
-                let mut in_flight = InFlight::begin(connection.clone());
-                in_flight.offer(true);
-                if request.is_event_stream {
-                    in_flight.mark_event_stream();
-                }
-                Box::new(in_flight)
-            });
+        let may_wait = bytes.len() > H2_FRAME && request.connection.activity.is_multiplexed();
+        let in_flight = if may_wait { Some(request.for_waiting_data()) } else { None };
         Self::Shared { bytes, record: watch.and_then(Watch::record), _in_flight: in_flight }
     }
 }

@@ -36,7 +36,10 @@ impl Steps {
         let shared = &*self.connection.shared;
         let endpoint = shared.tools.as_ref()?;
         let target = endpoint.target(&shared.config.route_root_path, request.uri().path())?;
-        self.connection.check_head(request, present).is_none().then(|| (endpoint.clone(), target))
+        if self.connection.check_head(request, present).is_some() {
+            return None;
+        }
+        Some((endpoint.clone(), target))
     }
 
     #[cold]
@@ -60,6 +63,7 @@ impl Steps {
     }
 }
 
+/// Reads one MCP message, and answers it.
 async fn answer(endpoint: Arc<Endpoint>, bridge: Bridge, body: Body) -> Response {
     let body = match endpoint.read(&bridge.head, body).await {
         Ok(body) => body,
@@ -69,6 +73,8 @@ async fn answer(endpoint: Arc<Endpoint>, bridge: Bridge, body: Body) -> Response
         Message::Call(call) => return call_tool(&endpoint, bridge, &call).await,
         Message::Answered(answer) => answer,
     };
+
+    // A message that calls no tool still passes the layers, and may need credentials.
     let guard = endpoint.clone();
     let guarded =
         async move |head| guard.refusal(&head).await.unwrap_or_else(|| answer.map(Body::from));
@@ -77,6 +83,7 @@ async fn answer(endpoint: Arc<Endpoint>, bridge: Bridge, body: Body) -> Response
     response
 }
 
+/// Runs a tool as the HTTP request of its method, and converts the response to the tool's result.
 async fn call_tool(endpoint: &Arc<Endpoint>, mut bridge: Bridge, call: &Call<'_>) -> Response {
     let tool = call.tool;
     let encoded = endpoint.check(call).and_then(|checked| {

@@ -49,8 +49,9 @@ impl Unrouted {
     #[inline]
     pub(crate) fn take(request: &mut Request<Incoming>, router: &Router) -> Option<Self> {
         let unrouted = request.extensions_mut().remove::<Self>()?;
-        (unrouted.is_outside_root || !router.has_path(request.method(), request.uri().path()))
-            .then_some(unrouted)
+        let belongs_to_service =
+            !unrouted.is_outside_root && router.has_path(request.method(), request.uri().path());
+        if belongs_to_service { None } else { Some(unrouted) }
     }
 
     /// Returns the future of the fallback's response.

@@ -43,8 +43,11 @@ impl tower_service::Service<Request<Incoming>> for Handler {
         if let Some(unrouted) = Unrouted::take(&mut request, &self.0) {
             return Answer(unrouted.answer(request));
         }
-        let find = || request.body().find(&self.0, request.method(), request.uri().path());
-        let found = self.0.uses_matches().then(find).flatten();
+        let found = if self.0.uses_matches() {
+            request.body().find(&self.0, request.method(), request.uri().path())
+        } else {
+            None
+        };
         let (parts, body) = request.into_parts();
         Answer(self.0.call(found, parts, Body::new(body)))
     }
@@ -57,14 +60,19 @@ impl Future for Answer {
     type Output = Result<Response, Infallible>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        // A request that was refused before this poll is shed here, so that its response passes the
+        // layers.
         if Ticket::get().overload.is_some() {
             if let Some(response) = self.shed() {
                 return Poll::Ready(Ok(response));
             }
             Ticket::update(|ticket| ticket.set_at_entrance(false));
         }
+
         let mut poll = catch_panic_now(|| self.0.as_mut().poll(context).map(Ok))
             .unwrap_or_else(|panic| Poll::Ready(Ok(after_panic(&panic))));
+
+        // The handler may have met an overload during this poll.
         if Ticket::get().overload.is_some() {
             if let Poll::Ready(Ok(response)) = &mut poll {
                 Ticket::update(|ticket| overload::mark_failure(ticket, response));
@@ -80,7 +88,9 @@ impl Answer {
     /// Drops the handler if its request is shed, and returns the response.
     #[cold]
     fn shed(&mut self) -> Option<Response> {
-        Ticket::update(overload::shed).inspect(|_| self.0 = Box::pin(pending()))
+        let response = Ticket::update(overload::shed)?;
+        self.0 = Box::pin(pending());
+        Some(response)
     }
 }
 

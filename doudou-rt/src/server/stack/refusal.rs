@@ -30,9 +30,11 @@ pub(crate) fn enforce(response: &mut Response, problem: Problem) {
     if response.status() == problem.status {
         return;
     }
-    let headers = response.headers().iter();
-    let cors =
-        headers.filter(|(name, _)| *name == VARY || name.as_str().starts_with("access-control-"));
-    let cors = cors.map(|(name, value)| (name.clone(), value.clone())).collect();
-    *response = Rejection::with_headers(problem, cors).into_response();
+    let cors_headers = response
+        .headers()
+        .iter()
+        .filter(|(name, _)| *name == VARY || name.as_str().starts_with("access-control-"))
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect();
+    *response = Rejection::with_headers(problem, cors_headers).into_response();
 }

@@ -61,16 +61,16 @@ impl Workers {
         Ok(Self { running, ends })
     }
 
-    /// Waits for all threads, and adds up the connections that were cut off. The first error ends
+    /// Waits for all threads, and adds up the connections that they aborted. The first error ends
     /// the wait.
     pub(crate) async fn ended(mut self) -> io::Result<usize> {
-        let mut cut = 0;
+        let mut aborted = 0;
         while self.running > 0
             && let Some(end) = self.ends.recv().await
         {
-            cut += end?;
+            aborted += end?;
             self.running -= 1;
         }
-        Ok(cut)
+        Ok(aborted)
     }
 }

@@ -22,10 +22,10 @@ impl Ticks {
     pub(crate) fn start(config: &Config) -> io::Result<Self> {
         let tick = Clock::new(config).tick();
         let ticks = Arc::new(Notify::new());
-        let heard = Arc::downgrade(&ticks);
+        let weak_ticks = Arc::downgrade(&ticks);
         let work = move || {
             thread::sleep(tick);
-            while let Some(ticks) = heard.upgrade() {
+            while let Some(ticks) = weak_ticks.upgrade() {
                 ticks.notify_waiters();
                 drop(ticks);
                 thread::sleep(tick);

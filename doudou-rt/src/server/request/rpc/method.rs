@@ -60,27 +60,44 @@ pub(super) async fn call_packed(
     let run = |bridge, encoded, deferred| {
         reply(rpc, start(bridge, rpc, encoded, Handover::Deferred(deferred), deadline))
     };
+
+    // Without arguments in the URL, the message isn't needed before authentication.
     if !rpc.has_url_arguments() {
         let encoded = request::encode(rpc, &[], &packed.bytes);
         return run(bridge, encoded, Deferred::new(rpc, packed, limit, None)).await;
     }
+    // A message that is no larger than a request head is unpacked at once.
     if let Ok(message) = packed.unpack(head_limit) {
         return call(bridge, rpc, message, deadline).await;
     }
-    let url_fields = packed.start(head_limit, &|number| rpc.is_url_field(number));
-    let encoded = request::encode(rpc, &url_fields, &packed.bytes).ok();
-    let encoded = encoded.filter(|encoded| bridge.prepare(rpc.route, encoded.clone()).is_ok());
-    let url = encoded.as_ref().map(|encoded| (encoded.path.clone(), encoded.query.clone()));
-    let guess = Some(Guess { url, ..Guess::default() });
-    let deferred = Deferred::new(rpc, packed, limit, guess);
-    let first =
-        run(bridge.clone(), Ok(encoded.unwrap_or_else(|| any(rpc))), deferred.clone()).await;
+
+    // Otherwise, run the call with a guessed URL, and run it again if the guess proves wrong.
+    let guessed = guess_request(&bridge, rpc, &packed, head_limit);
+    let url = guessed.as_ref().map(|encoded| (encoded.path.clone(), encoded.query.clone()));
+    let deferred = Deferred::new(rpc, packed, limit, Some(Guess { url, ..Guess::default() }));
+    let encoded = guessed.unwrap_or_else(|| placeholder(rpc));
+    let first_reply = run(bridge.clone(), Ok(encoded), deferred.clone()).await;
     match deferred.guess.as_ref().and_then(|guess| guess.correction.get()) {
         Some(message) => call(bridge, rpc, message.clone(), deadline).await,
-        None => first,
+        None => first_reply,
     }
 }
 
+/// Builds a request from the start of a message, and decompresses at most `limit` bytes for that.
+/// Returns `None` if they give no URL that reaches the method's route.
+fn guess_request(
+    bridge: &Bridge,
+    rpc: &'static Rpc,
+    packed: &Packed,
+    limit: u64,
+) -> Option<Encoded> {
+    let url_fields = packed.start(limit, &|number| rpc.is_url_field(number));
+    let encoded = request::encode(rpc, &url_fields, &packed.bytes).ok()?;
+    let reaches_route = bridge.prepare(rpc.route, encoded.clone()).is_ok();
+    if reaches_route { Some(encoded) } else { None }
+}
+
+/// Waits for the response to the internal request, and converts it to the reply of the call.
 #[expect(clippy::manual_async_fn, reason = "an `async fn` would hold the exchange twice")]
 #[inline]
 fn reply(
@@ -92,10 +109,12 @@ fn reply(
             Ok(ref mut exchange) => exchange.await,
             Err(rejection) => return Err(status::of_problem(None, &rejection.into_problem())),
         };
+
         let (head, mut body) = response.into_parts();
         let messages = if let Some(body) = body.take_unobserved() {
             response::message(rpc, &head, body).map(Messages::One)
-        } else if rpc.is_stream && head.headers.get(CONTENT_TYPE).is_some_and(|own| own == MESSAGES)
+        } else if rpc.is_stream
+            && head.headers.get(CONTENT_TYPE).is_some_and(|media_type| media_type == MESSAGES)
         {
             Ok(Messages::Many(Box::pin(stream::messages(body.into_data()))))
         } else {
@@ -104,6 +123,7 @@ fn reply(
                 Err(error) => Err(status::of_problem(None, &Problem::internal(&*error))),
             }
         };
+
         let headers = response::metadata(head.headers);
         match messages {
             Ok(body) => Ok(Reply { body, headers, trailers: HeaderMap::new(), compress: None }),
@@ -129,16 +149,18 @@ pub(super) fn before<F: Future + Unpin>(
     })
 }
 
-pub(super) fn late() -> Problem {
+pub(super) fn deadline_exceeded() -> Problem {
     Problem::new(504).with_detail("the deadline has passed")
 }
 
 /// Returns a placeholder request that matches the method's route, without real arguments. It lets a
 /// call with invalid or unknown arguments pass through the layers and authentication.
-fn any(rpc: &Rpc) -> Encoded {
+fn placeholder(rpc: &Rpc) -> Encoded {
     Encoded { path: probe(rpc.route.path), query: String::new(), content: None }
 }
 
+/// Starts the internal request of a call. If its arguments are invalid, a placeholder request
+/// carries their error, which the caller gets only after authentication.
 fn start(
     mut bridge: Bridge,
     rpc: &'static Rpc,
@@ -150,13 +172,14 @@ fn start(
         Ok(request) => (request, handover),
         Err(rejection) => {
             let refusal = Handover::Refusal(Box::new(rejection.into_problem()));
-            (bridge.prepare(rpc.route, any(rpc))?, refusal)
+            (bridge.prepare(rpc.route, placeholder(rpc))?, refusal)
         }
     };
     if let Some(deadline) = deadline {
         let millis = deadline.saturating_duration_since(Instant::now()).as_millis();
         bridge.head.headers.insert(X_REQUEST_TIMEOUT, (millis as u64).into());
     }
+
     Ok(bridge.start(request, move |router, found, mut head, mut body| -> BoxFuture<_> {
         if let Handover::Deferred(deferred) = &handover {
             // Read the original body, which is already in memory, before replacing it. The
@@ -173,7 +196,7 @@ fn start(
         // timeout only drops the call, which they wouldn't count.
         Box::pin(
             before(deadline, work)
-                .map(|response| response.unwrap_or_else(|| late().into_response())),
+                .map(|response| response.unwrap_or_else(|| deadline_exceeded().into_response())),
         )
     }))
 }

@@ -27,7 +27,7 @@ use crate::server::pipeline::Arrival;
 use crate::server::pipeline::headers::Present;
 use crate::service::BoxFuture;
 use crate::{Body, Problem, Response, codec};
-use method::{before, late};
+use method::{before, deadline_exceeded};
 
 impl Steps {
     /// Returns the gRPC target of a request, or `None` if it is not a gRPC call. Also returns
@@ -40,17 +40,27 @@ impl Steps {
     ) -> Option<(Arc<Endpoint>, Target)> {
         let shared = &*self.connection.shared;
         let endpoint = shared.rpcs.as_ref()?;
-        let path = request.uri().path();
-        let unknown = || {
-            let grpc = b"application/grpc";
-            let start = request.headers().get(CONTENT_TYPE)?.as_bytes().get(..grpc.len())?;
-            (start.eq_ignore_ascii_case(grpc)
-                && shared.fallback.is_none()
-                && shared.pipeline.index(request.method(), path).is_none())
-            .then_some(Target::Unknown)
+        let target = match endpoint.target(&shared.config.route_root_path, request.uri().path()) {
+            Some(target) => target,
+            None if self.is_unknown_rpc(request) => Target::Unknown,
+            None => return None,
         };
-        let target = endpoint.target(&shared.config.route_root_path, path).or_else(unknown)?;
-        self.connection.check_head(request, present).is_none().then(|| (endpoint.clone(), target))
+        if self.connection.check_head(request, present).is_some() {
+            return None;
+        }
+        Some((endpoint.clone(), target))
+    }
+
+    /// Whether a request has a media type of gRPC, and no route or fallback would take it.
+    #[inline]
+    fn is_unknown_rpc(&self, request: &Request) -> bool {
+        const GRPC: &[u8] = b"application/grpc";
+        let shared = &*self.connection.shared;
+        let Some(media_type) = request.headers().get(CONTENT_TYPE) else { return false };
+        let Some(prefix) = media_type.as_bytes().get(..GRPC.len()) else { return false };
+        prefix.eq_ignore_ascii_case(GRPC)
+            && shared.fallback.is_none()
+            && shared.pipeline.index(request.method(), request.uri().path()).is_none()
     }
 
     #[inline(never)]
@@ -69,6 +79,7 @@ impl Steps {
                 shortcut(bridge, body, endpoint, rpc, call)
             });
         }
+
         // Convert `Content-Type` to lower case, because connectrpc doesn't recognize other
         // spellings.
         if let Some(media) = request.headers_mut().get_mut(CONTENT_TYPE)
@@ -97,6 +108,8 @@ impl Steps {
                 "reflection needs GDD_MANAGE_ENABLE, and no GDD_MANAGE_PORT; use the .proto file";
             return Some(Problem::new(404).with_detail(detail));
         };
+
+        // Find the client behind any trusted proxy. That changes the request, so it needs a copy.
         let mut copy = http::Request::new(());
         copy.headers_mut().clone_from(request.headers());
         copy.uri_mut().clone_from(request.uri());
@@ -104,7 +117,9 @@ impl Steps {
         let mut arrival = Arrival::unobserved();
         arrival.notes = shared.pipeline.note_origin(&mut copy, self.connection.peer);
         let peer = arrival.address().unwrap_or(self.connection.peer.ip());
-        let status = pages.refusal_status(&copy.into_parts().0, peer)?;
+
+        let (head, ()) = copy.into_parts();
+        let status = pages.refusal_status(&head, peer)?;
         Some(Problem::new(status.as_u16()).with_detail(
             "reflection needs GDD_MANAGE_USER and GDD_MANAGE_PASS as Basic authorization; if they \
              aren't set, only this machine may use it",
@@ -133,7 +148,7 @@ async fn shortcut(
         Some(Err(rejection)) => {
             return Box::pin(caller(bridge).refuse(rejection.into_problem())).await;
         }
-        None => return Box::pin(caller(bridge).refuse(late())).await,
+        None => return Box::pin(caller(bridge).refuse(deadline_exceeded())).await,
     };
     let Some(message) = unary::message(&bytes) else {
         return Box::pin(caller(bridge).answer(bytes.into(), None)).await;
@@ -144,7 +159,7 @@ async fn shortcut(
         }
         Some(Ok(_)) => ConnectError::internal("a unary method has returned a stream"),
         Some(Err(error)) => error,
-        None => status::of_problem(None, &late()),
+        None => status::of_problem(None, &deadline_exceeded()),
     };
     Box::pin(unary::failure(error)).await
 }
@@ -161,6 +176,7 @@ struct Caller {
 }
 
 impl Caller {
+    /// Serves the request through connectrpc, unless it has a `refusal` or its body can't be read.
     async fn answer(mut self, mut body: Body, mut refusal: Option<Problem>) -> Response {
         if self.bridge.head.method != Method::POST {
             // Respond with 405 through the server's normal request steps, which answer a CORS
@@ -169,6 +185,7 @@ impl Caller {
             let rejection = codec::Rejection::with_headers(Problem::new(405), allow);
             return Box::pin(self.bridge.answer(|_| ready(rejection.into_response()))).await;
         }
+
         // Read the body here. If connectrpc read it, it would report the server's size and time
         // limits as internal errors.
         if refusal.is_none() && !matches!(self.target, Target::Reflection) {
@@ -180,12 +197,13 @@ impl Caller {
                     body = bytes.into();
                 }
                 Some(Err(rejection)) => refusal = Some(rejection.into_problem()),
-                None => refusal = Some(late()),
+                None => refusal = Some(deadline_exceeded()),
             }
         }
         if let Some(problem) = refusal {
             return Box::pin(self.refuse(problem)).await;
         }
+
         let is_stream = self.target.is_stream();
         let endpoint = self.endpoint.clone();
         let headers = self.bridge.head.headers.clone();
@@ -200,14 +218,14 @@ impl Caller {
     /// Rejects a call with `problem`. The error passes through the server's normal request steps,
     /// so that metrics count it and it gets the CORS headers that a browser needs.
     async fn refuse(self, problem: Problem) -> Response {
-        let request = self.bridge.head.headers.clone();
+        let request_headers = self.bridge.head.headers.clone();
         let (head, body) = self.bridge.pass(|_| ready(problem.into_response())).await.into_parts();
         let mut error = status::of_response(None, &head, &body.unwrap_or_default());
         if error.code == connectrpc::ErrorCode::NotFound {
             error.code = connectrpc::ErrorCode::Unimplemented;
         }
         let error = error.with_headers(response::metadata(head.headers));
-        protocols::finish(error.into_http_response(&request)).await
+        protocols::finish(error.into_http_response(&request_headers)).await
     }
 }
 
@@ -236,8 +254,10 @@ impl Handler for Caller {
 
     fn refused(self: Box<Self>, mut response: Response) -> BoxFuture<Response> {
         Box::pin(async move {
-            let counted = self.bridge.pass(|_| ready(Problem::new(400).into_response())).await;
-            response.headers_mut().extend(response::metadata(counted.into_parts().0.headers));
+            // As in `refuse`, a 400 passes the server's steps. Only its headers reach the client.
+            let inner = self.bridge.pass(|_| ready(Problem::new(400).into_response())).await;
+            let (head, _) = inner.into_parts();
+            response.headers_mut().extend(response::metadata(head.headers));
             response
         })
     }

@@ -5,23 +5,38 @@ use http::header::ACCEPT;
 
 /// Whether `Accept` ranks JSON above HTML (RFC 9110, section 12.5.1). HTML wins a tie.
 pub(super) fn prefers_json(headers: &HeaderMap) -> bool {
-    let values = || headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
-    let weight = |kind: &str, subtype: &str| {
-        let full = format!("{kind}/{subtype}");
-        let all = format!("{kind}/*");
-        let ranges = values().flat_map(|value| value.split(',')).filter_map(|range| {
-            let mut parts = range.split(';').map(str::trim);
-            let name = parts.next()?.to_ascii_lowercase();
-            // The most specific media range determines the weight.
-            let closeness = [&*full, &all, "*/*"].iter().position(|known| *known == name)?;
-            let weight = parts.find_map(|part| part.strip_prefix("q=")).map_or(1.0, |weight| {
-                weight.parse().ok().filter(|weight| (0.0..=1.0).contains(weight)).unwrap_or(0.0)
-            });
-            Some((closeness, weight))
-        });
-        ranges.min_by_key(|(closeness, _)| *closeness).map_or(0.0, |(_, weight): (_, f32)| weight)
-    };
-    weight("application", "json") > weight("text", "html")
+    let json = weight(headers, ["application/json", "application/*", "*/*"]);
+    let html = weight(headers, ["text/html", "text/*", "*/*"]);
+    json > html
+}
+
+/// Returns the weight that `Accept` gives a media type, or 0 if it doesn't accept the type.
+///
+/// `matching_ranges` are the media ranges that include the type, from the most specific. The most
+/// specific one that is listed determines the weight.
+fn weight(headers: &HeaderMap, matching_ranges: [&str; 3]) -> f32 {
+    for wanted in matching_ranges {
+        let values = headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
+        for element in values.flat_map(|value| value.split(',')) {
+            let mut parts = element.split(';').map(str::trim);
+            let range = parts.next().unwrap_or_default();
+            if range.eq_ignore_ascii_case(wanted) {
+                return match parts.find_map(|parameter| parameter.strip_prefix("q=")) {
+                    Some(text) => parse_weight(text),
+                    None => 1.0,
+                };
+            }
+        }
+    }
+    0.0
+}
+
+/// Parses the value of a `q` parameter. Anything but a number from 0 to 1 counts as 0.
+fn parse_weight(text: &str) -> f32 {
+    match text.parse::<f32>() {
+        Ok(weight) if (0.0..=1.0).contains(&weight) => weight,
+        _ => 0.0,
+    }
 }
 
 #[cfg(test)]

@@ -41,17 +41,20 @@ impl Access {
     pub(super) fn refuse(&self, head: &Parts, peer: IpAddr) -> Option<Response> {
         match self {
             Self::Loopback => {
-                let is_here = peer.to_canonical().is_loopback()
+                let is_local = peer.to_canonical().is_loopback()
                     && !is_proxied(head)
                     && names_this_machine(head);
-                (!is_here).then(|| Problem::new(403).with_detail(ONLY_HERE).into_response())
+                if is_local {
+                    return None;
+                }
+                Some(Problem::new(403).with_detail(ONLY_HERE).into_response())
             }
             Self::Basic(expected) => {
                 let header = head.headers.get(AUTHORIZATION);
                 // Both sides are compared in base64.
                 let given = header.and_then(|header| after_scheme(header, "basic"));
                 let given = given.unwrap_or_default();
-                (!equal(given, expected.as_bytes())).then(challenge)
+                if equal(given, expected.as_bytes()) { None } else { Some(challenge()) }
             }
         }
     }

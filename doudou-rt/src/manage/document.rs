@@ -54,6 +54,10 @@ pub(super) struct Served {
 }
 
 impl Served {
+    fn new(source: &'static str, servers: Vec<String>) -> Self {
+        Self { source, servers, json: OnceLock::new(), yaml: OnceLock::new() }
+    }
+
     fn text(&self) -> &Bytes {
         self.json.get_or_init(|| with_servers(&self.servers, self.source))
     }
@@ -76,27 +80,43 @@ impl Served {
 }
 
 /// The documents of the services that have one. A name that is used again gets a number.
-///
-/// The first server URL is relative to the document, so it holds behind a proxy that strips a
-/// prefix. It is omitted if the pages have their own port. The root path follows, for saved copies.
 pub(super) fn all(services: &[Description], root: &RootPath, has_own_port: bool) -> Vec<Document> {
     let mut documents: Vec<Document> = Vec::new();
-    for Description { name, openapi, .. } in services {
-        let Some(text) = openapi else { continue };
-        let is_taken = |name: &str| documents.iter().any(|document| document.name == name);
-        let numbered = (2..).map(|number| format!("{name}-{number}"));
-        let names = std::iter::once((*name).to_owned()).chain(numbered);
-        let Some(name) = names.into_iter().find(|name| !is_taken(name)) else { continue };
+    for service in services {
+        let Some(text) = service.openapi else { continue };
+        let name = unused_name(service.name, &documents);
         let place = format!("openapi/{}", utf8_percent_encode(&name, ENCODED));
-        let [unnamed, named] = ["..", "../.."].map(|relative| {
-            let relative = (!has_own_port).then_some(relative);
-            let root = (!root.is_empty()).then(|| root.as_str());
-            let servers = relative.into_iter().chain(root).map(str::to_owned).collect();
-            Served { source: text, servers, json: OnceLock::new(), yaml: OnceLock::new() }
-        });
+        let unnamed = Served::new(text, server_urls("..", root, has_own_port));
+        let named = Served::new(text, server_urls("../..", root, has_own_port));
         documents.push(Document { name, place, unnamed, named, samples: OnceLock::new() });
     }
     documents
+}
+
+/// Returns the first of `name`, `name-2`, `name-3` and so on that no document has.
+fn unused_name(name: &str, documents: &[Document]) -> String {
+    let mut candidate = name.to_owned();
+    let mut number = 1;
+    while documents.iter().any(|document| document.name == candidate) {
+        number += 1;
+        candidate = format!("{name}-{number}");
+    }
+    candidate
+}
+
+/// Returns the server URLs of a document from which `relative_url` leads to the services.
+///
+/// The first server URL is relative to the document, so it holds behind a proxy that strips a
+/// prefix. It is omitted if the pages have their own port. The root path follows, for saved copies.
+fn server_urls(relative_url: &str, root: &RootPath, has_own_port: bool) -> Vec<String> {
+    let mut urls = Vec::new();
+    if !has_own_port {
+        urls.push(relative_url.to_owned());
+    }
+    if !root.is_empty() {
+        urls.push(root.as_str().to_owned());
+    }
+    urls
 }
 
 /// Sets the document's server URLs.

@@ -53,21 +53,22 @@ impl TryOut {
 
 pub(super) async fn html(frame: &Frame, documents: &[Document], try_out: &TryOut) -> Response {
     let (mut content, policy) = sign_in().await;
-    let end = match documents {
-        [] => {
-            content.push(&Html::paragraph(&Html::fixed("The service has no OpenAPI document.")));
-            ""
+    if documents.is_empty() {
+        content.push(&Html::paragraph(&Html::fixed("The service has no OpenAPI document.")));
+    } else {
+        if !try_out.enabled {
+            content.push(&Html::paragraph(&Html::fixed(
+                "The service has a port of its own, which browsers block this page from \
+                 calling. Operations can be read here, but not tried out.",
+            )));
         }
-        several => {
-            if !try_out.enabled {
-                content.push(&Html::paragraph(&Html::fixed(
-                    "The service has a port of its own, which browsers block this page from \
-                     calling. Operations can be read here, but not tried out.",
-                )));
-            }
-            content.push(&Html::fixed("<div id=\"doc\"></div>\n"));
-            if several.len() > 1 { END_OF_SEVERAL } else { END }
-        }
+        content.push(&Html::fixed("<div id=\"doc\"></div>\n"));
+    }
+
+    let end = match documents.len() {
+        0 => "",
+        1 => END,
+        _ => END_OF_SEVERAL,
     };
     let mut response = with_headers([(CONTENT_TYPE, HTML)], frame.html("doc", HEAD, &content, end));
     let policy = policy.unwrap_or(HeaderValue::from_static(POLICY));
@@ -97,7 +98,8 @@ async fn sign_in() -> (Html, Option<HeaderValue>) {
 
 /// Builds the script that configures and starts Swagger UI.
 fn start(documents: &[Document], try_out: &TryOut) -> String {
-    let options = if let [_, _, ..] = documents {
+    let has_several = documents.len() > 1;
+    let options = if has_several {
         let urls = documents
             .iter()
             .map(|document| json!({ "name": document.name, "url": document.path("json") }));
@@ -113,8 +115,7 @@ fn start(documents: &[Document], try_out: &TryOut) -> String {
     let credentials = if try_out.cookies { "same-origin" } else { "omit" };
     let methods = if try_out.enabled { "" } else { "documents.supportedSubmitMethods = [];\n" };
     let samples = documents.iter().map(|document| {
-        let path =
-            if documents.len() > 1 { document.path("json") } else { "openapi.json".to_owned() };
+        let path = if has_several { document.path("json") } else { "openapi.json".to_owned() };
         // As text, because JavaScript would round large integers.
         format!("{}: {}", json!(path), json!(document.samples()))
     });

@@ -57,8 +57,10 @@ impl Endpoints {
 
     /// Whether the management route `path` is enabled.
     pub(crate) fn serves(&self, path: &str) -> bool {
+        if Self::is_health(path) {
+            return self.health.is_some();
+        }
         match &self.pages {
-            _ if Self::is_health(path) => self.health.is_some(),
             Some(pages) => path != JOBS || pages.frame.has_jobs,
             None => false,
         }
@@ -70,15 +72,19 @@ impl Endpoints {
     pub(crate) async fn answer(&self, head: Parts, peer: IpAddr) -> Response {
         let path = head.uri.path();
         let is_health = Self::is_health(path) || self.is_ready_path(path);
-        let mut response = match (&self.pages, &self.health) {
-            (Some(pages), _) if !is_health => return pages.answer(head, peer).await,
-            (_, None) => not_found("GDD_HEALTH_ENABLE is off"),
-            _ if !matches!(head.method, Method::GET | Method::HEAD) => method_not_allowed(),
-            _ if path == LIVE => json_response(&serde_json::json!({ "state": "alive" })),
-            (_, Some(health)) if self.is_ready_path(path) => health.actuator_response().await,
-            (pages, Some(health)) => {
+        if !is_health && let Some(pages) = &self.pages {
+            return pages.answer(head, peer).await;
+        }
+
+        let is_read = matches!(head.method, Method::GET | Method::HEAD);
+        let mut response = match &self.health {
+            None => not_found("GDD_HEALTH_ENABLE is off"),
+            Some(_) if !is_read => method_not_allowed(),
+            Some(_) if path == LIVE => json_response(&serde_json::json!({ "state": "alive" })),
+            Some(health) if self.is_ready_path(path) => health.actuator_response().await,
+            Some(health) => {
                 let has_access = |pages: &Manage| pages.access.refuse(&head, peer).is_none();
-                health.response(pages.as_ref().is_some_and(has_access)).await
+                health.response(self.pages.as_ref().is_some_and(has_access)).await
             }
         };
         protect(response.headers_mut());

@@ -106,10 +106,15 @@ struct Round {
 
 #[derive(Debug, Default)]
 struct Outcome {
-    error: Option<String>,
-    /// Whether an outage of a database would explain the error.
-    may_be_database: bool,
+    error: Option<CheckError>,
     took: Duration,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct CheckError {
+    pub(super) message: String,
+    /// Whether an outage of a database would explain the error.
+    pub(super) may_be_database: bool,
 }
 
 impl Health {
@@ -160,8 +165,9 @@ impl Health {
 
     /// Calls [`announce`](Self::announce) every second, until the future is dropped.
     pub(crate) async fn keep_announcing(&self, registry: Option<&Registry>) -> Infallible {
-        let Some(registry) = registry.filter(|_| self.has_announced_checks()) else {
-            return pending().await;
+        let registry = match registry {
+            Some(registry) if self.has_announced_checks() => registry,
+            _ => return pending().await,
         };
         loop {
             self.announce(registry).await;
@@ -169,17 +175,19 @@ impl Health {
         }
     }
 
-    /// Returns the name and the error of each failing check, and whether a database may be why.
-    /// Omits the checks that only readiness probes use.
-    pub(super) async fn failures(&self) -> Vec<(&str, String, bool)> {
+    /// Returns the name and the error of each failing check. Omits the checks that only readiness
+    /// probes use.
+    pub(super) async fn failures(&self) -> Vec<(&str, CheckError)> {
         let outcomes = self.verdict().await.outcomes;
-        let pairs = self.checks.iter().zip(&*outcomes);
-        pairs
-            .filter(|(check, _)| !check.is_for_probes)
-            .filter_map(|(check, outcome)| {
-                Some((&*check.name, outcome.error.clone()?, outcome.may_be_database))
-            })
-            .collect()
+        let mut failures = Vec::new();
+        for (check, outcome) in self.checks.iter().zip(&*outcomes) {
+            if let Some(error) = &outcome.error
+                && !check.is_for_probes
+            {
+                failures.push((check.name.as_str(), error.clone()));
+            }
+        }
+        failures
     }
 
     /// Answers a readiness probe. Errors and durations are included only with `details`.
@@ -224,13 +232,15 @@ impl Health {
             return Html::default();
         }
         let rows = self.checks.iter().zip(&*verdict.outcomes).map(|(check, outcome)| {
-            let (class, state) =
-                if outcome.error.is_none() { ("good", "up") } else { ("bad", "down") };
+            let (state, message) = match &outcome.error {
+                None => (Html::badge("good", "up"), ""),
+                Some(error) => (Html::badge("bad", "down"), error.message.as_str()),
+            };
             [
                 Html::text(&check.name),
-                Html::badge(class, state),
+                state,
                 Html::text(format_args!("{:.1} ms", outcome.took.as_secs_f64() * 1_000.0)),
-                Html::text(outcome.error.as_deref().unwrap_or_default()),
+                Html::text(message),
             ]
         });
         Html::table(["Check", "State", "Took", "Error"], rows)
@@ -265,22 +275,24 @@ impl Health {
             .map(|check| {
                 let run = check.run.clone();
                 let limit = self.limit;
-                tasks.spawn(async move { within(limit, run).await }).id()
+                tasks.spawn(async move { run_check(limit, run).await }).id()
             })
             .collect();
+
+        // The tasks end in any order, but the outcomes must be in the order of the checks.
         let mut outcomes: Vec<Outcome> = Vec::new();
         outcomes.resize_with(ids.len(), Outcome::default);
-        while let Some(end) = tasks.join_next_with_id().await {
-            let (id, (error, may_be_database)) = match end {
-                Ok(result) => result,
+        while let Some(joined) = tasks.join_next_with_id().await {
+            let (id, result) = match joined {
+                Ok(id_and_result) => id_and_result,
                 Err(error) => {
                     tracing::error!(error = error.to_string(), "a readiness check panicked");
-                    (error.id(), (Some("the check panicked".to_owned()), false))
+                    let message = "the check panicked".to_owned();
+                    (error.id(), Err(CheckError { message, may_be_database: false }))
                 }
             };
-            let place = ids.iter().position(|other| *other == id);
-            if let Some(outcome) = place.and_then(|place| outcomes.get_mut(place)) {
-                *outcome = Outcome { error, may_be_database, took: start.elapsed() };
+            if let Some(index) = ids.iter().position(|other| *other == id) {
+                outcomes[index] = Outcome { error: result.err(), took: start.elapsed() };
             }
         }
         outcomes.into()
@@ -289,12 +301,14 @@ impl Health {
     /// Logs the checks that have begun to fail or to succeed.
     fn log_changes(&self, last: Option<&Round>, outcomes: &[Outcome]) {
         for (index, (check, outcome)) in self.checks.iter().zip(outcomes).enumerate() {
+            if check.is_for_probes {
+                continue;
+            }
             let had_failed = last
                 .and_then(|round| round.outcomes.get(index))
                 .is_some_and(|outcome| outcome.error.is_some());
             match &outcome.error {
-                _ if check.is_for_probes => {}
-                Some(error) if !had_failed => {
+                Some(CheckError { message: error, .. }) if !had_failed => {
                     tracing::warn!(check = check.name, error, "the service isn't ready");
                 }
                 None if had_failed => {
@@ -306,21 +320,25 @@ impl Health {
     }
 }
 
-/// Runs a check with a timeout, and returns the first two fields of its [`Outcome`].
-async fn within(
+/// Runs a check with a timeout. Secrets in its error are hidden.
+async fn run_check(
     limit: Duration,
     run: Arc<dyn Fn() -> BoxFuture<Result<(), BoxError>> + Send + Sync>,
-) -> (Option<String>, bool) {
+) -> Result<(), CheckError> {
     let error = match timeout(limit, run()).await {
-        Ok(Ok(())) => return (None, false),
+        Ok(Ok(())) => return Ok(()),
         Ok(Err(error)) => error,
-        Err(_) => return (Some(format!("no answer within {limit:?}")), true),
+        Err(_) => {
+            let message = format!("no answer within {limit:?}");
+            return Err(CheckError { message, may_be_database: true });
+        }
     };
     #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
-    let is_database = error.is::<doudou_db::Error>();
+    let may_be_database = error.is::<doudou_db::Error>();
     #[cfg(not(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite")))]
-    let is_database = false;
-    (Some(doudou_text::secret::hide(&Chain(&*error).to_string())), is_database)
+    let may_be_database = false;
+    let message = doudou_text::secret::hide(&Chain(&*error).to_string());
+    Err(CheckError { message, may_be_database })
 }
 
 impl Check {
@@ -330,7 +348,7 @@ impl Check {
         if details && let Some(members) = json.as_object_mut() {
             members.insert("ms".to_owned(), json!(outcome.took.as_secs_f64() * 1_000.0));
             if let Some(error) = &outcome.error {
-                members.insert("error".to_owned(), json!(error));
+                members.insert("error".to_owned(), json!(error.message));
             }
         }
         json

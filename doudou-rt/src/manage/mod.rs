@@ -95,19 +95,22 @@ pub(crate) fn routes(services: &[Description]) -> &'static [Route] {
 
 /// The index in `routes` that a path belongs to.
 pub(crate) fn route(routes: &[Route], path: &str) -> Option<usize> {
-    let is_below = |route: &Route| match route.path.split_once('{') {
-        Some((folder, rest)) => {
-            let (_, end) = rest.split_once('}').unwrap_or_default();
-            path.starts_with(folder) && path.ends_with(end)
-        }
-        None if route.path == PREFIX => {
-            matches!(path.strip_prefix(BARE_PREFIX), Some("" | "/" | "/style.css" | "/status.json"))
-        }
-        None => path
-            .strip_prefix(route.path)
-            .is_some_and(|rest| rest.is_empty() || rest == ".json" || rest.starts_with('/')),
-    };
-    routes.iter().position(is_below)
+    routes.iter().position(|route| belongs_to(path, route))
+}
+
+/// Whether `path` is that of the route, of its JSON form, or of a resource that its page loads.
+fn belongs_to(path: &str, route: &Route) -> bool {
+    if let Some((before_parameter, rest)) = route.path.split_once('{') {
+        let (_, after_parameter) = rest.split_once('}').unwrap_or_default();
+        return path.starts_with(before_parameter) && path.ends_with(after_parameter);
+    }
+    // All pages are below the overview, so its own paths have to be listed.
+    if route.path == PREFIX {
+        let rest = path.strip_prefix(BARE_PREFIX);
+        return matches!(rest, Some("" | "/" | "/style.css" | "/status.json"));
+    }
+    let Some(rest) = path.strip_prefix(route.path) else { return false };
+    rest.is_empty() || rest == ".json" || rest.starts_with('/')
 }
 
 /// Serves the paths under [`PREFIX`], bypassing the service and its layers.
@@ -232,6 +235,7 @@ impl Manage {
         response
     }
 
+    /// Serves `place`, which is a path without [`PREFIX`]. Returns `None` if it doesn't exist.
     async fn resource(&self, place: &str, head: &Parts) -> Option<Response> {
         Some(match place {
             "" => self.overview().await,
@@ -261,7 +265,8 @@ impl Manage {
     /// Serves a page as HTML or JSON, depending on `Accept` or a `.json` suffix.
     async fn html_or_json(&self, place: &str, head: &Parts) -> Option<Response> {
         let name = place.strip_suffix(".json").unwrap_or(place);
-        let as_json = name != place || accept::prefers_json(&head.headers);
+        let has_json_suffix = name != place;
+        let as_json = has_json_suffix || accept::prefers_json(&head.headers);
         let mut response = match (name, as_json) {
             ("routes", true) => json_response(&routes::json(&self.services, &self.root)),
             ("routes", false) => {
@@ -313,7 +318,7 @@ impl Manage {
             },
             _ => return None,
         };
-        if name == place {
+        if !has_json_suffix {
             response.headers_mut().insert(VARY, HeaderValue::from_static("accept"));
         }
         Some(response)
@@ -331,13 +336,21 @@ impl Manage {
         if let Some(asset) = path.strip_prefix("doc/") {
             return documentation::asset(asset, &self.documents, &self.try_out);
         }
+
+        // A single document is served only as `openapi.json` and `openapi.yaml`.
+        if self.documents.len() <= 1 {
+            return None;
+        }
         let path = canonical(path);
-        let documents = self.documents.iter().filter(|_| self.documents.len() > 1);
-        documents.into_iter().find_map(|document| match path {
-            _ if document.path("json") == path => Some(document.named.json()),
-            _ if document.path("yaml") == path => Some(document.named.yaml()),
-            _ => None,
-        })
+        for document in &self.documents {
+            if document.path("json") == path {
+                return Some(document.named.json());
+            }
+            if document.path("yaml") == path {
+                return Some(document.named.yaml());
+            }
+        }
+        None
     }
 }
 

@@ -6,6 +6,9 @@ use super::status::Status;
 use super::{Manage, requests};
 use crate::Response;
 
+/// The pause between two refreshes of the page.
+const REFRESH_SECONDS: u32 = 5;
+
 impl Manage {
     pub(super) async fn overview(&self) -> Response {
         let mut html = match &self.watch {
@@ -16,24 +19,27 @@ impl Manage {
         html.push(&Html::heading("This node"));
         html.push(&self.node.facts(verdict.state, self.cluster.as_ref().map(Cluster::summary)));
         html.push(&self.health.html(&verdict));
-        let mut html = requests::live("status", 5, &html);
 
+        let mut html = requests::live("status", REFRESH_SECONDS, &html);
+        html.push(&self.links_for_programs());
+        requests::page(&self.frame, "./", &html)
+    }
+
+    /// Renders the links to the machine-readable resources.
+    fn links_for_programs(&self) -> Html {
         let mut paths = vec!["status.json".to_owned(), "prometheus".to_owned()];
-        for document in &self.documents {
-            paths.extend(["json", "yaml"].map(|format| match self.documents.len() {
-                1 => format!("openapi.{format}"),
-                _ => document.path(format),
-            }));
+        if self.documents.len() == 1 {
+            paths.extend(["openapi.json".into(), "openapi.yaml".into()]);
+        } else {
+            for document in &self.documents {
+                paths.extend([document.path("json"), document.path("yaml")]);
+            }
         }
         if self.serves_health {
             paths.extend(["health/live".into(), "health/ready".into()]);
         }
         let links = Html::words(paths.iter().map(|path| Html::link(path, &Html::text(path))));
-        html.push(&Html::element(
-            "p",
-            [("class", &"evidence")],
-            &Html::words([Html::faint("For programs:"), links]),
-        ));
-        requests::page(&self.frame, "./", &html)
+        let content = Html::words([Html::faint("For programs:"), links]);
+        Html::element("p", [("class", &"evidence")], &content)
     }
 }

@@ -29,9 +29,6 @@ fn row(route: &Route, root: &RootPath) -> [Html; COLUMNS.len()] {
         "DELETE" => "delete",
         _ => "method",
     };
-    let schemes = route.security.iter().map(|scheme| Html::badge("set", scheme.describe()));
-    let schemes = schemes.chain(route.anonymous.then(|| Html::faint("optional")));
-    let without_schemes = if route.callers().next().is_some() { "only services" } else { "open" };
     let annotations = route.annotations.iter().map(|(key, value)| match *value {
         "" => Html::code(key),
         value => Html::code(format_args!("{key}={value}")),
@@ -42,42 +39,61 @@ fn row(route: &Route, root: &RootPath) -> [Html; COLUMNS.len()] {
         Html::badge(class, route.method),
         Html::code(root.join(route.path)),
         Html::code(route.name),
-        if route.security.is_empty() { Html::faint(without_schemes) } else { Html::words(schemes) },
+        security_cell(route),
         Html::words(roles.chain(scopes)),
         Html::words(annotations),
     ]
 }
 
+fn security_cell(route: &Route) -> Html {
+    if route.security.is_empty() {
+        let has_callers = route.callers().next().is_some();
+        return Html::faint(if has_callers { "only services" } else { "open" });
+    }
+    let mut words: Vec<Html> =
+        route.security.iter().map(|scheme| Html::badge("set", scheme.describe())).collect();
+    if route.anonymous {
+        words.push(Html::faint("optional"));
+    }
+    Html::words(words)
+}
+
 /// Renders the routes as JSON.
 pub(super) fn json(services: &[Description], root: &RootPath) -> Value {
-    let scheme = |scheme: &Scheme| match *scheme {
+    let services = services.iter().map(|service| {
+        let routes: Value = service.routes.iter().map(|route| route_json(route, root)).collect();
+        json!({ "name": service.name, "routes": routes })
+    });
+    json!({ "services": services.collect::<Value>() })
+}
+
+fn route_json(route: &Route, root: &RootPath) -> Value {
+    let mut security: Vec<Value> = route.security.iter().map(scheme_json).collect();
+    if route.anonymous {
+        security.push(json!({ "scheme": "none" }));
+    }
+    let annotations =
+        route.annotations.iter().map(|(key, value)| json!({ "key": key, "value": value }));
+    json!({
+        "name": route.name,
+        "method": route.method,
+        "path": root.join(route.path),
+        "security": security,
+        "roles": route.roles,
+        "scopes": route.scopes,
+        "annotations": annotations.collect::<Value>(),
+    })
+}
+
+fn scheme_json(scheme: &Scheme) -> Value {
+    match *scheme {
         Scheme::Basic => json!({ "scheme": "basic" }),
         Scheme::Bearer => json!({ "scheme": "bearer" }),
         Scheme::Token { prefix } => json!({ "scheme": "bearer", "prefix": prefix }),
         Scheme::ApiKey { place, name } => {
             json!({ "scheme": "apiKey", "in": place.to_string(), "name": name })
         }
-    };
-    let route = |route: &Route| {
-        let annotations = route.annotations.iter();
-        let none = route.anonymous.then(|| json!({ "scheme": "none" }));
-        json!({
-            "name": route.name,
-            "method": route.method,
-            "path": root.join(route.path),
-            "security": route.security.iter().map(scheme).chain(none).collect::<Value>(),
-            "roles": route.roles,
-            "scopes": route.scopes,
-            "annotations": annotations.map(|(key, value)| json!({ "key": key, "value": value })).collect::<Value>(),
-        })
-    };
-    let service = |service: &Description| {
-        json!({
-            "name": service.name,
-            "routes": service.routes.iter().map(route).collect::<Value>(),
-        })
-    };
-    json!({ "services": services.iter().map(service).collect::<Value>() })
+    }
 }
 
 #[cfg(test)]

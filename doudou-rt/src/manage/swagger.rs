@@ -28,38 +28,56 @@ const END_RECORD: usize = 22;
 
 /// A deflated file of the archive.
 struct Entry {
+    /// The offset of the compressed data in the archive.
     start: usize,
+    /// The compressed size, in bytes.
     len: usize,
     crc: usize,
+    /// The uncompressed size, in bytes.
     size: usize,
 }
 
 impl Entry {
     /// Finds the file whose path ends with `suffix`. Stops the compilation if there is none.
     const fn find(suffix: &[u8]) -> Self {
-        let mut end = ZIP.len() - END_RECORD;
-        while !has(end, b"PK\x05\x06") {
-            end -= 1;
+        // A comment may follow the end record, so search backwards for its signature.
+        let mut end_record = ZIP.len() - END_RECORD;
+        while !has(end_record, b"PK\x05\x06") {
+            end_record -= 1;
         }
-        let mut at = number(end + 16, 4);
-        let mut left = number(end + 10, 2);
-        while left > 0 {
-            let name_len = number(at + 28, 2);
-            let name_end = at + DIRECTORY_HEAD + name_len;
+
+        // The end record has the offset of the central directory, and the number of its entries.
+        let mut head = number(end_record + 16, 4);
+        let mut entries_left = number(end_record + 10, 2);
+        while entries_left > 0 {
+            let name_len = number(head + 28, 2);
+            let name_end = head + DIRECTORY_HEAD + name_len;
             if name_len >= suffix.len() && has(name_end - suffix.len(), suffix) {
-                assert!(number(at + 10, 2) == 8, "the file isn't deflated");
-                let local = number(at + 42, 4);
-                return Self {
-                    start: local + LOCAL_HEAD + number(local + 26, 2) + number(local + 28, 2),
-                    len: number(at + 20, 4),
-                    crc: number(at + 16, 4),
-                    size: number(at + 24, 4),
-                };
+                return Self::read(head);
             }
-            at = name_end + number(at + 30, 2) + number(at + 32, 2);
-            left -= 1;
+            let extra_len = number(head + 30, 2);
+            let comment_len = number(head + 32, 2);
+            head = name_end + extra_len + comment_len;
+            entries_left -= 1;
         }
         panic!("the archive of Swagger UI has no such file")
+    }
+
+    /// Reads the entry of the central directory that begins at the offset `head`.
+    const fn read(head: usize) -> Self {
+        let compression_method = number(head + 10, 2);
+        assert!(compression_method == 8, "the file isn't deflated");
+
+        // The data follows the local header, which has a name and an extra field of its own.
+        let local_head = number(head + 42, 4);
+        let name_len = number(local_head + 26, 2);
+        let extra_len = number(local_head + 28, 2);
+        Self {
+            start: local_head + LOCAL_HEAD + name_len + extra_len,
+            len: number(head + 20, 4),
+            crc: number(head + 16, 4),
+            size: number(head + 24, 4),
+        }
     }
 
     const fn gzip_len(&self) -> usize {

@@ -18,7 +18,7 @@ struct Document<'a> {
     join_problems: Vec<String>,
     nodes: Vec<Node<'a>>,
     /// Membership events, newest first.
-    events: Vec<Happened<'a>>,
+    events: Vec<Event<'a>>,
 }
 
 #[derive(Serialize)]
@@ -31,13 +31,13 @@ struct Node<'a> {
     generation: u64,
     address: String,
     #[serde(flatten)]
-    said: Option<Said<'a>>,
+    details: Option<Details<'a>>,
 }
 
 /// The node's record; absent until it has been received.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Said<'a> {
+struct Details<'a> {
     service: &'a str,
     services: &'a [ServedService],
     host: String,
@@ -59,7 +59,7 @@ struct Said<'a> {
 }
 
 #[derive(Serialize)]
-struct Happened<'a> {
+struct Event<'a> {
     at: u64,
     node: &'a str,
     kind: &'static str,
@@ -74,7 +74,7 @@ pub(super) fn text(view: &View, label: &str) -> serde_json::Result<String> {
         join_problems: view.join_problems(),
         nodes: view.members.all.iter().map(|member| node(view, member)).collect(),
         events: events
-            .map(|event| Happened {
+            .map(|event| Event {
                 at: seconds(event.at),
                 node: &event.member,
                 kind: event.kind.as_str(),
@@ -90,14 +90,14 @@ fn node<'a>(view: &View, member: &'a Member) -> Node<'a> {
         since: seconds(member.since),
         generation: member.generation,
         address: member.address.to_string(),
-        said: member.record.as_ref().map(|record| said(view, member, record)),
+        details: member.record.as_ref().map(|record| details(view, member, record)),
     }
 }
 
-fn said<'a>(view: &View, member: &Member, record: &'a Record) -> Said<'a> {
+fn details<'a>(view: &View, member: &Member, record: &'a Record) -> Details<'a> {
     let start = started(record.registered_at);
     let end = if member.state.is_active() { view.now } else { member.since };
-    Said {
+    Details {
         service: &record.service,
         services: &record.services,
         host: record.host.clone().unwrap_or_else(|| member.address.ip().to_string()),

@@ -117,7 +117,7 @@ impl Cluster {
         let view = self.view();
         let content = match view.this() {
             None => Html::text(NOT_STARTED),
-            Some(_) => Html::text(view.counts()),
+            Some(_) => Html::text(view.counts_text()),
         };
         let mut html = Html::link("registry", &content);
         if !self.label.is_empty() {
@@ -164,9 +164,7 @@ impl Cluster {
     fn fragment(&self, headers: &HeaderMap) -> Response {
         let view = self.view();
         let tag = format!("\"{}\"", view.version);
-        let known = headers.get_all(IF_NONE_MATCH).iter().filter_map(|value| value.to_str().ok());
-        let mut known = known.flat_map(|value| value.split(','));
-        let mut response = if known.any(|known| known.trim().trim_start_matches("W/") == tag) {
+        let mut response = if client_has_tag(headers, &tag) {
             let mut response = Response::default();
             *response.status_mut() = StatusCode::NOT_MODIFIED;
             response
@@ -196,7 +194,7 @@ impl Cluster {
                     [("class", &"view")],
                     &Html::words([picture::html(view), events::html(view)]),
                 ));
-                if view.members.all.len() > FEW {
+                if view.members.all.len() > MAX_UNFILTERED_NODES {
                     content.push(&Html::fixed(filter::FIELD));
                 }
                 content.push(&table::html(view));
@@ -218,27 +216,27 @@ impl Cluster {
     /// Renders the member count per state, with icons, and the name of the observing node.
     fn head(&self, view: &View, this: &Member) -> Html {
         let mut items = Html::default();
-        for (condition, count) in view.count() {
+        for (condition, count) in view.counts() {
             let text = Html::text(format_args!("{count} {}", condition.name()));
             let item = Html::words([condition.mark(), text]);
             items.push(&Html::element("li", [("class", &condition.name())], &item));
         }
-        let mut whose = Html::text("as ");
-        whose.push(&Html::code(&this.name));
-        whose.push(&Html::text(" sees it"));
+
+        let mut viewpoint = Html::text("as ");
+        viewpoint.push(&Html::code(&this.name));
+        viewpoint.push(&Html::text(" sees it"));
         if !self.label.is_empty() {
-            let mut label = Html::text("cluster ");
-            label.push(&Html::code(&self.label));
-            whose = Html::words([label, whose]);
+            viewpoint = Html::words([Html::text("cluster"), Html::code(&self.label), viewpoint]);
         }
+
         let mut html = Html::element("ul", [("class", &"states")], &items);
-        html.push(&Html::element("p", [("class", &"faint")], &whose));
+        html.push(&Html::element("p", [("class", &"faint")], &viewpoint));
         Html::element("div", [("class", &"head")], &html)
     }
 }
 
 /// Largest number of nodes shown without a filter field.
-const FEW: usize = 20;
+const MAX_UNFILTERED_NODES: usize = 20;
 
 const NOT_STARTED: &str = "This node hasn’t joined its cluster yet.";
 
@@ -265,18 +263,18 @@ impl View {
     }
 
     /// Counts members per state. Empty states are omitted, except `alive`.
-    fn count(&self) -> impl Iterator<Item = (Condition, usize)> {
-        Condition::ALL.into_iter().filter_map(|condition| {
-            let all = self.members.all.iter();
-            let count = all.filter(|member| Condition::of(member) == condition).count();
-            (count > 0 || condition == Condition::Alive).then_some((condition, count))
-        })
+    fn counts(&self) -> impl Iterator<Item = (Condition, usize)> {
+        let counts = Condition::ALL.into_iter().map(|condition| {
+            let members = self.members.all.iter();
+            (condition, members.filter(|member| Condition::of(member) == condition).count())
+        });
+        counts.filter(|&(condition, count)| count > 0 || condition == Condition::Alive)
     }
 
     /// Formats the member counts per state: `3 alive, 1 dead`.
-    fn counts(&self) -> String {
+    fn counts_text(&self) -> String {
         let counts: Vec<String> = self
-            .count()
+            .counts()
             .map(|(condition, count)| format!("{count} {}", condition.name()))
             .collect();
         counts.join(", ")
@@ -288,12 +286,16 @@ impl View {
             // A relative link also works through a proxy.
             return Some("doc".to_owned());
         }
-        let record = member.record.as_ref().filter(|_| member.state.is_active())?;
+        if !member.state.is_active() {
+            return None;
+        }
+
+        let record = member.record.as_ref()?;
         let url = format!("{}/go-doudou/doc", record.manage_url(member.address)?);
-        let is_sound = url.parse::<http::Uri>().is_ok_and(|url| {
+        let is_web_url = url.parse::<http::Uri>().is_ok_and(|url| {
             matches!(url.scheme_str(), Some("http" | "https")) && url.host().is_some()
         });
-        is_sound.then_some(url)
+        if is_web_url { Some(url) } else { None }
     }
 
     /// Renders the time since an instant, which the script keeps updating.
@@ -305,6 +307,13 @@ impl View {
             &Html::text(Span(age)),
         )
     }
+}
+
+/// Whether `If-None-Match` lists the entity tag, as a strong or a weak one.
+fn client_has_tag(headers: &HeaderMap, tag: &str) -> bool {
+    let values = headers.get_all(IF_NONE_MATCH).iter().filter_map(|value| value.to_str().ok());
+    let mut tags = values.flat_map(|value| value.split(','));
+    tags.any(|listed| listed.trim().trim_start_matches("W/") == tag)
 }
 
 /// Converts a member's start time, measured by its own clock.

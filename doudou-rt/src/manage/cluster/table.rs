@@ -74,11 +74,10 @@ fn row(view: &View, columns: &[&Column], member: &Member) -> Html {
     let mut cells = cell("Node", &node(view, member));
     cells.push(&cell("State", &state(view, member)));
     for column in columns {
-        let content = member
-            .record
-            .as_ref()
-            .map(|record| (column.cell)(view, member, record))
-            .unwrap_or_default();
+        let content = match &member.record {
+            Some(record) => (column.cell)(view, member, record),
+            None => Html::default(),
+        };
         cells.push(&cell(column.name, &content));
     }
     let class = if view.is_this(member) { "this" } else { "" };
@@ -122,16 +121,19 @@ fn state(view: &View, member: &Member) -> Html {
 /// Renders the service name with the version of each served trait.
 fn service(record: &Record) -> Html {
     let mut html = Html::text(&record.service);
-    let several = |service: &ServedService| match &*service.version {
-        "" => service.name.clone(),
-        version => format!("{} {version}", service.name),
-    };
     let versions = match &*record.services {
         [service] if service.name == record.service => service.version.clone(),
-        services => services.iter().map(several).collect::<Vec<_>>().join(", "),
+        services => services.iter().map(name_and_version).collect::<Vec<_>>().join(", "),
     };
     html.push(&below(&Html::text(versions)));
     html
+}
+
+fn name_and_version(service: &ServedService) -> String {
+    match &*service.version {
+        "" => service.name.clone(),
+        version => format!("{} {version}", service.name),
+    }
 }
 
 fn runtime(record: &Record) -> Html {
@@ -193,17 +195,17 @@ fn indented(json: &str) -> String {
     let mut depth = 0_usize;
     let mut is_string = false;
     let mut is_escaped = false;
-    let line = |text: &mut String, depth: usize| {
-        text.push('\n');
-        // Cap the indentation, since remote nodes control the depth.
-        text.extend(std::iter::repeat_n("  ", depth.min(8)));
-    };
     let mut characters = json.chars().peekable();
     while let Some(character) = characters.next() {
         if is_string {
             text.push(character);
-            is_string = is_escaped || character != '"';
-            is_escaped = !is_escaped && character == '\\';
+            if is_escaped {
+                is_escaped = false;
+            } else if character == '\\' {
+                is_escaped = true;
+            } else if character == '"' {
+                is_string = false;
+            }
             continue;
         }
         match character {
@@ -212,19 +214,20 @@ fn indented(json: &str) -> String {
                 while characters.next_if(char::is_ascii_whitespace).is_some() {}
                 if characters.peek().is_some_and(|next| !matches!(next, '}' | ']')) {
                     depth += 1;
-                    line(&mut text, depth);
+                    start_line(&mut text, depth);
                 } else {
+                    // An empty object or array stays on one line.
                     text.extend(characters.next());
                 }
             }
             '}' | ']' => {
                 depth = depth.saturating_sub(1);
-                line(&mut text, depth);
+                start_line(&mut text, depth);
                 text.push(character);
             }
             ',' => {
                 text.push(character);
-                line(&mut text, depth);
+                start_line(&mut text, depth);
             }
             ':' => text.push_str(": "),
             _ if character.is_ascii_whitespace() => {}
@@ -235,6 +238,12 @@ fn indented(json: &str) -> String {
         }
     }
     text
+}
+
+fn start_line(text: &mut String, depth: usize) {
+    text.push('\n');
+    // Cap the indentation, since remote nodes control the depth.
+    text.extend(std::iter::repeat_n("  ", depth.min(8)));
 }
 
 /// Renders a de-emphasized second line.

@@ -6,11 +6,58 @@ use http::request::Parts;
 use http::{Method, StatusCode};
 use percent_encoding::percent_decode_str;
 
+use super::parameter;
 use crate::jobs::Queue;
 use crate::manage::{json_response, not_found, with_headers};
 use crate::{Problem, Response};
 
-const FILTERS: [&str; 4] = ["kind", "key", "error", "tenant"];
+/// The jobs to which an action applies.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scope {
+    /// The job whose id is the target.
+    OneJob,
+    /// The jobs in this state that match the filters.
+    InState(State),
+    /// A kind as a whole, which is paused or resumed.
+    WholeKind,
+}
+
+impl Scope {
+    fn of(target: &str, action: &str) -> Self {
+        match (target, action) {
+            (_, "pause" | "resume") => Self::WholeKind,
+            ("failed", _) => Self::InState(State::Failed),
+            ("waiting", _) => Self::InState(State::Waiting),
+            _ => Self::OneJob,
+        }
+    }
+}
+
+/// Splits `{target}/{action}`. Returns `None` if there is no such action for the target.
+fn split_path(path: &str) -> Option<(&str, &str)> {
+    let (target, action) = path.split_once('/')?;
+    let exists = match action {
+        "pause" | "resume" => target == "all",
+        "skip" => target == "subscription",
+        "retry" | "cancel" => true,
+        _ => false,
+    };
+    if exists { Some((target, action)) } else { None }
+}
+
+/// Returns a 400 response if the query has a parameter that is no filter of the scope. Ignoring a
+/// misspelt filter would select too many jobs.
+fn refuse_unknown_filter(head: &Parts, scope: Scope) -> Option<Response> {
+    let known: &[&str] = match scope {
+        Scope::OneJob => return None,
+        Scope::InState(_) => &["kind", "key", "error", "tenant"],
+        Scope::WholeKind => &["kind"],
+    };
+    let mut pairs = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
+    let (name, _) = pairs.find(|(name, _)| !known.contains(&&**name))?;
+    let detail = format!("`{name}` is no filter of this action; it takes {}", known.join(", "));
+    Some(Problem::new(400).with_detail(detail).into_response())
+}
 
 /// Whether a page of another origin has made a browser send the request. The browser would add the
 /// password by itself.
@@ -20,10 +67,11 @@ fn is_cross_origin(head: &Parts) -> bool {
     if let Some(site) = text("sec-fetch-site") {
         return !matches!(site, "same-origin" | "none");
     }
+
+    let Some(origin) = text(ORIGIN.as_str()) else { return false };
+    let Some((_scheme, origin_host)) = origin.split_once("://") else { return true };
     let host = text(HOST.as_str()).or(head.uri.authority().map(http::uri::Authority::as_str));
-    text(ORIGIN.as_str()).is_some_and(|origin| {
-        origin.split_once("://").is_none_or(|(_, authority)| Some(authority) != host)
-    })
+    Some(origin_host) != host
 }
 
 /// Pauses or resumes a kind. Returns 1, or 0 if the database and its worker don't know the kind.
@@ -31,18 +79,17 @@ async fn set_paused(queue: &Queue, kind: &str, is_paused: bool) -> doudou_db::Re
     if !queue.runs(kind) && !queue.counts().await?.iter().any(|count| count.kind == kind) {
         return Ok(0);
     }
-    let store = &queue.store;
-    if is_paused { store.pause(kind).await } else { store.resume(kind).await }.map(|()| 1)
+    if is_paused {
+        queue.store.pause(kind).await?;
+    } else {
+        queue.store.resume(kind).await?;
+    }
+    Ok(1)
 }
 
 /// Answers a request for `jobs/{path}`.
 pub(in crate::manage) async fn act(queues: &[Queue], path: &str, head: &Parts) -> Response {
-    let Some(
-        (target @ "all", action @ ("pause" | "resume"))
-        | (target @ "subscription", action @ "skip")
-        | (target, action @ ("retry" | "cancel")),
-    ) = path.split_once('/')
-    else {
+    let Some((target, action)) = split_path(path) else {
         return not_found("there is no such page");
     };
     if head.method != Method::POST {
@@ -58,41 +105,41 @@ pub(in crate::manage) async fn act(queues: &[Queue], path: &str, head: &Parts) -
     if action == "skip" {
         return skip(queues, head).await;
     }
+
     let target = percent_decode_str(target).decode_utf8_lossy();
-    let is_one_job =
-        !matches!((&*target, action), ("failed" | "waiting", _) | (_, "pause" | "resume"));
-    let [kind, key, error, tenant] = FILTERS.map(|name| super::parameter(head, name));
-    // A misspelt filter would select too many jobs.
-    let known = if target == "all" { &FILTERS[..1] } else { &FILTERS };
-    let mut pairs = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
-    if !is_one_job && let Some((name, _)) = pairs.find(|(name, _)| !known.contains(&&**name)) {
-        let detail = format!("`{name}` is no filter of this action; it takes {}", known.join(", "));
-        return Problem::new(400).with_detail(detail).into_response();
+    let scope = Scope::of(&target, action);
+    if let Some(refusal) = refuse_unknown_filter(head, scope) {
+        return refusal;
     }
-    if !is_one_job && tenant.is_some() && key.is_none() {
+    let kind = parameter(head, "kind");
+    let key = parameter(head, "key");
+    let error = parameter(head, "error");
+    let tenant = parameter(head, "tenant");
+    if scope != Scope::OneJob && tenant.is_some() && key.is_none() {
         return Problem::new(400)
             .with_detail("`tenant` names the owner of a key; add `&key=…`")
             .into_response();
     }
     let key = key.map(|key| qualified(tenant.as_deref(), key));
+
     let mut jobs = 0;
-    for queue @ Queue { store, .. } in queues {
+    for queue in queues {
         if matches!(queue.exists().await, Ok(false)) {
             continue;
         }
-        let changed = match (&*target, &kind, action) {
-            (_, None, _) if !is_one_job => {
-                return Problem::new(400).with_detail("name the job: `?kind=…`").into_response();
-            }
-            (_, Some(kind), "pause" | "resume") => set_paused(queue, kind, action == "pause").await,
-            ("failed" | "waiting", Some(kind), _) => {
-                let state = if target == "failed" { State::Failed } else { State::Waiting };
+        let store = &queue.store;
+        let changed = match (scope, &kind) {
+            (Scope::OneJob, _) if action == "retry" => store.retry(&target).await.map(u64::from),
+            (Scope::OneJob, _) => store.cancel(&target).await.map(u64::from),
+            (Scope::InState(state), Some(kind)) => {
                 let filter = Filter { kind, state, key: key.as_deref(), error: error.as_deref() };
                 let action = if action == "retry" { Action::Retry } else { Action::Cancel };
                 store.change_all(filter, action).await
             }
-            (id, _, "retry") => store.retry(id).await.map(u64::from),
-            (id, ..) => store.cancel(id).await.map(u64::from),
+            (Scope::WholeKind, Some(kind)) => set_paused(queue, kind, action == "pause").await,
+            (_, None) => {
+                return Problem::new(400).with_detail("name the job: `?kind=…`").into_response();
+            }
         };
         match changed {
             Ok(changed) => jobs += changed,
@@ -108,9 +155,10 @@ pub(in crate::manage) async fn act(queues: &[Queue], path: &str, head: &Parts) -
             "jobs were changed on the management page"
         );
     }
+
     if let Some(page) = back_to_page(head) {
         page
-    } else if jobs == 0 && !matches!(&*target, "failed" | "waiting") {
+    } else if jobs == 0 && !matches!(scope, Scope::InState(_)) {
         not_found("no such job is stored; a running one can't be retried")
     } else {
         json_response(&serde_json::json!({ "jobs": jobs }))
@@ -119,11 +167,13 @@ pub(in crate::manage) async fn act(queues: &[Queue], path: &str, head: &Parts) -
 
 /// Returns the redirect to the page, if a browser has sent the request.
 fn back_to_page(head: &Parts) -> Option<Response> {
-    head.headers.get(ACCEPT)?.to_str().ok()?.contains("text/html").then(|| {
-        let mut response = with_headers([(LOCATION, "../../jobs")], "");
-        *response.status_mut() = StatusCode::SEE_OTHER;
-        response
-    })
+    let accept = head.headers.get(ACCEPT)?.to_str().ok()?;
+    if !accept.contains("text/html") {
+        return None;
+    }
+    let mut response = with_headers([(LOCATION, "../../jobs")], "");
+    *response.status_mut() = StatusCode::SEE_OTHER;
+    Some(response)
 }
 
 /// Answers a request for `jobs/subscription/skip?name=…`.
@@ -131,7 +181,7 @@ fn back_to_page(head: &Parts) -> Option<Response> {
 async fn skip(queues: &[Queue], head: &Parts) -> Response {
     #[cfg(feature = "topics")]
     for queue in queues {
-        let name = super::parameter(head, "name").unwrap_or_default();
+        let name = parameter(head, "name").unwrap_or_default();
         match super::subscriptions::skip(queue, &name).await {
             Ok(false) => {}
             Ok(true) => {

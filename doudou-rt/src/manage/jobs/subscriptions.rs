@@ -28,29 +28,30 @@ impl Subscriptions {
         if self.0.is_empty() {
             return Html::default();
         }
-        let rows = self.0.iter().map(|SubscriptionStatus { name, lag, problem, is_gone }| {
-            let skip =
-                button(&format!("jobs/subscription/skip?name={}", encoded(name)), "Skip for good");
-            let waits = |problem| Html::words([Html::badge("bad", "waits"), Html::text(problem)]);
-            [
-                Html::code(name),
-                Html::text(Span(duration(*lag))),
-                problem.as_ref().map(waits).unwrap_or_default(),
-                if *is_gone {
-                    Html::folded(&Html::text("Skip the lost events"), &skip)
-                } else {
-                    Html::default()
-                },
-            ]
-        });
+        let rows = self.0.iter().map(row);
         let mut html = Html::heading("Subscriptions");
         html.push(&Html::table(["Subscription", "Lag", "Problem", "Actions"], rows));
         html
     }
 }
 
+fn row(subscription: &SubscriptionStatus) -> [Html; 4] {
+    let SubscriptionStatus { name, lag, problem, is_gone } = subscription;
+    let problem = match problem {
+        Some(problem) => Html::words([Html::badge("bad", "waits"), Html::text(problem)]),
+        None => Html::default(),
+    };
+    let actions = if *is_gone {
+        let url = format!("jobs/subscription/skip?name={}", encoded(name));
+        Html::folded(&Html::text("Skip the lost events"), &button(&url, "Skip for good"))
+    } else {
+        Html::default()
+    };
+    [Html::code(name), Html::text(Span(duration(*lag))), problem, actions]
+}
+
 /// Lets a subscription continue after events that are gone. Returns whether it had such a gap.
 pub(super) async fn skip(queue: &Queue, name: &str) -> doudou_db::Result<bool> {
-    let is_own = queue.worker.subscriptions().any(|own| own == name);
-    Ok(is_own && queue.store.skip_gone(name).await?)
+    let runs_here = queue.worker.subscriptions().any(|subscription| subscription == name);
+    Ok(runs_here && queue.store.skip_gone(name).await?)
 }

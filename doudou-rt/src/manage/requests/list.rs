@@ -18,8 +18,23 @@ const FIELDS: [(&str, &str, &str); 7] = [
     ("id", "Request id", ""),
 ];
 
+/// The pause between two refreshes of the list.
+const REFRESH_SECONDS: u32 = 2;
+
 /// Renders the filter, and the requests or the mistake in the filter.
 pub(super) fn html(parameters: &[(String, String)], requests: Result<List, String>) -> Html {
+    let content = match requests {
+        Ok(list) => table(&list),
+        Err(mistake) => Html::paragraph(&Html::text(mistake)),
+    };
+    let mut html = Html::paragraph(&Html::fixed(INTRO));
+    html.push(&filter_form(parameters));
+    html.push(&live("requests", REFRESH_SECONDS, &content));
+    html
+}
+
+/// Renders the filter, with the values of the query in its fields.
+fn filter_form(parameters: &[(String, String)]) -> Html {
     let mut fields = Html::default();
     for (name, label, example) in FIELDS {
         let value = parameters.iter().find(|(key, _)| key == name).map_or("", |(_, value)| value);
@@ -28,51 +43,50 @@ pub(super) fn html(parameters: &[(String, String)], requests: Result<List, Strin
         fields.push(&Html::element("label", [], &field));
     }
     fields.push(&Html::fixed("<button>Filter</button>"));
-    let list = match requests {
-        Err(mistake) => Html::paragraph(&Html::text(mistake)),
-        Ok(List { requests, notes }) => {
-            let columns = [
-                "Request",
-                "Status",
-                "Duration",
-                "Statements",
-                "Calls",
-                "Caller",
-                "Node",
-                "Time (UTC)",
-            ];
-            let rows = match requests.len() {
-                0 => Html::paragraph(&Html::fixed("No request matches.")),
-                _ => Html::table(columns, requests.iter().map(row)),
-            };
-            Html::element("div", [("class", &"compact")], &Html::words([Html::notes(&notes), rows]))
-        }
+    Html::element("form", [("class", &"filters"), ("action", &"requests")], &fields)
+}
+
+fn table(list: &List) -> Html {
+    let columns =
+        ["Request", "Status", "Duration", "Statements", "Calls", "Caller", "Node", "Time (UTC)"];
+    let rows = if list.requests.is_empty() {
+        Html::paragraph(&Html::fixed("No request matches."))
+    } else {
+        Html::table(columns, list.requests.iter().map(row))
     };
-    let mut html = Html::paragraph(&Html::fixed(INTRO));
-    html.push(&Html::element("form", [("class", &"filters"), ("action", &"requests")], &fields));
-    html.push(&live("requests", 2, &list));
-    html
+    Html::element("div", [("class", &"compact")], &Html::words([Html::notes(&list.notes), rows]))
 }
 
 fn row(request: &Summary) -> [Html; 8] {
     let link = Html::link(&url("requests", "show", &request.id), &Html::code(&request.route));
-    let path = request.path.as_ref().filter(|path| !request.route.ends_with(&format!(" {path}")));
-    let path = path.map(|path| Html::faint(cut(path, 100)));
+    let mut name = vec![Html::text(&request.service), link];
+    // The route is `METHOD /pattern`, so a path that equals the pattern would only repeat it.
+    if let Some(path) = &request.path
+        && !request.route.ends_with(&format!(" {path}"))
+    {
+        name.push(Html::faint(cut(path, 100)));
+    }
+
+    let mut statements = vec![Html::text(request.statements)];
+    if request.repeats > 0 {
+        statements.push(Html::badge("warn", format_args!("{} alike", request.repeats)));
+    }
+
     let took = Millis(request.duration_ms);
-    let repeats = (request.repeats > 0)
-        .then(|| Html::badge("warn", format_args!("{} alike", request.repeats)));
+    // In RFC 3339, these bytes are `hh:mm:ss`.
+    let time_of_day = request.time.get(11..19).unwrap_or_default();
     [
-        Html::words([Html::text(&request.service), link].into_iter().chain(path)),
+        Html::words(name),
         status(request.status, request.failed, request.running),
         if request.slow {
             Html::badge("warn", format_args!("{took} slow"))
         } else {
             Html::text(took)
         },
-        Html::words([Html::text(request.statements)].into_iter().chain(repeats)),
+        Html::words(statements),
         Html::text(request.calls),
         Html::text(request.origin()),
         Html::text(&request.node),
-        Html::text(request.time.get(11..19).unwrap_or_default()),
+        Html::text(time_of_day),
     ]
 }

@@ -34,18 +34,18 @@ pub(super) async fn answer(
 ) -> Response {
     let note = |text: &str| page(frame, "requests", &Html::paragraph(&Html::text(text)));
     let Some(records) = records else {
-        return if as_json { not_found(OFF) } else { note(&capitalized(OFF)) };
+        return if as_json { not_found(OFF) } else { note(&as_sentence(OFF)) };
     };
     let parameters: Vec<(String, String)> =
         form_urlencoded::parse(query.as_bytes()).into_owned().collect();
     if let Some((_, id)) = parameters.iter().find(|(name, _)| name == "show") {
         return match (records.waterfall(id.trim()).await, as_json) {
-            (Some(found), true) => json_response(&json!(found)),
-            (Some(found), false) => page(frame, "requests", &waterfall::html(&found)),
+            (Some(request), true) => json_response(&json!(request)),
+            (Some(request), false) => page(frame, "requests", &waterfall::html(&request)),
             (None, true) => {
                 Problem::new(404).with_detail(UNKNOWN).with_code("unknown_request").into_response()
             }
-            (None, false) => note(&capitalized(UNKNOWN)),
+            (None, false) => note(&as_sentence(UNKNOWN)),
         };
     }
     match (records.list(&parameters).await, as_json) {
@@ -81,7 +81,8 @@ pub(super) fn page(frame: &Frame, path: &str, content: &Html) -> Response {
     )
 }
 
-fn capitalized(message: &str) -> String {
+/// Turns an error message into a sentence, with a capital letter and a full stop.
+fn as_sentence(message: &str) -> String {
     let (first, rest) = message.split_at(1);
     format!("{}{rest}.", first.to_uppercase())
 }
@@ -97,8 +98,10 @@ pub(super) fn url(page: &str, name: &str, value: &str) -> String {
 
 /// Renders a status, or a word for work that has none.
 fn status(status: Option<u16>, failed: bool, is_running: bool) -> Html {
+    if is_running {
+        return Html::badge("warn", "running");
+    }
     match (status, failed) {
-        _ if is_running => Html::badge("warn", "running"),
         (Some(status @ ..400), _) => Html::badge("good", status),
         (Some(status), _) => Html::badge(if failed { "bad" } else { "" }, status),
         (None, true) => Html::badge("bad", "failed"),

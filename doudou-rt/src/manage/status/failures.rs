@@ -13,8 +13,13 @@ use crate::context::blame::{Blame, Dependency};
 use crate::metrics::Metrics;
 use crate::recording::cut;
 
-/// The last error of a route, and the last time at which each dependency failed it.
-type Reasons = (Option<String>, BTreeMap<Dependency, Instant>);
+/// The reasons for the server errors of a route.
+#[derive(Clone, Default)]
+struct Reasons {
+    last_error: Option<String>,
+    /// The last time at which each dependency failed the route.
+    blamed: BTreeMap<Dependency, Instant>,
+}
 
 pub(crate) struct Failures {
     pub(super) counter: IntCounterVec,
@@ -25,7 +30,9 @@ impl Failures {
     pub(crate) fn new(metrics: Option<&Metrics>) -> prometheus::Result<Arc<Self>> {
         let counter = Opts::new("http_requests_failed_total", "Requests that got a 429 or a 5xx.");
         let counter = IntCounterVec::new(counter, &["method", "path", "status"])?;
-        metrics.map(|metrics| metrics.show(counter.clone())).transpose()?;
+        if let Some(metrics) = metrics {
+            metrics.show(counter.clone())?;
+        }
         Ok(Arc::new(Self { counter, reasons: Mutex::default() }))
     }
 
@@ -35,8 +42,9 @@ impl Failures {
         if status.is_server_error() {
             let now = Instant::now();
             let mut reasons = self.reasons.lock().unwrap_or_else(PoisonError::into_inner);
-            let (error, blamed) = reasons.entry(format!("{method} {path}")).or_default();
-            *error = blame.error.map(|error| cut(&error, 2000));
+            let Reasons { last_error, blamed } =
+                reasons.entry(format!("{method} {path}")).or_default();
+            *last_error = blame.error.map(|error| cut(&error, 2000));
             blamed.retain(|_, time| now - *time < FAILURE_RETENTION);
             blamed.extend(blame.dependencies.into_iter().map(|dependency| (dependency, now)));
         }
@@ -45,7 +53,7 @@ impl Failures {
     /// Returns the reasons for the last failures of `METHOD /pattern`.
     pub(super) fn of(&self, route: &str) -> Blame {
         let reasons = self.reasons.lock().unwrap_or_else(PoisonError::into_inner);
-        let (error, blamed) = reasons.get(route).cloned().unwrap_or_default();
-        Blame { error, dependencies: blamed.into_keys().collect() }
+        let Reasons { last_error, blamed } = reasons.get(route).cloned().unwrap_or_default();
+        Blame { error: last_error, dependencies: blamed.into_keys().collect() }
     }
 }

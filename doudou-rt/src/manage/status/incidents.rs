@@ -3,6 +3,8 @@
 //! A finding is a symptom only if its own clues point to the cause. A route that fails in its code
 //! therefore stays an incident of its own while the database is down.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
 use super::report::{Clues, Finding, LOCKED, PARTLY, UNATTENDED};
@@ -75,9 +77,18 @@ impl Finding {
         }
     }
 
+    /// Whether other findings can be symptoms of this one. Most notes can have none.
+    fn can_be_cause(&self) -> bool {
+        !self.note || matches!(self.role(), Role::Absent | Role::Earlier)
+    }
+
+    /// Returns the finding's own advice, or for a problem the general advice for its kind.
     fn next_step(&self) -> Option<&str> {
         if let Some(cure) = &self.cure {
             return Some(cure);
+        }
+        if self.note {
+            return None;
         }
         Some(match (&*self.kind, &*self.clues.variant) {
             ("earlier", _) => "look again in a minute, when its symptoms no longer count",
@@ -103,7 +114,6 @@ impl Finding {
             ("export", _) => "check the collector and its address",
             _ => return None,
         })
-        .filter(|_| !self.note)
     }
 }
 
@@ -112,7 +122,8 @@ fn explains_nearby(cause: &Finding, symptom: &Finding) -> bool {
     let blames = &symptom.clues.blames;
     let needs_database = blames.contains(&Dependency::Database)
         || matches!(symptom.role(), Role::FullPool | Role::Backlog);
-    let has_same_blame = *blames == cause.clues.blames;
+    let has_same_blame = !blames.is_empty() && *blames == cause.clues.blames;
+    let has_same_error = cause.cause.is_some() && cause.cause == symptom.cause;
     let has_same_nodes = symptom.clues.variant == PARTLY
         && cause.clues.variant == PARTLY
         && cause.nodes == symptom.nodes;
@@ -135,11 +146,9 @@ fn explains_nearby(cause: &Finding, symptom: &Finding) -> bool {
         (Role::NoRoute, Role::Failing | Role::FailingJob)
         | (Role::NoRegistry, Role::NoAnswer)
         | (Role::NoAnswer | Role::BusyCallee, _) => !blames.is_disjoint(&cause.clues.blames),
-        (Role::Failing, Role::Failing) => {
-            has_same_nodes || cause.cause.is_some() && cause.cause == symptom.cause
-        }
+        (Role::Failing, Role::Failing) => has_same_nodes || has_same_error,
         (Role::Repeats, Role::Slow) => needs_database && cause.subject == symptom.subject,
-        (Role::Slow, Role::Slow) => has_same_nodes || has_same_blame && !blames.is_empty(),
+        (Role::Slow, Role::Slow) => has_same_nodes || has_same_blame,
         (Role::Failing | Role::Hanging, Role::Hanging | Role::Slow)
         | (Role::FailingJob | Role::NoWorker, Role::FailingJob | Role::Backlog) => {
             cause.subject == symptom.subject
@@ -193,70 +202,143 @@ fn is_shared(cause: &Finding, symptom: &Finding) -> bool {
 
 /// Returns the index of the root cause of each finding. They must be sorted by their roles.
 fn roots(findings: &[Finding]) -> Vec<usize> {
+    // At first, each finding is its own root cause.
     let mut roots: Vec<_> = (0..findings.len()).collect();
     let services: Vec<_> =
         findings.iter().map(|finding| Dependency::service(&finding.service)).collect();
-    for (index, symptom) in findings.iter().enumerate() {
-        // A finding's own symptoms can't be its cause, although services may call each other.
-        let causes = findings.iter().enumerate().filter(|(at, cause)| {
-            roots[*at] != index
-                && (!cause.note || matches!(cause.role(), Role::Absent | Role::Earlier))
-        });
-        let nearby = causes.clone().take_while(|(at, _)| *at < index).find(|(_, cause)| {
-            is_shared(cause, symptom)
-                || cause.service == symptom.service && explains_nearby(cause, symptom)
-        });
-        let called = causes.filter(|(at, cause)| {
-            symptom.clues.blames.contains(&services[*at]) && explains_caller(cause, symptom)
-        });
-        let called = called.min_by_key(|(_, cause)| cause.role() != symptom.role());
-        if let Some((cause, _)) = nearby.or(called) {
-            let root = roots[cause];
-            roots.iter_mut().filter(|own| **own == index).for_each(|own| *own = root);
+    for index in 0..findings.len() {
+        let Some(cause) = direct_cause(index, findings, &services, &roots) else { continue };
+        // The finding joins the incident of its cause, together with its own symptoms.
+        let new_root = roots[cause];
+        for root in &mut roots {
+            if *root == index {
+                *root = new_root;
+            }
         }
     }
     roots
 }
 
+/// Returns the index of the finding that explains the one at `index`. `services` and `roots` have
+/// the service of each finding, and its root cause as far as that is known.
+fn direct_cause(
+    index: usize,
+    findings: &[Finding],
+    services: &[Dependency],
+    roots: &[usize],
+) -> Option<usize> {
+    let symptom = &findings[index];
+    // A finding's own symptoms can't be its cause, although services may call each other.
+    let candidates = findings
+        .iter()
+        .enumerate()
+        .filter(|(at, cause)| roots[*at] != index && cause.can_be_cause());
+
+    // The likelier causes come first, so look among the earlier findings.
+    for (at, cause) in candidates.clone().take_while(|(at, _)| *at < index) {
+        let is_nearby = cause.service == symptom.service;
+        if is_shared(cause, symptom) || (is_nearby && explains_nearby(cause, symptom)) {
+            return Some(at);
+        }
+    }
+
+    // Otherwise look in the services that the symptom blames, and prefer a cause with its role.
+    let in_callees = candidates.filter(|(at, cause)| {
+        symptom.clues.blames.contains(&services[*at]) && explains_caller(cause, symptom)
+    });
+    let (at, _) = in_callees.min_by_key(|(_, cause)| cause.role() != symptom.role())?;
+    Some(at)
+}
+
 /// Returns each root cause followed by its symptoms, with the notes last.
 pub(super) fn group(mut findings: Vec<Finding>) -> Vec<Finding> {
     findings.sort_by_cached_key(|finding| {
-        let weight = std::cmp::Reverse((finding.clues.counts, finding.clues.blames.len()));
-        (finding.role(), finding.note, finding.service.clone(), weight)
+        let heaviest_first = Reverse((finding.clues.counts, finding.clues.blames.len()));
+        (finding.role(), finding.note, finding.service.clone(), heaviest_first)
     });
-    let roots = roots(&findings);
-    let mut incidents = vec![Vec::new(); findings.len()];
-    for (index, (finding, root)) in findings.into_iter().zip(roots).enumerate() {
-        let place = if index == root { 0 } else { incidents[root].len() };
-        incidents[root].insert(place, finding);
+
+    let mut incidents = incidents(findings);
+    for incident in &mut incidents {
+        incident.link_symptoms();
+        incident.add_advice_and_start();
     }
-    incidents.retain_mut(|incident| {
-        let Some((root, symptoms)) = incident.split_first_mut() else { return false };
+    // A cause that has ended matters only while one of its symptoms is a problem.
+    incidents.retain(|Incident { root, .. }| !root.note || root.role() != Role::Earlier);
+    incidents.sort_by_key(|Incident { root, symptoms }| {
+        let is_only_repeats = symptoms.is_empty() && root.role() == Role::Repeats;
+        (root.note, is_only_repeats)
+    });
+
+    let mut grouped = Vec::new();
+    for Incident { root, symptoms } in incidents {
+        grouped.push(root);
+        grouped.extend(symptoms);
+    }
+    for finding in &mut grouped {
+        finding.clues = Clues::default();
+    }
+    grouped
+}
+
+/// Sorts the findings into incidents, which are in the order of their root causes.
+fn incidents(findings: Vec<Finding>) -> Vec<Incident> {
+    let roots = roots(&findings);
+    let mut incidents = BTreeMap::new();
+    let mut symptoms = Vec::new();
+    for (index, (finding, root)) in findings.into_iter().zip(roots).enumerate() {
+        if index == root {
+            incidents.insert(root, Incident { root: finding, symptoms: Vec::new() });
+        } else {
+            symptoms.push((root, finding));
+        }
+    }
+
+    // The symptoms are added afterwards, because one may precede its root cause.
+    for (root, symptom) in symptoms {
+        if let Some(incident) = incidents.get_mut(&root) {
+            incident.symptoms.push(symptom);
+        }
+    }
+    incidents.into_values().collect()
+}
+
+struct Incident {
+    root: Finding,
+    symptoms: Vec<Finding>,
+}
+
+impl Incident {
+    /// Sorts the symptoms, points them to the root cause, and adds what they tell about it.
+    fn link_symptoms(&mut self) {
+        let Self { root, symptoms } = self;
+        // Problems come before notes, and failing routes first among each.
         symptoms.sort_by_key(|symptom| (symptom.note, symptom.kind != "failing"));
         for symptom in symptoms {
-            root.note &= symptom.note;
+            if !symptom.note {
+                root.note = false;
+            }
             if symptom.role() == Role::Outage {
                 root.nodes.extend_from_slice(&symptom.nodes);
             }
             // A probe runs only on request, so an outage is dated by its effects.
-            if root.role() <= Role::Earlier && !symptom.note && symptom.role() <= Role::Hanging {
+            let is_outage_or_lock =
+                matches!(root.role(), Role::Outage | Role::Lock | Role::Earlier);
+            if is_outage_or_lock && !symptom.note && symptom.role() <= Role::Hanging {
                 root.seconds = root.seconds.max(symptom.seconds);
             }
             // Advice for a symptom would mislead.
             symptom.cure = None;
             symptom.caused_by = Some(root.key().map(str::to_owned));
         }
+    }
+
+    /// Gives the root cause its next step and, unless it is a note, its start time.
+    fn add_advice_and_start(&mut self) {
+        let root = &mut self.root;
         root.advice = root.next_step().map(str::to_owned);
-        let start = SystemTime::now().checked_sub(Duration::from_secs(root.seconds));
-        root.since = start.filter(|_| !root.note).map(|start| format!("{:#}", Utc(start)));
-        !root.note || root.role() != Role::Earlier
-    });
-    incidents.sort_by_key(|incident| {
-        (incident[0].note, matches!(&incident[..], [only] if only.role() == Role::Repeats))
-    });
-    incidents
-        .into_iter()
-        .flatten()
-        .map(|finding| Finding { clues: Clues::default(), ..finding })
-        .collect()
+        root.since = match SystemTime::now().checked_sub(Duration::from_secs(root.seconds)) {
+            Some(start) if !root.note => Some(format!("{:#}", Utc(start))),
+            _ => None,
+        };
+    }
 }

@@ -13,7 +13,7 @@ const CLUSTER: &str = "cluster";
 pub(super) fn own_join(status: &JoinStatus, name: &str, has_seeds: bool) -> Option<Finding> {
     let alone = Finding { note: true, ..Finding::new("alone", name, "is alone", "registry") };
     match &status.state {
-        // The only seed may be this node itself, so this is no problem for certain.
+        // The only seed may be this node itself, so this isn't necessarily a problem.
         JoinState::Alone if has_seeds => {
             Some(alone.advising("if others run, check GDD_MEM_SEED and GDD_MEM_SECRET_KEY"))
         }
@@ -62,9 +62,12 @@ pub(super) fn encryption_step(plaintext: Plaintext) -> Option<Finding> {
 pub(super) fn shared_names(members: &Members) -> Vec<Finding> {
     let mut deployments = BTreeMap::<String, BTreeSet<String>>::new();
     for record in members.active().filter_map(|member| member.record.as_ref()) {
+        // A member without a port is only a client.
+        if record.port == 0 {
+            continue;
+        }
         let traits = record.services.iter().map(|served| &served.name);
-        let names = traits.chain([&record.service]).filter(|_| record.port != 0);
-        for name in names {
+        for name in traits.chain([&record.service]) {
             let known = deployments.entry(name.to_ascii_lowercase()).or_default();
             known.insert(record.service.to_ascii_lowercase());
         }

@@ -1,5 +1,5 @@
-//! A node's answer to the question what is wrong. Nodes of different versions exchange these types
-//! as JSON, so every field has a default.
+//! A node's report of its problems. Nodes of different versions exchange these types as JSON,
+//! so every field has a default.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -62,11 +62,15 @@ pub(super) struct Finding {
 /// Joins the text and the cure in the released JSON.
 const BEFORE_CURE: &str = "; ";
 
+// Because of `remote = "Self"`, the derives generate the inherent functions `Self::serialize` and
+// `Self::deserialize`, which these two implementations wrap.
 impl Serialize for Finding {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut released = self.clone();
         for text in [&mut released.text, &mut released.clues.pattern] {
-            if let Some(cure) = self.cure.as_deref().filter(|_| !text.is_empty()) {
+            if let Some(cure) = self.cure.as_deref()
+                && !text.is_empty()
+            {
                 text.extend([BEFORE_CURE, cure]);
             }
         }
@@ -79,7 +83,8 @@ impl<'de> Deserialize<'de> for Finding {
         let mut finding = Self::deserialize(deserializer)?;
         for text in [&mut finding.text, &mut finding.clues.pattern] {
             if let Some(end) = text.find(BEFORE_CURE) {
-                finding.cure = Some(text.split_off(end).split_off(BEFORE_CURE.len()));
+                finding.cure = Some(text[end + BEFORE_CURE.len()..].to_owned());
+                text.truncate(end);
             }
         }
         Ok(finding)
@@ -123,6 +128,7 @@ impl Finding {
         }
     }
 
+    /// Adds the request, the cause and the blamed dependencies of an example, if there is one.
     pub(super) fn with(self, example: Option<Example>) -> Self {
         let Some(Example { request, cause, blames }) = example else { return self };
         Self { request: Some(request), cause, ..self }.blaming(blames)
@@ -174,12 +180,14 @@ impl Finding {
 
     /// Adds a finding that [`is_like`](Self::is_like) this one.
     pub(super) fn absorb(&mut self, mut other: Self) {
+        // A problem takes precedence over a note.
         if self.note && !other.note {
             std::mem::swap(self, &mut other);
         }
         if !self.clues.pattern.is_empty() {
             self.add_counts(other.clues.counts);
         } else if self.note != other.note {
+            // Without counts, a note adds nothing to a problem.
             return;
         }
         self.seconds = self.seconds.max(other.seconds);
@@ -193,7 +201,11 @@ impl Finding {
 impl Report {
     /// Adds a finding with counts, as a minor one unless they are large enough.
     pub(super) fn count(&mut self, finding: Finding, is_enough: bool) {
-        if is_enough { &mut self.findings } else { &mut self.minor }.push(finding);
+        if is_enough {
+            self.findings.push(finding);
+        } else {
+            self.minor.push(finding);
+        }
     }
 }
 

@@ -12,9 +12,14 @@ use super::report::Finding;
 
 #[derive(Default)]
 pub(super) struct Restarts {
-    /// The record of each member that hasn't begun to leave, and when it was last listed.
-    known: BTreeMap<Arc<str>, (Arc<Record>, Instant)>,
+    /// The members that haven't begun to leave, by name.
+    known: BTreeMap<Arc<str>, KnownMember>,
     seen: Vec<Restart>,
+}
+
+struct KnownMember {
+    record: Arc<Record>,
+    last_listed: Instant,
 }
 
 struct Restart {
@@ -31,45 +36,57 @@ impl Restarts {
             let is_draining = member.record.as_ref().is_some_and(|record| record.draining);
             if is_draining || member.state == MemberState::Left {
                 self.known.remove(&member.name);
-            } else if let Some(record) = member.record.as_ref().filter(|record| record.port != 0)
-                && let Some((old, _)) =
-                    self.known.insert(member.name.clone(), (record.clone(), now))
-                && old.registered_at != record.registered_at
-                // The services of a machine take the default name in turn.
-                && old.service == record.service
-            {
+                continue;
+            }
+            let Some(record) = member.record.as_ref().filter(|record| record.port != 0) else {
+                continue;
+            };
+            let current = KnownMember { record: record.clone(), last_listed: now };
+            let Some(previous) = self.known.insert(member.name.clone(), current) else { continue };
+
+            let old = previous.record;
+            let is_new_process = old.registered_at != record.registered_at;
+            // The services of a machine take the default name in turn.
+            if is_new_process && old.service == record.service {
                 self.seen.push(Restart { time: now, name: member.name.clone(), old });
             }
         }
-        self.known.retain(|name, (_, listed)| {
-            now - *listed < EVENT_RETENTION || members.get(name).is_some()
+
+        self.known.retain(|name, known| {
+            now - known.last_listed < EVENT_RETENTION || members.get(name).is_some()
         });
         // A process that has only lost its name to another is listed again under a new one.
-        let is_running = |old: &Record| {
-            let mut records = members.active().filter_map(|member| member.record.as_ref());
-            records
-                .any(|record| record.registered_at == old.registered_at && record.port == old.port)
-        };
-        self.seen
-            .retain(|restart| now - restart.time < EVENT_RETENTION && !is_running(&restart.old));
+        self.seen.retain(|restart| {
+            now - restart.time < EVENT_RETENTION && !is_running(&restart.old, members)
+        });
     }
 
     pub(super) fn findings(&self) -> Vec<Finding> {
-        let mut counts = BTreeMap::<_, (usize, Instant)>::new();
+        let mut times_by_member = BTreeMap::<_, Vec<Instant>>::new();
         let recent = self.seen.iter().filter(|restart| restart.time.elapsed() < EVENT_RETENTION);
         for Restart { time, name, old } in recent {
-            counts.entry((&old.service, name)).or_insert((0, *time)).0 += 1;
+            times_by_member.entry((&old.service, name)).or_default().push(*time);
         }
-        let findings = counts.into_iter().map(|((service, name), (count, first))| {
-            let times = if count == 1 { "once".to_owned() } else { format!("{count} times") };
-            let text = format!("has restarted without a shutdown, {times} in five minutes");
-            Finding {
-                service: service.clone(),
-                ..Finding::new("restarted", name, text, "registry").lasting(first.elapsed())
-            }
-        });
-        findings.collect()
+
+        let mut findings = Vec::new();
+        for ((service, name), times) in times_by_member {
+            let how_often = match times.len() {
+                1 => "once".to_owned(),
+                count => format!("{count} times"),
+            };
+            let text = format!("has restarted without a shutdown, {how_often} in five minutes");
+            let since_first = times[0].elapsed();
+            let finding = Finding::new("restarted", name, text, "registry").lasting(since_first);
+            findings.push(Finding { service: service.clone(), ..finding });
+        }
+        findings
     }
+}
+
+/// Whether the process that published the record `old` is an active member, under any name.
+fn is_running(old: &Record, members: &Members) -> bool {
+    let mut records = members.active().filter_map(|member| member.record.as_ref());
+    records.any(|record| record.registered_at == old.registered_at && record.port == old.port)
 }
 
 #[cfg(test)]

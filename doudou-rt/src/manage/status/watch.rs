@@ -4,9 +4,10 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
 use std::time::Instant;
 
-use doudou_cluster::Members;
+use doudou_cluster::{JoinStatus, Members, Record};
 use doudou_context::boxed;
 use doudou_context::recording::INTERVAL;
+use tokio::runtime::Handle;
 use tokio::sync::watch::Receiver;
 
 use super::onsets::Onsets;
@@ -16,6 +17,7 @@ use super::{FAILURE_WINDOW, Failures, counters, membership, recorded, registries
 use crate::config::host_name;
 use crate::context::blame::Dependency;
 use crate::manage::Health;
+use crate::manage::health::CheckError;
 use crate::metrics::{Metrics, Reading};
 use crate::recording::{Peers, Question, Records};
 
@@ -63,31 +65,34 @@ impl Watch {
             jobs: super::jobs::Cache::default(),
         });
         let weak = Arc::downgrade(&watch);
-        let runtime = tokio::runtime::Handle::current();
-        runtime.spawn(boxed(Self::follow(weak.clone())));
+        let runtime = Handle::current();
+        runtime.spawn(boxed(Self::follow_metrics(weak.clone())));
         if let Some(peers) = &watch.sources.peers {
             runtime
                 .spawn(boxed(Self::follow_members(weak.clone(), peers.registry.watch_members())));
-            peers.answer_with(move |question| {
-                let watch = weak.upgrade()?;
-                if !matches!(question, Question::Status) {
-                    return watch.sources.records.as_ref()?.reply(question);
-                }
-                // Unlike `block_on`, this ends without a panic when the runtime stops.
-                let (sender, receiver) = mpsc::channel();
-                runtime.spawn(boxed(async move { _ = sender.send(watch.report().await) }));
-                serde_json::to_vec(&receiver.recv().ok()?).ok()
-            });
+            peers.answer_with(move |question| weak.upgrade()?.reply(question, &runtime));
         }
         watch
     }
 
-    async fn follow(watch: Weak<Self>) {
+    /// Answers another member's question. For the status, it blocks until the report is made.
+    fn reply(self: Arc<Self>, question: Question, runtime: &Handle) -> Option<Vec<u8>> {
+        if !matches!(question, Question::Status) {
+            return self.sources.records.as_ref()?.reply(question);
+        }
+        // Unlike `block_on`, this ends without a panic when the runtime stops.
+        let (sender, receiver) = mpsc::channel();
+        runtime.spawn(boxed(async move { _ = sender.send(self.report().await) }));
+        serde_json::to_vec(&receiver.recv().ok()?).ok()
+    }
+
+    /// Stores a reading of the metrics at each interval, and notes when their problems begin.
+    async fn follow_metrics(watch: Weak<Self>) {
         loop {
             tokio::time::sleep(INTERVAL).await;
             let Some(watch) = watch.upgrade() else { return };
             let now = watch.sources.reading();
-            watch.date(&mut watch.judge(&now).findings);
+            watch.update_onsets(&mut watch.judge(&now).findings);
             let mut readings = watch.readings();
             readings.truncate((FAILURE_WINDOW.as_secs() / INTERVAL.as_secs()) as usize);
             readings.push_front(now);
@@ -98,8 +103,10 @@ impl Watch {
         while changes.changed().await.is_ok() {
             let Some(watch) = watch.upgrade() else { return };
             let members = changes.borrow_and_update().clone();
-            watch.restarts.lock().unwrap_or_else(PoisonError::into_inner).observe(&members);
-            watch.sources.peers.iter().for_each(|peers| peers.remember_former());
+            watch.restarts().observe(&members);
+            if let Some(peers) = &watch.sources.peers {
+                peers.remember_former();
+            }
         }
     }
 
@@ -107,20 +114,25 @@ impl Watch {
         self.readings.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn restarts(&self) -> MutexGuard<'_, Restarts> {
+        self.restarts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn judge(&self, now: &Reading) -> Report {
         let Sources { failures, records, .. } = &self.sources;
         counters::judge(now, self.readings().make_contiguous(), failures, records.is_some())
     }
 
-    fn date(&self, findings: &mut Vec<Finding>) {
+    fn update_onsets(&self, findings: &mut Vec<Finding>) {
         self.onsets.lock().unwrap_or_else(PoisonError::into_inner).update(findings, Instant::now());
     }
 
     pub(super) async fn report(&self) -> Report {
-        let Sources { service, peers, records, export_error, failures, health, .. } = &self.sources;
+        let Sources { service, peers, records, failures, health, .. } = &self.sources;
         // The pool is read before this report uses it.
         let counted = self.judge(&self.sources.reading());
         let mut report = Report { service: service.clone(), node: host_name(), ..counted };
+
         #[cfg(feature = "jobs")]
         let jobs = self.jobs.findings(&self.sources.queues, service);
         #[cfg(not(feature = "jobs"))]
@@ -130,21 +142,24 @@ impl Watch {
         // In an outage, each of these takes seconds, and the asking node waits only for four.
         let (mut jobs, outages, checks) = tokio::join!(jobs, outages, health.failures());
         report.findings.extend(outages);
-        if let Some(members) = peers.as_ref().map(|peers| peers.registry.members()) {
+
+        let mut join_status = JoinStatus::default();
+        if let Some(peers) = peers {
+            let members = peers.registry.members();
             report.node = members.this.to_string();
-            if let Some(record) = members.get(&members.this).and_then(|own| own.record.as_ref()) {
-                let mut words: Vec<&str> =
-                    record.services.iter().map(|served| &*served.version).collect();
-                words.dedup();
-                report.version = format!("{} {}", words.join("/"), record.build_time).trim().into();
+            if let Some(this) = members.get(&members.this)
+                && let Some(record) = &this.record
+            {
+                report.version = version(record);
             }
+            join_status = peers.registry.0.join_status();
         }
-        let join_status = peers.as_ref().map(|peers| peers.registry.0.join_status());
-        let join_status = join_status.unwrap_or_default();
         let has_seeds = peers.as_ref().is_some_and(|peers| peers.has_seeds);
         report.findings.extend(membership::own_join(&join_status, &report.node, has_seeds));
-        let plaintext = peers.as_ref().map(|peers| peers.plaintext);
-        report.findings.extend(plaintext.and_then(membership::encryption_step));
+        if let Some(peers) = peers {
+            report.findings.extend(membership::encryption_step(peers.plaintext));
+        }
+
         report.findings.extend(registries::findings());
         #[cfg(feature = "client")]
         report.findings.extend(missing_routes());
@@ -152,28 +167,47 @@ impl Watch {
             recorded::add(records, failures, &mut report);
             recorded::blame_jobs(records, &mut jobs);
         }
-        for (name, error, may_be_database) in checks {
-            let finding = Finding::new("check", name, "fails as a readiness check", "health/ready");
-            let finding = finding.blaming(may_be_database.then_some(Dependency::Database));
-            report.findings.push(Finding { cause: Some(error), ..finding });
+        for (name, error) in checks {
+            report.findings.push(failing_check(name, error));
         }
-        if let cause @ Some(_) = export_error.as_ref().and_then(|error| error.lock().ok()?.clone())
-        {
-            let finding = Finding::new("export", "The OTLP export", "loses spans", "");
-            report.findings.push(Finding { cause, ..finding });
-        }
-        self.date(&mut report.findings);
+        report.findings.extend(self.failing_export());
+
+        // The findings so far are about this node. Those that are added later name their services.
+        self.update_onsets(&mut report.findings);
         for finding in report.findings.iter_mut().chain(&mut report.minor) {
             finding.service.clone_from(service);
             finding.nodes.push(report.node.clone());
         }
-        report
-            .findings
-            .extend(self.restarts.lock().unwrap_or_else(PoisonError::into_inner).findings());
+
+        report.findings.extend(self.restarts().findings());
         report.findings.extend(membership::rejected_joins(&join_status, &report.node));
         report.findings.extend(jobs);
         report
     }
+
+    /// Returns a finding if the export of spans has an error.
+    fn failing_export(&self) -> Option<Finding> {
+        let last_error = self.sources.export_error.as_ref()?;
+        let error = last_error.lock().ok()?.clone()?;
+        let finding = Finding::new("export", "The OTLP export", "loses spans", "");
+        Some(Finding { cause: Some(error), ..finding })
+    }
+}
+
+/// Returns the text that tells a node's release from others: the versions of its traits, and its
+/// build time.
+fn version(record: &Record) -> String {
+    let mut versions: Vec<&str> = record.services.iter().map(|served| &*served.version).collect();
+    versions.dedup();
+    format!("{} {}", versions.join("/"), record.build_time).trim().into()
+}
+
+fn failing_check(name: &str, error: CheckError) -> Finding {
+    let mut finding = Finding::new("check", name, "fails as a readiness check", "health/ready");
+    if error.may_be_database {
+        finding = finding.blaming([Dependency::Database]);
+    }
+    Finding { cause: Some(error.message), ..finding }
 }
 
 /// Names the nodes that lack a route which this process calls. That is a problem only if all do.
@@ -218,9 +252,12 @@ async fn outages() -> Vec<Finding> {
             })
         });
     }
-    let mut found = Vec::new();
+
+    let mut findings = Vec::new();
     while let Some(result) = probes.join_next().await {
-        found.extend(result.ok().flatten());
+        if let Ok(Some(outage)) = result {
+            findings.push(outage);
+        }
     }
-    found
+    findings
 }

@@ -48,7 +48,9 @@ impl Call {
         match parts.extensions.get() {
             Some(Handover::Call(rpc, limit)) => Ok(Self(Some((rpc, *limit)))),
             Some(Handover::Deferred(call)) => {
-                call.open().map(|()| Self(Some((call.rpc, call.rpc.body_limit(call.limit)))))
+                call.open()?;
+                let limit = call.rpc.body_limit(call.limit);
+                Ok(Self(Some((call.rpc, limit))))
             }
             Some(Handover::Refusal(problem)) => Err(Problem::clone(problem).into()),
             None => Ok(Self(None)),
@@ -116,6 +118,7 @@ impl Call {
     }
 }
 
+/// Returns the request message's field that holds the HTTP body, and its decoded value.
 fn body_of<'a>(
     rpc: &Rpc,
     message: &'a [u8],
@@ -144,8 +147,9 @@ impl input::Format for Rpc {
         // This JSON is searched for secrets to redact. Each field gets its own size budget, so that
         // a long list can't use it up and hide a secret in a later field.
         let budgets: Vec<_> = self.locations.iter().map(|_| Budget::new(message, limit)).collect();
-        let found = self.split(message, Budget::new(message, limit).share()).unwrap_or_default();
-        for ((field, pieces), budget) in self.request.1.iter().zip(found).zip(&budgets) {
+        let pieces_by_field =
+            self.split(message, Budget::new(message, limit).share()).unwrap_or_default();
+        for ((field, pieces), budget) in self.request.1.iter().zip(pieces_by_field).zip(&budgets) {
             if let Ok(Some(value)) = decode::field(field, pieces, budget.share()) {
                 json.extend(format!("{{{:?}:", field.key).bytes());
                 // Ignore errors and keep the partial output: the valid start of a malformed field
@@ -165,8 +169,8 @@ fn respond<T: Serialize + ?Sized>(
     mut headers: HeaderMap,
 ) -> Result<Response, Rejection> {
     let mut message = buffer::take();
-    if let Some((field, _)) = rpc.result(status) {
-        Slot::new(&mut message, field).put(value).map_err(Error::internal)?;
+    if let Some(result) = rpc.result(status) {
+        Slot::new(&mut message, result.field).put(value).map_err(Error::internal)?;
     }
     let mut response = codec::raw(status, Body::from_buffer(message))?;
     headers.clear();

@@ -133,8 +133,11 @@ impl<'a> Pieces<'a> {
         let repeats = self.repeats.get_or_insert_with(|| {
             Box::new(Repeats { number, first: Some(earlier), run, later: VecDeque::new() })
         });
-        if repeats.later.back().unwrap_or(&repeats.run).as_ptr_range().end != run.as_ptr_range().end
-        {
+        // Each run extends to the end of a piece of the enclosing message. So if the last run ends
+        // where this one does, it already contains the new occurrence.
+        let last_run = repeats.later.back().unwrap_or(&repeats.run);
+        let is_in_last_run = last_run.as_ptr_range().end == run.as_ptr_range().end;
+        if !is_in_last_run {
             // Charge twice the entry's size, because a `VecDeque` doubles its capacity when it
             // grows.
             share.budget.allocate(2 * size_of::<&[u8]>())?;
@@ -190,44 +193,53 @@ pub(super) fn split<'a>(
     share: BudgetShare<'_>,
 ) -> Result<Vec<Pieces<'a>>> {
     let Message(_, fields) = message;
-    let mut found: Vec<_> = fields.iter().map(|_| Pieces::default()).collect();
+    let mut pieces_by_field: Vec<_> = fields.iter().map(|_| Pieces::default()).collect();
     let mut previous = 0;
     for mut input in pieces.all() {
         while !input.is_empty() {
             let run = input;
             let (number, wire_type) = decode_key(&mut input)?;
-            let has_number = |index: &usize| {
-                fields[*index].number == number || fields[*index].label == Label::Nullable(number)
-            };
-            let Some(index) = (previous..fields.len()).chain(0..previous).find(has_number) else {
+            let Some(index) = find_field(fields, number, previous) else {
                 skip_field(wire_type, number, &mut input)?;
                 continue;
             };
+
             let field = &fields[index];
+            // A nullable field has a second number, which stands for `null`.
             let is_null = field.number != number;
             let expected = if is_null { WireType::Varint } else { field.kind.wire_type() };
-            let is_list = field.label == Label::Repeated;
-            if wire_type != expected && !(is_list && wire_type == WireType::LengthDelimited) {
+            let may_be_packed =
+                field.label == Label::Repeated && wire_type == WireType::LengthDelimited;
+            if wire_type != expected && !may_be_packed {
                 let reason = "it has another type; generate the client from the server's .proto";
                 return Err(Error::new(reason).within(Step::Field(field.name)));
             }
             let piece = take(wire_type, &mut input)?;
+
             // If several members of a `oneof` are present, the last one wins, so discard the
             // earlier one.
             if matches!(field.label, Label::Variant | Label::UnitVariant) && index != previous {
-                found[previous] = Pieces::default();
+                pieces_by_field[previous] = Pieces::default();
             }
             previous = index;
-            let own = &mut found[index];
+
+            let occurrences = &mut pieces_by_field[index];
             if is_null {
-                *own = Pieces::default();
-            } else if let Some(earlier) = own.last.replace(piece) {
-                own.repeat(number, earlier, run, share)?;
+                *occurrences = Pieces::default();
+            } else if let Some(earlier) = occurrences.last.replace(piece) {
+                occurrences.repeat(number, earlier, run, share)?;
             }
-            own.is_null = is_null;
+            occurrences.is_null = is_null;
         }
     }
-    Ok(found)
+    Ok(pieces_by_field)
+}
+
+/// Returns the index of the field with this number. Fields usually come in order, so the search
+/// begins at the index of the `previous` one, and wraps around.
+#[inline]
+fn find_field(fields: &[Field], number: u32, previous: usize) -> Option<usize> {
+    (previous..fields.len()).chain(0..previous).find(|&index| fields[index].has_number(number))
 }
 
 /// Decodes a field from its occurrences. Returns `None` if the equivalent JSON would omit the
@@ -237,38 +249,59 @@ pub(super) fn field<'a>(
     pieces: Pieces<'a>,
     share: BudgetShare<'a>,
 ) -> Result<Option<Value<'a>>> {
-    let has_zero = || match field.kind {
-        Kind::Message(_) | Kind::Timestamp | Kind::Json | Kind::Digits => false,
-        Kind::Enum(names) => names.values.iter().any(|(number, _)| *number == 0),
-        _ => true,
-    };
-    let value = match field.label {
-        _ if !field.is_read => return Ok(None),
-        Label::Repeated | Label::Map => {
-            share.deeper().map(|share| collection(field, pieces, share))
-        }
-        _ if pieces.last.is_some() => single(field.kind, pieces, share),
-        Label::Plain if has_zero() => single(field.kind, pieces, share),
-        label => return Ok((pieces.is_null || label == Label::OrNull).then_some(Value::Null)),
+    if !field.is_read {
+        return Ok(None);
+    }
+    let value = if matches!(field.label, Label::Repeated | Label::Map) {
+        share.deeper().map(|share| collection(field, pieces, share))
+    } else if pieces.last.is_some() || (field.label == Label::Plain && has_zero_value(field.kind)) {
+        single(field.kind, pieces, share)
+    } else if pieces.is_null || field.label == Label::OrNull {
+        Ok(Value::Null)
+    } else {
+        return Ok(None);
     };
     value.map(Some).map_err(|error| error.within(Step::Field(field.name)))
 }
 
+/// Returns whether a type has a zero value, which an absent field can stand for.
+fn has_zero_value(kind: Kind) -> bool {
+    match kind {
+        Kind::Message(_) | Kind::Timestamp | Kind::Json | Kind::Digits => false,
+        Kind::Enum(names) => names.values.iter().any(|(number, _)| *number == 0),
+        _ => true,
+    }
+}
+
 /// Decodes a field like [`field`], but fails if it is missing.
 pub(super) fn required<'a>(
-    own: &'static Field,
+    definition: &'static Field,
     pieces: Pieces<'a>,
     share: BudgetShare<'a>,
 ) -> Result<Value<'a>> {
-    field(own, pieces, share)?
-        .ok_or_else(|| Error::new("it is missing").within(Step::Field(own.name)))
+    field(definition, pieces, share)?
+        .ok_or_else(|| Error::new("it is missing").within(Step::Field(definition.name)))
 }
 
+/// Returns a repeated field as a list, or a map as an object.
 fn collection<'a>(field: &'static Field, pieces: Pieces<'a>, share: BudgetShare<'a>) -> Value<'a> {
-    let wire_type = field.kind.wire_type();
+    let items = encoded_items(field.kind.wire_type(), pieces);
+    let children = Box::new(items.enumerate().map(move |(index, item)| {
+        let step = Step::Index(index);
+        collection_child(field, step, item, share).map_err(|error| error.within(step))
+    }));
+    if field.label == Label::Map {
+        Value::Object(children)
+    } else {
+        Value::List(children, share.budget)
+    }
+}
+
+/// Returns the bytes of each item of a repeated field, or of each entry of a map.
+fn encoded_items(wire_type: WireType, pieces: Pieces<'_>) -> impl Iterator<Item = Result<&[u8]>> {
     let mut runs = pieces.all();
     let mut run: &[u8] = &[];
-    let items = iter::from_fn(move || {
+    iter::from_fn(move || {
         if wire_type == WireType::LengthDelimited {
             return runs.next().map(Ok);
         }
@@ -278,26 +311,28 @@ fn collection<'a>(field: &'static Field, pieces: Pieces<'a>, share: BudgetShare<
             run = runs.next()?;
         }
         Some(take(wire_type, &mut run))
-    });
-    let child = move |step, item: Result<&'a [u8]>| -> Result<Child<'a>> {
-        share.spend("0,".len())?;
-        let item = Pieces::one(item?);
-        let (Label::Map, Kind::Message(entry)) = (field.label, field.kind) else {
-            return Ok(Child { step, key: Value::Null, value: single(field.kind, item, share)? });
-        };
-        let mut halves = split(entry, item, share)?;
-        let value = single(entry.1[1].kind, halves.remove(1), share)?;
-        Ok(Child { step, key: single(entry.1[0].kind, halves.remove(0), share)?, value })
+    })
+}
+
+/// Decodes one item of a repeated field, or one entry of a map.
+#[inline]
+fn collection_child<'a>(
+    field: &Field,
+    step: Step,
+    item: Result<&'a [u8]>,
+    share: BudgetShare<'a>,
+) -> Result<Child<'a>> {
+    share.spend("0,".len())?;
+    let item = Pieces::one(item?);
+    let (Label::Map, Kind::Message(entry)) = (field.label, field.kind) else {
+        return Ok(Child { step, key: Value::Null, value: single(field.kind, item, share)? });
     };
-    let items = (0..).map(Step::Index).zip(items);
-    let children = Box::new(
-        items.map(move |(step, item)| child(step, item).map_err(|error| error.within(step))),
-    );
-    if field.label == Label::Map {
-        Value::Object(children)
-    } else {
-        Value::List(children, share.budget)
-    }
+
+    // A map entry is a message with two fields: the key, and then the value.
+    let mut pieces_by_field = split(entry, item, share)?;
+    let value = single(entry.1[1].kind, pieces_by_field.remove(1), share)?;
+    let key = single(entry.1[0].kind, pieces_by_field.remove(0), share)?;
+    Ok(Child { step, key, value })
 }
 
 /// Decodes a value that is neither a repeated field nor a map. If the field doesn't occur in the
@@ -342,10 +377,12 @@ fn single<'a>(kind: Kind, pieces: Pieces<'a>, share: BudgetShare<'a>) -> Result<
             Value::Text(check_range(time)?.to_string().into())
         }
         Kind::Enum(names) => variant_name(names, varint()?, share)?,
-        Kind::Message(own) if ptr::eq(own, &DURATION) && !has_valid_nanos(&pieces) => {
+        Kind::Message(definition)
+            if ptr::eq(definition, &DURATION) && !has_valid_nanos(&pieces) =>
+        {
             return Err(Error::new("`nanos` must be from 0 to 999,999,999"));
         }
-        Kind::Message(own) => message(own, split(own, pieces, share)?, share)?,
+        Kind::Message(definition) => message(definition, split(definition, pieces, share)?, share)?,
     })
 }
 
@@ -354,59 +391,84 @@ fn has_valid_nanos(pieces: &Pieces<'_>) -> bool {
     pieces.clone().all().all(|piece| Duration::decode(piece).is_ok_and(is_valid))
 }
 
+/// Returns the text of an integer as a 64-bit number if it is one, and otherwise as `Digits`.
 fn integer(digits: &str) -> Value<'_> {
-    let narrow = digits.parse().map(Value::Unsigned).or_else(|_| digits.parse().map(Value::Signed));
-    narrow.unwrap_or(Value::Digits(digits))
+    if let Ok(number) = digits.parse::<u64>() {
+        Value::Unsigned(number)
+    } else if let Ok(number) = digits.parse::<i64>() {
+        Value::Signed(number)
+    } else {
+        Value::Digits(digits)
+    }
 }
 
+/// Returns serde's name for the enum value with this number. An unknown number other than zero gets
+/// the variant with `#[serde(other)]`, if there is one.
 fn variant_name<'a>(names: &Enum, number: u64, share: BudgetShare<'_>) -> Result<Value<'a>> {
-    let known = names.values.iter().find(|(own, _)| enum_bits(*own) == number);
-    if number == 0 && known.is_none() {
-        return Err(Error::new("it is UNSPECIFIED; choose a value"));
+    let known = names.values.iter().find(|(declared, _)| enum_bits(*declared) == number);
+    let name = match known {
+        Some((_, name)) => *name,
+        None if number == 0 => return Err(Error::new("it is UNSPECIFIED; choose a value")),
+        None => names.other.ok_or_else(|| {
+            Error::new(format_args!("the enum has no value {}", number.cast_signed()))
+        })?,
+    };
+    if names.is_numeric {
+        return Ok(integer(name));
     }
-    match known.map(|(_, name)| *name).or(names.other) {
-        Some(name) if names.is_numeric => Ok(integer(name)),
-        Some(name) => share.spend(name.len()).map(|()| Value::Text(name.into())),
-        None => Err(Error::new(format_args!("the enum has no value {}", number.cast_signed()))),
-    }
+    share.spend(name.len())?;
+    Ok(Value::Text(name.into()))
 }
 
+/// Decodes a message that [`split`] has scanned, as the kind of value that its form stands for.
 fn message<'a>(
     &Message(form, fields): &Message,
-    mut found: Vec<Pieces<'a>>,
+    mut pieces_by_field: Vec<Pieces<'a>>,
     share: BudgetShare<'a>,
 ) -> Result<Value<'a>> {
     match form {
-        Form::Unit => return Ok(Value::Null),
-        Form::Wrapper => return required(&fields[0], found.remove(0), share),
-        _ => {}
-    }
-    let inner = share.deeper()?;
-    let mut members = fields.iter().zip(found);
-    Ok(match form {
+        Form::Unit => Ok(Value::Null),
+        Form::Wrapper => required(&fields[0], pieces_by_field.remove(0), share),
         Form::Struct | Form::Sparse => {
-            Value::Object(Box::new(members.filter_map(move |(own, pieces)| {
-                let value = field(own, pieces, inner).transpose()?;
-                let value = inner.spend(own.key.len() + r#""":0,"#.len()).and(value);
-                Some(value.map(|value| Child::named(own, own.key, value)))
-            })))
+            let inner = share.deeper()?;
+            let members = fields.iter().zip(pieces_by_field);
+            let entries = members.filter_map(move |(member, pieces)| {
+                struct_entry(member, pieces, inner).transpose()
+            });
+            Ok(Value::Object(Box::new(entries)))
         }
         Form::Tuple => {
-            let items = members.map(move |(own, pieces)| {
+            let inner = share.deeper()?;
+            let items = fields.iter().zip(pieces_by_field).map(move |(member, pieces)| {
                 inner.spend("0,".len())?;
-                Ok(Child::named(own, own.key, required(own, pieces, inner)?))
+                Ok(Child::named(member, member.key, required(member, pieces, inner)?))
             });
-            Value::List(Box::new(items), share.budget)
+            Ok(Value::List(Box::new(items), share.budget))
         }
-        _ => {
-            let chosen = members.find(|(_, pieces)| pieces.last.is_some());
-            let (variant, pieces) =
-                chosen.ok_or_else(|| Error::new("no known field of the `oneof` is set"))?;
+        Form::External | Form::Internal(_) | Form::Adjacent(..) => {
+            let inner = share.deeper()?;
+            let mut variants = fields.iter().zip(pieces_by_field);
+            let Some((variant, pieces)) = variants.find(|(_, pieces)| pieces.last.is_some()) else {
+                return Err(Error::new("no known field of the `oneof` is set"));
+            };
+            // An internal tag is in the same object as the variant's fields, so it adds no level.
             let share = if matches!(form, Form::Internal(_)) { share } else { inner };
             share.spend(variant.key.len())?;
-            tagged(form, variant, required(variant, pieces, share)?)
+            Ok(tagged(form, variant, required(variant, pieces, share)?))
         }
-    })
+    }
+}
+
+/// Decodes one field of a struct. Returns `None` if the equivalent JSON would omit its key.
+#[inline]
+fn struct_entry<'a>(
+    member: &'static Field,
+    pieces: Pieces<'a>,
+    share: BudgetShare<'a>,
+) -> Result<Option<Child<'a>>> {
+    let Some(decoded) = field(member, pieces, share).transpose() else { return Ok(None) };
+    share.spend(member.key.len() + r#""":0,"#.len())?;
+    Ok(Some(Child::named(member, member.key, decoded?)))
 }
 
 /// Combines an enum variant's name and value in the representation that serde expects: externally,
@@ -422,6 +484,7 @@ fn tagged<'a>(form: Form, variant: &'static Field, value: Value<'a>) -> Value<'a
         }
         (Form::Internal(tag) | Form::Adjacent(tag, _), _) => Box::new(entry(tag, name)),
         (_, value) if has_value => Box::new(entry(variant.key, value)),
+        // An externally tagged variant without a value is only its name.
         _ => return name,
     })
 }

@@ -51,6 +51,16 @@ pub(crate) struct Guess {
     pub(crate) correction: OnceLock<Bytes>,
 }
 
+impl Guess {
+    /// Returns whether the whole `message` gives a valid URL, and that URL is the guessed one.
+    fn is_correct(&self, rpc: &Rpc, message: &Bytes) -> bool {
+        match request::encode(rpc, message, message) {
+            Ok(Encoded { path, query, .. }) => self.url == Some((path, query)),
+            Err(_) => false,
+        }
+    }
+}
+
 impl Deferred {
     pub(crate) fn new(
         rpc: &'static Rpc,
@@ -92,14 +102,12 @@ impl Deferred {
     #[inline(never)]
     pub(super) fn open(&self) -> Result<(), Rejection> {
         let message = self.packed.unpack(self.limit)?;
-        if let Some(guess) = &self.guess {
-            let url = request::encode(self.rpc, &message, &message).ok();
-            if url.is_none() || url.map(|Encoded { path, query, .. }| (path, query)) != guess.url {
-                let _ = guess.correction.set(message);
-                return Err(Problem::new(421)
-                    .with_detail("the call is repeated with its whole URL")
-                    .into());
-            }
+        if let Some(guess) = &self.guess
+            && !guess.is_correct(self.rpc, &message)
+        {
+            let _ = guess.correction.set(message);
+            let detail = "the call is repeated with its whole URL";
+            return Err(Problem::new(421).with_detail(detail).into());
         }
         let limit = self.rpc.body_limit(self.limit);
         if matches!(self.rpc.content_location(), Some(Location::Passed(_))) {
@@ -109,6 +117,8 @@ impl Deferred {
         Ok(())
     }
 
+    /// Returns the form fields that are passed to the handler as values, each with its index in the
+    /// request message.
     fn passed(&self) -> impl Iterator<Item = (usize, &'static Field)> {
         let fields = self.rpc.request.1.iter().enumerate();
         fields.filter(|(index, _)| matches!(self.rpc.locations[*index], Location::Passed(_)))
@@ -116,20 +126,21 @@ impl Deferred {
 
     /// Calls `read` with the occurrences of the form field `name`. Returns `T::default()` if the
     /// method has no such field.
-    fn with<T: Default>(
+    fn with_field<T: Default>(
         &self,
         name: &str,
         read: impl for<'a> FnOnce(&'static Field, Pieces<'a>, BudgetShare<'a>) -> Result<T, Rejection>,
     ) -> Result<T, Rejection> {
-        let field = self.passed().find(|(_, field)| field.key == name);
-        let Some(((index, field), message)) = field.zip(self.content.get()) else {
+        let Some((index, field)) = self.passed().find(|(_, field)| field.key == name) else {
             return Ok(T::default());
         };
+        let Some(message) = self.content.get() else { return Ok(T::default()) };
         // No limit on the JSON size is needed: each scalar takes at least one byte of the message,
         // whose size is already limited.
         let budget = Budget::new(message, u64::MAX);
-        let mut found = self.rpc.split(message, budget.share()).map_err(Error::rejection)?;
-        read(field, found.swap_remove(index), budget.share())
+        let mut pieces_by_field =
+            self.rpc.split(message, budget.share()).map_err(Error::rejection)?;
+        read(field, pieces_by_field.swap_remove(index), budget.share())
     }
 }
 
@@ -141,16 +152,20 @@ impl FormArguments for Deferred {
     /// Counts the items of a list field. Returns `None` for an empty list too, because protobuf
     /// can't tell an empty list from an absent one.
     fn count(&self, name: &str) -> Result<Option<usize>, Rejection> {
-        self.with(name, |field, pieces, share| {
+        self.with_field(name, |field, pieces, share| {
             let value = decode::field(field, pieces, share).map_err(Error::rejection)?;
-            let Some(Value::List(mut items, _)) = value else { return Ok(None) };
-            let count = items.try_fold(0, |count, item| item.map(|_| count + 1));
-            Ok(Some(count.map_err(|error| blame(field, error))?).filter(|count| *count > 0))
+            let Some(Value::List(items, _)) = value else { return Ok(None) };
+            let mut count = 0;
+            for item in items {
+                item.map_err(|error| blame(field, error))?;
+                count += 1;
+            }
+            if count == 0 { Ok(None) } else { Ok(Some(count)) }
         })
     }
 
     fn each(&self, name: &str, receive: Receive<'_>) -> Result<(), Rejection> {
-        self.with(name, |field, pieces, share| request::each(field, pieces, share, receive))
+        self.with_field(name, |field, pieces, share| request::each(field, pieces, share, receive))
     }
 
     fn allowance(&self) -> u64 {

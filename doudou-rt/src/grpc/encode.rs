@@ -32,6 +32,15 @@ impl Kind {
     }
 }
 
+impl Field {
+    /// Returns whether `number` is this field's number, or that of the field which stands for its
+    /// `null`.
+    #[inline]
+    pub(super) fn has_number(&self, number: u32) -> bool {
+        self.number == number || self.label == Label::Nullable(number)
+    }
+}
+
 impl Message {
     /// Returns the index and the definition of the field whose serde name is `key`. Fails if there
     /// is none.
@@ -70,6 +79,8 @@ pub(super) fn close(out: &mut Vec<u8>, start: usize) {
     let length = (end - start) as u64;
     out[start - 1] = length as u8;
     if length >= 0x80 {
+        // The placeholder keeps the varint's lowest seven bits. Append its other bytes, and rotate
+        // them to the front of the content.
         out[start - 1] |= 0x80;
         varint(out, length >> 7);
         let added = out.len() - end;
@@ -250,14 +261,15 @@ impl<'a> Slot<'a> {
             },
             Kind::Message(variants @ Message(Form::External, _)) => {
                 let start = open(self.out, self.field);
-                Slot::new(self.out, variants.find(text)?.1).null()?;
+                let (_, unit_variant) = variants.find(text)?;
+                Slot::new(self.out, unit_variant).null()?;
                 close(self.out, start);
                 Ok(Written::Value)
             }
             // In JSON, the keys of a map are strings, even if their type is a boolean or an
             // integer.
-            _ if let Ok(value) = text.parse() => self.boolean(value),
-            _ if let Ok(number) = text.parse() => self.integer(number),
+            _ if let Ok(value) = text.parse::<bool>() => self.boolean(value),
+            _ if let Ok(number) = text.parse::<i128>() => self.integer(number),
             _ => self.mismatch("a string"),
         }
     }

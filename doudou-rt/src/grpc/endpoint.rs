@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use connectrpc::CodecFormat;
 use fnv::FnvHashMap;
-use prost_reflect::DescriptorPool;
+use prost_reflect::{DescriptorPool, MethodDescriptor};
 
 use super::Rpcs;
 use super::json_codec::Codec;
@@ -29,6 +29,10 @@ impl Endpoint {
         serves_health: bool,
         body_limit: u64,
     ) -> Result<Option<Self>, String> {
+        if all.is_empty() {
+            return Ok(None);
+        }
+
         let mut targets = FnvHashMap::default();
         let mut services = BTreeSet::new();
         let mut pool = DescriptorPool::new();
@@ -54,21 +58,17 @@ impl Endpoint {
             let path = format!("/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo");
             targets.insert(path, Target::Reflection);
         }
-        Ok((!all.is_empty()).then(|| Self {
-            targets,
-            services,
-            pool,
-            protocols: Protocols::new(body_limit),
-        }))
+        Ok(Some(Self { targets, services, pool, protocols: Protocols::new(body_limit) }))
     }
 
     /// Looks up the target of a request path. The server's root path is optional as a prefix,
     /// because many gRPC clients can't add one.
     pub(crate) fn target(&self, root: &RootPath, path: &str) -> Option<Target> {
-        self.targets
-            .get(path)
-            .or_else(|| self.targets.get(path.strip_prefix(root.as_str())?))
-            .copied()
+        if let Some(target) = self.targets.get(path) {
+            return Some(*target);
+        }
+        let below_root = path.strip_prefix(root.as_str())?;
+        self.targets.get(below_root).copied()
     }
 
     pub(crate) fn paths(&self) -> impl Iterator<Item = &String> {
@@ -78,12 +78,15 @@ impl Endpoint {
     /// Returns the codec for a call to `path`. It converts messages if `format` is JSON, and passes
     /// them through otherwise.
     pub(crate) fn codec(&self, path: &str, format: CodecFormat) -> Codec {
-        let descriptor = || {
-            let mut segments = path.rsplit('/');
-            let method = segments.next()?;
-            let service = segments.next()?;
-            self.pool.get_service_by_name(service)?.methods().find(|own| own.name() == method)
-        };
-        Codec((format == CodecFormat::Json).then(descriptor).flatten())
+        if format == CodecFormat::Json { Codec(self.descriptor(path)) } else { Codec(None) }
+    }
+
+    /// Returns the descriptor of the method that the last two segments of `path` name.
+    fn descriptor(&self, path: &str) -> Option<MethodDescriptor> {
+        let mut segments = path.rsplit('/');
+        let method_name = segments.next()?;
+        let service_name = segments.next()?;
+        let service = self.pool.get_service_by_name(service_name)?;
+        service.methods().find(|method| method.name() == method_name)
     }
 }

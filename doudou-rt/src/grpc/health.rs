@@ -65,13 +65,16 @@ impl Probe {
         self,
         stop: watch::Receiver<bool>,
     ) -> impl Stream<Item = Result<Bytes, ConnectError>> {
-        stream::try_unfold((self, stop, None), async |(probe, mut stop, sent)| {
+        stream::try_unfold((self, stop, None), async |(probe, mut stop, last_sent)| {
             loop {
+                // `has_changed` fails if the sender has been dropped.
                 let is_stopped = *stop.borrow() || stop.has_changed().is_err();
                 let status = probe.status().await;
-                if sent != Some(status) {
-                    return Ok(Some((status.encode_to_vec().into(), (probe, stop, Some(status)))));
-                } else if is_stopped {
+                if last_sent != Some(status) {
+                    let message = Bytes::from(status.encode_to_vec());
+                    return Ok(Some((message, (probe, stop, Some(status)))));
+                }
+                if is_stopped {
                     return Err(super::status::shutdown());
                 }
                 let _ = tokio::time::timeout(READINESS_POLL_INTERVAL, stop.changed()).await;

@@ -30,8 +30,8 @@ impl<'a> Value<'a> {
             Self::Double(number) => serde_json::to_writer(out, &number),
             Self::Text(text) => serde_json::to_writer(out, &text),
             Self::Json(json) => serde_json::to_writer(out, json),
-            Self::List(items, _) => return write_children(items, *b"[]", out),
-            Self::Object(entries) => return write_children(entries, *b"{}", out),
+            Self::List(items, _) => return write_list(items, out),
+            Self::Object(entries) => return write_object(entries, out),
         };
         written.map_err(Error::new)
     }
@@ -58,18 +58,31 @@ impl<'a> Value<'a> {
     }
 }
 
-fn write_children(children: Children<'_>, [open, close]: [u8; 2], out: &mut Vec<u8>) -> Result<()> {
-    out.push(open);
-    for (index, child) in children.enumerate() {
-        let child = child?;
-        out.extend((index > 0).then_some(b','));
-        if open == b'{' {
-            Value::Text(child.key.into_text()?).write_json(out)?;
-            out.push(b':');
+fn write_list(items: Children<'_>, out: &mut Vec<u8>) -> Result<()> {
+    out.push(b'[');
+    for (index, item) in items.enumerate() {
+        let item = item?;
+        if index > 0 {
+            out.push(b',');
         }
-        child.value.write_json(out).map_err(|error| error.within(child.step))?;
+        item.value.write_json(out).map_err(|error| error.within(item.step))?;
     }
-    out.push(close);
+    out.push(b']');
+    Ok(())
+}
+
+fn write_object(entries: Children<'_>, out: &mut Vec<u8>) -> Result<()> {
+    out.push(b'{');
+    for (index, entry) in entries.enumerate() {
+        let entry = entry?;
+        if index > 0 {
+            out.push(b',');
+        }
+        Value::Text(entry.key.into_text()?).write_json(out)?;
+        out.push(b':');
+        entry.value.write_json(out).map_err(|error| error.within(entry.step))?;
+    }
+    out.push(b'}');
     Ok(())
 }
 
@@ -87,9 +100,9 @@ impl Serialize for Parsed<'_> {
         } else if text.starts_with('[') {
             let items: Vec<_> = serde_json::from_str(text).map_err(S::Error::custom)?;
             serializer.collect_seq(items.into_iter().map(Parsed))
-        } else if let Ok(number) = text.parse() {
+        } else if let Ok(number) = text.parse::<i128>() {
             serializer.serialize_i128(number)
-        } else if let Ok(number) = text.parse() {
+        } else if let Ok(number) = text.parse::<u128>() {
             serializer.serialize_u128(number)
         } else {
             text.parse::<serde_json::Value>().map_err(S::Error::custom)?.serialize(serializer)

@@ -7,7 +7,7 @@ use prost_reflect::{DynamicMessage, MethodDescriptor};
 
 use super::packed::Packed;
 use super::protocols::{Messages, Reply};
-use crate::Problem;
+use crate::{BoxError, Problem};
 
 /// Converts a call's messages from and to JSON. It holds the method's descriptor if the call uses
 /// JSON, and `None` if it is binary and needs no conversion.
@@ -21,17 +21,21 @@ impl Codec {
     pub(crate) fn reply(self, mut reply: Reply) -> Result<Reply, ConnectError> {
         let Some(method) = self.0 else { return Ok(reply) };
         let convert = move |message: Bytes| {
-            let json = || -> Result<Bytes, crate::BoxError> {
-                Ok(serde_json::to_vec(&DynamicMessage::decode(method.output(), message)?)?.into())
-            };
-            json().map_err(|error| super::status::of_problem(None, &Problem::internal(&*error)))
+            response_to_json(&method, message)
+                .map_err(|error| super::status::of_problem(None, &Problem::internal(&*error)))
         };
         reply.body = match reply.body {
             Messages::One(message) => Messages::One(convert(message)?),
-            Messages::Many(all) => {
-                Messages::Many(Box::pin(all.map(move |message| convert(message?))))
+            Messages::Many(messages) => {
+                Messages::Many(Box::pin(messages.map(move |message| convert(message?))))
             }
         };
         Ok(reply)
     }
+}
+
+/// Converts a binary response message of `method` to protobuf's JSON mapping.
+fn response_to_json(method: &MethodDescriptor, message: Bytes) -> Result<Bytes, BoxError> {
+    let decoded = DynamicMessage::decode(method.output(), message)?;
+    Ok(serde_json::to_vec(&decoded)?.into())
 }

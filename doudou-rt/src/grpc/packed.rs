@@ -88,25 +88,33 @@ impl Packed {
         let mut inflated = Vec::new();
         // Errors are ignored here. They are reported later, when `unpack` decodes the whole
         // message.
-        if self.is_compressed {
-            let reader = GZIP.decompressor(&self.bytes);
-            let _ = reader.map(|reader| reader.take(limit).read_to_end(&mut inflated));
+        if self.is_compressed
+            && let Ok(reader) = GZIP.decompressor(&self.bytes)
+        {
+            let _ = reader.take(limit).read_to_end(&mut inflated);
         }
-        let known: &[u8] = if self.is_compressed { &inflated } else { &self.bytes };
+        let uncompressed: &[u8] = if self.is_compressed { &inflated } else { &self.bytes };
+
         let mut start = Vec::new();
         match &self.json {
-            Some(message) => _ = proto_json::to_binary(message, is_wanted, known, &mut start),
-            None => start.extend_from_slice(known),
+            Some(message) => {
+                let _ = proto_json::to_binary(message, is_wanted, uncompressed, &mut start);
+            }
+            None => start.extend_from_slice(uncompressed),
         }
-        let mut rest = &start[..];
-        let mut end = 0;
-        while decode_key(&mut rest)
-            .and_then(|(number, wire_type)| skip_field(wire_type, number, &mut rest))
-            .is_ok()
-        {
-            end = start.len() - rest.len();
-        }
-        start.truncate(end);
+        start.truncate(length_of_complete_fields(&start));
         start
     }
+}
+
+/// Returns the number of bytes of a binary message before its first incomplete or invalid field.
+fn length_of_complete_fields(message: &[u8]) -> usize {
+    let mut rest = message;
+    let mut length = 0;
+    while let Ok((number, wire_type)) = decode_key(&mut rest)
+        && skip_field(wire_type, number, &mut rest).is_ok()
+    {
+        length = message.len() - rest.len();
+    }
+    length
 }

@@ -74,11 +74,7 @@ impl<'de> Visitor<'de> for Members<'_> {
             map.next_value_seed(Node { out, field: &field, is_item: false })
                 .inspect_err(|_| out.truncate(start))?;
             if out.len() > start {
-                let oneof = field.containing_oneof();
-                let is_rival = |other: &&FieldDescriptor| {
-                    **other == field || oneof.is_some() && other.containing_oneof() == oneof
-                };
-                if let Some(other) = written.iter().find(is_rival) {
+                if let Some(other) = conflicting_field(&written, &field) {
                     return Err(Error::custom(format_args!(
                         "`{name}` can't be set beside `{}`",
                         other.json_name()
@@ -91,17 +87,48 @@ impl<'de> Visitor<'de> for Members<'_> {
     }
 }
 
+/// Returns the first of the `written` fields that is `field` itself, or a member of its `oneof`.
+fn conflicting_field<'a>(
+    written: &'a [FieldDescriptor],
+    field: &FieldDescriptor,
+) -> Option<&'a FieldDescriptor> {
+    let oneof = field.containing_oneof();
+    written
+        .iter()
+        .find(|&other| other == field || (oneof.is_some() && other.containing_oneof() == oneof))
+}
+
 /// If the generator created `message` only to wrap a map or an optional item, returns the name of
 /// its single field.
 ///
 /// Unknown keys in such a wrapper are an error. It never gains fields, and ignoring the keys would
 /// silently turn JSON in the REST shape, without the wrapper, into an empty value.
 fn wrapped_field(message: &MessageDescriptor) -> Option<&'static str> {
-    let mut wrappers = [("MapOf", "entries"), ("Optional", "value")].into_iter();
-    let (_, field) = wrappers.find(|(prefix, _)| message.name().starts_with(prefix))?;
-    let is_call = ["Request", "Response"].iter().any(|end| message.name().ends_with(end));
-    (!is_call && message.fields().len() == 1 && message.get_field_by_name(field).is_some())
-        .then_some(field)
+    let name = message.name();
+    let field = if name.starts_with("MapOf") {
+        "entries"
+    } else if name.starts_with("Optional") {
+        "value"
+    } else {
+        return None;
+    };
+    // A method's own messages can have such a prefix too.
+    if name.ends_with("Request") || name.ends_with("Response") {
+        return None;
+    }
+    let is_only_field = message.fields().len() == 1 && message.get_field_by_name(field).is_some();
+    if is_only_field { Some(field) } else { None }
+}
+
+/// Parses the text of a JSON number as an integer.
+fn parse_integer(text: &str) -> Option<i128> {
+    if let Ok(integer) = text.parse::<i128>() {
+        return Some(integer);
+    }
+    // An integer written with a fraction or an exponent, like `1e3`, is parsed as a float. Accept
+    // it only if it is too small to have been rounded.
+    let float = text.parse::<f64>().ok()?;
+    exact_integer(float).map(i128::from)
 }
 
 /// A serde visitor that converts one JSON value to binary protobuf: a whole field, or one item of a
@@ -122,59 +149,70 @@ impl Node<'_> {
         key(self.out, self.field.number(), WireType::LengthDelimited);
         self.out.push(0);
         let start = self.out.len();
-        write(self.out).map(|()| close(self.out, start))
+        write(self.out)?;
+        close(self.out, start);
+        Ok(())
+    }
+
+    /// Writes this field with a value of a fixed size, or with a length-delimited one.
+    fn write_bytes(self, wire_type: WireType, bytes: &[u8]) {
+        key(self.out, self.field.number(), wire_type);
+        if wire_type == WireType::LengthDelimited {
+            varint(self.out, bytes.len() as u64);
+        }
+        self.out.extend_from_slice(bytes);
+    }
+
+    fn write_varint(self, number: i128) {
+        key(self.out, self.field.number(), WireType::Varint);
+        varint(self.out, number as u64);
     }
 
     /// Writes a JSON scalar as this field. `text` is the JSON literal, or the content of the string
     /// if `is_string`. Returns `None` if the value is invalid for the field's type.
     fn scalar(self, text: &str, is_string: bool) -> Option<()> {
-        let Self { out, field, is_item } = self;
-        let mut write = |wire_type, bytes: &[u8]| {
-            key(out, field.number(), wire_type);
-            if wire_type == WireType::LengthDelimited {
-                varint(out, bytes.len() as u64);
+        let is_null = text == "null" && !is_string;
+        match self.field.kind() {
+            Kind::Enum(enumeration)
+                if enumeration.full_name() == "google.protobuf.NullValue" && text == "null" =>
+            {
+                self.write_varint(0);
             }
-            out.extend_from_slice(bytes);
-            Some(())
-        };
-        // An integer written with a fraction or an exponent, like `1e3`, is parsed as a float.
-        // Accept it only if it is too small to have been rounded.
-        let integer = || {
-            text.parse::<i128>().ok().or_else(|| Some(exact_integer(text.parse().ok()?)?.into()))
-        };
-        let number: i128 = match field.kind() {
-            Kind::Enum(own) if own.full_name() == "google.protobuf.NullValue" && text == "null" => {
-                0
+            // `null` leaves a field unset, but is invalid as an item.
+            _ if is_null && self.is_item => return None,
+            _ if is_null => {}
+            Kind::String if is_string => {
+                self.write_bytes(WireType::LengthDelimited, text.as_bytes());
             }
-            _ if text == "null" && !is_string => return (!is_item).then_some(()),
-            Kind::String if is_string => return write(WireType::LengthDelimited, text.as_bytes()),
             Kind::Bytes if is_string => {
+                // The JSON mapping also allows URL-safe base64, and makes the padding optional.
                 let standard = text.trim_end_matches('=').replace('-', "+").replace('_', "/");
-                return write(
-                    WireType::LengthDelimited,
-                    &BASE64_STANDARD_NO_PAD.decode(standard).ok()?,
-                );
+                let bytes = BASE64_STANDARD_NO_PAD.decode(standard).ok()?;
+                self.write_bytes(WireType::LengthDelimited, &bytes);
             }
+            // Only a `Timestamp` and a `Duration` are read as scalars.
             Kind::Message(time) if is_string => {
                 let time = DynamicMessage::deserialize(time, serde_json::Value::from(text)).ok()?;
-                return write(WireType::LengthDelimited, &time.encode_to_vec());
+                self.write_bytes(WireType::LengthDelimited, &time.encode_to_vec());
             }
             Kind::Float => {
-                return write(WireType::ThirtyTwoBit, &text.parse::<f32>().ok()?.to_le_bytes());
+                self.write_bytes(WireType::ThirtyTwoBit, &text.parse::<f32>().ok()?.to_le_bytes());
             }
             Kind::Double => {
-                return write(WireType::SixtyFourBit, &text.parse::<f64>().ok()?.to_le_bytes());
+                self.write_bytes(WireType::SixtyFourBit, &text.parse::<f64>().ok()?.to_le_bytes());
             }
-            Kind::Bool if !is_string => text.parse::<bool>().ok()?.into(),
-            Kind::Enum(own) if is_string => own.get_value_by_name(text)?.number().into(),
-            Kind::Int32 | Kind::Enum(_) => i32::try_from(integer()?).ok()?.into(),
-            Kind::Uint32 => u32::try_from(integer()?).ok()?.into(),
-            Kind::Int64 => i64::try_from(integer()?).ok()?.into(),
-            Kind::Uint64 => u64::try_from(integer()?).ok()?.into(),
+            Kind::Bool if !is_string => self.write_varint(text.parse::<bool>().ok()?.into()),
+            Kind::Enum(enumeration) if is_string => {
+                self.write_varint(enumeration.get_value_by_name(text)?.number().into());
+            }
+            Kind::Int32 | Kind::Enum(_) => {
+                self.write_varint(i32::try_from(parse_integer(text)?).ok()?.into());
+            }
+            Kind::Uint32 => self.write_varint(u32::try_from(parse_integer(text)?).ok()?.into()),
+            Kind::Int64 => self.write_varint(i64::try_from(parse_integer(text)?).ok()?.into()),
+            Kind::Uint64 => self.write_varint(u64::try_from(parse_integer(text)?).ok()?.into()),
             _ => return None,
-        };
-        key(out, field.number(), WireType::Varint);
-        varint(out, number as u64);
+        }
         Some(())
     }
 
@@ -233,8 +271,9 @@ impl<'de> Visitor<'de> for Node<'_> {
     }
 
     fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<(), A::Error> {
-        let (Kind::Message(message), false) = (self.field.kind(), self.is_list()) else {
-            return Err(Error::invalid_type(Unexpected::Map, &self));
+        let message = match self.field.kind() {
+            Kind::Message(message) if !self.is_list() => message,
+            _ => return Err(Error::invalid_type(Unexpected::Map, &self)),
         };
         if !self.field.is_map() {
             return self.enclose(|out| {
@@ -243,10 +282,12 @@ impl<'de> Visitor<'de> for Node<'_> {
         }
         let keys = message.map_entry_key_field();
         let values = message.map_entry_value_field();
+        // JSON quotes every key, but `scalar` accepts a boolean only as a literal.
+        let is_string = keys.kind() != Kind::Bool;
         while let Some(name) = map.next_key::<String>()? {
             self.enclose(|out| {
                 Node { out, field: &keys, is_item: true }
-                    .scalar_or_error::<A::Error>(&name, keys.kind() != Kind::Bool)?;
+                    .scalar_or_error::<A::Error>(&name, is_string)?;
                 map.next_value_seed(Node { out, field: &values, is_item: true })
             })?;
         }

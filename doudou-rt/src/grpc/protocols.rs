@@ -96,7 +96,7 @@ pub(crate) fn is_compressed(headers: &HeaderMap, body: &[u8]) -> bool {
     let media_type = headers.get(CONTENT_TYPE).map_or(&[][..], HeaderValue::as_bytes);
     if media_type.starts_with(b"application/grpc") || media_type.starts_with(b"application/connect")
     {
-        return body.first().is_some_and(|own| own & flags::COMPRESSED != 0);
+        return body.first().is_some_and(|flag_byte| flag_byte & flags::COMPRESSED != 0);
     }
     headers
         .get(CONTENT_ENCODING)
@@ -141,6 +141,7 @@ impl Protocols {
             if matches!(target, Target::Method(_)) { &self.methods } else { &self.others };
         let Ok(response) = service.clone().call(request).await;
         let response = finish(response).await;
+        // The handler is still in its cell only if connectrpc has rejected the request itself.
         match cell.take() {
             Some(handler) => handler.refused(response).await,
             None => response,
@@ -153,9 +154,9 @@ impl Protocols {
 /// A gRPC error that comes before any response message is sent as "Trailers-Only", with the status
 /// in the headers, because clients retry a failed call only in that form (gRFC A6).
 pub(crate) async fn finish(response: http::Response<ConnectRpcBody>) -> Response {
-    if !response.headers().contains_key("grpc-status")
-        && !matches!(response.body(), ConnectRpcBody::Full(_))
-    {
+    let has_grpc_status = response.headers().contains_key("grpc-status");
+    let is_buffered = matches!(response.body(), ConnectRpcBody::Full(_));
+    if !has_grpc_status && !is_buffered {
         return response.map(Body::stream);
     }
     let (mut head, body) = response.into_parts();
@@ -206,6 +207,7 @@ impl Dispatcher for HandlerDispatcher {
         request: Payload,
         format: CodecFormat,
     ) -> UnaryResult {
+        // `Protocols::serve` sets a dummy path only for a streaming method.
         let is_unary = path.is_empty();
         Box::pin(async move {
             if is_unary
@@ -251,7 +253,8 @@ impl Dispatcher for HandlerDispatcher {
         _: CodecFormat,
     ) -> StreamingResult {
         Box::pin(async move {
-            Ok(encoded(Messages::Many(handler(&context)?.converse(requests))).into())
+            let responses = handler(&context)?.converse(requests);
+            Ok(encoded(Messages::Many(responses)).into())
         })
     }
 }

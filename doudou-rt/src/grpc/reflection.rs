@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use connectrpc::{ConnectError, ErrorCode};
 use prost::Message;
-use prost_reflect::{EnumDescriptor, FileDescriptor};
+use prost_reflect::{DescriptorPool, FileDescriptor};
 
 use super::endpoint::Endpoint;
 
@@ -58,10 +58,10 @@ struct Failure {
 pub(crate) fn answer(endpoint: &Endpoint, original_request: Bytes) -> Result<Bytes, ConnectError> {
     let request = Request::decode(&*original_request)
         .map_err(|error| ConnectError::invalid_argument(error.to_string()))?;
+    let file = requested_file(&endpoint.pool, &request);
     let mut response =
         Response { valid_host: request.host, original_request, ..Response::default() };
-    let file = request.file_by_filename.and_then(|name| endpoint.pool.get_file_by_name(&name));
-    if let Some(file) = file.or_else(|| file_of(endpoint, &request.file_containing_symbol?)) {
+    if let Some(file) = file {
         // The direct imports are enough, because the imported files have no imports of their own.
         let files = [file.clone()].into_iter().chain(file.dependencies());
         response.files = Some(List { items: files.map(|file| file.encode_to_vec()).collect() });
@@ -79,18 +79,41 @@ pub(crate) fn answer(endpoint: &Endpoint, original_request: Bytes) -> Result<Byt
     Ok(response.encode_to_vec().into())
 }
 
+/// Finds the `.proto` file that a request asks for, by the file's name or by a symbol in it.
+fn requested_file(pool: &DescriptorPool, request: &Request) -> Option<FileDescriptor> {
+    if let Some(name) = &request.file_by_filename
+        && let Some(file) = pool.get_file_by_name(name)
+    {
+        return Some(file);
+    }
+    file_of_symbol(pool, request.file_containing_symbol.as_deref()?)
+}
+
 /// Finds the `.proto` file that defines a symbol: a service, message or enum, or one of their
 /// methods, fields or values.
-fn file_of(Endpoint { pool, .. }: &Endpoint, symbol: &str) -> Option<FileDescriptor> {
-    let find = |name| {
-        let file = pool.get_service_by_name(name).map(|service| service.parent_file());
-        file.or_else(|| Some(pool.get_message_by_name(name)?.parent_file()))
-            .or_else(|| Some(pool.get_enum_by_name(name)?.parent_file()))
-    };
+fn file_of_symbol(pool: &DescriptorPool, symbol: &str) -> Option<FileDescriptor> {
+    if let Some(file) = file_of_type(pool, symbol) {
+        return Some(file);
+    }
+    if let Some((parent, _member)) = symbol.rsplit_once('.')
+        && let Some(file) = file_of_type(pool, parent)
+    {
+        return Some(file);
+    }
     // In protobuf, an enum value's full name is `package.VALUE`, without the enum's name, so search
     // all enums for it.
-    let has_value = |own: &EnumDescriptor| own.values().any(|value| value.full_name() == symbol);
-    find(symbol)
-        .or_else(|| find(symbol.rsplit_once('.')?.0))
-        .or_else(|| Some(pool.all_enums().find(has_value)?.parent_file()))
+    pool.all_enums()
+        .find(|enumeration| enumeration.values().any(|value| value.full_name() == symbol))
+        .map(|enumeration| enumeration.parent_file())
+}
+
+/// Finds the `.proto` file that defines the service, message or enum with this full name.
+fn file_of_type(pool: &DescriptorPool, name: &str) -> Option<FileDescriptor> {
+    if let Some(service) = pool.get_service_by_name(name) {
+        return Some(service.parent_file());
+    }
+    if let Some(message) = pool.get_message_by_name(name) {
+        return Some(message.parent_file());
+    }
+    Some(pool.get_enum_by_name(name)?.parent_file())
 }

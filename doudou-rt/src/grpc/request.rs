@@ -1,6 +1,8 @@
 //! Converts the fields of a gRPC request message into the path, query string and body of the
 //! method's HTTP request.
 
+use std::borrow::Cow;
+
 use bytes::Bytes;
 
 use super::decode::{self, Budget, BudgetShare, Pieces, Value};
@@ -30,7 +32,7 @@ impl Rpc {
     /// Returns the method's maximum body size in bytes: the smaller of its own limit, if any, and
     /// the server's `limit`.
     pub(crate) fn body_limit(&self, limit: u64) -> u64 {
-        self.limit.map_or(limit, |own| own.min(limit))
+        self.limit.map_or(limit, |method_limit| method_limit.min(limit))
     }
 
     /// Returns whether the request field with this number is a path or query argument.
@@ -61,28 +63,37 @@ pub(crate) fn encode(rpc: &Rpc, message: &[u8], sent: &Bytes) -> Result<Encoded,
     // query.
     let budget = Budget::new(message, u64::MAX);
     let share = budget.share();
-    let mut found = rpc.split(message, share).map_err(Error::rejection)?;
+    let mut pieces_by_field = rpc.split(message, share).map_err(Error::rejection)?;
+
     let mut query = String::new();
-    for ((field, location), pieces) in rpc.request.1.iter().zip(rpc.locations).zip(&mut found) {
+    let fields = rpc.request.1.iter().zip(rpc.locations);
+    for ((field, location), pieces) in fields.zip(&mut pieces_by_field) {
         if let Location::Query(arity) = *location {
             each(field, std::mem::take(pieces), share, &mut |text| {
                 arguments::append(&mut query, field.key, arity, text, LONGEST)
             })?;
         }
     }
+
     let path = arguments::path(rpc.route.path, |name| {
-        let mut fields = rpc.request.1.iter().zip(&mut found);
+        let mut fields = rpc.request.1.iter().zip(&mut pieces_by_field);
         let Some((field, pieces)) = fields.find(|(field, _)| field.key == name) else {
             return Ok(None);
         };
-        let value =
-            decode::field(field, std::mem::take(pieces), share).map_err(Error::rejection)?;
-        let text = value.filter(|value| !matches!(value, Value::Null)).map(Value::into_text);
-        text.transpose().map_err(|error| blame(field, error))
+        match decode::field(field, std::mem::take(pieces), share).map_err(Error::rejection)? {
+            None | Some(Value::Null) => Ok(None),
+            Some(value) => text_of(field, value).map(Some),
+        }
     })?;
     Ok(Encoded { path, query, content })
 }
 
+/// Returns a scalar value of `field` as unquoted text.
+fn text_of<'a>(field: &Field, value: Value<'a>) -> Result<Cow<'a, str>, Rejection> {
+    value.into_text().map_err(|error| blame(field, error))
+}
+
+/// Converts an error in the value of `field` into a client error that names the field.
 pub(super) fn blame(field: &Field, error: Error) -> Rejection {
     error.within(Step::Field(field.name)).rejection()
 }
@@ -94,15 +105,16 @@ pub(super) fn each(
     share: BudgetShare<'_>,
     receive: Receive<'_>,
 ) -> Result<(), Rejection> {
-    let mut pass = |value: Result<Value<'_>, Error>| {
-        receive(&value.and_then(Value::into_text).map_err(|error| blame(field, error))?)
-    };
     match decode::field(field, pieces, share).map_err(Error::rejection)? {
         None | Some(Value::Null) => Ok(()),
-        Some(Value::List(mut items, _)) => {
-            items.try_for_each(|item| pass(item.map(|item| item.value)))
+        Some(Value::List(items, _)) => {
+            for item in items {
+                let item = item.map_err(|error| blame(field, error))?;
+                receive(&text_of(field, item.value)?)?;
+            }
+            Ok(())
         }
-        Some(value) => pass(Ok(value)),
+        Some(value) => receive(&text_of(field, value)?),
     }
 }
 
@@ -116,9 +128,10 @@ pub(super) fn content(rpc: &Rpc, message: Bytes, limit: u64) -> Result<Bytes, Re
     }
     let budget = Budget::new(&message, limit);
     let share = budget.share();
-    let found = rpc.split(&message, share).map_err(Error::rejection)?;
+    let pieces_by_field = rpc.split(&message, share).map_err(Error::rejection)?;
     let mut form = None;
-    for ((field, location), pieces) in rpc.request.1.iter().zip(rpc.locations).zip(found) {
+    let fields = rpc.request.1.iter().zip(rpc.locations);
+    for ((field, location), pieces) in fields.zip(pieces_by_field) {
         match *location {
             Location::Body { is_text: true, .. } => {
                 return Ok(message.slice_ref(pieces.last.unwrap_or_default()));

@@ -10,14 +10,21 @@ use http::response::Parts;
 use super::encode::Slot;
 use super::{Field, MESSAGE, Rpc, status};
 
+/// The field of a response message that holds the result for some HTTP statuses.
+pub(super) struct ResultField {
+    pub(super) field: &'static Field,
+    /// Whether the HTTP body for these statuses is JSON.
+    is_json: bool,
+}
+
 impl Rpc {
-    /// Returns the field of the response message that holds the result for an HTTP status, and
-    /// whether the HTTP body for that status is JSON.
-    pub(super) fn result(&self, status: u16) -> Option<(&'static Field, bool)> {
+    /// Returns the field of the response message that holds the result for an HTTP status. If
+    /// several fields stand for the status, the one with the narrowest range is chosen.
+    pub(super) fn result(&self, status: u16) -> Option<ResultField> {
         let results = self.response.1.iter().zip(self.results);
         let matching = results.filter(|(_, (statuses, _))| statuses.contains(&status));
         let (field, (_, is_json)) = matching.min_by_key(|(_, (statuses, _))| statuses.len())?;
-        Some((field, *is_json))
+        Some(ResultField { field, is_json: *is_json })
     }
 }
 
@@ -28,16 +35,19 @@ pub(crate) fn message(rpc: &Rpc, head: &Parts, body: Bytes) -> Result<Bytes, Con
     if rpc.is_stream || !rpc.results.iter().any(|(statuses, _)| statuses.contains(&code)) {
         return Err(status::of_response(Some(rpc), head, &body));
     }
+    let Some(ResultField { field, is_json }) = rpc.result(code) else { return Ok(Bytes::new()) };
+    let is_protobuf =
+        head.headers.get(&CONTENT_TYPE).is_some_and(|media_type| media_type == MESSAGE);
+    if is_json && is_protobuf {
+        return Ok(body);
+    }
+
     let mut message = Vec::new();
-    let has_message = head.headers.get(&CONTENT_TYPE).is_some_and(|own| own == MESSAGE);
-    match rpc.result(code) {
-        Some((_, true)) if has_message => return Ok(body),
-        Some((field, true)) => {
-            let written = Slot::new(&mut message, field).put_json(&body);
-            written.map_err(|error| status::of_problem(None, &error.internal()))?;
-        }
-        Some((field, false)) => _ = Slot::new(&mut message, field).bytes(&body),
-        None => {}
+    let slot = Slot::new(&mut message, field);
+    if is_json {
+        slot.put_json(&body).map_err(|error| status::of_problem(None, &error.internal()))?;
+    } else {
+        slot.bytes(&body);
     }
     Ok(message.into())
 }
@@ -45,11 +55,13 @@ pub(crate) fn message(rpc: &Rpc, head: &Parts, body: Bytes) -> Result<Bytes, Con
 /// Converts HTTP response headers to gRPC metadata, by removing those that describe only the HTTP
 /// body or connection.
 pub(crate) fn metadata(mut headers: HeaderMap) -> HeaderMap {
-    static OWN: [HeaderName; 4] = [CONTENT_TYPE, CONTENT_LENGTH, CONTENT_ENCODING, CONNECTION];
-    if headers.keys().all(|name| OWN.contains(name)) {
+    static HTTP_ONLY: [HeaderName; 4] =
+        [CONTENT_TYPE, CONTENT_LENGTH, CONTENT_ENCODING, CONNECTION];
+    // This is only a shortcut for the loop below.
+    if headers.keys().all(|name| HTTP_ONLY.contains(name)) {
         headers.clear();
     }
-    while let Some(name) = headers.keys().find(|name| OWN.contains(name)).cloned() {
+    while let Some(name) = headers.keys().find(|name| HTTP_ONLY.contains(name)).cloned() {
         headers.remove(name);
     }
     headers

@@ -70,20 +70,22 @@ impl<'a> Slot<'a> {
         let (items, has_length) = match field.kind {
             _ if field.label == Label::Map => return self.mismatch("a list"),
             kind if self.is_collection() => {
-                (Items::Of(field), kind.wire_type() != WireType::LengthDelimited)
+                let is_packed = kind.wire_type() != WireType::LengthDelimited;
+                (Items::Of(field), is_packed)
             }
             Kind::Octets => (Items::Of(&OCTET), true),
             Kind::Message(Message(Form::Tuple, fields)) => (Items::Tuple(fields.iter()), true),
             _ => return self.mismatch("a list"),
         };
-        let start = has_length.then(|| open(self.out, field));
+        let start = if has_length { Some(open(self.out, field)) } else { None };
         Ok(List { slot: self, items, start, enum_start: None })
     }
 
     #[inline]
     fn object(self) -> Result<Object<'a>> {
         let Kind::Message(message) = self.field.kind else { return self.mismatch("an object") };
-        let map = (self.field.label == Label::Map).then_some(self.field);
+        let map = if self.field.label == Label::Map { Some(self.field) } else { None };
+        // A map has no enclosing message. `serialize_key` opens one for each entry.
         let start = if map.is_some() { 0 } else { open(self.out, self.field) };
         Ok(Object {
             depth: self.inner_depth()?,
@@ -258,20 +260,22 @@ enum Items {
 impl List<'_> {
     fn add<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<()> {
         let (field, is_item) = match &mut self.items {
-            Items::Of(field) => (Some(*field), true),
-            Items::Tuple(fields) => (fields.next(), false),
+            Items::Of(field) => (*field, true),
+            Items::Tuple(fields) => {
+                let Some(field) = fields.next() else { return self.slot.mismatch("so many items") };
+                (field, false)
+            }
         };
-        let Some(field) = field else { return self.slot.mismatch("so many items") };
-        Slot { depth: self.slot.inner_depth()?, out: self.slot.out, field, is_item }
-            .write(value)
-            .map(drop)
+        let depth = self.slot.inner_depth()?;
+        Slot { out: self.slot.out, field, is_item, depth }.write(value).map(drop)
     }
 
     #[expect(clippy::unnecessary_wraps, reason = "`compound!` needs the signature of `Object`")]
     fn finish(self) -> Result<Written> {
         let Self { slot, items, start, enum_start } = self;
+        // Protobuf omits an empty repeated field, and empty `bytes` with implicit presence.
         let omits_empty = slot.is_collection()
-            || slot.field.label == Label::Plain && matches!(items, Items::Of(_));
+            || (slot.field.label == Label::Plain && matches!(items, Items::Of(_)));
         match start {
             Some(start) if start == slot.out.len() && omits_empty => {
                 discard(slot.out, slot.field, start);
@@ -290,10 +294,12 @@ pub(super) struct Object<'a> {
     out: &'a mut Vec<u8>,
     /// The message type in which the next key is looked up. For a map, it is the type of an entry.
     message: &'static Message,
+    /// The map field whose entries are written, or `None` for a struct or an enum.
     map: Option<&'static Field>,
     /// The offset in `out` at which the message's content begins, for filling in its length at the
     /// end.
     start: usize,
+    /// The offset at which the content of an enum variant's own message begins, once it is open.
     variant_start: Option<usize>,
     depth: u8,
     /// The index of the field that serde is expected to write next. Fields usually come in order,
@@ -317,6 +323,7 @@ impl Object<'_> {
         }
     }
 
+    /// Writes a field that must be looked up. If `key` is an enum's tag, selects the variant.
     #[inline(never)]
     fn add_unexpected<T: Serialize + ?Sized>(&mut self, key: &str, value: &T) -> Result<()> {
         match self.field(key)? {
@@ -330,6 +337,7 @@ impl Object<'_> {
     fn field(&mut self, key: &str) -> Result<Option<&'static Field>> {
         let (index, field) = match (self.message.0, self.message.1.get(self.next)) {
             (Form::Internal(tag) | Form::Adjacent(tag, _), _) if tag == key => return Ok(None),
+            // `choose` has set `next` to the variant that the tag named.
             (Form::Adjacent(_, content), Some(variant)) if content == key => (self.next, variant),
             _ => self.message.find(key)?,
         };
@@ -364,9 +372,9 @@ impl Object<'_> {
             written.push(number);
         }
         for field in self.message.1 {
-            let is_own =
-                |number: &u32| field.number == *number || field.label == Label::Nullable(*number);
-            if let Some(json) = field.default.filter(|_| !written.iter().any(is_own)) {
+            if let Some(json) = field.default
+                && !written.iter().any(|&number| field.has_number(number))
+            {
                 Slot::new(self.out, field).at(self.depth).put_json(json.as_bytes())?;
             }
         }

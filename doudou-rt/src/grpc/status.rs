@@ -38,6 +38,15 @@ struct BadRequest {
     field_violations: Vec<FieldViolation>,
 }
 
+impl BadRequest {
+    /// Adds a violation, unless it would make this detail too large.
+    fn add_if_it_fits(&mut self, violation: FieldViolation) {
+        if self.encoded_len() + violation.encoded_len() < MAX_DETAIL {
+            self.field_violations.push(violation);
+        }
+    }
+}
+
 #[derive(Message)]
 struct FieldViolation {
     #[prost(string, tag = "1")]
@@ -78,34 +87,36 @@ pub(crate) fn of_problem(rpc: Option<&Rpc>, problem: &Problem) -> ConnectError {
     let mut info = ErrorInfo::default();
     for (name, value) in problem.extensions() {
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        let findings = value.as_array().filter(|_| name == "errors" && problem.code().is_none());
         if name == "code" {
             info.reason = cut(&text);
-        } else if let Some(findings) = findings {
-            for violation in findings.iter().map(|finding| violation(rpc, finding)) {
-                if request.encoded_len() + violation.encoded_len() < MAX_DETAIL {
-                    request.field_violations.push(violation);
-                }
+        } else if name == "errors"
+            && problem.code().is_none()
+            && let Some(findings) = value.as_array()
+        {
+            for finding in findings {
+                request.add_if_it_fits(violation(rpc, finding));
             }
         } else if info.encoded_len() + name.len() + text.len() < MAX_DETAIL {
             info.metadata.insert(name.to_owned(), text);
         }
     }
-    for (name, detail) in
-        [("ErrorInfo", info.encode_to_vec()), ("BadRequest", request.encode_to_vec())]
-    {
-        if !detail.is_empty() {
-            let value = Some(BASE64_STANDARD_NO_PAD.encode(detail));
-            error.details.push(ErrorDetail {
-                type_url: format!("google.rpc.{name}"),
-                value,
-                debug: None,
-            });
-        }
-    }
+    add_detail(&mut error, "ErrorInfo", &info.encode_to_vec());
+    add_detail(&mut error, "BadRequest", &request.encode_to_vec());
     error
 }
 
+/// Adds an encoded message of the type `google.rpc.{name}` to an error, unless it is empty.
+fn add_detail(error: &mut ConnectError, name: &str, detail: &[u8]) {
+    if !detail.is_empty() {
+        error.details.push(ErrorDetail {
+            type_url: format!("google.rpc.{name}"),
+            value: Some(BASE64_STANDARD_NO_PAD.encode(detail)),
+            debug: None,
+        });
+    }
+}
+
+/// Truncates a text to at most [`MAX_MESSAGE`] bytes.
 fn cut(text: &str) -> String {
     text[..text.floor_char_boundary(MAX_MESSAGE)].to_owned()
 }
@@ -131,13 +142,10 @@ fn code(problem: &Problem) -> ErrorCode {
     }
 }
 
+/// Converts one item of a problem's `errors`.
 fn violation(rpc: Option<&Rpc>, finding: &Value) -> FieldViolation {
     let text = |name: &str| finding[name].as_str().unwrap_or_default();
-    let argument = rpc.and_then(|rpc| match finding["pointer"] {
-        Value::String(_) => rpc.request.1.get(rpc.body_index()?),
-        _ => Some(rpc.request.find(text("parameter")).ok()?.1),
-    });
-    let field = match argument {
+    let field = match rpc.and_then(|rpc| invalid_argument(rpc, finding)) {
         Some(argument) => field_path(argument, text("pointer")),
         None => [text("field"), text("parameter")].concat(),
     };
@@ -148,28 +156,49 @@ fn violation(rpc: Option<&Rpc>, finding: &Value) -> FieldViolation {
     }
 }
 
+/// Returns the request field that a finding is about: the body if the finding has a JSON pointer,
+/// and otherwise the parameter that it names.
+fn invalid_argument(rpc: &Rpc, finding: &Value) -> Option<&'static Field> {
+    if finding["pointer"].is_string() {
+        return rpc.request.1.get(rpc.body_index()?);
+    }
+    let parameter = finding["parameter"].as_str().unwrap_or_default();
+    let (_, field) = rpc.request.find(parameter).ok()?;
+    Some(field)
+}
+
 /// Translates a JSON pointer into a field path with the names of the `.proto` file, such as
 /// `book.tags[0]`. It stops at the first segment that it can't resolve.
 fn field_path(mut field: &'static Field, pointer: &str) -> String {
     let mut path = field.name.to_owned();
     let mut keys = pointer.split('/').skip(1).map(|key| key.replace("~1", "/").replace("~0", "~"));
-    let mut descend = || {
+    loop {
+        // Step into an item of a list, or into a value of a map.
         match (field.label, field.kind) {
-            (Label::Repeated, _) => path += &format!("[{}]", keys.next()?),
+            (Label::Repeated, _) => {
+                let Some(index) = keys.next() else { break };
+                path += &format!("[{index}]");
+            }
             (Label::Map, Kind::Message(entry)) => {
-                path += &format!("[{:?}]", keys.next()?);
+                let Some(key) = keys.next() else { break };
+                path += &format!("[{key:?}]");
                 field = &entry.1[1];
             }
             _ => {}
         }
-        let Kind::Message(message) = field.kind else { return None };
-        field = match message.0 {
-            Form::Wrapper => &message.1[0],
-            _ => message.find(&keys.next()?).ok()?.1,
-        };
+
+        // Step into a field of a message. A wrapper doesn't exist in JSON, so it has no key.
+        let Kind::Message(message) = field.kind else { break };
+        if message.0 == Form::Wrapper {
+            field = &message.1[0];
+        } else if let Some(key) = keys.next()
+            && let Ok((_, member)) = message.find(&key)
+        {
+            field = member;
+        } else {
+            break;
+        }
         path.extend([".", field.name]);
-        Some(())
-    };
-    while descend().is_some() {}
+    }
     path
 }

@@ -29,6 +29,11 @@ use crate::body::events::{Item, MESSAGES, X_STREAM_START};
 use crate::codec::{self, Rejection, Subscriber};
 use crate::{Body, BoxError, EventStream, Problem, Response};
 
+// The indexes of the fields in a stream's response message.
+const RESULT_FIELD: usize = 0;
+const ID_FIELD: usize = 1;
+const HEARTBEAT_FIELD: usize = 2;
+
 /// The state of a stream's heartbeats: messages without an event, which tell the client the event
 /// id from which to resume.
 struct Heartbeat {
@@ -45,9 +50,12 @@ impl Heartbeat {
     /// Creates the heartbeat state. Returns `None` unless the client has sent `x-stream-heartbeat`
     /// and the response message has a `heartbeat` field.
     fn of(rpc: &Rpc, caller: &Subscriber, start: Option<&str>) -> Result<Option<Self>, Problem> {
-        let (Some(header), [_, _, _]) = (&caller.heartbeat, rpc.response.1) else {
+        let Some(header) = &caller.heartbeat else { return Ok(None) };
+        let has_heartbeat_field = rpc.response.1.len() == HEARTBEAT_FIELD + 1;
+        if !has_heartbeat_field {
             return Ok(None);
-        };
+        }
+
         let seconds = header.to_str().ok().and_then(|text| text.parse().ok());
         let seconds = seconds.filter(|seconds| (1..=3600).contains(seconds)).ok_or_else(|| {
             Problem::new(400).with_detail("`x-stream-heartbeat` must be 1 to 3600 seconds, like 15")
@@ -63,28 +71,96 @@ impl Heartbeat {
         }))
     }
 
-    /// Updates the resume position to an item's `id`. If the item is sent to the client
-    /// (`is_sent`), the timer restarts. If it is skipped, a new position makes a heartbeat due.
-    fn advance(&mut self, id: Option<&str>, is_sent: bool) {
-        if let Some(id) = id.map(str::as_bytes).filter(|id| **id != self.position) {
-            id.clone_into(&mut self.position);
+    /// Updates the resume position to an item's `id`. A new position makes a heartbeat due.
+    fn advance(&mut self, id: &str) {
+        if id.as_bytes() != self.position {
+            id.as_bytes().clone_into(&mut self.position);
             self.is_due = true;
-        }
-        if is_sent {
-            self.is_due = false;
-            self.timer.as_mut().reset(Instant::now() + self.interval);
         }
     }
 
-    fn message(&mut self, rpc: &'static Rpc) -> Result<Option<Vec<u8>>, Problem> {
-        self.advance(None, true);
+    /// Records that the client gets a message now, which postpones the next heartbeat.
+    fn restart(&mut self) {
+        self.is_due = false;
+        self.timer.as_mut().reset(Instant::now() + self.interval);
+    }
+
+    /// Encodes a heartbeat, and restarts the timer.
+    fn message(&mut self, rpc: &'static Rpc) -> Result<Vec<u8>, Problem> {
+        self.restart();
+        let fields = rpc.response.1;
         let mut message = Vec::new();
-        Slot::new(&mut message, &rpc.response.1[1]).bytes(&self.position);
-        Slot::new(&mut message, &rpc.response.1[2]).put(&true).map_err(Error::internal)?;
-        Ok(Some(message))
+        Slot::new(&mut message, &fields[ID_FIELD]).bytes(&self.position);
+        Slot::new(&mut message, &fields[HEARTBEAT_FIELD]).put(&true).map_err(Error::internal)?;
+        Ok(message)
     }
 }
 
+/// Encodes a handler's events as response messages, with heartbeats between them.
+struct Encoder<T> {
+    rpc: &'static Rpc,
+    subscriber: Subscriber,
+    heartbeat: Option<Heartbeat>,
+    events: EventStream<T>,
+    /// Whether this is a topic's stream, whose events have the ids of the topic's entries.
+    is_topic: bool,
+}
+
+impl<T: Serialize + 'static> Encoder<T> {
+    /// Returns the next response message, or `None` at the end of the stream.
+    fn poll_message(
+        &mut self,
+        context: &mut Context<'_>,
+    ) -> Poll<Result<Option<Vec<u8>>, Problem>> {
+        if let Poll::Ready(problem) = self.subscriber.poll_expiry(context) {
+            return Poll::Ready(Err(problem));
+        }
+        loop {
+            if let Some(heartbeat) = &mut self.heartbeat
+                && heartbeat.is_due
+            {
+                return Poll::Ready(heartbeat.message(self.rpc).map(Some));
+            }
+            let Poll::Ready(item) = self.events.poll_item(context) else {
+                let Some(heartbeat) = &mut self.heartbeat else { return Poll::Pending };
+                ready!(heartbeat.timer.as_mut().poll(context));
+                return Poll::Ready(heartbeat.message(self.rpc).map(Some));
+            };
+            let Some(item) = item else { return Poll::Ready(Ok(None)) };
+            let Item { value, source } = item.map_err(crate::StreamError::into_problem)?;
+
+            let id = if self.is_topic
+                && let Some(entry) = source
+            {
+                Some(entry.id)
+            } else if let Some(value) = &value
+                && let Some(id_of) = &mut self.events.id_of
+            {
+                Some(id_of(value))
+            } else {
+                None
+            };
+            if let Some(heartbeat) = &mut self.heartbeat {
+                if let Some(id) = &id {
+                    heartbeat.advance(id);
+                }
+                if value.is_some() {
+                    heartbeat.restart();
+                }
+            }
+
+            // An item without a value only moves the position.
+            let Some(value) = value else { continue };
+            let fields = self.rpc.response.1;
+            let mut message = Vec::with_capacity(128);
+            Slot::new(&mut message, &fields[RESULT_FIELD]).put(&value).map_err(Error::internal)?;
+            Slot::new(&mut message, &fields[ID_FIELD]).bytes(id.unwrap_or_default().as_bytes());
+            return Poll::Ready(Ok(Some(message)));
+        }
+    }
+}
+
+/// Returns the route's HTTP response for an event stream, with one envelope per message.
 pub(super) fn respond<T: Serialize + 'static>(
     rpc: &'static Rpc,
     mut subscriber: Subscriber,
@@ -94,42 +170,15 @@ pub(super) fn respond<T: Serialize + 'static>(
     subscriber.check_start(&events)?;
     subscriber.limit_age(&events);
     let start = events.start.take().map(|start| start.id);
-    let is_topic = start.is_some();
-    let mut id_of = events.id_of.take();
-    let mut heartbeat = Heartbeat::of(rpc, &subscriber, start.as_deref())?;
-    let mut next = move |context: &mut Context<'_>| -> Poll<Result<Option<Vec<u8>>, Problem>> {
-        if let Poll::Ready(problem) = subscriber.poll_expiry(context) {
-            return Poll::Ready(Err(problem));
-        }
-        loop {
-            if let Some(heartbeat) = heartbeat.as_mut().filter(|heartbeat| heartbeat.is_due) {
-                return Poll::Ready(heartbeat.message(rpc));
-            }
-            let Poll::Ready(item) = events.poll_item(context) else {
-                let Some(heartbeat) = &mut heartbeat else { return Poll::Pending };
-                return heartbeat.timer.as_mut().poll(context).map(|()| heartbeat.message(rpc));
-            };
-            let Some(item) = item else { return Poll::Ready(Ok(None)) };
-            let Item { value, source } = item.map_err(crate::StreamError::into_problem)?;
-            let id = source.filter(|_| is_topic).map(|source| source.id);
-            let id = id.or_else(|| Some(id_of.as_mut()?(value.as_ref()?)));
-            if let Some(heartbeat) = &mut heartbeat {
-                heartbeat.advance(id.as_deref(), value.is_some());
-            }
-            let Some(value) = value else { continue };
-            let mut message = Vec::with_capacity(128);
-            let written = Slot::new(&mut message, &rpc.response.1[0]).put(&value);
-            written.map_err(Error::internal)?;
-            Slot::new(&mut message, &rpc.response.1[1]).bytes(id.unwrap_or_default().as_bytes());
-            return Poll::Ready(Ok(Some(message)));
-        }
-    };
+    let heartbeat = Heartbeat::of(rpc, &subscriber, start.as_deref())?;
+    let mut encoder = Encoder { rpc, subscriber, heartbeat, events, is_topic: start.is_some() };
+
     let mut has_ended = false;
     let frames = stream::poll_fn(move |context| {
         if has_ended {
             return Poll::Ready(None);
         }
-        let envelope = match ready!(next(context)) {
+        let envelope = match ready!(encoder.poll_message(context)) {
             Ok(Some(message)) => Envelope::data(message.into()),
             Ok(None) => Envelope::end_stream(Bytes::new()),
             Err(problem) => Envelope::end_stream(serde_json::to_vec(&problem)?.into()),
@@ -137,6 +186,7 @@ pub(super) fn respond<T: Serialize + 'static>(
         has_ended = envelope.is_end_stream();
         Poll::Ready(Some(Ok::<_, BoxError>(Frame::data(envelope.encode()))))
     });
+
     let mut response = codec::raw(status, Body::stream(StreamBody::new(frames)))?;
     codec::set_content_type(&mut response, MESSAGES);
     if let Some(id) = start.and_then(|id| id.try_into().ok()) {

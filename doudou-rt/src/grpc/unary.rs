@@ -33,7 +33,7 @@ impl Unary {
                 _ => {}
             }
         }
-        is_grpc.then_some(Self { deadline })
+        if is_grpc { Some(Self { deadline }) } else { None }
     }
 }
 
@@ -68,7 +68,7 @@ fn timeout(value: &HeaderValue) -> Option<Duration> {
 pub(crate) fn message(body: &Bytes) -> Option<Bytes> {
     let mut rest = body.clone();
     let envelope = Envelope::decode_bytes_with_limit(&mut rest, usize::MAX).ok()??;
-    (rest.is_empty() && envelope.flags == flags::DATA).then_some(envelope.data)
+    if rest.is_empty() && envelope.flags == flags::DATA { Some(envelope.data) } else { None }
 }
 
 #[inline]

@@ -41,7 +41,9 @@ pub(super) fn key(out: &mut Vec<u8>, number: u32, wire_type: WireType) {
 
 /// Returns the number of bytes that [`key`] writes for a field number.
 pub(super) fn key_length(number: u32) -> usize {
-    (u64::from(number) << 3 | 1).ilog2() as usize / 7 + 1
+    // The 1 stands in for the wire type, and keeps `ilog2` from panicking on zero.
+    let highest_bit = (u64::from(number) << 3 | 1).ilog2() as usize;
+    highest_bit / 7 + 1
 }
 
 /// Reads a varint and advances the input past it. Fails if it is truncated or exceeds 64 bits.
@@ -62,6 +64,7 @@ pub(super) fn decode_varint(input: &mut &[u8]) -> Result<u64> {
 /// Reads a field's key and advances the input past it. Returns the field number and the wire type.
 #[inline]
 pub(super) fn decode_key(input: &mut &[u8]) -> Result<(u32, WireType)> {
+    // A key below 8 would have the field number 0, which protobuf doesn't allow.
     let Ok(key @ 8..) = u32::try_from(decode_varint(input)?) else {
         return Err(Error::new("the message has an invalid field number"));
     };
@@ -81,6 +84,7 @@ pub(super) fn decode_key(input: &mut &[u8]) -> Result<(u32, WireType)> {
 /// prefix.
 #[inline]
 pub(super) fn take<'a>(wire_type: WireType, input: &mut &'a [u8]) -> Result<&'a [u8]> {
+    // `usize::MAX` exceeds any input, so it causes the error below.
     let length = match wire_type {
         WireType::Varint => {
             input.iter().position(|byte| *byte < 0x80).map_or(usize::MAX, |last| last + 1)

@@ -20,7 +20,7 @@ use crate::body::Representation;
 use crate::{Body, BoxError};
 
 /// Minimum size in bytes at which a body is compressed. Smaller bodies already fit in one packet.
-const SMALLEST: u64 = 1024;
+const MIN_SIZE: u64 = 1024;
 
 /// Compresses responses with zstd, brotli or gzip, according to `accept-encoding`.
 ///
@@ -148,7 +148,7 @@ fn weaken(headers: &mut HeaderMap, is_wanted: impl Fn(&[u8]) -> bool) {
 }
 
 fn add_vary(headers: &mut HeaderMap) {
-    if !lists(headers, VARY, ACCEPT_ENCODING.as_str()) && !is_fixed(headers) {
+    if !lists(headers, VARY, ACCEPT_ENCODING.as_str()) && !forbids_transform(headers) {
         headers.append(VARY, ACCEPT_ENCODING.into());
     }
 }
@@ -159,9 +159,9 @@ pub struct ShouldCompress;
 
 impl Predicate for ShouldCompress {
     fn should_compress<B: http_body::Body>(&self, response: &Response<B>) -> bool {
-        full_size(response).is_none_or(|size| size >= SMALLEST)
+        full_size(response).is_none_or(|size| size >= MIN_SIZE)
             && content_type(response).is_some_and(is_text)
-            && !is_fixed(response.headers())
+            && !forbids_transform(response.headers())
     }
 }
 
@@ -177,9 +177,13 @@ fn full_size<B: http_body::Body>(response: &Response<B>) -> Option<u64> {
     }
 }
 
+/// Returns the content type of the full body, even if the response omits it.
 fn content_type<B>(response: &Response<B>) -> Option<&HeaderValue> {
-    let omitted = || Some(&response.extensions().get::<Representation>()?.content_type);
-    response.headers().get(CONTENT_TYPE).or_else(omitted)
+    if let Some(content_type) = response.headers().get(CONTENT_TYPE) {
+        return Some(content_type);
+    }
+    let representation = response.extensions().get::<Representation>()?;
+    Some(&representation.content_type)
 }
 
 fn is_text(content_type: &HeaderValue) -> bool {
@@ -194,12 +198,12 @@ fn is_text(content_type: &HeaderValue) -> bool {
     }
 }
 
-fn is_fixed(headers: &HeaderMap) -> bool {
+fn forbids_transform(headers: &HeaderMap) -> bool {
     lists(headers, CACHE_CONTROL, "no-transform")
 }
 
 /// Whether a comma-separated header has this element.
 fn lists(headers: &HeaderMap, name: http::HeaderName, element: &str) -> bool {
     let lines = headers.get_all(name).iter().filter_map(|value| value.to_str().ok());
-    lines.flat_map(|line| line.split(',')).any(|found| found.trim().eq_ignore_ascii_case(element))
+    lines.flat_map(|line| line.split(',')).any(|item| item.trim().eq_ignore_ascii_case(element))
 }

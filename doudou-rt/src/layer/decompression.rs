@@ -146,11 +146,12 @@ impl Coding {
         let mut check_window = matches!(self, Self::Brotli);
         StreamReader::new(BodyDataStream::new(body).map(move |chunk| {
             let chunk = chunk.map_err(io::Error::other)?;
-            if let Some(&first) = chunk.first()
-                && std::mem::take(&mut check_window)
-                && first == BROTLI_LARGE_WINDOW
-            {
-                return Err(io::Error::other("large-window brotli isn't supported"));
+            // Only the first byte of the whole stream gives the window size.
+            if check_window && let Some(&first) = chunk.first() {
+                check_window = false;
+                if first == BROTLI_LARGE_WINDOW {
+                    return Err(io::Error::other("large-window brotli isn't supported"));
+                }
             }
             Ok(chunk)
         }))

@@ -9,7 +9,7 @@ use std::task::{Context, Poll, ready};
 use bytes::Bytes;
 use http::header::{HOST, HeaderMap, HeaderValue, USER_AGENT};
 use http::uri::Authority;
-use http::{Method, Request, Response, StatusCode, Version};
+use http::{Method, Request, Response, StatusCode, Uri, Version};
 use http_body::{Frame, SizeHint};
 use opentelemetry::trace::{
     SpanBuilder, SpanContext, SpanId, SpanKind, Status, TraceContextExt, TraceFlags, TraceId,
@@ -196,7 +196,8 @@ where
         }
         let has_body = request.method() != Method::HEAD;
         let span = Open { context, stage: Stage::Waiting, has_body, failed: false };
-        let current = any_body::native(&request).is_none().then_some(Current::NOTHING);
+        let is_in_server = any_body::native(&request).is_some();
+        let current = if is_in_server { None } else { Some(Current::NOTHING) };
         Traced { answer: self.inner.call(request), span: Some(span), trace, current }
     }
 }
@@ -238,16 +239,13 @@ fn describe<Q: 'static>(request: &Request<Q>) -> SpanBuilder {
     let path = request.uri().path();
     let headers = request.headers();
     let body = any_body::native(request).map(Request::body);
-    let method = known(request.method());
-    let root = body.and_then(Incoming::root);
-    let route = body.and_then(|body| Some(root?.join(body.route(request.method(), path)?.path)));
+    let method = standard_name(request.method());
+    let route = body.and_then(|body| route_path(body, request.method(), path));
     let loggable = body.and_then(|body| body.loggable_path(request.method(), path));
     let path = loggable.unwrap_or_else(|| path.to_owned());
     let forwarded = request.extensions().get::<Forwarded>();
-    let of_uri = if request.uri().scheme_str() == Some("https") { "https" } else { "http" };
-    let scheme = body.and_then(Incoming::scheme).unwrap_or(of_uri);
-    let scheme =
-        forwarded.and_then(|forwarded| forwarded.proto.clone()).map_or(scheme.into(), Cow::Owned);
+    let scheme = client_scheme(forwarded, body, request.uri());
+
     let mut attributes = Vec::with_capacity(12);
     attributes.extend([
         KeyValue::new("http.request.method", method.unwrap_or("_OTHER")),
@@ -273,6 +271,7 @@ fn describe<Q: 'static>(request: &Request<Q>) -> SpanBuilder {
             attributes.push(KeyValue::new("server.port", i64::from(port)));
         }
     }
+
     let method = method.unwrap_or("HTTP");
     let name = match route {
         Some(route) => {
@@ -285,11 +284,35 @@ fn describe<Q: 'static>(request: &Request<Q>) -> SpanBuilder {
     SpanBuilder::from_name(name).with_kind(SpanKind::Server).with_attributes(attributes)
 }
 
+/// Returns the path of the request's route, including the root path.
+fn route_path(body: &Incoming, method: &Method, path: &str) -> Option<Cow<'static, str>> {
+    let root = body.root()?;
+    let route = body.route(method, path)?;
+    Some(root.join(route.path))
+}
+
+/// Returns the scheme that the client used, according to a proxy, the connection or else the URI.
+fn client_scheme(
+    forwarded: Option<&Forwarded>,
+    body: Option<&Incoming>,
+    uri: &Uri,
+) -> Cow<'static, str> {
+    if let Some(forwarded) = forwarded
+        && let Some(scheme) = &forwarded.proto
+    {
+        return Cow::Owned(scheme.clone());
+    }
+    if let Some(scheme) = body.and_then(Incoming::scheme) {
+        return Cow::Borrowed(scheme);
+    }
+    Cow::Borrowed(if uri.scheme_str() == Some("https") { "https" } else { "http" })
+}
+
 /// Returns the name of a standard method. Other methods would give span names unbounded
 /// cardinality.
-fn known(method: &Method) -> Option<&'static str> {
-    let known = ["GET", "POST", "PUT", "DELETE", "PATCH", "HEAD", "OPTIONS", "CONNECT", "TRACE"];
-    known.into_iter().find(|known| method == known)
+fn standard_name(method: &Method) -> Option<&'static str> {
+    let names = ["GET", "POST", "PUT", "DELETE", "PATCH", "HEAD", "OPTIONS", "CONNECT", "TRACE"];
+    names.into_iter().find(|name| method == name)
 }
 
 fn version(version: Version) -> Option<&'static str> {
@@ -306,8 +329,10 @@ fn server<Q>(request: &Request<Q>, forwarded: Option<&Forwarded>) -> Option<Auth
     if let Some(host) = forwarded.and_then(|forwarded| forwarded.host.as_deref()) {
         return host.parse().ok();
     }
-    let authority = request.uri().authority().cloned();
-    authority.or_else(|| Authority::try_from(request.headers().get(HOST)?.as_bytes()).ok())
+    if let Some(authority) = request.uri().authority() {
+        return Some(authority.clone());
+    }
+    Authority::try_from(request.headers().get(HOST)?.as_bytes()).ok()
 }
 
 /// A span that hasn't ended. It ends when it is dropped.
@@ -349,7 +374,8 @@ impl Open {
 
     /// Marks the span as failed. Only the first failure is recorded.
     fn fail(&mut self, kind: impl Into<Cow<'static, str>>) {
-        if !std::mem::replace(&mut self.failed, true) {
+        if !self.failed {
+            self.failed = true;
             let span = self.context.span();
             span.set_attribute(KeyValue::new("error.type", kind.into()));
             span.set_status(Status::error(""));
@@ -408,18 +434,15 @@ where
             this.answer.poll(context)
         };
         let attached = this.span.as_ref().map(|span| span.context.clone().attach());
-        let mut step = |stage| {
-            if let Some(span) = this.span.as_mut() {
-                span.stage = stage;
-            }
-        };
-        step(Stage::Running);
+        // If the handler panics, the span is dropped in this stage, and records the panic.
+        set_stage(this.span, Stage::Running);
         let poll = match this.current {
             Some(current) => current.during(run),
             None => run(),
         };
-        step(Stage::Waiting);
+        set_stage(this.span, Stage::Waiting);
         drop(attached);
+
         let answer = ready!(poll);
         let mut span = this.span.take();
         Poll::Ready(match answer {
@@ -441,6 +464,13 @@ where
                 Err(error)
             }
         })
+    }
+}
+
+#[inline]
+fn set_stage(span: &mut Option<Open>, stage: Stage) {
+    if let Some(span) = span {
+        span.stage = stage;
     }
 }
 
@@ -467,6 +497,7 @@ fn is_at_end<B: http_body::Body>(body: &B) -> bool {
     body.is_end_stream() || body.size_hint().exact() == Some(0)
 }
 
+/// Ends the span of a complete response, by dropping it.
 fn end(span: &mut Option<Open>) {
     if let Some(mut span) = span.take() {
         span.stage = Stage::Done;

@@ -97,7 +97,11 @@ pub fn rate_limit(rate: Rate) -> RateLimitLayer {
 /// Outside of a [`Server`](crate::Server), every request needs a [`Peer`](crate::Peer) extension. A
 /// request without one is logged and gets a 500.
 pub fn rate_limit_per_client(rate: Rate) -> RateLimitLayer<IpAddr> {
-    keyed(rate, Box::new(|request| Some(client(request.body().peer().ip()))), true)
+    keyed(
+        rate,
+        Box::new(|request| Some(client(request.body().peer().ip()))),
+        KeyKind::ClientAddress,
+    )
 }
 
 /// Limits the request rate for each key that `key` returns. Excess requests get a 429 with
@@ -124,15 +128,16 @@ where
     K: Hash + Eq + Send + 'static,
     F: Fn(&Request<Incoming>) -> Option<K> + Send + Sync + 'static,
 {
-    keyed(rate, Box::new(key), false)
+    keyed(rate, Box::new(key), KeyKind::Custom)
 }
 
-fn keyed<K: Hash + Eq>(rate: Rate, key: Box<KeyOf<K>>, needs_peer: bool) -> RateLimitLayer<K> {
+fn keyed<K: Hash + Eq>(rate: Rate, key: Box<KeyOf<K>>, kind: KeyKind) -> RateLimitLayer<K> {
     let shards = std::array::from_fn(|_| Mutex::default());
-    let keyed = Keyed { key, needs_peer, hasher: RandomState::new(), shards };
+    let keyed = Keyed { key, kind, hasher: RandomState::new(), shards };
     RateLimitLayer(Arc::new(Limiter::new(rate, Scope::Each(Box::new(keyed)))))
 }
 
+/// Returns the key of a client: its IPv4 address, or the /64 network of its IPv6 address.
 fn client(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
@@ -161,10 +166,16 @@ enum Denied {
 
 type KeyOf<K> = dyn Fn(&Request<Incoming>) -> Option<K> + Send + Sync;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum KeyKind {
+    /// The key is derived from the client address, so a request without one is an error.
+    ClientAddress,
+    Custom,
+}
+
 struct Keyed<K> {
     key: Box<KeyOf<K>>,
-    /// Whether the key is derived from the client address.
-    needs_peer: bool,
+    kind: KeyKind,
     hasher: RandomState,
     shards: [Mutex<Shard<K>>; SHARDS],
 }
@@ -173,12 +184,12 @@ struct Shard<K> {
     /// The theoretical arrival time of each key's next request.
     busy: HashMap<K, u64>,
     /// Number of keys that triggers the next removal of expired keys.
-    most: usize,
+    sweep_size: usize,
 }
 
 impl<K> Default for Shard<K> {
     fn default() -> Self {
-        Self { busy: HashMap::new(), most: MIN_SWEEP_SIZE }
+        Self { busy: HashMap::new(), sweep_size: MIN_SWEEP_SIZE }
     }
 }
 
@@ -190,17 +201,22 @@ impl<K: Hash + Eq> Limiter<K> {
     /// Returns the request if it is within the limit.
     fn admit<Q: 'static>(&self, request: Request<Q>) -> Result<Request<Q>, Denied> {
         let now = u64::try_from(self.start.elapsed().as_nanos()).unwrap_or(u64::MAX);
-        let (request, result) = match &self.scope {
-            Scope::All(busy) => (request, self.admit_one(busy, now)),
+        match &self.scope {
+            Scope::All(busy) => {
+                self.admit_one(busy, now).map_err(Denied::RetryAfter)?;
+                Ok(request)
+            }
             Scope::Each(keyed) => {
-                if keyed.needs_peer && any_body::peer(&request).is_none() {
+                if keyed.kind == KeyKind::ClientAddress && any_body::peer(&request).is_none() {
                     return Err(Denied::NoPeer);
                 }
                 let (key, request) = any_body::inspect(request, &keyed.key);
-                (request, key.map_or(Ok(()), |key| keyed.admit(self.rate, key, now)))
+                if let Some(key) = key {
+                    keyed.admit(self.rate, key, now).map_err(Denied::RetryAfter)?;
+                }
+                Ok(request)
             }
-        };
-        result.map(|()| request).map_err(Denied::RetryAfter)
+        }
     }
 
     fn admit_one(&self, busy: &AtomicU64, now: u64) -> Result<(), Duration> {
@@ -225,11 +241,11 @@ impl<K: Hash + Eq> Keyed<K> {
 
 impl<K: Hash + Eq> Shard<K> {
     fn admit(&mut self, rate: Rate, key: K, now: u64) -> Result<(), Duration> {
-        if self.busy.len() >= self.most {
+        if self.busy.len() >= self.sweep_size {
             self.busy.retain(|_, busy| *busy > now);
             // Doubling keeps the amortised cost per key constant.
-            self.most = MIN_SWEEP_SIZE.max(2 * self.busy.len());
-            self.busy.shrink_to(self.most);
+            self.sweep_size = MIN_SWEEP_SIZE.max(2 * self.busy.len());
+            self.busy.shrink_to(self.sweep_size);
         }
         let busy = self.busy.entry(key).or_default();
         *busy = rate.admit(*busy, now)?;

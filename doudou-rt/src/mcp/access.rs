@@ -44,7 +44,8 @@ impl Endpoint {
         codec::read(BodyKind::JSON.at_most(self.limit), &head.headers, &mut body).await
     }
 
-    /// The origin isn't compared with `Host`, because the two agree after a DNS rebinding.
+    /// Whether an origin is allowed by `GDD_CORS_ORIGINS`, or is a loopback address. It isn't
+    /// compared with `Host`, because the two agree after a DNS rebinding.
     fn allows(&self, origin: &HeaderValue) -> bool {
         match &self.origins {
             Some(Origins::Any) => true,
@@ -62,16 +63,21 @@ impl Endpoint {
         }
         let mut refusals = Vec::new();
         for service in &self.services {
-            refusals.push(service.guard.as_ref()?.0(service.route, head.clone()).await?);
+            // Each `?` accepts the caller: this service has no guard, or its guard doesn't refuse.
+            let Guard(check) = service.guard.as_ref()?;
+            let refusal = check(service.route, head.clone()).await?;
+            refusals.push(refusal);
         }
-        // A 401 must not hide the outage of a provider.
+        // Return the first refusal with the highest status. A 401 must not hide the outage of a
+        // provider.
         refusals.into_iter().rev().max_by_key(Response::status)
     }
 
     /// Returns the refusal that the caller would get from the route of a tool.
     pub(crate) async fn refusal_of(&self, tool: &Tool, head: Parts) -> Option<Response> {
         let (service, _) = self.tools[tool.name];
-        self.services[service].guard.as_ref()?.0(tool.route, head).await
+        let Guard(check) = self.services[service].guard.as_ref()?;
+        check(tool.route, head).await
     }
 }
 

@@ -32,21 +32,28 @@ fn scalar(name: &str, value: &RawValue) -> Result<String, Rejection> {
     }
 }
 
-pub(crate) fn encode(tool: &Tool, arguments: &Arguments<'_>) -> Result<Encoded, Rejection> {
-    let locations = tool.arguments;
-    // Ignoring a misspelled filter would widen the call.
-    let names: Vec<_> = locations.iter().map(|(name, _)| *name).collect();
+/// Fails for an argument that the tool doesn't have. Ignoring a misspelled filter would widen the
+/// call.
+fn check_names(tool: &Tool, arguments: &Arguments<'_>) -> Result<(), Rejection> {
+    let names: Vec<_> = tool.arguments.iter().map(|(name, _)| *name).collect();
     if let Some(unknown) = arguments.keys().find(|name| !names.contains(&name.as_str())) {
         return Err(refuse(
             unknown,
             &format!("is unknown; the arguments are [{}]", names.join(", ")),
         ));
     }
+    Ok(())
+}
+
+/// Builds the path, the query and the body of the HTTP request for a call of `tool`.
+pub(crate) fn encode(tool: &Tool, arguments: &Arguments<'_>) -> Result<Encoded, Rejection> {
+    check_names(tool, arguments)?;
+
     let mut query = String::new();
     let mut form = String::new();
     let mut passed = Form(Vec::new());
     let mut content = None;
-    for &(name, location) in locations {
+    for &(name, location) in tool.arguments {
         match (location, given(arguments, name)) {
             (Location::Query(arity), Some(value)) => {
                 append(&mut query, name, arity, value, LONGEST)?;
@@ -55,7 +62,7 @@ pub(crate) fn encode(tool: &Tool, arguments: &Arguments<'_>) -> Result<Encoded, 
                 append(&mut form, name, arity, value, usize::MAX)?;
             }
             (Location::Passed(arity), Some(value)) => {
-                passed.0.push((name, arity, value.to_owned()));
+                passed.0.push(FormField { name, arity, value: value.to_owned() });
             }
             (Location::Body { media_type, is_text: true, .. }, Some(value)) => {
                 content = Some(Content::new(media_type, scalar(name, value)?.into()));
@@ -77,12 +84,15 @@ pub(crate) fn encode(tool: &Tool, arguments: &Arguments<'_>) -> Result<Encoded, 
     } else if !passed.0.is_empty() {
         content = Some(passed.into_content());
     }
+
     let path = arguments::path(tool.route.path, |name| {
-        given(arguments, name).map(|value| scalar(name, value).map(Cow::Owned)).transpose()
+        let Some(value) = given(arguments, name) else { return Ok(None) };
+        Ok(Some(Cow::Owned(scalar(name, value)?)))
     })?;
     Ok(Encoded { path, query, content })
 }
 
+/// Appends a value, or each item of a list, to a query or form of at most `longest` bytes.
 fn append(
     query: &mut String,
     name: &str,
@@ -132,18 +142,30 @@ impl<'de, F: FnMut(&'de RawValue) -> bool> Visitor<'de> for Items<F> {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(mut self, mut items: A) -> Result<(), A::Error> {
-        while items.next_element()?.is_some_and(&mut self.0) {}
+        let visit = &mut self.0;
+        while let Some(item) = items.next_element::<&'de RawValue>()? {
+            if !visit(item) {
+                break;
+            }
+        }
         Ok(())
     }
 }
 
 /// The arguments that are fields of the method's form.
-struct Form(Vec<(&'static str, Arity, Box<RawValue>)>);
+struct Form(Vec<FormField>);
+
+struct FormField {
+    name: &'static str,
+    arity: Arity,
+    value: Box<RawValue>,
+}
 
 impl Form {
     /// Shows the arguments to layers and logs as a JSON object, and passes them to the method.
     fn into_content(self) -> Content {
-        let members: BTreeMap<_, _> = self.0.iter().map(|(name, _, value)| (name, value)).collect();
+        let members: BTreeMap<_, _> =
+            self.0.iter().map(|field| (field.name, &field.value)).collect();
         let json = serde_json::to_vec(&members).unwrap_or_default();
         Content {
             passed: Some(Passed(Arc::new(self))),
@@ -151,24 +173,25 @@ impl Form {
         }
     }
 
-    fn get(&self, name: &str) -> Option<(Arity, &RawValue)> {
-        self.0.iter().find(|(own, ..)| *own == name).map(|(_, arity, value)| (*arity, &**value))
+    fn get(&self, name: &str) -> Option<&FormField> {
+        self.0.iter().find(|field| field.name == name)
     }
 }
 
 impl FormArguments for Form {
     fn allowance(&self) -> u64 {
-        allowance(self.0.iter().map(|(.., value)| value.get().len()).sum(), 0)
+        let size = self.0.iter().map(|field| field.value.get().len()).sum();
+        allowance(size, 0)
     }
 
     fn names(&self) -> Vec<&'static str> {
-        self.0.iter().map(|(name, ..)| *name).collect()
+        self.0.iter().map(|field| field.name).collect()
     }
 
     fn count(&self, name: &str) -> Result<Option<usize>, Rejection> {
-        let Some((arity, value)) = self.get(name) else { return Ok(None) };
+        let Some(field) = self.get(name) else { return Ok(None) };
         let mut count = 0;
-        each(value, arity, |_| {
+        each(&field.value, field.arity, |_| {
             count += 1;
             Ok(())
         })?;
@@ -176,7 +199,7 @@ impl FormArguments for Form {
     }
 
     fn each(&self, name: &str, receive: Receive<'_>) -> Result<(), Rejection> {
-        let Some((arity, value)) = self.get(name) else { return Ok(()) };
-        each(value, arity, |item| receive(&scalar(name, item)?))
+        let Some(field) = self.get(name) else { return Ok(()) };
+        each(&field.value, field.arity, |item| receive(&scalar(name, item)?))
     }
 }

@@ -5,6 +5,9 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
+/// The approximate bound of a `Decimal`, which has 96 bits.
+const MAX_DECIMAL: f64 = 7.92e28;
+
 /// Whether a text has a format. An unknown format allows every text.
 pub(super) fn has_format(text: &str, format: &str) -> bool {
     match format {
@@ -13,19 +16,9 @@ pub(super) fn has_format(text: &str, format: &str) -> bool {
         "date-time-local" => {
             text.split_once('T').is_some_and(|(date, time)| is_date(date) && has_seconds(time))
         }
-        "date-time" => text.split_once(['T', 't', ' ']).is_some_and(|(date, time)| {
-            let local = time.strip_suffix(['Z', 'z']).or_else(|| {
-                let (local, offset) = time.rsplit_once(['+', '-'])?;
-                (offset.len() == 5 && is_time(offset)).then_some(local)
-            });
-            is_date(date) && local.is_some_and(has_seconds)
-        }),
-        "uuid" => {
-            let lengths: Vec<_> = text.split('-').map(str::len).collect();
-            matches!(lengths[..], [32] | [8, 4, 4, 4, 12])
-                && text.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit())
-        }
-        "decimal" => text.parse::<f64>().is_ok_and(|number| number.abs() < 7.92e28),
+        "date-time" => is_date_time(text),
+        "uuid" => is_uuid(text),
+        "decimal" => text.parse::<f64>().is_ok_and(|number| number.abs() < MAX_DECIMAL),
         "char" => text.chars().count() == 1,
         "ipv4" => text.parse::<Ipv4Addr>().is_ok(),
         "ipv6" => text.parse::<Ipv6Addr>().is_ok(),
@@ -33,10 +26,38 @@ pub(super) fn has_format(text: &str, format: &str) -> bool {
     }
 }
 
+fn is_uuid(text: &str) -> bool {
+    let group_lengths: Vec<_> = text.split('-').map(str::len).collect();
+    matches!(group_lengths[..], [32] | [8, 4, 4, 4, 12])
+        && text.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit())
+}
+
+/// Whether a text is a date and a time with seconds and an offset, as in RFC 3339.
+fn is_date_time(text: &str) -> bool {
+    let Some((date, time)) = text.split_once(['T', 't', ' ']) else { return false };
+    is_date(date) && strip_offset(time).is_some_and(has_seconds)
+}
+
+/// Removes the `Z` or an offset such as `+02:00` from a time. Returns `None` if it has neither.
+fn strip_offset(time: &str) -> Option<&str> {
+    if let Some(local) = time.strip_suffix(['Z', 'z']) {
+        return Some(local);
+    }
+    let (local, offset) = time.rsplit_once(['+', '-'])?;
+    if offset.len() == "00:00".len() && is_time(offset) { Some(local) } else { None }
+}
+
 /// Reads numbers of up to `digits` digits between separators.
 fn numbers(text: &str, separator: char, digits: usize) -> Option<Vec<u16>> {
-    let is_plain = |part: &&str| part.len() <= digits && !part.starts_with('+');
-    text.split(separator).map(|part| Some(part).filter(is_plain)?.parse().ok()).collect()
+    let mut numbers = Vec::new();
+    for part in text.split(separator) {
+        // `parse` would accept a plus sign.
+        if part.len() > digits || part.starts_with('+') {
+            return None;
+        }
+        numbers.push(part.parse().ok()?);
+    }
+    Some(numbers)
 }
 
 fn is_date(text: &str) -> bool {
@@ -54,6 +75,7 @@ fn is_date(text: &str) -> bool {
 fn is_time(text: &str) -> bool {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));
     let is_valid = match numbers(whole, ':', 2).as_deref() {
+        // Only seconds can have a fraction.
         Some([0..24, 0..60]) => whole == text,
         Some([0..24, 0..60, 0..=60]) => true,
         _ => false,

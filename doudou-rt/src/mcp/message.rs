@@ -63,16 +63,24 @@ impl Reply<'_> {
         self.identity.is_some()
     }
 
-    /// Encodes a result: the members of the object `result`, and one that is already JSON.
+    /// Encodes the response whose result has the members of the object `result`. `raw` is the name
+    /// and the JSON text of one more member.
     pub(super) fn encode(&self, mut result: Value, raw: Option<(&str, &str)>) -> String {
         if let Some(identity) = &self.identity {
             result["resultType"] = json!("complete");
             result["_meta"] = json!({ "io.modelcontextprotocol/serverInfo": identity });
         }
-        let members = result.as_object().into_iter().flatten();
-        let members = members.map(|(name, value)| format!(r#""{name}":{value}"#));
-        let members = members.chain(raw.map(|(name, value)| format!(r#""{name}":{value}"#)));
-        let members = members.collect::<Vec<_>>().join(",");
+
+        let mut members = Vec::new();
+        if let Some(object) = result.as_object() {
+            for (name, value) in object {
+                members.push(format!(r#""{name}":{value}"#));
+            }
+        }
+        if let Some((name, json)) = raw {
+            members.push(format!(r#""{name}":{json}"#));
+        }
+        let members = members.join(",");
         format!(r#"{{"jsonrpc":"2.0","id":{},"result":{{{members}}}}}"#, self.id)
     }
 }
@@ -118,27 +126,35 @@ impl Endpoint {
         let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
         let message: Object<'_> = match serde_json::from_slice(body) {
             Ok(message) => message,
+            // JSON that is no object is refused below, as an invalid request.
             Err(error) if error.is_data() => Object::new(),
             Err(error) => return Failure::new(PARSE_ERROR, &error.to_string()).into_message(None),
         };
-        let is_id = matches!(member(&message, "id"), Some(Value::String(_) | Value::Number(_)));
-        let id = message.get("id").copied();
-        match (member(&message, "jsonrpc"), member::<String>(&message, "method"), id) {
-            (Some("2.0"), Some(method), Some(id)) if is_id => self
-                .request(headers, &method, &member(&message, "params").unwrap_or_default(), id)
-                .unwrap_or_else(|failure| failure.into_message(Some(id))),
-            (Some("2.0"), Some(method), None) if method.starts_with("notifications/") => {
+        let valid_id = match member(&message, "id") {
+            Some(Value::String(_) | Value::Number(_)) => message.get("id").copied(),
+            _ => None,
+        };
+
+        if member::<&str>(&message, "jsonrpc") == Some("2.0")
+            && let Some(method) = member::<String>(&message, "method")
+        {
+            if let Some(id) = valid_id {
+                let params: Object<'_> = member(&message, "params").unwrap_or_default();
+                return self
+                    .request(headers, &method, &params, id)
+                    .unwrap_or_else(|failure| failure.into_message(Some(id)));
+            }
+            if !message.contains_key("id") && method.starts_with("notifications/") {
                 let mut accepted = http::Response::default();
                 *accepted.status_mut() = StatusCode::ACCEPTED;
-                Message::Answered(accepted)
-            }
-            _ => {
-                let text = r#"send one object with `"jsonrpc": "2.0"`, an `id` and a `method`"#;
-                Failure::new(INVALID_REQUEST, text).into_message(id.filter(|_| is_id))
+                return Message::Answered(accepted);
             }
         }
+        let text = r#"send one object with `"jsonrpc": "2.0"`, an `id` and a `method`"#;
+        Failure::new(INVALID_REQUEST, text).into_message(valid_id)
     }
 
+    /// Answers a JSON-RPC request, or returns its call if it calls a tool.
     fn request<'a>(
         &self,
         headers: &HeaderMap,
@@ -147,7 +163,8 @@ impl Endpoint {
         id: &'a RawValue,
     ) -> Result<Message<'a>, Failure> {
         let is_current = is_current(headers, method, params)?;
-        let reply = Reply { id, identity: is_current.then(|| self.identity()) };
+        let identity = if is_current { Some(self.identity()) } else { None };
+        let reply = Reply { id, identity };
         let mut result = if is_current {
             json!({ "ttlMs": CACHE_TIME, "cacheScope": "private" })
         } else {
@@ -184,6 +201,7 @@ impl Endpoint {
         Ok(Message::Answered(json_response(StatusCode::OK, text)))
     }
 
+    /// Adds the server's capabilities and instructions to a result.
     fn describe(&self, result: &mut Value) {
         result["capabilities"] = json!({ "tools": {} });
         let docs: Vec<_> = self.services.iter().map(|service| service.docs).collect();
@@ -217,11 +235,13 @@ fn is_current(headers: &HeaderMap, method: &str, params: &Object<'_>) -> Result<
         let text = format!("`params._meta` needs `{VERSION_KEY}` and `{CAPABILITIES_KEY}`");
         return Err(Failure::new(INVALID_PARAMS, &text));
     }
-    // A gateway may decide by these headers, so they must be true in every revision.
-    let tool = member(params, "name").filter(|_| method == "tools/call");
-    let copies =
+
+    // These headers repeat values of the body. Only the current revision requires them. But a
+    // gateway may decide by them, so in every revision they must be true if they are present.
+    let tool: Option<String> = if method == "tools/call" { member(params, "name") } else { None };
+    let expected_headers =
         [(VERSION_HEADER, declared), ("mcp-method", Some(method.into())), ("mcp-name", tool)];
-    for (name, value) in copies {
+    for (name, value) in expected_headers {
         if let Some(value) = value
             && (is_current || headers.contains_key(name))
             && header(headers, name).as_ref() != Some(&value)
@@ -230,19 +250,27 @@ fn is_current(headers: &HeaderMap, method: &str, params: &Object<'_>) -> Result<
             return Err(Failure::new(HEADER_MISMATCH, &text));
         }
     }
-    match version {
-        Some(version) if !is_current && !EARLIER.contains(&&*version) && method != "initialize" => {
-            let mut failure = Failure::new(UNSUPPORTED_VERSION, "unsupported protocol version");
-            failure.error["data"] = json!({ "supported": versions(), "requested": version });
-            Err(failure)
-        }
-        _ => Ok(is_current),
+
+    // `initialize` negotiates the version, so it may name an unknown one.
+    if let Some(version) = version
+        && !is_current
+        && !EARLIER.contains(&version.as_str())
+        && method != "initialize"
+    {
+        let mut failure = Failure::new(UNSUPPORTED_VERSION, "unsupported protocol version");
+        failure.error["data"] = json!({ "supported": versions(), "requested": version });
+        return Err(failure);
     }
+    Ok(is_current)
 }
 
 /// Returns the decoded value of a header that occurs once.
 fn header(headers: &HeaderMap, name: &str) -> Option<String> {
-    let [value] = headers.get_all(name).into_iter().collect::<Vec<_>>()[..] else { return None };
+    let mut values = headers.get_all(name).into_iter();
+    let value = values.next()?;
+    if values.next().is_some() {
+        return None;
+    }
     let text = value.to_str().ok()?.trim();
     match text.strip_prefix("=?base64?").and_then(|rest| rest.strip_suffix("?=")) {
         Some(encoded) => String::from_utf8(BASE64_STANDARD.decode(encoded).ok()?).ok(),

@@ -60,6 +60,9 @@ pub(crate) fn conflict(
     services: &[Tools],
     mut routes: impl Iterator<Item = &'static Route>,
 ) -> Option<String> {
+    if services.is_empty() {
+        return None;
+    }
     let mut owners = BTreeMap::new();
     for Tools { service, tools, .. } in services {
         for Tool { name, .. } in *tools {
@@ -71,8 +74,15 @@ pub(crate) fn conflict(
             }
         }
     }
-    let route = routes.find(|route| route.path == PATH && !services.is_empty())?;
+    let route = routes.find(|route| route.path == PATH)?;
     Some(format!("`{}` has the path {PATH}, which serves the tools; give it another", route.name))
+}
+
+/// Parses the input schema in the second line of a tool's definition. Code from an earlier
+/// generator has none.
+fn input_schema(tool: &Tool) -> Option<Value> {
+    let line = tool.definition.lines().nth(1)?;
+    serde_json::from_str(line).ok()
 }
 
 impl Endpoint {
@@ -88,9 +98,7 @@ impl Endpoint {
         for (index, service) in services.iter().enumerate() {
             tools.extend(service.tools.iter().map(|tool| (tool.name, (index, tool))));
         }
-        let schemas = tools.values().filter_map(|(_, tool)| {
-            Some((tool.name, serde_json::from_str(tool.definition.lines().nth(1)?).ok()?))
-        });
+        let schemas = tools.values().filter_map(|(_, tool)| Some((tool.name, input_schema(tool)?)));
         Ok(Some(Self {
             services: services.to_vec(),
             schemas: schemas.collect(),
@@ -107,15 +115,20 @@ impl Endpoint {
         if path.strip_suffix(PATH) == Some(root.as_str()) {
             return Some(Target::Messages);
         }
-        let own = &self.sign_in.as_ref()?.path;
+        let sign_in = self.sign_in.as_ref()?;
         let path = path.strip_prefix(root.as_str()).unwrap_or(path);
-        (path == own || path == METADATA).then_some(Target::Metadata)
+        if path == sign_in.path || path == METADATA { Some(Target::Metadata) } else { None }
     }
 
     /// Whether a route with parameters also matches one of the endpoint's paths.
     pub(crate) fn overlaps(&self, router: &Router) -> bool {
-        let metadata = self.sign_in.iter().flat_map(|sign_in| [&*sign_in.path, METADATA]);
-        metadata.chain([PATH]).any(|path| router.has_path(&http::Method::POST, path))
+        let is_routed = |path: &str| router.has_path(&http::Method::POST, path);
+        if let Some(sign_in) = &self.sign_in
+            && (is_routed(&sign_in.path) || is_routed(METADATA))
+        {
+            return true;
+        }
+        is_routed(PATH)
     }
 
     /// Checks the arguments of a call, and returns them in the form that its method reads.

@@ -10,6 +10,16 @@ use super::{Call, Endpoint, Location, Output, Tool};
 use crate::body::BodyError;
 use crate::{BoxError, Problem, Response};
 
+/// The content of a tool's result.
+enum Outcome {
+    /// A success, with the text of a JSON object.
+    Object(String),
+    /// A success of a method that returns nothing.
+    Empty,
+    /// A failure, with the text for the model.
+    Error(String),
+}
+
 impl Endpoint {
     /// Returns the reply to a call. It keeps the headers of the response, such as those of CORS.
     pub(crate) fn result(
@@ -27,52 +37,66 @@ impl Endpoint {
             self.extend_challenge(&mut head.headers, scopes);
             return Response::from_parts(head, body.unwrap_or_default().into());
         }
-        let status = head.status;
-        let outcome = match body {
-            Ok(body) if status.is_success() => structured(call.tool.output, &body),
-            Ok(body) if body.is_empty() => Err(json!(Problem::new(status.as_u16())).to_string()),
-            Ok(body) => Err(String::from_utf8_lossy(&body).into_owned()),
-            Err(error) if matches!(error.downcast_ref(), Some(BodyError::TooLarge { .. })) => {
-                Err(format!(
-                    "The call ended with {status}, but its result is larger than {} bytes \
-                 (GDD_MCP_LIMIT). Ask for a smaller page, or use a filter. Don't repeat a call \
-                 that changes data.",
-                    self.limit
-                ))
-            }
-            Err(_) => Err(format!("The call ended with {status}, but its result was cut off.")),
-        };
+
+        let outcome = self.outcome(call.tool, head.status, body);
         let (text, object) = match &outcome {
-            Ok(Some(object)) => (&**object, Some(("structuredContent", &**object))),
-            Ok(None) => ("Done.", None),
-            Err(text) => (&**text, None),
+            Outcome::Object(json) => (json.as_str(), Some(("structuredContent", json.as_str()))),
+            Outcome::Empty => ("Done.", None),
+            Outcome::Error(text) => (text.as_str(), None),
         };
         let texts = [text.to_owned()]
             .into_iter()
             .chain(status_note(&head))
-            .chain(body_note(call.tool, status));
+            .chain(body_note(call.tool, head.status));
         let content: Vec<_> = texts.map(|text| json!({ "type": "text", "text": text })).collect();
-        let result = json!({ "content": content, "isError": outcome.is_err() });
+        let is_error = matches!(outcome, Outcome::Error(_));
+        let result = json!({ "content": content, "isError": is_error });
+
         head.status = StatusCode::OK;
         head.headers.remove(CONTENT_ENCODING);
         head.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
         Response::from_parts(head, call.reply.encode(result, object).into())
     }
+
+    /// Interprets the status and the body of a method's response.
+    fn outcome(&self, tool: &Tool, status: StatusCode, body: Result<Bytes, BoxError>) -> Outcome {
+        let error_text = match body {
+            Ok(body) if status.is_success() => return structured(tool.output, &body),
+            Ok(body) if body.is_empty() => json!(Problem::new(status.as_u16())).to_string(),
+            Ok(body) => String::from_utf8_lossy(&body).into_owned(),
+            Err(error) if matches!(error.downcast_ref(), Some(BodyError::TooLarge { .. })) => {
+                format!(
+                    "The call ended with {status}, but its result is larger than {} bytes \
+                     (GDD_MCP_LIMIT). Ask for a smaller page, or use a filter. Don't repeat a call \
+                     that changes data.",
+                    self.limit
+                )
+            }
+            Err(_) => format!("The call ended with {status}, but its result was cut off."),
+        };
+        Outcome::Error(error_text)
+    }
 }
 
 /// Describes the status and `retry-after` of a failure. Its body may name neither.
 fn status_note(head: &http::response::Parts) -> Option<String> {
-    let pause = head.headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok());
-    let pause = pause.map(|pause| format!(", Retry-After: {pause}")).unwrap_or_default();
-    (!head.status.is_success()).then(|| format!("HTTP {}{pause}", head.status))
+    if head.status.is_success() {
+        return None;
+    }
+    match head.headers.get(RETRY_AFTER).map(HeaderValue::to_str) {
+        Some(Ok(pause)) => Some(format!("HTTP {}, Retry-After: {pause}", head.status)),
+        _ => Some(format!("HTTP {}", head.status)),
+    }
 }
 
-/// Names the argument that the route's refusal calls the body.
+/// Tells the model which argument is meant if the route's refusal speaks of the body.
 fn body_note(tool: &Tool, status: StatusCode) -> Option<String> {
+    if !matches!(status.as_u16(), 400 | 413 | 422) {
+        return None;
+    }
     let (name, _) =
         tool.arguments.iter().find(|(_, location)| matches!(location, Location::Body { .. }))?;
-    matches!(status.as_u16(), 400 | 413 | 422)
-        .then(|| format!("The request's body is the argument `{name}`."))
+    Some(format!("The request's body is the argument `{name}`."))
 }
 
 /// Whether a refusal is for the client, which can get another token, instead of for the model.
@@ -89,14 +113,17 @@ fn needs_sign_in(head: &http::response::Parts) -> bool {
 }
 
 /// Returns a successful body as a JSON object. The earlier revisions allow no other value.
-fn structured(output: Output, body: &[u8]) -> Result<Option<String>, String> {
+fn structured(output: Output, body: &[u8]) -> Outcome {
     let json = || serde_json::from_slice(body).ok().map(RawValue::get);
     let object = match output {
-        Output::Empty => return Ok(None),
+        Output::Empty => return Outcome::Empty,
         Output::Object => json().filter(|json| json.starts_with('{')).map(str::to_owned),
         Output::Value => json().map(|json| format!(r#"{{"result":{json}}}"#)),
         Output::Text => str::from_utf8(body).ok().map(|text| json!({ "result": text }).to_string()),
     };
     let replaced = "A layer of the server replaced the result with one of another format.";
-    object.map(Some).ok_or_else(|| replaced.to_owned())
+    match object {
+        Some(object) => Outcome::Object(object),
+        None => Outcome::Error(replaced.to_owned()),
+    }
 }

@@ -17,8 +17,8 @@ use crate::Problem;
 use crate::codec::arguments::refuse;
 use crate::codec::{Rejection, exact_integer};
 
-/// The most names that an error lists.
-const LISTED: usize = 40;
+/// Maximum number of names that an error lists.
+const MAX_LISTED_NAMES: usize = 40;
 
 /// Returns the arguments by their names in the method's request. Lists and objects that were sent as
 /// JSON text are parsed, and integers such as `7.0` lose their fraction.
@@ -28,10 +28,10 @@ pub(super) fn check<'a>(
 ) -> Result<BTreeMap<String, Cow<'a, RawValue>>, Rejection> {
     let mut checked = BTreeMap::new();
     for (name, &value) in arguments {
-        let Some(own) = schema["properties"].get(name) else {
+        let Some(property) = schema["properties"].get(name) else {
             return Err(Unknown::new(name, schema).refusal());
         };
-        let Outcome { unknown, text, .. } = examine(own, value.get());
+        let Outcome { unknown, text, .. } = examine(property, value.get());
         if let Some(unknown) = unknown {
             return Err(unknown.within(name).refusal());
         }
@@ -41,14 +41,15 @@ pub(super) fn check<'a>(
             }
             None => Cow::Borrowed(value),
         };
-        // A query or a form takes a single value as a list of one.
-        if own["type"] == "array"
+        // A query or a form would take a text such as `a,b` as a list of one item.
+        if property["type"] == "array"
             && let Ok(text) = serde_json::from_str::<String>(value.get())
             && (text.trim_start().starts_with('[') || text.contains(','))
         {
             return Err(refuse(name, r#"is a text; send a JSON list, such as ["a", "b"]"#));
         }
-        if checked.insert(own["x-name"].as_str().unwrap_or(name).to_owned(), value).is_some() {
+        let name_in_request = property["x-name"].as_str().unwrap_or(name);
+        if checked.insert(name_in_request.to_owned(), value).is_some() {
             return Err(refuse(name, "is also given under another name; send only one"));
         }
     }
@@ -87,14 +88,15 @@ impl<'s> Unknown<'s> {
         };
         let noun = if path.is_empty() { "arguments" } else { "keys" };
         let path: String = path.iter().rev().flat_map(|step| [step, "."]).collect();
-        let more = if names.len() > LISTED { ", …" } else { "" };
-        let names = names.into_iter().take(LISTED).collect::<Vec<_>>().join(", ");
+        let more = if names.len() > MAX_LISTED_NAMES { ", …" } else { "" };
+        let names = names.into_iter().take(MAX_LISTED_NAMES).collect::<Vec<_>>().join(", ");
         let detail =
             format!("the argument `{path}{key:.64}` {advice} the {noun} are [{names}{more}]");
         Problem::new(400).with_detail(detail).into()
     }
 }
 
+/// Returns the items under a keyword of a schema, or none if the keyword is absent.
 fn list<'s>(schema: &'s Value, keyword: &str) -> &'s [Value] {
     schema[keyword].as_array().map_or(&[], Vec::as_slice)
 }
@@ -105,14 +107,17 @@ fn parts(schema: &Value) -> Vec<&Value> {
     [schema].into_iter().chain(inner.flat_map(parts)).collect()
 }
 
-/// The distance of a value from a schema. If serde accepts no variant, the one with the least
-/// applies, in this order.
+/// The distance of a value from a schema. If serde accepts no variant, the nearest one applies.
+/// Distances are compared field by field, in this order.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Distance {
+    /// Differences that rule a variant out: a wrong tag or enum value, or a wrong type of the value
+    /// itself.
     tags: usize,
     /// Wrong types and formats, values out of range, and missing or denied keys.
     mismatches: usize,
     unknown_keys: usize,
+    /// Values that need normalising, such as `7.0` for an integer, or JSON text for an object.
     conversions: usize,
 }
 
@@ -160,110 +165,199 @@ impl<'s, 'j> Outcome<'s, 'j> {
     fn descend(&mut self, schema: &'s Value, step: &impl ToString, child: &'j RawValue) {
         let Outcome { mut distance, unknown, text, .. } = examine(schema, child.get());
         // Only an object's own tag rules its variant out.
-        if schema.get("const").is_none() && schema.get("not").is_none() {
+        let is_tag = schema.get("const").is_some() || schema.get("not").is_some();
+        if !is_tag {
             distance.mismatches += std::mem::take(&mut distance.tags);
         }
         self.distance.add(distance);
-        self.unknown = self.unknown.take().or_else(|| Some(unknown?.within(&step.to_string())));
-        self.edits.extend(text.map(|text| (child.get(), text)));
+        if self.unknown.is_none()
+            && let Some(unknown) = unknown
+        {
+            self.unknown = Some(unknown.within(&step.to_string()));
+        }
+        if let Some(text) = text {
+            self.edits.push((child.get(), text));
+        }
     }
 }
 
-/// A JSON value with its unparsed members. The items of a list would take eight times its size.
+/// A JSON value with its unparsed members. The items of a list aren't stored, because they would
+/// take eight times its size.
 struct Node<'j> {
     json: &'j str,
+    /// The value, if it is a number.
+    number: Option<f64>,
     members: Arguments<'j>,
+}
+
+impl<'j> Node<'j> {
+    fn new(json: &'j str) -> Self {
+        let members = if kind(json) == "object" {
+            serde_json::from_str(json).unwrap_or_default()
+        } else {
+            Arguments::new()
+        };
+        Self { json, number: json.parse().ok(), members }
+    }
+
+    /// Compares the value with a string or a number of a schema.
+    fn equals(&self, constant: &Value) -> bool {
+        match constant.as_str() {
+            Some(expected) => {
+                serde_json::from_str::<String>(self.json).is_ok_and(|text| text == expected)
+            }
+            None => constant.as_f64() == self.number,
+        }
+    }
+
+    /// Whether the schema's `const`, `enum` or `not` excludes the value.
+    fn is_excluded_by(&self, schema: &Value) -> bool {
+        if let Some(tag) = schema.get("const")
+            && !self.equals(tag)
+        {
+            return true;
+        }
+        if let Some(allowed) = schema["enum"].as_array()
+            && !allowed.iter().any(|constant| self.equals(constant))
+        {
+            return true;
+        }
+        let denied = list(&schema["not"], "enum");
+        denied.iter().any(|constant| self.equals(constant))
+    }
+
+    /// Whether the value is a number outside the schema's `minimum` and `maximum`.
+    fn is_out_of_range(&self, schema: &Value) -> bool {
+        let Some(number) = self.number else { return false };
+        schema["minimum"].as_f64().is_some_and(|minimum| number < minimum)
+            || schema["maximum"].as_f64().is_some_and(|maximum| number > maximum)
+    }
+
+    /// Whether the value is an `i64`, or a `u64` if the schema allows no negative number.
+    fn fits_64_bits(&self, schema: &Value) -> bool {
+        let is_unsigned = schema["minimum"].as_f64().is_some_and(|minimum| minimum >= 0.0);
+        self.json.parse::<i64>().is_ok() || (is_unsigned && self.json.parse::<u64>().is_ok())
+    }
+
+    /// Whether the value is a string that lacks the schema's format.
+    fn is_malformed(&self, schema: &Value) -> bool {
+        let format = match schema["format"].as_str() {
+            Some(format) => format,
+            None if schema["minLength"] == 1 && schema["maxLength"] == 1 => "char",
+            None => return false,
+        };
+        serde_json::from_str::<String>(self.json).is_ok_and(|text| !has_format(&text, format))
+    }
+}
+
+/// How much of a value a schema describes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Extent {
+    /// The whole value. If the schema has no members, it allows any key.
+    Whole,
+    /// One part of an object, under `allOf`. If the schema has no members, it has a place for no
+    /// key, like an absent flattened `Option`.
+    Part,
 }
 
 /// Compares a whole value with its schema.
 fn examine<'s>(schema: &'s Value, json: &str) -> Outcome<'s, 'static> {
-    let mut node = Node { json, members: Arguments::new() };
-    if kind(json) == "object" {
-        node.members = serde_json::from_str(json).unwrap_or_default();
-    }
-    let Outcome { mut distance, mut unknown, mut text, edits, known } = apply(schema, &node, false);
+    let node = Node::new(json);
+    let Outcome { mut distance, mut unknown, mut text, edits, known } =
+        apply(schema, &node, Extent::Whole);
     if distance > Distance::default()
-        && let Ok(content) = serde_json::from_str::<String>(json)
-        && let Ok(inner) = serde_json::from_str::<&RawValue>(&content).map(RawValue::get)
-        && inner.starts_with(['[', '{'])
-        && parts(schema).iter().any(|part| part["type"] == kind(inner))
+        && let Some(outcome) = examine_embedded_json(schema, json)
     {
-        let mut outcome = examine(schema, inner);
-        outcome.distance.conversions += 1;
-        outcome.text.get_or_insert_with(|| inner.to_owned());
         return outcome;
     }
-    let is_unknown = |key: &&String| known.as_ref().is_some_and(|known| !known.contains(&***key));
-    let mut keys = node.members.keys().filter(is_unknown).peekable();
-    unknown = keys.peek().map(|key| Unknown::new(key, schema)).or(unknown);
-    distance.unknown_keys += keys.count();
+
+    if let Some(known) = &known {
+        let mut unknown_keys = node.members.keys().filter(|key| !known.contains(key.as_str()));
+        // An unknown key of this object is reported before those of its children.
+        if let Some(first) = unknown_keys.next() {
+            unknown = Some(Unknown::new(first, schema));
+            distance.unknown_keys += 1 + unknown_keys.count();
+        }
+    }
     if !edits.is_empty() {
         text = Some(splice(json, edits));
     }
     Outcome { distance, unknown, text, ..Outcome::default() }
 }
 
-/// Compares a value with one of the schemas that describe it together. A schema without members
-/// allows any key, unless it `is_part` of an object, as an absent flattened `Option` is.
-fn apply<'s, 'j>(schema: &'s Value, node: &'j Node<'j>, is_part: bool) -> Outcome<'s, 'j> {
-    let mut outcome = Outcome { known: is_part.then(BTreeSet::new), ..Outcome::default() };
-    if is_part && schema.as_object().is_some_and(serde_json::Map::is_empty) {
-        // A flattened `Value` takes all keys.
-        outcome.known = Some(node.members.keys().map(String::as_str).collect());
+/// Examines a list or an object that was sent as JSON text in a string. Returns `None` if `json` is
+/// no such string, or if the schema doesn't allow the type of its content.
+fn examine_embedded_json<'s>(schema: &'s Value, json: &str) -> Option<Outcome<'s, 'static>> {
+    let content = serde_json::from_str::<String>(json).ok()?;
+    let embedded = serde_json::from_str::<&RawValue>(&content).ok()?.get();
+    let is_expected = embedded.starts_with(['[', '{'])
+        && parts(schema).iter().any(|part| part["type"] == kind(embedded));
+    if !is_expected {
+        return None;
     }
-    let wanted = schema["type"].as_str();
-    let found = kind(node.json);
-    let number = node.json.parse::<f64>().ok();
-    if wanted == Some("integer") && found == "number" {
-        if node.json.contains(['.', 'e', 'E']) || node.json == "-0" {
-            outcome.text = number.and_then(exact_integer).map(|integer| integer.to_string());
-            outcome.distance.conversions = 1;
-            outcome.distance.mismatches = outcome.text.is_none().into();
+
+    let mut outcome = examine(schema, embedded);
+    outcome.distance.conversions += 1;
+    outcome.text.get_or_insert_with(|| embedded.to_owned());
+    Some(outcome)
+}
+
+/// Compares a value with one of the schemas that describe it together.
+fn apply<'s, 'j>(schema: &'s Value, node: &'j Node<'j>, extent: Extent) -> Outcome<'s, 'j> {
+    let known = match extent {
+        Extent::Whole => None,
+        // A flattened `Value` takes all keys.
+        Extent::Part if schema.as_object().is_some_and(serde_json::Map::is_empty) => {
+            Some(node.members.keys().map(String::as_str).collect())
         }
-    } else if wanted.is_some_and(|wanted| wanted != found) {
+        Extent::Part => Some(BTreeSet::new()),
+    };
+    let mut outcome = Outcome { known, ..Outcome::default() };
+
+    let expected_type = schema["type"].as_str();
+    let actual_type = kind(node.json);
+    if expected_type == Some("integer") && actual_type == "number" {
+        if node.json.contains(['.', 'e', 'E']) || node.json == "-0" {
+            outcome.distance.conversions = 1;
+            match node.number.and_then(exact_integer) {
+                Some(integer) => outcome.text = Some(integer.to_string()),
+                None => outcome.distance.mismatches = 1,
+            }
+        }
+    } else if expected_type.is_some_and(|expected| expected != actual_type) {
         outcome.distance = Distance { tags: 1, mismatches: 1, ..Distance::default() };
         return outcome;
     }
-    let is_value = |value: &Value| match value.as_str() {
-        Some(text) => serde_json::from_str::<String>(node.json).is_ok_and(|own| own == text),
-        None => value.as_f64() == number,
-    };
-    let is_listed = |schema: &Value| Some(schema["enum"].as_array()?.iter().any(is_value));
-    let is_other = schema.get("const").is_some_and(|tag| !is_value(tag))
-        || is_listed(schema) == Some(false)
-        || is_listed(&schema["not"]) == Some(true);
-    outcome.distance.tags += usize::from(is_other);
-    let beyond = |bound: &str| Some(number? - schema[bound].as_f64()?);
-    let is_outside = beyond("minimum").is_some_and(|excess| excess < 0.0)
-        || beyond("maximum").is_some_and(|excess| excess > 0.0);
+
+    if node.is_excluded_by(schema) {
+        outcome.distance.tags += 1;
+    }
     // The schema omits the bounds of 64-bit integers.
-    let is_unsigned = schema["minimum"].as_f64().is_some_and(|minimum| minimum >= 0.0);
-    let overflows = wanted == Some("integer")
+    let overflows = expected_type == Some("integer")
         && outcome.distance.conversions == 0
-        && node.json.parse::<i64>().is_err()
-        && !(is_unsigned && node.json.parse::<u64>().is_ok());
-    let is_char = schema["minLength"] == 1 && schema["maxLength"] == 1;
-    let format = schema["format"].as_str().or(is_char.then_some("char"));
-    let is_malformed = format.is_some_and(|format| {
-        serde_json::from_str::<String>(node.json).is_ok_and(|text| !has_format(&text, format))
-    });
-    outcome.distance.mismatches += usize::from(is_outside || overflows || is_malformed);
+        && !node.fits_64_bits(schema);
+    if overflows || node.is_out_of_range(schema) || node.is_malformed(schema) {
+        outcome.distance.mismatches += 1;
+    }
 
     if let Some(rest) = schema.get("items") {
         let mut index = 0;
         visit_items(node.json, |item| {
-            outcome.descend(list(schema, "prefixItems").get(index).unwrap_or(rest), &index, item);
+            let item_schema = list(schema, "prefixItems").get(index).unwrap_or(rest);
+            outcome.descend(item_schema, &index, item);
             index += 1;
             true
         });
     }
     for part in list(schema, "allOf") {
-        outcome.merge(apply(part, node, true));
+        outcome.merge(apply(part, node, Extent::Part));
     }
-    outcome.merge(apply_variant(schema, node, is_part).unwrap_or_default());
-    if found == "object" {
+    if let Some(variant) = apply_variant(schema, node, extent) {
+        outcome.merge(variant);
+    }
+    if actual_type == "object" {
         apply_members(schema, node, &mut outcome);
-        if !is_part
+        if extent == Extent::Whole
             && let Some(known) = &outcome.known
             && schema["additionalProperties"] == false
         {
@@ -277,18 +371,21 @@ fn apply<'s, 'j>(schema: &'s Value, node: &'j Node<'j>, is_part: bool) -> Outcom
 fn apply_variant<'s, 'j>(
     schema: &'s Value,
     node: &'j Node<'j>,
-    is_part: bool,
+    extent: Extent,
 ) -> Option<Outcome<'s, 'j>> {
     let mut nearest: Option<(Distance, Outcome<'s, 'j>)> = None;
     for variant in list(schema, "anyOf").iter().chain(list(schema, "oneOf")) {
-        let outcome = apply(variant, node, is_part);
+        let outcome = apply(variant, node, extent);
         let mut distance = outcome.distance;
-        let known = outcome.known.as_ref();
-        distance.unknown_keys += known.map_or(0, |known| node.members.len() - known.len());
-        // An earlier variant that only needs conversions stays, unless this one fits exactly.
-        let is_nearer = nearest.as_ref().is_none_or(|(least, _)| {
-            if least.is_accepted() { distance == Distance::default() } else { distance < *least }
-        });
+        if let Some(known) = &outcome.known {
+            distance.unknown_keys += node.members.len() - known.len();
+        }
+        let is_nearer = match &nearest {
+            None => true,
+            // An earlier variant that only needs conversions stays, unless this one fits exactly.
+            Some((least, _)) if least.is_accepted() => distance == Distance::default(),
+            Some((least, _)) => distance < *least,
+        };
         if is_nearer {
             nearest = Some((distance, outcome));
         }
@@ -299,20 +396,28 @@ fn apply_variant<'s, 'j>(
     nearest.map(|(_, outcome)| outcome)
 }
 
+/// Compares the members of an object with the schema's properties, and records the known keys.
 fn apply_members<'s, 'j>(schema: &'s Value, node: &'j Node<'j>, outcome: &mut Outcome<'s, 'j>) {
     let required = list(schema, "required").iter().filter_map(Value::as_str);
     outcome.distance.mismatches += required.filter(|key| !node.members.contains_key(*key)).count();
-    let rest = schema.get("additionalProperties");
-    if rest.is_none() && schema.get("properties").is_none() {
+    let additional = schema.get("additionalProperties");
+    if additional.is_none() && schema.get("properties").is_none() {
         return;
     }
     let mut known = outcome.known.take().unwrap_or_default();
     for (key, member) in &node.members {
-        let rest = || rest.filter(|rest| **rest != false && !known.contains(&**key));
-        if let Some(own) = schema["properties"].get(key).or_else(rest) {
-            outcome.descend(own, key, member);
-            known.insert(key);
-        }
+        let member_schema = if let Some(property) = schema["properties"].get(key) {
+            property
+        } else if let Some(additional) = additional
+            && *additional != false
+            && !known.contains(key.as_str())
+        {
+            additional
+        } else {
+            continue;
+        };
+        outcome.descend(member_schema, key, member);
+        known.insert(key);
     }
     outcome.known = Some(known);
 }
@@ -336,6 +441,7 @@ fn splice(json: &str, mut edits: Vec<(&str, String)>) -> String {
     let mut text = String::with_capacity(json.len());
     let mut copied = 0;
     for (old, new) in edits {
+        // `old` is a slice of `json`, so its address gives its offset.
         let start = old.as_ptr().addr() - json.as_ptr().addr();
         text.extend([&json[copied..start], &new]);
         copied = start + old.len();

@@ -42,7 +42,8 @@ impl SignIn {
             }]));
         }
         let path = [METADATA, uri.path().trim_end_matches('/')].concat();
-        let url = [resource.strip_suffix(uri.path()).unwrap_or(&resource), &path].concat();
+        let origin = resource.strip_suffix(uri.path()).unwrap_or(&resource);
+        let url = [origin, &path].concat();
         Ok(Some(Self { resource, path, url }))
     }
 }

@@ -66,12 +66,13 @@ impl Buckets {
         Self {
             name: name.to_owned(),
             ledger: Ledger::of(db),
-            fallbacks: FALLBACKS.as_ref().ok().map(|all| all.with_label_values(&[name])),
+            fallbacks: FALLBACKS.as_ref().ok().map(|counters| counters.with_label_values(&[name])),
             health: Mutex::default(),
         }
     }
 
-    /// Whether a refill may start. Once requests have stopped waiting, refills don't queue.
+    /// Whether a refill may start. Once requests have stopped waiting, it may start only after the
+    /// retry delay, and only if it needn't queue for a connection.
     pub(super) fn accepts_orders(&self) -> bool {
         let is_ready = |time| Instant::now() >= time && self.ledger.has_idle_connection();
         let health = lock(&self.health);
@@ -86,21 +87,37 @@ impl Buckets {
     /// Awaits the grant of an order. The database is healthy if it responds within `limit`.
     pub(super) async fn receive(
         &self,
-        (progress, mut result): Placed,
+        Placed { progress, mut receiver }: Placed,
         limit: Duration,
     ) -> Option<Grant> {
+        let limit = limit.min(BATCH_TIMEOUT);
         let result = loop {
             let since = self.ledger.owed_since(&progress);
-            let deadline = since + limit.min(BATCH_TIMEOUT);
-            if let Ok(result) = timeout_at(deadline, &mut result).await {
-                break result.ok()?.inspect(|_| lock(&self.health).give_up_at = None);
-            } else if self.ledger.owed_since(&progress) == since {
-                let delay = limit.min(BATCH_TIMEOUT) * (TIMEOUTS_BEFORE_GIVING_UP - 1);
-                self.fall_back(&format!("no response within {:?}", deadline - since), delay);
-                break timeout(BATCH_TIMEOUT, result).await.ok()?.ok()?;
+            if let Ok(received) = timeout_at(since + limit, &mut receiver).await {
+                let result = received.ok()?;
+                if result.is_ok() {
+                    lock(&self.health).give_up_at = None;
+                }
+                break result;
+            }
+
+            // If the queue has moved meanwhile, the database isn't late, and the wait starts again.
+            if self.ledger.owed_since(&progress) == since {
+                let delay = limit * (TIMEOUTS_BEFORE_GIVING_UP - 1);
+                self.fall_back(&format!("no response within {limit:?}"), delay);
+                // A late grant is still used, but doesn't show that the database is healthy.
+                let Ok(Ok(result)) = timeout(BATCH_TIMEOUT, receiver).await else { return None };
+                break result;
             }
         };
-        result.inspect_err(|error| self.fall_back(error, Duration::ZERO)).ok()
+
+        match result {
+            Ok(grant) => Some(grant),
+            Err(error) => {
+                self.fall_back(&error, Duration::ZERO);
+                None
+            }
+        }
     }
 
     /// Tries a write until one succeeds within `limit`, unless another task does so. Otherwise the
@@ -122,6 +139,8 @@ impl Buckets {
         }
     }
 
+    /// Whether the database has yet to recover. If it has recovered, this also clears `is_probing`,
+    /// so that a later failure starts a new probe.
     fn keeps_probing(&self) -> bool {
         let mut health = lock(&self.health);
         health.is_probing = health.give_up_at.is_some();
@@ -133,7 +152,10 @@ impl Buckets {
         let mut health = lock(&self.health);
         let now = Instant::now();
         health.retry_at = Some(now + REFILL_RETRY_DELAY);
-        health.give_up_at = health.give_up_at.into_iter().chain([now + delay]).min();
+        let deadline = now + delay;
+        if health.give_up_at.is_none_or(|time| deadline < time) {
+            health.give_up_at = Some(deadline);
+        }
         if health.warned_at.is_none_or(|time| time.elapsed() >= WARNING_INTERVAL) {
             health.warned_at = Some(now);
             drop(health);

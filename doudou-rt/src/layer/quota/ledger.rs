@@ -55,28 +55,54 @@ struct Item {
     result: oneshot::Sender<Result<Grant, String>>,
 }
 
-/// The times at which an order was placed and at which it left the queue.
+/// The level of each bucket that has a row, by its id.
+type Levels = HashMap<String, Duration>;
+
+impl Item {
+    /// Returns the order's grant at the level of its bucket. A bucket without a row has level zero.
+    fn grant(&self, levels: &Levels) -> Grant {
+        self.order.grant(levels.get(&self.id).copied().unwrap_or_default())
+    }
+
+    /// Returns the change of the bucket's row that pays for the grant.
+    fn extension(&self, levels: &Levels) -> Extension<'_> {
+        let Grant { amount, max_level, .. } = self.grant(levels);
+        Extension { id: &self.id, added_millis: amount, max_remaining: max_level }
+    }
+}
+
+/// The progress of an order through the queue.
 #[derive(Clone)]
-pub(super) struct Progress(Instant, Arc<OnceLock<Instant>>);
+pub(super) struct Progress {
+    placed_at: Instant,
+    /// The time at which the order left the queue.
+    sent_at: Arc<OnceLock<Instant>>,
+}
 
 /// An order that has been placed.
-pub(super) type Placed = (Progress, oneshot::Receiver<Result<Grant, String>>);
+pub(super) struct Placed {
+    pub(super) progress: Progress,
+    /// Gets the grant, or the text of an error.
+    pub(super) receiver: oneshot::Receiver<Result<Grant, String>>,
+}
 
 impl Ledger {
     /// Returns the ledger that the quotas of a pool share.
     pub(super) fn of(db: &Db) -> Arc<Self> {
         let store = Store::of(db);
         let db = db.pool().internal();
-        let mut all = lock(&LEDGERS);
-        all.retain(|ledger| ledger.strong_count() > 0);
-        let mut known = all.iter().filter_map(Weak::upgrade);
+        let mut ledgers = lock(&LEDGERS);
+        ledgers.retain(|ledger| ledger.strong_count() > 0);
+        let mut known = ledgers.iter().filter_map(Weak::upgrade);
         if let Some(ledger) = known.find(|ledger| Store::of(&ledger.db).shares_pool_with(&store)) {
             return ledger;
         }
+
         let has_one_writer = store.has_one_writer();
+        // A second pool would only bypass the queue of the single writer.
+        let table = if has_one_writer { Some(Table(db.clone())) } else { None };
         let ledger = Arc::new(Self {
-            // A second pool would only bypass the queue of the single writer.
-            table: OnceCell::new_with(has_one_writer.then(|| Table(db.clone()))),
+            table: OnceCell::new_with(table),
             db,
             has_one_writer,
             queue: Mutex::new(Queue {
@@ -85,9 +111,10 @@ impl Ledger {
                 moved_at: Instant::now(),
             }),
         });
-        all.push(Arc::downgrade(&ledger));
+        ledgers.push(Arc::downgrade(&ledger));
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            // Opens the pool before the first request needs it. After a failure, that one tries again.
+            // Open the pool before the first request needs it. If this fails, that request tries
+            // again.
             let ledger = Arc::clone(&ledger);
             runtime.spawn(async move { _ = timeout(BATCH_TIMEOUT, ledger.table()).await });
         }
@@ -110,14 +137,17 @@ impl Ledger {
 
     /// Returns the time since which the database owes a response for an order. A wait in a queue
     /// that moves doesn't count.
-    pub(super) fn owed_since(&self, Progress(placed, sent): &Progress) -> Instant {
+    pub(super) fn owed_since(&self, progress: &Progress) -> Instant {
         let queue = lock(&self.queue);
-        sent.get().copied().unwrap_or(queue.moved_at.max(*placed))
+        match progress.sent_at.get() {
+            Some(&sent_at) => sent_at,
+            None => queue.moved_at.max(progress.placed_at),
+        }
     }
 
     /// Queues an order for the bucket with this id.
     pub(super) fn place(self: &Arc<Self>, id: &str, order: Order) -> Placed {
-        let progress = Progress(Instant::now(), Arc::default());
+        let progress = Progress { placed_at: Instant::now(), sent_at: Arc::default() };
         let (result, receiver) = oneshot::channel();
         let mut queue = lock(&self.queue);
         let item = Item { id: id.to_owned(), order, progress: progress.clone(), result };
@@ -127,9 +157,10 @@ impl Ledger {
             // A task of its own outlives the request, and is outside of its transaction.
             tokio::spawn(Arc::clone(self).work());
         }
-        (progress, receiver)
+        Placed { progress, receiver }
     }
 
+    /// Runs batches until the queue is empty. An error goes to all unfinished orders of its batch.
     async fn work(self: Arc<Self>) {
         while let Some(mut batch) = self.next_batch() {
             let error = match timeout(BATCH_TIMEOUT, self.run(&mut batch)).await {
@@ -143,7 +174,8 @@ impl Ledger {
         }
     }
 
-    /// Takes the oldest orders, sorted by their distinct ids, or else leaves the connection idle.
+    /// Takes the oldest orders, up to the first repeated id, and sorts them by id. If the queue is
+    /// empty, marks the connection as idle and returns `None`.
     fn next_batch(&self) -> Option<Vec<Item>> {
         let mut queue = lock(&self.queue);
         queue.moved_at = Instant::now();
@@ -154,7 +186,7 @@ impl Ledger {
         {
             // A refill that has given up counts as failed, so its grant would be lost.
             if !item.result.is_closed() {
-                item.progress.1.get_or_init(|| queue.moved_at);
+                item.progress.sent_at.get_or_init(|| queue.moved_at);
                 batch.push(item);
             }
         }
@@ -172,24 +204,16 @@ impl Ledger {
         let table = self.table().await?;
         while !batch.is_empty() {
             let levels = levels(table, batch).await?;
-            let grant =
-                |item: &Item| item.order.grant(levels.get(&item.id).copied().unwrap_or_default());
-            let finish = |batch: &mut Vec<Item>, is_done: &(dyn Fn(&Item) -> bool + Sync)| {
-                for item in batch.extract_if(.., |item| is_done(item)) {
-                    let grant = grant(&item);
-                    let _ = item.result.send(Ok(grant));
-                }
-            };
-            finish(batch, &|item| grant(item).amount == 0);
+            // An order that doesn't change its bucket needs no write.
+            send_grants(batch, &levels, &|item| item.grant(&levels).amount == 0);
+
+            // One statement inserts the missing rows, and another updates the existing ones.
             for exists in [false, true] {
-                let is_part = |item: &Item| levels.contains_key(&item.id) == exists;
+                let is_in_statement = |item: &Item| levels.contains_key(&item.id) == exists;
                 let changes: Vec<_> = batch
                     .iter()
-                    .filter(|item| is_part(item))
-                    .map(|item| {
-                        let Grant { amount, max_level, .. } = grant(item);
-                        Extension { id: &item.id, added_millis: amount, max_remaining: max_level }
-                    })
+                    .filter(|item| is_in_statement(item))
+                    .map(|item| item.extension(&levels))
                     .collect();
                 if changes.is_empty() {
                     continue;
@@ -200,8 +224,8 @@ impl Ledger {
                     table.insert_all(KIND, &changes).await.map(|()| true)
                 };
                 match written {
-                    Ok(true) => finish(batch, &is_part),
-                    // Another replica has changed a row.
+                    Ok(true) => send_grants(batch, &levels, &is_in_statement),
+                    // Another replica has changed a row. These orders stay for the next round.
                     Ok(false) | Err(db::Error::Duplicate(_) | db::Error::Deadlock) => {}
                     Err(error) => return Err(error),
                 }
@@ -211,16 +235,24 @@ impl Ledger {
     }
 }
 
+/// Removes the orders that satisfy `is_done` from the batch, and sends each its grant.
+fn send_grants(batch: &mut Vec<Item>, levels: &Levels, is_done: &dyn Fn(&Item) -> bool) {
+    for item in batch.extract_if(.., |item| is_done(item)) {
+        let grant = item.grant(levels);
+        let _ = item.result.send(Ok(grant));
+    }
+}
+
 /// Reads the levels of the buckets that exist.
 ///
 /// The server subtracts the time at which the query began, from a row that may be newer. Such a level
 /// is too high by at most the query's duration. Where that matters, a second query has a later clock.
-async fn levels(table: &Table, batch: &[Item]) -> db::Result<HashMap<String, Duration>> {
+async fn levels(table: &Table, batch: &[Item]) -> db::Result<Levels> {
     let start = Instant::now();
     let mut levels = table.remaining(batch.iter().map(|item| &*item.id)).await?;
-    let error = start.elapsed() + CLOCK_PRECISION;
+    let max_error = start.elapsed() + CLOCK_PRECISION;
     let is_doubtful = |item: &&Item| {
-        levels.get(&item.id).is_some_and(|level| item.order.misses_narrowly(*level, error))
+        levels.get(&item.id).is_some_and(|level| item.order.misses_narrowly(*level, max_error))
     };
     let doubtful: Vec<_> = batch.iter().filter(is_doubtful).map(|item| &*item.id).collect();
     if !doubtful.is_empty() {

@@ -14,7 +14,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
 
 use self::buckets::{Buckets, TIMEOUTS_BEFORE_GIVING_UP};
-use self::ledger::{Placed, Progress};
+use self::ledger::{Ledger, Placed, Progress};
 use self::share::Share;
 use crate::context::charges;
 use crate::db::Db;
@@ -122,9 +122,24 @@ struct Entries {
 
 #[derive(Default)]
 struct Entry {
-    /// The share, and its running refill.
-    state: Mutex<(Share, Option<Progress>)>,
+    state: Mutex<State>,
     refilled: Notify,
+}
+
+#[derive(Default)]
+struct State {
+    share: Share,
+    /// The progress of the share's running refill, if it has one.
+    refill: Option<Progress>,
+}
+
+/// The result of one attempt to admit a request.
+enum Decision {
+    Admit,
+    /// Wait at most this long for a refill, and then try again.
+    WaitForRefill(Duration),
+    /// Reject the request. It would be admitted after this time.
+    Reject(Duration),
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -184,7 +199,7 @@ impl Quota {
         let id = self.id(&key.to_string());
         self.buckets.ledger.table().await?.delete(&id).await?;
         let entry = lock(&self.entries).get(&id);
-        lock(&entry.state).0 = Share::default();
+        lock(&entry.state).share = Share::default();
         Ok(())
     }
 
@@ -198,12 +213,15 @@ impl Quota {
         self.clock(Instant::now())
     }
 
+    /// Converts a time to nanoseconds since the quota was created.
     fn clock(&self, time: Instant) -> u64 {
         (time - self.start).as_nanos().try_into().unwrap_or(u64::MAX)
     }
 
+    /// Returns the id of a key's row.
     fn id(&self, key: &str) -> String {
-        // A level is a time, which would mean another number of requests at another rate.
+        // The id includes the rate, because a bucket's level is a time. At another rate, the same
+        // level would mean another number of requests.
         let rate = format!("{} {}", self.rate.interval, self.rate.burst);
         digest(&["quota", &self.buckets.name, &rate, key])
     }
@@ -219,9 +237,9 @@ impl Quota {
         loop {
             let refilled = entry.refilled.notified();
             match self.try_admit(&id, &entry, arrival) {
-                Ok(Some(wait)) => _ = timeout(wait, refilled).await,
-                Ok(None) => break,
-                Err(wait) => {
+                Decision::Admit => break,
+                Decision::WaitForRefill(wait) => _ = timeout(wait, refilled).await,
+                Decision::Reject(wait) => {
                     charges::note(address, None);
                     return Err(refusal(wait).into());
                 }
@@ -231,51 +249,64 @@ impl Quota {
         Ok(())
     }
 
-    /// Admits a request, or returns the longest time that it should wait for a refill. The error is
-    /// the time until a rejected request would be admitted.
-    fn try_admit(
-        &self,
-        id: &str,
-        entry: &Arc<Entry>,
-        arrival: Instant,
-    ) -> Result<Option<Duration>, Duration> {
+    /// Decides on a request, and counts it if it is admitted. Starts a refill if one is needed.
+    fn try_admit(&self, id: &str, entry: &Arc<Entry>, arrival: Instant) -> Decision {
         let Buckets { ledger, fallbacks, .. } = &*self.buckets;
-        let (share, refill) = &mut *lock(&entry.state);
+        let State { share, refill } = &mut *lock(&entry.state);
         let now = self.now();
-        // A running refill counts on the credit that its order has named.
+        // The credit must not leak during a refill, whose grant is computed from it.
         if refill.is_none() {
             share.leak(self.clock(arrival));
         }
-        let is_covered = share.covers(self.rate, now);
-        if is_covered.map_or_else(|wait| share.is_stale(wait, now), |is_covered| !is_covered) {
+
+        let coverage = share.covers(self.rate, now);
+        let needs_refill = match coverage {
+            Ok(is_covered) => !is_covered,
+            Err(wait) => share.is_stale(wait, now),
+        };
+        if needs_refill {
             if refill.is_none() && self.buckets.accepts_orders() {
                 // The map holds one reference, and each waiting request another.
-                let placed =
-                    ledger.place(id, share.order(self.rate, Arc::strong_count(entry) - 1, now));
-                *refill = Some(placed.0.clone());
+                let waiting = Arc::strong_count(entry) - 1;
+                let placed = ledger.place(id, share.order(self.rate, waiting, now));
+                *refill = Some(placed.progress.clone());
                 tokio::spawn(self.clone().refill(entry.clone(), placed));
             }
-            if let Some(since) = refill.as_ref().map(|progress| ledger.owed_since(progress)) {
-                let left = |since: Instant, timeouts: u32| {
-                    self.timeout.saturating_mul(timeouts).saturating_sub(since.elapsed())
-                };
-                let wait = left(arrival.max(since), 1).min(left(since, TIMEOUTS_BEFORE_GIVING_UP));
+            if let Some(progress) = refill.as_ref() {
+                let wait = self.remaining_wait(arrival, ledger.owed_since(progress));
                 if !wait.is_zero() && self.buckets.is_responsive() {
-                    return Ok(Some(wait));
+                    return Decision::WaitForRefill(wait);
                 }
             }
         }
-        if !is_covered? && let Some(fallbacks) = fallbacks {
+
+        let is_covered = match coverage {
+            Ok(is_covered) => is_covered,
+            Err(wait) => return Decision::Reject(wait),
+        };
+        // A request that can't wait for the database is admitted without credit.
+        if !is_covered && let Some(fallbacks) = fallbacks {
             fallbacks.inc();
         }
         share.spend(self.rate, now);
-        Ok(None)
+        Decision::Admit
     }
 
+    /// Returns how much longer a request may wait for a refill. Each request waits for one timeout,
+    /// but none waits once the response has been owed for [`TIMEOUTS_BEFORE_GIVING_UP`] timeouts.
+    fn remaining_wait(&self, arrival: Instant, owed_since: Instant) -> Duration {
+        let waiting_since = arrival.max(owed_since);
+        let until_timeout = self.timeout.saturating_sub(waiting_since.elapsed());
+        let give_up_after = self.timeout.saturating_mul(TIMEOUTS_BEFORE_GIVING_UP);
+        let until_giving_up = give_up_after.saturating_sub(owed_since.elapsed());
+        until_timeout.min(until_giving_up)
+    }
+
+    /// Awaits an order's grant, adds it to the share, and wakes the waiting requests.
     async fn refill(self, entry: Arc<Entry>, placed: Placed) {
         let grant = self.buckets.receive(placed, self.timeout).await;
         {
-            let (share, refill) = &mut *lock(&entry.state);
+            let State { share, refill } = &mut *lock(&entry.state);
             share.receive(grant.as_ref(), self.now());
             *refill = None;
         }
@@ -290,16 +321,25 @@ impl Quota {
         let rate = self.rate;
         let entry = Arc::downgrade(entry);
         let ledger = Arc::downgrade(&self.buckets.ledger);
-        let give_back = move |entry: Weak<Entry>| async move {
-            sleep(REFUND_DELAY).await;
-            let order = lock(&entry.upgrade()?.state).0.give_back(rate)?;
-            ledger.upgrade()?.place(&id, order).1.await.ok()
-        };
         move || {
-            if entry.upgrade().is_some_and(|entry| lock(&entry.state).0.refund(rate)) {
-                tokio::spawn(give_back(entry));
+            let is_first_refund =
+                entry.upgrade().is_some_and(|entry| lock(&entry.state).share.refund(rate));
+            if is_first_refund {
+                tokio::spawn(give_back(entry, ledger, id, rate));
             }
         }
+    }
+}
+
+/// Waits for [`REFUND_DELAY`], and then returns a key's unspent refunds to its shared bucket.
+async fn give_back(entry: Weak<Entry>, ledger: Weak<Ledger>, id: String, rate: Rate) {
+    sleep(REFUND_DELAY).await;
+    let order = entry.upgrade().and_then(|entry| lock(&entry.state).share.give_back(rate));
+    if let Some(order) = order
+        && let Some(ledger) = ledger.upgrade()
+    {
+        // The result isn't needed, but the ledger skips an order whose receiver has been dropped.
+        let _ = ledger.place(&id, order).receiver.await;
     }
 }
 

@@ -41,9 +41,9 @@ pub(super) struct Share {
     full_until: u64,
     /// The number of admitted requests, which sets the size of a batch.
     admitted: u32,
-    /// The number of those since the latest order.
+    /// The number of requests that were admitted since the latest order.
     served: u32,
-    /// Whether credit has leaked away since then.
+    /// Whether credit has leaked away since the latest order.
     has_leaked: bool,
     /// The level after the latest grant.
     level: i128,
@@ -75,15 +75,17 @@ pub(super) struct Grant {
     pause: u64,
 }
 
+/// Limits a time to the range of `u64`.
 fn clamped(time: i128) -> u64 {
     time.max(0).try_into().unwrap_or(u64::MAX)
 }
 
-/// Rounds a time up to the precision of the database's clock.
+/// Rounds a time up to the precision of the database's clock. A negative time becomes zero.
 fn rounded(time: i128) -> i128 {
     (time.max(0) + MILLISECOND - 1) / MILLISECOND * MILLISECOND
 }
 
+/// Returns the level of a full bucket: the cost of a whole burst, but at least [`MIN_CAPACITY`].
 fn capacity(rate: Rate) -> i128 {
     rounded(rate.interval.saturating_mul(rate.burst.into()).into()).max(MIN_CAPACITY)
 }
@@ -115,7 +117,8 @@ impl Share {
         wait.min(Duration::from_nanos(now.saturating_sub(self.refilled_at))) > REJECTION_MAX_AGE
     }
 
-    /// Undoes [`spend`](Self::spend). Returns whether the caller must see to [`Self::give_back`].
+    /// Undoes [`spend`](Self::spend). Returns whether this is the first refund since the last
+    /// [`Self::give_back`], in which case the caller must schedule the next one.
     pub(super) fn refund(&mut self, rate: Rate) -> bool {
         self.busy = self.busy.saturating_sub(rate.interval);
         self.credit += i128::from(rate.interval);
@@ -127,11 +130,12 @@ impl Share {
     /// the other instances.
     pub(super) fn give_back(&mut self, rate: Rate) -> Option<Order> {
         let credit = take(&mut self.refunded).min(self.credit) / MILLISECOND * MILLISECOND;
-        (credit > 0).then(|| {
-            self.credit -= credit;
-            self.full_until = 0;
-            Order { rate, credit, requests: 0 }
-        })
+        if credit <= 0 {
+            return None;
+        }
+        self.credit -= credit;
+        self.full_until = 0;
+        Some(Order { rate, credit, requests: 0 })
     }
 
     /// Counts a request that [`covers`](Self::covers) has not rejected.
@@ -145,19 +149,28 @@ impl Share {
     /// Starts a refill for at least the `waiting` requests.
     pub(super) fn order(&mut self, rate: Rate, waiting: usize, now: u64) -> Order {
         // Forgive the debt that would have leaked out by now, so that an outage locks no caller out.
-        self.credit = self.credit.max(-i128::from(self.busy.saturating_sub(now)));
+        let max_debt = i128::from(self.busy.saturating_sub(now));
+        self.credit = self.credit.max(-max_debt);
+
         let capacity = capacity(rate);
         let served = take(&mut self.served);
+        let has_leaked = take(&mut self.has_leaked);
         // The batches of many replicas would fill the bucket only to leak away. So above half its
         // capacity, a batch is no larger than the used part of the last one.
-        if take(&mut self.has_leaked) && self.level > capacity / 2 {
+        if has_leaked && self.level > capacity / 2 {
+            // This makes `limit_by_traffic` at most `served`, or 1 if none was served.
             self.admitted = self.admitted.min(served.saturating_sub(1).saturating_mul(10));
         }
+
         // Other replicas can't use this credit. So it is small, compared both with the bucket and
         // with the traffic that this process has seen.
-        let most = (capacity / 32).max((capacity / 10).min(50 * MILLISECOND));
-        let ahead = (most / i128::from(rate.interval)).min((self.admitted / 10 + 1).into());
-        let requests = ahead.max((waiting as i128).clamp(1, rate.burst.into()));
+        let max_credit = (capacity / 32).max((capacity / 10).min(50 * MILLISECOND));
+        let limit_by_bucket = max_credit / i128::from(rate.interval);
+        let limit_by_traffic = i128::from(self.admitted / 10 + 1);
+        let batch = limit_by_bucket.min(limit_by_traffic);
+
+        let needed_now = (waiting as i128).clamp(1, rate.burst.into());
+        let requests = batch.max(needed_now);
         Order { rate, credit: self.credit, requests }
     }
 
@@ -187,23 +200,30 @@ impl Order {
     pub(super) fn grant(self, level: Duration) -> Grant {
         let interval = i128::from(self.rate.interval);
         let capacity = capacity(self.rate);
-        // A clock that was set back raises all levels by the same time.
-        let excess = rounded(level.as_nanos().cast_signed() - 2 * capacity);
-        let level = level.as_nanos().cast_signed() - excess;
+        // A clock that was set back raises all levels by the same time. So remove the part of the
+        // level that exceeds twice the capacity.
+        let stored_level = level.as_nanos().cast_signed();
+        let excess = rounded(stored_level - 2 * capacity);
+        let level = stored_level - excess;
+
         let room = capacity - level + self.credit;
         let requests = (room / interval).clamp(0, self.requests);
-        let credit = match self.requests {
-            0 => -self.credit.min(level),
-            _ => rounded(requests * interval - self.credit),
+        let credit = if self.requests == 0 {
+            // Returned credit can't lower the level below zero.
+            let returned = self.credit.min(level);
+            -returned
+        } else {
+            rounded(requests * interval - self.credit)
         };
-        let missing = (requests + 1) * interval - room;
+
+        let missing_for_next = (requests + 1) * interval - room;
         let max_level = Duration::from_millis(clamped((capacity - credit) / MILLISECOND));
         Grant {
             amount: ((credit - excess) / MILLISECOND).clamp(-FOREVER, FOREVER) as i64,
             credit,
             level: level + credit,
             max_level: if requests == 0 { Duration::MAX } else { max_level },
-            pause: if missing > 0 { clamped(missing.max(MIN_PAUSE)) } else { 0 },
+            pause: if missing_for_next > 0 { clamped(missing_for_next.max(MIN_PAUSE)) } else { 0 },
         }
     }
 }

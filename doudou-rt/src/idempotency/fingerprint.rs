@@ -36,7 +36,8 @@ impl Digest {
         passed.write_form(|piece| self.0.update(piece));
     }
 
-    /// Adds JSON without its spacing and the order of its members, which a map may not repeat.
+    /// Adds JSON without its spacing and the order of its members. A client's map may have another
+    /// order when the request is repeated.
     fn add_json(&mut self, json: &RawValue, depth: u8) {
         let text = json.get();
         let opens = |bracket| depth < MAX_DEPTH && text.starts_with(bracket);
@@ -59,6 +60,33 @@ impl Digest {
             self.add(b'v', text);
         }
     }
+
+    /// Adds the query parameters in the order of their names, except for API keys.
+    fn add_query(&mut self, policy: &Policy, query: &str) {
+        let mut pairs: Vec<_> = form_urlencoded::parse(query.as_bytes())
+            .filter(|(name, _)| !is_api_key_parameter(policy, name))
+            .collect();
+        // The sort is stable, so the items of a list keep their order.
+        pairs.sort_by(|(name, _), (other_name, _)| name.cmp(other_name));
+        for (name, value) in pairs {
+            self.add(b'q', &*name);
+            self.add(b'=', &*value);
+        }
+    }
+
+    /// Adds the body: valid JSON in its canonical form, [`Passed`] arguments as a form, and
+    /// anything else as bytes.
+    fn add_body(&mut self, parts: &Parts, body: &[u8]) {
+        let media_type = parts.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+        let is_json = media_type.is_some_and(|text| text.to_ascii_lowercase().contains("json"));
+        if is_json && let Ok(json) = serde_json::from_slice::<&RawValue>(body) {
+            self.add_json(json, 0);
+        } else if let Some(passed) = parts.extensions.get::<Passed>() {
+            self.add_form(b'b', passed);
+        } else {
+            self.add(b'b', body);
+        }
+    }
 }
 
 /// Returns the primary key of a record. It is in hex, because a column may ignore letter case.
@@ -70,8 +98,12 @@ pub(super) fn of_key(
 ) -> String {
     let mut digest = Digest::default();
     digest.add(b's', service);
-    caller.into_iter().for_each(|caller| digest.add(b'c', caller));
-    calling_service.into_iter().for_each(|name| digest.add(b'i', name));
+    if let Some(caller) = caller {
+        digest.add(b'c', caller);
+    }
+    if let Some(name) = calling_service {
+        digest.add(b'i', name);
+    }
     digest.add(b'k', key);
     digest.0.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
 }
@@ -84,18 +116,7 @@ pub(super) fn of_request(policy: &Policy, key: &str, parts: &Parts, body: &[u8])
     digest.add(b'k', key);
     digest.add(b'm', parts.method.as_str());
     digest.add(b'p', parts.uri.path());
-    let is_credential = |name: &str| {
-        let is_it = |scheme: &Scheme| matches!(scheme, Scheme::ApiKey { place: KeyPlace::Query, name: own } if *own == name);
-        policy.route.security.iter().any(is_it)
-    };
-    let query = form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes());
-    let mut query: Vec<_> = query.filter(|(name, _)| !is_credential(name)).collect();
-    // The sort is stable, so the items of a list keep their order.
-    query.sort_by(|a, b| a.0.cmp(&b.0));
-    for (name, value) in query {
-        digest.add(b'q', &*name);
-        digest.add(b'=', &*value);
-    }
+    digest.add_query(policy, parts.uri.query().unwrap_or_default());
     for name in sorted(policy.headers) {
         for value in parts.headers.get_all(name) {
             digest.add(b'h', name.to_ascii_lowercase());
@@ -108,14 +129,15 @@ pub(super) fn of_request(policy: &Policy, key: &str, parts: &Parts, body: &[u8])
             digest.add(b'=', &*value);
         }
     }
-    let media_type = parts.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
-    let is_json = media_type.is_some_and(|text| text.to_ascii_lowercase().contains("json"));
-    match is_json.then(|| serde_json::from_slice(body).ok()).flatten() {
-        Some(json) => digest.add_json(json, 0),
-        None if let Some(passed) = parts.extensions.get() => digest.add_form(b'b', passed),
-        None => digest.add(b'b', body),
-    }
+    digest.add_body(parts, body);
     BASE64_STANDARD_NO_PAD.encode(digest.0.finalize())
+}
+
+/// Whether the route reads an API key from this query parameter.
+fn is_api_key_parameter(policy: &Policy, parameter: &str) -> bool {
+    policy.route.security.iter().any(|scheme| {
+        matches!(scheme, Scheme::ApiKey { place: KeyPlace::Query, name } if *name == parameter)
+    })
 }
 
 /// Orders names, so that a new version may reorder its parameters.

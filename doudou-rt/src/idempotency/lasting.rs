@@ -31,7 +31,8 @@ impl Lasting {
     /// Returns the writes of the running method, if it has `#[idempotency_key]` and uses this pool.
     pub(crate) fn of(db: &Db) -> Option<Arc<Self>> {
         let lasting = LASTING.try_get().ok()?;
-        Store::of(db).shares_pool_with(&Store::of(&lasting.pool)).then_some(lasting)
+        let uses_pool = Store::of(db).shares_pool_with(&Store::of(&lasting.pool));
+        if uses_pool { Some(lasting) } else { None }
     }
 
     pub(crate) fn add<F>(&self, write: impl FnOnce(Db) -> F + Clone + Send + 'static)

@@ -169,17 +169,19 @@ impl Policy {
         body: &[u8],
     ) -> Result<Keyed, Rejection> {
         let mut values = parts.headers.get_all(IDEMPOTENCY_KEY).iter();
-        let key = match (values.next(), values.next()) {
-            (None, _) if !self.required => {
-                return Ok(Keyed { policy: self, key: None, decoding: None });
+        let Some(value) = values.next() else {
+            if self.required {
+                return Err(invalid("is missing; send a unique text, such as a UUID"));
             }
-            (None, _) => return Err(invalid("is missing; send a unique text, such as a UUID")),
-            (Some(value), None) => idempotency_key::decode(value),
-            (Some(_), Some(_)) => return Err(invalid("is given twice")),
+            return Ok(Keyed { policy: self, key: None, decoding: None });
         };
-        let key = key.ok_or_else(|| {
+        if values.next().is_some() {
+            return Err(invalid("is given twice"));
+        }
+        let key = idempotency_key::decode(value).ok_or_else(|| {
             invalid("must have 1 to 255 printable ASCII characters, in quotes if one is a space")
         })?;
+
         let (caller, tenant) = caller.unzip();
         let calling_service = crate::context::CallingService::of(self.route, parts);
         let key = record::Key {

@@ -51,11 +51,15 @@ struct Owner {
 }
 
 impl Answer {
+    /// Whether the method's work was rolled back. For an older record, the response decides.
     fn is_undone(&self) -> bool {
+        if let Some(undone) = self.undone {
+            return undone;
+        }
         let problem = BASE64_STANDARD.encode("application/problem+json");
         let is_problem =
-            |(name, value): &(String, String)| name == "content-type" && *value == problem;
-        self.undone.unwrap_or_else(|| self.status >= 400 && self.headers.iter().any(is_problem))
+            self.headers.iter().any(|(name, value)| name == "content-type" && *value == problem);
+        self.status >= 400 && is_problem
     }
 
     fn into_response(self) -> Option<Response> {
@@ -103,6 +107,12 @@ impl Key {
         keep: Duration,
         tenants: BTreeSet<String>,
     ) -> db::Result<()> {
+        // A record that states its tenant must stay when another tenant is deleted.
+        let owners = if self.tenant.id().is_some() {
+            Vec::new()
+        } else {
+            tenants.into_iter().map(|tenant| Owner { tenant }).collect()
+        };
         let headers = response.headers().iter();
         let answer = Answer {
             status: response.status().as_u16(),
@@ -113,15 +123,11 @@ impl Key {
             undone: Some(is_undone),
             retry: self.retry,
             tenant: self.tenant.id().cloned(),
-            // A stated tenant keeps its record when another one is deleted.
-            owners: tenants
-                .into_iter()
-                .filter(|_| self.tenant.id().is_none())
-                .map(|tenant| Owner { tenant })
-                .collect(),
+            owners,
         };
         let answer =
             serde_json::to_string(&answer).map_err(|error| db::Error::Other(error.into()))?;
+
         let store = Store::of(db);
         let keep = keep.as_millis();
         let table = store.table(TABLE);
@@ -142,8 +148,10 @@ impl Key {
             db.internal().query::<(String, String)>(&sql, (&self.id,)).await?.pop()
         else {
             let sql = format!("DELETE FROM {table} WHERE id = ? AND expires_at <= {now}");
-            return db.internal().execute(&sql, (&self.id,)).await.map(|_| Found::Nothing);
+            db.internal().execute(&sql, (&self.id,)).await?;
+            return Ok(Found::Nothing);
         };
+
         if fingerprint != self.fingerprint {
             return Ok(Found::OtherRequest);
         }
@@ -152,14 +160,23 @@ impl Key {
         if tenant.is_some() && tenant != self.tenant.id() {
             return Ok(Found::OtherRequest);
         }
-        if recorded.as_ref().is_some_and(|answer| answer.retry < self.retry && answer.is_undone()) {
-            // Another request may have recorded a success meanwhile.
+
+        // A later retry replaces a refusal. A request without a number is earlier than any retry.
+        if let Some(recorded) = &recorded
+            && recorded.retry < self.retry
+            && recorded.is_undone()
+        {
+            // Delete only this answer, because another request may have recorded a success by now.
             let sql = format!("DELETE FROM {table} WHERE id = ? AND answer = ?");
-            return db.internal().execute(&sql, (&self.id, &answer)).await.map(|_| Found::Nothing);
+            db.internal().execute(&sql, (&self.id, &answer)).await?;
+            return Ok(Found::Nothing);
         }
-        let response = recorded.and_then(Answer::into_response);
-        let damaged = || format!("the answer in row `{}` of {table} is damaged", self.id);
-        response.map(Found::Answer).ok_or_else(|| db::Error::Other(damaged().into()))
+
+        let Some(response) = recorded.and_then(Answer::into_response) else {
+            let message = format!("the answer in row `{}` of {table} is damaged", self.id);
+            return Err(db::Error::Other(message.into()));
+        };
+        Ok(Found::Answer(response))
     }
 }
 

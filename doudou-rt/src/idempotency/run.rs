@@ -49,6 +49,23 @@ enum Undo {
     Database(db::Error),
 }
 
+impl Undo {
+    /// Classifies an error of the statement that inserts the key.
+    fn of_failed_claim(error: db::Error) -> Self {
+        match error {
+            db::Error::Duplicate(_) => Self::Taken,
+            // On MySQL, two waiting requests deadlock if the first request rolls back.
+            db::Error::Deadlock | db::Error::LockTimeout | db::Error::Timeout => Self::Running,
+            db::Error::Schema(_) | db::Error::Other(_) => {
+                let advice = "if the table is missing, run `doudou ddl sync` or call `Db::sync`";
+                let text = format!("cannot record the idempotency key: {error}; {advice}");
+                Self::Database(db::Error::Schema(text))
+            }
+            _ => Self::Database(error),
+        }
+    }
+}
+
 impl From<db::Error> for Undo {
     fn from(error: db::Error) -> Self {
         Self::Database(error)
@@ -66,30 +83,39 @@ impl Keyed {
         }
     }
 
-    /// Is not generic, so that a service doesn't compile the coroutine again.
+    /// The part of [`run`](Self::run) that is not generic, so that each service doesn't compile the
+    /// coroutine again.
     fn boxed<'a>(self, db: &'a Db, work: Work<'a>) -> Work<'a> {
         Box::pin(async move {
-            self.once(db, work).await.unwrap_or_else(|error| Err(failed(&error, self.key.as_ref())))
+            match self.run_or_replay(db, work).await {
+                Ok(outcome) => outcome,
+                Err(error) => Err(failed(&error, self.key.as_ref())),
+            }
         })
     }
 
-    async fn once(&self, db: &Db, mut work: Work<'_>) -> db::Result<Outcome> {
+    /// Runs the method, or returns the response that an earlier request has recorded for the key.
+    async fn run_or_replay(&self, db: &Db, mut work: Work<'_>) -> db::Result<Outcome> {
         self.require_tenant(db)?;
         let lasting = Lasting::new(db);
         // The second round follows the removal of an expired record, or of a refusal.
         for _ in 0..2 {
-            let result = db.transaction(|db| self.attempt(db, &mut work, &lasting)).await;
-            let key = match (result, &self.key) {
-                (Ok(response), key) => {
+            match db.transaction(|db| self.attempt(db, &mut work, &lasting)).await {
+                Ok(response) => {
                     lasting.mark_committed();
-                    key.iter().for_each(|_| record::clean_up(db));
+                    if self.key.is_some() {
+                        record::clean_up(db);
+                    }
                     return Ok(Ok(response));
                 }
-                (Err(Undo::Failed(response)), _) => return Ok(Ok(*response)),
-                (Err(Undo::Database(error)), _) => return Err(error),
-                (Err(Undo::Taken), Some(key)) => key,
-                (Err(Undo::Running | Undo::Taken), _) => break,
-            };
+                Err(Undo::Failed(response)) => return Ok(Ok(*response)),
+                Err(Undo::Database(error)) => return Err(error),
+                Err(Undo::Running) => break,
+                Err(Undo::Taken) => {}
+            }
+
+            // An earlier request has committed the key, so its record decides.
+            let Some(key) = &self.key else { break };
             match key.find(db).await? {
                 Found::Nothing => {}
                 Found::OtherRequest => return Ok(Err(reused())),
@@ -101,10 +127,7 @@ impl Keyed {
                 }
             }
         }
-        let detail = "a request with this `Idempotency-Key` is still running; repeat it later";
-        Ok(Err(retry_later(
-            Problem::new(409).with_code("idempotency_key_in_use").with_detail(detail),
-        )))
+        Ok(Err(still_running()))
     }
 
     /// Refuses a key whose caller may act for several tenants.
@@ -128,20 +151,12 @@ impl Keyed {
         if let Some(key) = &self.key {
             db.await_session().await?;
             match tokio::time::timeout(CLAIM_TIMEOUT, key.claim(&db)).await {
-                Ok(Err(db::Error::Duplicate(_))) => return Err(Undo::Taken),
-                // On MySQL, two that wait deadlock if the first request rolls back.
-                Ok(Err(db::Error::Deadlock | db::Error::LockTimeout | db::Error::Timeout))
-                | Err(_) => {
-                    return Err(Undo::Running);
-                }
-                Ok(Err(error @ (db::Error::Schema(_) | db::Error::Other(_)))) => {
-                    let cure = "if the table is missing, run `doudou ddl sync` or call `Db::sync`";
-                    let text = format!("cannot record the idempotency key: {error}; {cure}");
-                    return Err(db::Error::Schema(text).into());
-                }
-                Ok(claimed) => claimed?,
+                Ok(Ok(())) => {}
+                Ok(Err(error)) => return Err(Undo::of_failed_claim(error)),
+                Err(_elapsed) => return Err(Undo::Running),
             }
         }
+
         let work = LASTING.scope(Arc::clone(lasting), work);
         // The savepoint undoes the work of a method that fails, but keeps the key for its error.
         let result = db.transaction(|db| async move {
@@ -154,7 +169,9 @@ impl Keyed {
                 // After a deadlock or a lost connection, the error isn't the method's own.
                 db.ping().await?;
                 if is_transient(response.status()) {
-                    if !lasting.write(&db).await? {
+                    // This response isn't recorded, so only lasting writes need a commit.
+                    let has_lasting_writes = lasting.write(&db).await?;
+                    if !has_lasting_writes {
                         return Err(Undo::Failed(response));
                     }
                     if let Some(key) = &self.key {
@@ -170,24 +187,31 @@ impl Keyed {
             other => status::apply(other?),
         };
         lasting.write(&db).await?;
+
         let Some(key) = &self.key else { return Ok(response) };
         // Without a sync, the method's own statements may be the first to show the tenants.
         self.require_tenant(&db)?;
         let (head, body) = response.into_parts();
         let body = body.collect().await.map_err(db::Error::Other)?.to_bytes();
         if body.len() > MAX_ANSWER {
-            let name = self.policy.route.name;
-            let size = body.len();
-            let reason = format!(
-                "the answer of `{name}` has {size} bytes, but `#[idempotency_key]` records at most \
-                 1 MiB; its work was rolled back. Return an id instead"
-            );
-            return Err(db::Error::Unsupported(reason).into());
+            return Err(answer_too_large(self.policy.route.name, body.len()).into());
         }
         let response = http::Response::from_parts(head, body);
         key.complete(&db, &response, is_undone, self.policy.keep, tenants).await?;
         Ok(response.map(Into::into))
     }
+}
+
+fn answer_too_large(method: &str, size: usize) -> db::Error {
+    db::Error::Unsupported(format!(
+        "the answer of `{method}` has {size} bytes, but `#[idempotency_key]` records at most \
+         1 MiB; its work was rolled back. Return an id instead"
+    ))
+}
+
+fn still_running() -> Rejection {
+    let detail = "a request with this `Idempotency-Key` is still running; repeat it later";
+    retry_later(Problem::new(409).with_code("idempotency_key_in_use").with_detail(detail))
 }
 
 fn reused() -> Rejection {

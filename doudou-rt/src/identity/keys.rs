@@ -10,6 +10,12 @@ use crate::{ConfigError, Route, Settings};
 
 pub(crate) const PUBLIC_KEYS: &str = "JWT_SERVICE_PUBLIC_KEYS";
 
+const BAD_PRIVATE_KEY: &str = "JWT_SERVICE_KEY must be NAME:KEY, where KEY is the middle line from \
+    `openssl genpkey -algorithm ed25519`";
+
+const BAD_PUBLIC_KEYS: &str = "JWT_SERVICE_PUBLIC_KEYS must list NAME:KEY, separated by commas, \
+    where KEY is the middle line from `openssl pkey -pubout`";
+
 #[derive(Settings)]
 struct ServiceKeys {
     /// The name and the private key of this service, as `NAME:KEY`.
@@ -45,18 +51,15 @@ impl Keys {
     fn read() -> Result<Self, String> {
         select_backend();
         let variables = ServiceKeys::from_env().map_err(|error| error.to_string())?;
-        let own = variables.jwt_service_key.map(|entry| {
-            Private::read(entry.expose()).ok_or(
-                "JWT_SERVICE_KEY must be NAME:KEY, where KEY is the middle line from `openssl \
-                 genpkey -algorithm ed25519`",
-            )
-        });
-        let public = variables.jwt_service_public_keys.iter().map(|entry| Public::read(entry));
-        let public = public.collect::<Option<_>>().ok_or(
-            "JWT_SERVICE_PUBLIC_KEYS must list NAME:KEY, separated by commas, where KEY is the \
-             middle line from `openssl pkey -pubout`",
-        )?;
-        Ok(Self { own: own.transpose()?, public })
+        let mut public = Vec::new();
+        for entry in &variables.jwt_service_public_keys {
+            public.push(Public::read(entry).ok_or(BAD_PUBLIC_KEYS)?);
+        }
+        let own = match &variables.jwt_service_key {
+            Some(entry) => Some(Private::read(entry.expose()).ok_or(BAD_PRIVATE_KEY)?),
+            None => None,
+        };
+        Ok(Self { own, public })
     }
 
     pub(crate) fn public_of(&self, service: &str) -> impl Iterator<Item = &Public> {
@@ -97,12 +100,16 @@ pub(crate) fn missing(service: &str) -> String {
     )
 }
 
-/// Refuses a start with invalid keys, or without any although a route needs them. A single unknown
-/// caller may be deployed later, so that is a warning.
+/// Fails at startup if the keys are invalid, or if a route has `#[callers]` and there are no public
+/// keys at all. A single unknown caller may be deployed later, so that is only a warning.
 pub(crate) fn check(routes: impl Iterator<Item = &'static Route>) -> Result<(), ConfigError> {
     let keys = Keys::of_process()?;
     let callers: std::collections::BTreeSet<_> = routes.flat_map(Route::callers).collect();
-    for caller in callers.into_iter().filter(|name| keys.public_of(name).next().is_none()) {
+    for caller in callers {
+        let has_key = keys.public_of(caller).next().is_some();
+        if has_key {
+            continue;
+        }
         if keys.public.is_empty() {
             return Err(mistake(missing(caller)));
         }

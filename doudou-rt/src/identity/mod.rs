@@ -12,7 +12,7 @@ pub(crate) mod signer;
 use http::header::{HeaderMap, HeaderName, WWW_AUTHENTICATE};
 use http::request::Parts;
 use jsonwebtoken::errors::ErrorKind;
-use jsonwebtoken::{Algorithm, DecodingKey, Validation};
+use jsonwebtoken::{Algorithm, Validation};
 use serde::{Deserialize, Serialize};
 
 use self::keys::{Keys, PUBLIC_KEYS};
@@ -48,12 +48,7 @@ pub fn admit(callee: &str, route: &'static Route, parts: &mut Parts) -> Result<(
     if route.callers().next().is_none() {
         return Ok(());
     }
-    let caller = verify(callee, &parts.headers).map_err(|reason| {
-        let challenge =
-            Scheme::ApiKey { place: KeyPlace::Header, name: "X-Service-Token" }.challenge();
-        let headers = HeaderMap::from_iter([(WWW_AUTHENTICATE, challenge)]);
-        Rejection::with_headers(Problem::new(401).with_detail(reason), headers)
-    })?;
+    let caller = verify(callee, &parts.headers).map_err(|reason| unauthorized(&reason))?;
     let listed = route.callers().find(|name| *name == caller).ok_or_else(|| {
         Problem::new(403)
             .with_detail(format!("`{caller}` isn't in the `#[callers]` of this method"))
@@ -62,24 +57,35 @@ pub fn admit(callee: &str, route: &'static Route, parts: &mut Parts) -> Result<(
     Ok(())
 }
 
+/// Returns a 401 whose challenge asks for a service token.
+fn unauthorized(reason: &str) -> Rejection {
+    let challenge = Scheme::ApiKey { place: KeyPlace::Header, name: "X-Service-Token" }.challenge();
+    let headers = HeaderMap::from_iter([(WWW_AUTHENTICATE, challenge)]);
+    Rejection::with_headers(Problem::new(401).with_detail(reason), headers)
+}
+
 /// Returns the name of the service that has signed the request's token, or why there is none.
 fn verify(callee: &str, headers: &HeaderMap) -> Result<String, String> {
     let token = headers.get(X_SERVICE_TOKEN).ok_or(NO_TOKEN)?.as_bytes();
+
+    // The unverified issuer only selects the keys to try.
     let unverified = jsonwebtoken::dangerous::insecure_decode::<Claims>(token);
     let caller = unverified.or(Err("the service's token is malformed"))?.claims.iss;
-    let known = Keys::of_process().into_iter().flat_map(|keys| keys.public_of(&caller));
-    let known = known.map(|key| (Algorithm::EdDSA, &key.verifier));
-    let of_tests = signer::test_verifier().map(|key| (Algorithm::HS256, key));
-    let check = |(algorithm, key): (Algorithm, &DecodingKey)| {
+    let caller_keys = Keys::of_process()
+        .into_iter()
+        .flat_map(|keys| keys.public_of(&caller))
+        .map(|key| (Algorithm::EdDSA, &key.verifier));
+    let test_key = signer::test_verifier().map(|key| (Algorithm::HS256, key));
+
+    for (algorithm, key) in caller_keys.chain(test_key) {
         let mut validation = Validation::new(algorithm);
         validation.set_audience(&[audience(callee)]);
-        jsonwebtoken::decode::<Claims>(token, key, &validation)
-    };
-    for result in known.chain(of_tests).map(check) {
+        let result = jsonwebtoken::decode::<Claims>(token, key, &validation);
         let reason = match result.map_err(jsonwebtoken::errors::Error::into_kind) {
             Ok(verified) => return Ok(verified.claims.iss),
             Err(ErrorKind::ExpiredSignature) => "has expired; compare the clocks of both machines",
             Err(ErrorKind::InvalidAudience) => "is for another service",
+            // The token may be signed with another of the caller's keys.
             Err(_) => continue,
         };
         return Err(format!("the service's token {reason}"));

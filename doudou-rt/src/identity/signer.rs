@@ -12,7 +12,7 @@ use crate::signing::test_secret;
 /// Seconds for which a token is valid. Most of that is room for retries and for unequal clocks.
 const LIFETIME: u64 = 600;
 
-/// Seconds for which a token is sent again.
+/// Seconds for which a token is reused before a new one is signed.
 const REUSE: u64 = 60;
 
 /// It is set only in a process that has called `testing::as_service`.
@@ -26,7 +26,7 @@ pub(super) fn test_verifier() -> Option<&'static DecodingKey> {
 pub(crate) struct Signer {
     /// The called package and trait, as in `stock/Stock`.
     pub(crate) callee: Option<&'static str>,
-    /// The service that a test plays.
+    /// The service as which a test calls, with `testing::as_service`.
     pub(crate) played: Option<String>,
     /// The last token, and when it was made.
     last: Mutex<Option<(HeaderValue, u64)>>,
@@ -42,12 +42,16 @@ impl Signer {
         let Some(callee) = self.callee else { return Ok(None) };
         let now = jsonwebtoken::get_current_timestamp();
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
-        if last.as_ref().is_none_or(|(_, made)| now.abs_diff(*made) >= REUSE) {
-            let signed = self.sign(callee, now + LIFETIME);
-            let signed = signed.map_err(|error| format!("can't sign as this service: {error}"))?;
-            *last = signed.map(|token| (token, now));
+        if let Some((token, signed_at)) = &*last
+            && now.abs_diff(*signed_at) < REUSE
+        {
+            return Ok(Some(token.clone()));
         }
-        Ok(last.as_ref().map(|(token, _)| token.clone()))
+        let signed = self
+            .sign(callee, now + LIFETIME)
+            .map_err(|error| format!("can't sign as this service: {error}"))?;
+        *last = signed.clone().map(|token| (token, now));
+        Ok(signed)
     }
 
     fn sign(&self, callee: &str, exp: u64) -> Result<Option<HeaderValue>, crate::BoxError> {

@@ -50,8 +50,12 @@ impl Arguments {
     pub fn with<T: Serialize + DeserializeOwned>(mut self, name: &'static str, value: &T) -> Self {
         let readable = |json: Box<RawValue>| serde_json::from_str::<T>(json.get()).map(|_| json);
         match to_raw_value(value).and_then(readable) {
-            Ok(json) => drop(self.values.insert(name.to_owned(), json)),
-            Err(error) => drop(self.mistake.get_or_insert((name, error))),
+            Ok(json) => {
+                self.values.insert(name.to_owned(), json);
+            }
+            Err(error) => {
+                self.mistake.get_or_insert((name, error));
+            }
         }
         self
     }
@@ -70,11 +74,14 @@ impl Arguments {
     /// Reads the arguments of an attempt.
     pub fn of(attempt: &Attempt) -> Result<Self, Failure> {
         let values: BTreeMap<String, Box<RawValue>> = attempt.decode()?;
-        // An `on_failure` method declares only the arguments that it needs.
-        let given =
-            values.iter().filter(|(_, json)| attempt.failure().is_none() && json.get() != "null");
-        let unread = Unread(Mutex::new(given.map(|(name, _)| name.clone()).collect()));
-        Ok(Self { values, mistake: None, unread })
+        // An `on_failure` method declares only the arguments that it needs, so none is reported.
+        let unread = if attempt.failure().is_some() {
+            Vec::new()
+        } else {
+            let given = values.iter().filter(|(_, json)| json.get() != "null");
+            given.map(|(name, _)| name.clone()).collect()
+        };
+        Ok(Self { values, mistake: None, unread: Unread(Mutex::new(unread)) })
     }
 
     /// Reads a value. A missing one counts as `null`. An error is retried, since another version
@@ -82,9 +89,13 @@ impl Arguments {
     pub fn get<T: DeserializeOwned>(&self, name: &str) -> Result<T, Failure> {
         let json = self.values.get(name);
         let value = serde_json::from_str::<T>(json.map_or("null", |json| json.get()));
-        // After an error the method doesn't run, so it ignores nothing.
         let mut unread = self.unread.0.lock().unwrap_or_else(PoisonError::into_inner);
-        unread.retain(|other| value.is_ok() && other != name);
+        if value.is_ok() {
+            unread.retain(|other| other != name);
+        } else {
+            // After an error the method doesn't run, so it ignores nothing.
+            unread.clear();
+        }
         value.map_err(|error| match json {
             Some(_) => Failure::retry(format!("cannot decode the argument `{name}`: {error}")),
             None => Failure::retry(format!("cannot decode the arguments: `{name}` is missing")),

@@ -23,18 +23,54 @@ use super::queue::Queue;
 /// The time after which the metrics are served without those of the stored jobs.
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The gauges of the stored jobs, over all queues.
+struct Gauges {
+    stored: GaugeVec,
+    oldest_due: GaugeVec,
+    oldest_retried: GaugeVec,
+}
+
+impl Gauges {
+    fn new() -> prometheus::Result<Self> {
+        let stored = Opts::new("job_stored", "Jobs in the database.");
+        let oldest_due =
+            Opts::new("job_oldest_due_seconds", "Time for which the oldest due job has waited.");
+        let oldest_retried =
+            Opts::new("job_oldest_retried_seconds", "Age of the oldest job that is being retried.");
+        Ok(Self {
+            stored: GaugeVec::new(stored, &["kind", "state"])?,
+            oldest_due: GaugeVec::new(oldest_due, &["kind"])?,
+            oldest_retried: GaugeVec::new(oldest_retried, &["kind"])?,
+        })
+    }
+
+    /// Adds one kind of one queue. If several queues have the kind, their numbers are summed, and
+    /// the greatest age is kept.
+    fn add(&self, count: &Count) {
+        let kind = count.kind.as_str();
+        for (state, jobs) in [
+            ("due", count.due),
+            ("delayed", count.delayed),
+            ("running", count.running),
+            ("failed", count.failed),
+        ] {
+            self.stored.with_label_values(&[kind, state]).add(jobs as f64);
+        }
+        for (gauge, millis) in
+            [(&self.oldest_due, count.oldest), (&self.oldest_retried, count.oldest_retried)]
+        {
+            let age = gauge.with_label_values(&[kind]);
+            age.set(age.get().max(millis as f64 / 1000.0));
+        }
+    }
+}
+
 /// Returns the metrics of the attempts in this process, and of the jobs in the queues.
 pub(crate) async fn gather(queues: &[Queue]) -> prometheus::Result<Vec<MetricFamily>> {
-    let stored =
-        GaugeVec::new(Opts::new("job_stored", "Jobs in the database."), &["kind", "state"])?;
-    let oldest =
-        Opts::new("job_oldest_due_seconds", "Time for which the oldest due job has waited.");
-    let oldest = GaugeVec::new(oldest, &["kind"])?;
-    let retried =
-        Opts::new("job_oldest_retried_seconds", "Age of the oldest job that is being retried.");
-    let retried = GaugeVec::new(retried, &["kind"])?;
+    let gauges = Gauges::new()?;
     let workers = IntGauge::new("job_workers", "Workers that this process runs.")?;
     workers.set(queues.iter().filter(|queue| queue.has_worker()).count() as i64);
+
     let deadline = Instant::now() + DATABASE_TIMEOUT;
     for queue in queues {
         let counts = timeout_at(deadline, counts(queue)).await;
@@ -42,22 +78,18 @@ pub(crate) async fn gather(queues: &[Queue]) -> prometheus::Result<Vec<MetricFam
             tracing::warn!("the metrics lack the stored jobs, which can't be counted now");
             continue;
         };
-        for Count { kind, due, delayed, running, failed, oldest: waited, oldest_retried, .. } in
-            counts
-        {
-            let states =
-                [("due", due), ("delayed", delayed), ("running", running), ("failed", failed)];
-            for (state, count) in states {
-                stored.with_label_values(&[&*kind, state]).add(count as f64);
-            }
-            for (gauge, millis) in [(&oldest, waited), (&retried, oldest_retried)] {
-                let age = gauge.with_label_values(&[&*kind]);
-                age.set(age.get().max(millis as f64 / 1000.0));
-            }
+        for count in &counts {
+            gauges.add(count);
         }
     }
-    let mut families =
-        [doudou_jobs::gather(), stored.collect(), oldest.collect(), retried.collect()].concat();
+
+    let mut families = [
+        doudou_jobs::gather(),
+        gauges.stored.collect(),
+        gauges.oldest_due.collect(),
+        gauges.oldest_retried.collect(),
+    ]
+    .concat();
     if workers.get() > 0 {
         families.extend(workers.collect());
     }

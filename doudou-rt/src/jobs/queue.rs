@@ -44,11 +44,15 @@ impl Queue {
     /// Returns a payload without its secrets. Those of another service are unknown, so the payload
     /// of a kind that doesn't run here isn't shown at all.
     pub(crate) fn shown(&self, kind: &str, payload: &str) -> Option<String> {
+        if !self.runs(kind) {
+            return None;
+        }
         let redactor = Redactor::new(Arc::clone(&self.names));
-        self.runs(kind).then(|| redactor.text(&without_encoded_body(payload)))
+        Some(redactor.text(&without_encoded_body(payload)))
     }
 
-    /// Returns the state of each subscription that this server follows, or without a worker of all.
+    /// Returns the status of each subscription that this server follows. A server without a worker
+    /// reports all recent subscriptions in the database.
     #[cfg(feature = "topics")]
     pub(crate) async fn subscriptions(
         &self,

@@ -79,8 +79,10 @@ impl Claims {
             "logout+jwt" | "secevent+jwt" | "token-introspection+jwt" => return Use::Other,
             _ => return Use::Identity,
         }
+
+        // The header has a generic type, so the claims decide.
         let Ok(marks) = self.parse::<Marks>() else { return Use::Other };
-        if marks.events.is_some_and(|events| events.get(LOGOUT_EVENT).is_some()) {
+        if marks.events.as_ref().is_some_and(|events| events.get(LOGOUT_EVENT).is_some()) {
             return Use::Other;
         }
         let kind = marks.typ.as_ref().or(marks.token_use.as_ref()).and_then(Value::as_str);
@@ -90,12 +92,25 @@ impl Claims {
             Some(_) => return Use::Identity,
             None => {}
         }
-        let Marks { scope, scp, gty, appid, azpacr, service_account, session_id, aal, .. } = marks;
-        let signs = [scope, scp, gty, appid, azpacr, service_account, session_id.and(aal)];
-        let has_sign = signs.iter().any(Option::is_some)
+        if self.has_sign_of_access(&marks) && marks.at_hash.is_none() {
+            Use::Access
+        } else {
+            Use::Identity
+        }
+    }
+
+    /// Whether the claims suggest an access token, for a token that doesn't state its type.
+    fn has_sign_of_access(&self, marks: &Marks) -> bool {
+        let has_scopes = marks.scope.is_some() || marks.scp.is_some();
+        let is_for_client_credentials =
+            marks.gty.is_some() || marks.appid.is_some() || marks.azpacr.is_some();
+        let is_from_supabase = marks.session_id.is_some() && marks.aal.is_some();
+        has_scopes
+            || is_for_client_credentials
+            || is_from_supabase
+            || marks.service_account.is_some()
             || marks.aud.is_none()
-            || marks.client_id.is_some() && !self.reports_login_to_client();
-        if has_sign && marks.at_hash.is_none() { Use::Access } else { Use::Identity }
+            || (marks.client_id.is_some() && !self.reports_login_to_client())
     }
 
     /// Recognises Zitadel's ID tokens, which have `client_id` too.
@@ -107,37 +122,41 @@ impl Claims {
     /// Whether one of the claims at `paths` is the role, lists it, has it as a key, or is `true` and
     /// has its name.
     pub(super) fn has_role(&self, paths: &[String], role: &str) -> bool {
-        let has = |roles: &Value| roles == role || roles[role].is_object() || roles[role] == true;
         paths.iter().any(|path| match self.get(path) {
             Value::Array(items) => items.iter().any(|item| item == role || item[role].is_object()),
             Value::Bool(true) => path.rsplit('.').next() == Some(role),
-            other => has(other),
+            claim => claim == role || claim[role].is_object() || claim[role] == true,
         })
     }
 
     /// Whether the first present claim of `paths` has the scope, in a list or separated by spaces.
     /// Without paths, both `scope` and `scp` count.
     pub(super) fn has_scope(&self, paths: &[String], scope: &str) -> bool {
-        let has = |scopes: &Value| match scopes {
-            Value::String(scopes) => scopes.split(' ').any(|word| word == scope),
-            other => lists(other, scope),
-        };
-        match paths {
-            [] => has(self.get("scope")) || has(self.get("scp")),
-            _ => paths
-                .iter()
-                .map(|path| self.get(path))
-                .find(|claim| !claim.is_null())
-                .is_some_and(has),
+        if paths.is_empty() {
+            return lists_scope(self.get("scope"), scope) || lists_scope(self.get("scp"), scope);
         }
+        let first_present = paths.iter().map(|path| self.get(path)).find(|claim| !claim.is_null());
+        first_present.is_some_and(|claim| lists_scope(claim, scope))
+    }
+}
+
+/// Whether a claim has this scope, in a list or separated by spaces.
+fn lists_scope(claim: &Value, scope: &str) -> bool {
+    match claim {
+        Value::String(scopes) => scopes.split(' ').any(|word| word == scope),
+        other => lists(other, scope),
     }
 }
 
 /// Follows a path such as `realm_access.roles`. Names may contain dots, as URLs do.
 fn find<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
-    value.get(path).or_else(|| {
-        let mut dots = path.match_indices('.');
-        dots.find_map(|(at, _)| find(value.get(&path[..at])?, &path[at + 1..]))
+    if let Some(member) = value.get(path) {
+        return Some(member);
+    }
+    // Any dot may be the end of the first name.
+    path.match_indices('.').find_map(|(dot, _)| {
+        let member = value.get(&path[..dot])?;
+        find(member, &path[dot + 1..])
     })
 }
 

@@ -61,12 +61,14 @@ impl Key {
             // A published symmetric key would let everyone sign.
             _ => &[],
         };
-        let common = &jwk.common;
-        let is_named = |algorithm: &Algorithm| {
-            common.key_algorithm.is_none_or(|name| name == (*algorithm).into())
-        };
-        let algorithms: Vec<_> = possible.iter().copied().filter(is_named).collect();
-        let key = DecodingKey::from_jwk(jwk).ok().filter(|_| !algorithms.is_empty())?;
+        let mut algorithms = possible.to_vec();
+        if let Some(named) = jwk.common.key_algorithm {
+            algorithms.retain(|algorithm| named == (*algorithm).into());
+        }
+        let key = DecodingKey::from_jwk(jwk).ok()?;
+        if algorithms.is_empty() {
+            return None;
+        }
         Some(Self::new(key, algorithms))
     }
 
@@ -74,37 +76,65 @@ impl Key {
     ///
     /// Only the needed members are read, and an empty one counts as absent.
     pub(super) fn of_published(published: &Value) -> Option<Self> {
-        let text = |name: &str| published[name].as_str().filter(|text| !text.is_empty());
-        let operations = &published["key_ops"];
-        let verifies = operations.as_array().is_none_or(Vec::is_empty)
-            || ["verify", "sign"].iter().any(|operation| lists(operations, operation));
-        if !verifies || text("use").is_some_and(|usage| !usage.eq_ignore_ascii_case("sig")) {
+        if !is_for_signatures(published) {
             return None;
         }
-        let (names, width): (&[&str], _) = match (text("kty")?, text("crv")) {
-            ("RSA", _) => (&["n", "e"], 0),
-            ("EC", Some("P-384")) => (&["x", "y"], 48),
-            ("EC", _) => (&["x", "y"], 32),
-            _ => (&["x"], 32),
-        };
-        let mut jwk = json!({ "kty": text("kty"), "crv": text("crv") });
-        for &name in names {
-            jwk[name] = canonical_number(text(name)?, width)?.into();
+        let mut key = Self::of_jwk(&canonical_jwk(published)?)?;
+
+        // `alg` restricts the key to one algorithm, unless it only repeats the key's type.
+        if let Some(name) = text_member(published, "alg")
+            && Some(name) != text_member(published, "kty")
+        {
+            let named = algorithm(name)?;
+            if !key.algorithms.contains(&named) {
+                return None;
+            }
+            key.algorithms = vec![named];
         }
-        let mut key = Self::of_jwk(&serde_json::from_value(jwk).ok()?)?;
-        if let Some(name) = text("alg").filter(|name| Some(*name) != text("kty")) {
-            key.algorithms = vec![algorithm(name).filter(|named| key.algorithms.contains(named))?];
-        }
-        let issuer = text("issuer").map(str::to_ascii_lowercase);
-        Some(Self { id: text("kid").map(str::to_owned), issuer, ..key })
+        key.issuer = text_member(published, "issuer").map(str::to_ascii_lowercase);
+        key.id = text_member(published, "kid").map(str::to_owned);
+        Some(key)
     }
 
     /// Whether the key may sign for the token's tenant. One set of Entra ID serves all tenants.
     fn serves_tenant(&self, token: &Token) -> bool {
-        self.issuer.as_ref().zip(token.standard.tid.as_str()).is_none_or(|(issuer, tenant)| {
-            issuer.split('/').any(|part| part == ANY_TENANT || part.eq_ignore_ascii_case(tenant))
-        })
+        let Some(issuer) = &self.issuer else { return true };
+        let Some(tenant) = token.standard.tid.as_str() else { return true };
+        issuer.split('/').any(|part| part == ANY_TENANT || part.eq_ignore_ascii_case(tenant))
     }
+}
+
+/// Returns a member of a published key, if it is a text that isn't empty.
+fn text_member<'a>(published: &'a Value, name: &str) -> Option<&'a str> {
+    published[name].as_str().filter(|text| !text.is_empty())
+}
+
+/// Whether the members `key_ops` and `use` of a published key allow signatures. Absent ones do.
+fn is_for_signatures(published: &Value) -> bool {
+    let operations = &published["key_ops"];
+    let is_unrestricted = operations.as_array().is_none_or(Vec::is_empty);
+    if !(is_unrestricted || lists(operations, "verify") || lists(operations, "sign")) {
+        return false;
+    }
+    text_member(published, "use").is_none_or(|usage| usage.eq_ignore_ascii_case("sig"))
+}
+
+/// Builds a JWK that has only the type, the curve and the numbers of a published key.
+fn canonical_jwk(published: &Value) -> Option<Jwk> {
+    let key_type = text_member(published, "kty")?;
+    let curve = text_member(published, "crv");
+    // The members that hold numbers, and the minimum length of each number in bytes.
+    let (names, width): (&[&str], _) = match (key_type, curve) {
+        ("RSA", _) => (&["n", "e"], 0),
+        ("EC", Some("P-384")) => (&["x", "y"], 48),
+        ("EC", _) => (&["x", "y"], 32),
+        _ => (&["x"], 32),
+    };
+    let mut jwk = json!({ "kty": key_type, "crv": curve });
+    for &name in names {
+        jwk[name] = canonical_number(text_member(published, name)?, width)?.into();
+    }
+    serde_json::from_value(jwk).ok()
 }
 
 /// Encodes a number as RFC 7518 requires, with at least `width` bytes. Providers also publish
@@ -112,7 +142,8 @@ impl Key {
 fn canonical_number(text: &str, width: usize) -> Option<String> {
     let text = text.replace('+', "-").replace('/', "_").replace(['=', '\r', '\n', ' '], "");
     let bytes = BASE64_URL_SAFE_NO_PAD.decode(text).ok()?;
-    let digits = &bytes[bytes.iter().position(|byte| *byte != 0)?..];
+    let leading_zeros = bytes.iter().position(|byte| *byte != 0)?;
+    let digits = &bytes[leading_zeros..];
     let zeros = vec![0; width.saturating_sub(digits.len())];
     Some(BASE64_URL_SAFE_NO_PAD.encode([&zeros, digits].concat()))
 }
@@ -126,22 +157,31 @@ pub(super) fn verify(keys: &[Key], token: &Token) -> Result<(), Refusal> {
     if keys.iter().any(|key| key.serial == verifier) {
         return Ok(());
     }
+
     let (message, signature) = token.parts();
     let mut reason = UNKNOWN_KEY;
     for key in keys.iter().filter(|key| key.serves_tenant(token)) {
-        let is_named = key.id.as_ref().zip(header.kid.as_ref()).map(|(own, sent)| own == sent);
-        let fits = key.algorithms.contains(algorithm);
-        let verify = || crypto::verify(signature, message.as_bytes(), &key.key, *algorithm);
-        match is_named {
-            Some(true) | None if fits && verify().unwrap_or(false) => {
-                verified_by.store(key.serial, Ordering::Relaxed);
-                return Ok(());
-            }
-            Some(true) if fits => reason = "the token's signature is wrong",
-            Some(true) => reason = "the token's algorithm isn't that of its key",
-            _ => {}
+        let both_have_ids = key.id.is_some() && header.kid.is_some();
+        if both_have_ids && key.id != header.kid {
+            continue;
+        }
+        let has_algorithm = key.algorithms.contains(algorithm);
+        if has_algorithm
+            && crypto::verify(signature, message.as_bytes(), &key.key, *algorithm).unwrap_or(false)
+        {
+            verified_by.store(key.serial, Ordering::Relaxed);
+            return Ok(());
+        }
+        // Without matching ids, the token may just be signed with another key.
+        if both_have_ids {
+            reason = if has_algorithm {
+                "the token's signature is wrong"
+            } else {
+                "the token's algorithm isn't that of its key"
+            };
         }
     }
+
     let known = keys.iter().map(|key| json!({ "kid": key.id, "alg": key.algorithms }));
     let received = json!({ "kid": header.kid, "alg": algorithm });
     Err(Refusal::new(reason, known.collect::<Value>(), received))

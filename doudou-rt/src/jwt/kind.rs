@@ -31,11 +31,11 @@ impl Kind {
         let mut hasher = fnv::FnvHasher::default();
         hasher.write(format!("{type_name} {service}").as_bytes());
         let kind = Self { id: format!("{:016x}", hasher.finish()), type_name, service };
+
         let mut kinds = KINDS.write().unwrap_or_else(PoisonError::into_inner);
-        let is_rival = |other: &&Self| other.service == kind.service && other.id != kind.id;
-        if kinds.insert(kind.id.clone(), kind.clone()).is_none()
-            && let Some(Self { type_name: other, .. }) = kinds.values().find(is_rival)
-        {
+        let is_new = kinds.insert(kind.id.clone(), kind.clone()).is_none();
+        let shares_service = |other: &&Self| other.service == kind.service && other.id != kind.id;
+        if is_new && let Some(Self { type_name: other, .. }) = kinds.values().find(shares_service) {
             notice(format_args!(
                 "`Jwt<{other}>` and `Jwt<{type_name}>` refuse each other's tokens only in this \
                  process; derive one from the other with `for_purpose`, which shares the tokens \
@@ -45,10 +45,12 @@ impl Kind {
         Some(kind)
     }
 
+    /// Fails if the token was issued for another type of claims of the same service.
     pub(super) fn check(&self, token: &Token) -> Result<(), Refusal> {
-        let Some(id) = token.header.doudou.as_ref().filter(|id| **id != self.id) else {
+        let Some(id) = &token.header.doudou else { return Ok(()) };
+        if *id == self.id {
             return Ok(());
-        };
+        }
         match KINDS.read().unwrap_or_else(PoisonError::into_inner).get(id) {
             Some(other) if other.service == self.service => {
                 Err(Refusal::new("the token has another purpose", self.type_name, other.type_name))
@@ -61,7 +63,7 @@ impl Kind {
 /// Returns the crate of a type, unless many services would have the same.
 pub(super) fn own_crate(type_name: &str) -> Option<&str> {
     let (name, _) = type_name.split_once("::")?;
-    (!["alloc", "core", "std", "serde_json"].contains(&name)).then_some(name)
+    if matches!(name, "alloc" | "core" | "std" | "serde_json") { None } else { Some(name) }
 }
 
 #[cfg(test)]

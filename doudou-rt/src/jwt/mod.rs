@@ -215,8 +215,10 @@ impl<C> Jwt<C> {
     #[cfg(feature = "identity")]
     pub fn issued_by(service: &str) -> Result<Self, ConfigError> {
         let keys = crate::identity::keys::Keys::of_process()?;
-        let issuer = JwtSettings::from_env()?.service(service, keys, type_name::<C>());
-        Ok(Self::of(vec![issuer.map_err(|mistakes| ConfigError::Settings { mistakes })?]))
+        let issuer = JwtSettings::from_env()?
+            .service(service, keys, type_name::<C>())
+            .map_err(|mistakes| ConfigError::Settings { mistakes })?;
+        Ok(Self::of(vec![issuer]))
     }
 
     /// Creates an instance for tests, which reads no variables. All such instances of a process
@@ -299,7 +301,8 @@ impl<C> Jwt<C> {
     #[must_use]
     pub fn or(&self, other: &Self) -> Self {
         let origins = self.origins.as_ref().or(other.origins.as_ref()).cloned();
-        Self { origins, ..Self::of([&self.shared.issuers[..], &other.shared.issuers].concat()) }
+        let issuers = [&self.shared.issuers[..], &other.shared.issuers].concat();
+        Self { origins, ..Self::of(issuers) }
     }
 
     /// Protects tokens in cookies against cross-site request forgery, as `Sessions` does. A request
@@ -313,22 +316,21 @@ impl<C> Jwt<C> {
     }
 
     fn check_origin(&self, caller: &Caller<'_>) -> Result<()> {
-        match &self.origins {
-            None => self.shared.csrf_warning.call_once(|| {
+        let Some(origins) = &self.origins else {
+            self.shared.csrf_warning.call_once(|| {
                 tracing::warn!(
                     method = caller.route().name,
                     "`Jwt` reads a token from a cookie, so pages of other origins may act as the \
                      user; call `.with_csrf_protection([])` on it"
                 );
-            }),
-            Some(origins) if origin::is_trusted(caller.uri(), caller.headers(), origins) => {}
-            Some(_) => {
-                let detail =
-                    "the request comes from another origin, which the service doesn't list";
-                return Err(Problem::new(403).with_code("CrossOrigin").with_detail(detail).into());
-            }
+            });
+            return Ok(());
+        };
+        if origin::is_trusted(caller.uri(), caller.headers(), origins) {
+            return Ok(());
         }
-        Ok(())
+        let detail = "the request comes from another origin, which the service doesn't list";
+        Err(Problem::new(403).with_code("CrossOrigin").with_detail(detail).into())
     }
 
     /// Signs a token that is valid for `JWT_LIFETIME`. It adds the claims `iss`, `aud`, `iat` and
@@ -348,12 +350,15 @@ impl<C> Jwt<C> {
     where
         C: Serialize,
     {
-        let mut results = self.shared.issuers.iter().map(|issuer| match &issuer.source {
-            KeySource::Own(own) => own.issue(claims),
-            KeySource::Provider(_) => Err(Failure::NoKey),
-        });
-        let result = results.find(|result| !matches!(result, Err(Failure::NoKey)));
-        result.unwrap_or(Err(Failure::NoKey)).map_err(IssueError)
+        for issuer in &self.shared.issuers {
+            let KeySource::Own(own) = &issuer.source else { continue };
+            match own.issue(claims) {
+                // This issuer has only public keys, but a later one may be able to sign.
+                Err(Failure::NoKey) => {}
+                result => return result.map_err(IssueError),
+            }
+        }
+        Err(IssueError(Failure::NoKey))
     }
 
     /// Verifies a token and returns its claims.
@@ -398,17 +403,24 @@ impl Shared {
         let report = |refusal| self.log.report(refusal);
         let cached = self.cache.get(token);
         let is_new = cached.is_none();
-        let token = cached.map_or_else(|| Token::new(token).map(Arc::new), Ok).map_err(report)?;
+        let token = match cached {
+            Some(token) => token,
+            None => Arc::new(Token::new(token).map_err(report)?),
+        };
         let issuer = self.verify(&token).await.map_err(report)?;
         let principal = token.claims.parse().map_err(report)?;
         if is_new {
             self.cache.insert(&token);
         }
+
         let has_role = |role: &str| token.claims.has_role(&issuer.role_claims, role);
         let has_scope = |scope: &str| token.claims.has_scope(&issuer.scope_claims, scope);
         if let Some(route) = route {
-            check_grants(route, has_role, has_scope)
-                .inspect_err(|_| drop(report(issuer.lacking_grants(&token, route))))?;
+            if let Err(forbidden) = check_grants(route, has_role, has_scope) {
+                // The refusal is only for the log. The caller gets the 403, not the refusal's 401.
+                drop(report(issuer.lacking_grants(&token, route)));
+                return Err(forbidden);
+            }
             Admission::with(|admission| admission.validity.is_revocable = true);
         }
         Admission::grant(has_role, has_scope);
@@ -418,9 +430,9 @@ impl Shared {
         Ok(principal)
     }
 
-    /// Returns the first issuer that accepts the token. Only those that it names are asked.
+    /// Returns the first issuer that accepts the token. Only those that match its `iss` are asked.
     async fn verify(&self, token: &Token) -> Result<&Issuer, Refusal> {
-        let mut kept = None::<Refusal>;
+        let mut reported = None::<Refusal>;
         for issuer in &self.issuers {
             let result = match &issuer.source {
                 KeySource::Own(own) if own.rules.has_issuer(token) => own.verify(token),
@@ -430,24 +442,32 @@ impl Shared {
                 _ => continue,
             };
             let Err(refusal) = result else { return Ok(issuer) };
-            kept = kept.filter(|kept| kept.reason != UNKNOWN_KEY).or(Some(refusal));
+            // The first refusal is reported, unless its issuer just didn't know the key.
+            if reported.as_ref().is_none_or(|earlier| earlier.reason == UNKNOWN_KEY) {
+                reported = Some(refusal);
+            }
         }
+        Err(reported.unwrap_or_else(|| rules::wrong_issuer(token, &self.issuer_names())))
+    }
+
+    /// Returns the accepted values of the claim `iss`, for the log.
+    fn issuer_names(&self) -> Vec<String> {
         let names = self.issuers.iter().flat_map(|issuer| match &issuer.source {
             KeySource::Own(own) => own.rules.issuers.clone(),
             KeySource::Provider(provider) => provider.issuers(),
         });
-        Err(kept.unwrap_or_else(|| rules::wrong_issuer(token, &names.collect::<Vec<_>>())))
+        names.collect()
     }
 }
 
 impl Issuer {
     /// Describes the roles and scopes of a token that don't suffice for a route.
     fn lacking_grants(&self, token: &Token, route: &Route) -> Refusal {
-        let names = self.role_claims.iter().chain(&self.scope_claims).map(String::as_str);
-        let found =
-            names.chain(["scope", "scp"]).map(|name| (name, token.claims.get(name).clone()));
+        let configured = self.role_claims.iter().chain(&self.scope_claims).map(String::as_str);
+        let names = configured.chain(["scope", "scp"]);
+        let received: Value = names.map(|name| (name, token.claims.get(name).clone())).collect();
         let expected = json!({ "roles": route.roles, "scopes": route.scopes });
-        Refusal::new("the token lacks a role or scope", expected, found.collect::<Value>())
+        Refusal::new("the token lacks a role or scope", expected, received)
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use jsonwebtoken::jwk::{AlgorithmParameters, Jwk};
 use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header};
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use super::keys::{self, Key};
 use super::kind::Kind;
@@ -21,6 +21,9 @@ const SHORTEST_SECRET: usize = 32;
 
 /// A secret with fewer different characters isn't random.
 const FEWEST_CHARACTERS: usize = 8;
+
+/// The start of each key in a PEM text.
+const PEM_BEGIN: &str = "-----BEGIN";
 
 /// The purpose of tokens that name none.
 pub(super) const LOGIN: &str = "login";
@@ -36,7 +39,10 @@ impl Pair {
     pub(super) fn of_secret(secret: &str) -> Option<Self> {
         let is_strong = secret.len() >= SHORTEST_SECRET
             && secret.chars().collect::<BTreeSet<_>>().len() >= FEWEST_CHARACTERS;
-        (is_strong && !secret.contains("-----BEGIN")).then(|| Self::of_bytes(secret.as_bytes()))?
+        if !is_strong || secret.contains(PEM_BEGIN) {
+            return None;
+        }
+        Self::of_bytes(secret.as_bytes())
     }
 
     fn of_bytes(secret: &[u8]) -> Option<Self> {
@@ -46,20 +52,20 @@ impl Pair {
 
     /// Reads all keys of a PEM text. Returns `None` if there is none, or if one is unusable.
     pub(super) fn of_pem(text: &str) -> Option<Vec<Self>> {
-        const BEGIN: &str = "-----BEGIN";
         // Some tools can't put a line break into a variable.
         let text = text.replace("\\n", "\n");
-        let read = |(at, _)| {
-            let rest: &str = &text[at..];
-            let is_private = rest.lines().next()?.contains("PRIVATE");
-            if is_private {
-                Self::of_private(rest.as_bytes())
+        let mut pairs = Vec::new();
+        for (start, _) in text.match_indices(PEM_BEGIN) {
+            let pem = &text[start..];
+            let is_private = pem.lines().next()?.contains("PRIVATE");
+            let pair = if is_private {
+                Self::of_private(pem.as_bytes())?
             } else {
-                Self::of_public(rest.as_bytes())
-            }
-        };
-        let pairs: Vec<Self> = text.match_indices(BEGIN).map(read).collect::<Option<_>>()?;
-        (!pairs.is_empty()).then_some(pairs)
+                Self::of_public(pem.as_bytes())?
+            };
+            pairs.push(pair);
+        }
+        if pairs.is_empty() { None } else { Some(pairs) }
     }
 
     fn of_private(pem: &[u8]) -> Option<Self> {
@@ -112,7 +118,7 @@ pub(super) enum Failure {
 pub(super) struct Own {
     keys: Arc<[Key]>,
     signer: Option<(Algorithm, EncodingKey)>,
-    /// They have exactly one issuer.
+    /// These rules have exactly one issuer.
     pub(super) rules: Rules,
     lifetime: Duration,
     kind: Option<Kind>,
@@ -138,9 +144,15 @@ impl Own {
     pub(super) fn set_purpose(&mut self, purpose: &str) {
         let suffix = if purpose == LOGIN { String::new() } else { format!("#{purpose}") };
         for audience in &mut self.rules.audiences {
-            audience.replace_range(audience.len() - self.suffix.len().., &suffix);
+            let old_suffix_start = audience.len() - self.suffix.len();
+            audience.replace_range(old_suffix_start.., &suffix);
         }
         self.suffix = suffix;
+    }
+
+    /// Whether the tokens have another purpose than logins.
+    fn has_purpose(&self) -> bool {
+        !self.suffix.is_empty()
     }
 
     pub(super) fn test(claims: &'static str) -> Self {
@@ -153,10 +165,11 @@ impl Own {
     pub(super) fn verify(&self, token: &Token) -> Result<(), Refusal> {
         keys::verify(&self.keys, token)?;
         self.rules.check(token)?;
-        self.kind
-            .as_ref()
-            .filter(|_| self.suffix.is_empty())
-            .map_or(Ok(()), |kind| kind.check(token))
+        // A purpose is part of the audience, which has just been checked.
+        match &self.kind {
+            Some(kind) if !self.has_purpose() => kind.check(token),
+            _ => Ok(()),
+        }
     }
 
     pub(super) fn issue(&self, claims: &impl Serialize) -> Result<String, Failure> {
@@ -164,28 +177,35 @@ impl Own {
         let Value::Object(mut claims) = serde_json::to_value(claims)? else {
             return Err(Failure::NoObject);
         };
-        let now = jsonwebtoken::get_current_timestamp();
-        let audience = match &self.rules.audiences[..] {
-            [one] => json!(one),
-            several => json!(several),
-        };
-        let compared = self.rules.audience_claim.as_deref().unwrap_or("aud");
-        for (name, value) in [
-            ("iss", json!(self.rules.issuers[0])),
-            ("aud", audience.clone()),
-            (compared, audience),
-            ("iat", json!(now)),
-            ("exp", json!(now.saturating_add(self.lifetime.as_secs()))),
-        ] {
-            let claim = claims.entry(name).or_insert(Value::Null);
-            if claim.is_null() || ["aud", compared].contains(&name) && !self.suffix.is_empty() {
-                *claim = value;
-            }
-        }
+        self.add_standard_claims(&mut claims);
         let mut header = Header::new(*algorithm);
         if let Some(kind) = &self.kind {
             header.extras.insert("doudou", &kind.id);
         }
         Ok(jsonwebtoken::encode(&header, &claims, key)?)
+    }
+
+    /// Sets the issuer, the audience and the times, where `claims` has no value for them.
+    fn add_standard_claims(&self, claims: &mut Map<String, Value>) {
+        let now = jsonwebtoken::get_current_timestamp();
+        let audience = match &self.rules.audiences[..] {
+            [one] => json!(one),
+            several => json!(several),
+        };
+        let audience_claim = self.rules.audience_claim.as_deref().unwrap_or("aud");
+        for (name, value) in [
+            ("iss", json!(self.rules.issuers[0])),
+            ("aud", audience.clone()),
+            (audience_claim, audience),
+            ("iat", json!(now)),
+            ("exp", json!(now.saturating_add(self.lifetime.as_secs()))),
+        ] {
+            let claim = claims.entry(name).or_insert(Value::Null);
+            // The audience carries the purpose, so it replaces a value of the caller.
+            let carries_purpose = self.has_purpose() && (name == "aud" || name == audience_claim);
+            if claim.is_null() || carries_purpose {
+                *claim = value;
+            }
+        }
     }
 }

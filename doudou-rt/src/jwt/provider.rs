@@ -62,34 +62,63 @@ struct State {
     failure: Option<String>,
 }
 
+impl State {
+    /// Logs the success or failure of the last fetch.
+    fn log_outcome(&self) {
+        match &self.failure {
+            // The first fetch may end before the server has set up the log.
+            Some(failure) if self.keys.is_empty() => {
+                notice(format_args!(
+                    "JWT_PROVIDER: {failure}; no token is accepted until there are keys"
+                ));
+            }
+            Some(failure) => tracing::warn!("JWT_PROVIDER: {failure}; the known keys stay in use"),
+            None => tracing::info!("JWT_PROVIDER: the keys were fetched"),
+        }
+    }
+}
+
 impl Provider {
     /// Starts to fetch the keys; without a runtime, the first use does.
     pub(super) fn new(discovery: Discovery, options: Options) -> Arc<Self> {
-        let (state, fetching) = Default::default();
-        let provider = Arc::new(Self { discovery, options, state, fetching, started: Once::new() });
+        let provider = Arc::new(Self {
+            discovery,
+            options,
+            state: ArcSwap::default(),
+            fetching: Arc::default(),
+            started: Once::new(),
+        });
         provider.start();
         provider
     }
 
+    /// Starts the background refresh, unless it runs already or there is no runtime.
     fn start(self: &Arc<Self>) {
         if let Ok(runtime) = Handle::try_current() {
-            self.started.call_once(|| drop(runtime.spawn(Self::follow(Arc::downgrade(self)))));
+            self.started.call_once(|| {
+                runtime.spawn(Self::refresh_periodically(Arc::downgrade(self)));
+            });
         }
     }
 
     /// Refreshes the keys until the provider is dropped, so that a withdrawn key stops working.
-    async fn follow(weak: Weak<Self>) {
+    async fn refresh_periodically(weak: Weak<Self>) {
         while let Some(provider) = weak.upgrade() {
             let before = provider.state.load_full();
             let fetching = provider.fetching.lock().await;
+            // Skip this fetch if another one has ended during the wait for the lock.
             if Arc::ptr_eq(&before, &provider.state.load()) {
                 provider.refresh().await;
             }
             drop(fetching);
-            let refresh = provider.options.refresh;
-            let failed = provider.state.load().failure.is_some();
+
+            let mut delay = provider.options.refresh;
+            if provider.state.load().failure.is_some() {
+                delay = delay.min(MIN_FETCH_INTERVAL);
+            }
+            // A sleeping task must not keep the provider alive.
             drop(provider);
-            sleep(if failed { refresh.min(MIN_FETCH_INTERVAL) } else { refresh }).await;
+            sleep(delay).await;
         }
     }
 
@@ -98,10 +127,11 @@ impl Provider {
         if !self.options.rules.issuers.is_empty() {
             return self.options.rules.has_issuer(token);
         }
-        token.standard.iss.as_str().is_some_and(|issuer| match &self.state.load().metadata {
+        let Some(issuer) = token.standard.iss.as_str() else { return false };
+        match &self.state.load().metadata {
             Some(metadata) => issuer == metadata.issuer,
             None => self.discovery.is_issuer(issuer),
-        })
+        }
     }
 
     /// Returns the expected issuers, for the log.
@@ -115,15 +145,20 @@ impl Provider {
 
     pub(super) async fn verify(self: &Arc<Self>, token: &Token) -> Result<(), Refusal> {
         let state = self.state.load_full();
-        // A wrong signature counts too, because a new key may have the id of the old one.
+        // Even a wrong signature causes a fetch, because a new key may have the id of the old one.
         if keys::verify(&state.keys, token).is_err() {
             Box::pin(self.verify_with_new_keys(token, &state.keys)).await?;
         }
-        // The first fetch may just have told the exact spelling.
+        // Check the issuer again, because the first fetch may just have shown its exact spelling.
         if !self.has_issuer(token) {
             return Err(rules::wrong_issuer(token, &self.issuers()));
         }
         self.options.rules.check(token)?;
+        self.check_usage(token)
+    }
+
+    /// Fails unless the token is an access token, or an ID token where those are accepted.
+    fn check_usage(&self, token: &Token) -> Result<(), Refusal> {
         let (reason, received) = match token.usage() {
             Use::Access => return Ok(()),
             Use::Identity if self.options.accepts_id_tokens => return Ok(()),
@@ -137,13 +172,14 @@ impl Provider {
         Err(Refusal::new(reason, "an access token", received))
     }
 
+    /// Verifies a signature for which the keys in `tried` have failed, after a fetch if one is due.
     async fn verify_with_new_keys(
         self: &Arc<Self>,
         token: &Token,
         tried: &[Key],
     ) -> Result<(), Refusal> {
         let suffice = |new: &[Key]| !std::ptr::eq(new, tried) && keys::verify(new, token).is_ok();
-        let state = self.demand(suffice).await;
+        let state = self.fetch_unless(suffice).await;
         keys::verify(&state.keys, token).map_err(|mut refusal| {
             // The token may be valid, and a 401 would make its holder discard it.
             if refusal.reason == UNKNOWN_KEY && state.is_stale {
@@ -157,7 +193,7 @@ impl Provider {
     pub(super) async fn ready(self: &Arc<Self>) -> Result<(), String> {
         let mut state = self.state.load_full();
         if !state.is_ready {
-            state = self.demand(|keys| !keys.is_empty()).await;
+            state = self.fetch_unless(|keys| !keys.is_empty()).await;
         }
         if state.is_ready { Ok(()) } else { Err(state.failure.clone().unwrap_or_default()) }
     }
@@ -172,25 +208,27 @@ impl Provider {
     }
 
     /// Waits for a running fetch, then fetches if the keys don't suffice and the pause is over.
-    async fn demand(self: &Arc<Self>, suffice: impl Fn(&[Key]) -> bool) -> Arc<State> {
+    async fn fetch_unless(self: &Arc<Self>, suffice: impl Fn(&[Key]) -> bool) -> Arc<State> {
         self.start();
-        let mut last = self.fetching.clone().lock_owned().await;
+        let mut last_fetch = self.fetching.clone().lock_owned().await;
         let state = self.state.load_full();
         let pause = if state.keys.is_empty() {
             MIN_FETCH_INTERVAL_WITHOUT_KEYS
         } else {
             MIN_FETCH_INTERVAL
         };
-        if last.is_some_and(|last| last.elapsed() < pause) || suffice(&state.keys) {
+        let is_paused = last_fetch.is_some_and(|end| end.elapsed() < pause);
+        if is_paused || suffice(&state.keys) {
             return state;
         }
+
         let provider = self.clone();
         // In a task of its own, so that a cancelled request can't skip the pause.
         let fetch = tokio::spawn(async move {
             provider.refresh().await;
             // The first keys may predate a rotation like any others, so they start no pause.
             let is_first = state.keys.is_empty() && !provider.state.load().keys.is_empty();
-            *last = (!is_first).then(Instant::now);
+            *last_fetch = if is_first { None } else { Some(Instant::now()) };
         });
         let _ = fetch.await;
         self.state.load_full()
@@ -204,16 +242,8 @@ impl Provider {
             is_stale: true,
             ..State::clone(&old)
         });
-        match &new.failure {
-            same if *same == old.failure => {}
-            // The first fetch may end before the server has set up the log.
-            Some(failure) if new.keys.is_empty() => {
-                notice(format_args!(
-                    "JWT_PROVIDER: {failure}; no token is accepted until there are keys"
-                ));
-            }
-            Some(failure) => tracing::warn!("JWT_PROVIDER: {failure}; the known keys stay in use"),
-            None => tracing::info!("JWT_PROVIDER: the keys were fetched"),
+        if new.failure != old.failure {
+            new.log_outcome();
         }
         self.state.store(Arc::new(new));
     }
@@ -224,15 +254,9 @@ impl Provider {
         }
         let metadata = Arc::new(self.discovery.metadata().await?);
         if self.options.rules.issuers.is_empty() && !self.discovery.is_issuer(&metadata.issuer) {
-            let cure = if metadata.issuer.contains(ANY_TENANT) {
-                "list the issuers of your tenants in JWT_ISSUER"
-            } else {
-                "set JWT_PROVIDER to that URL, or JWT_ISSUER if the service must reach it \
-                          by another"
-            };
-            let issuer = metadata.issuer.escape_debug();
-            return Err(format!("the provider calls itself `{issuer}`; {cure}"));
+            return Err(unexpected_issuer(&metadata.issuer));
         }
+
         // A provider with a fixed host name publishes an address that the service may not reach.
         let published = metadata.jwks_uri.as_deref();
         let internal = published.and_then(|url| rebase(url, &metadata.issuer, &self.discovery.url));
@@ -242,10 +266,12 @@ impl Provider {
         {
             return Ok(state);
         }
-        self.fetch_keys(self.discovery.endpoint("jwks_uri", published)?, Some(&metadata)).await
+        let url = self.discovery.endpoint("jwks_uri", published)?;
+        self.fetch_keys(url, Some(&metadata)).await
     }
 
-    /// A set without usable keys is no outage: the provider has withdrawn the old ones.
+    /// Fetches the key set at `url`. A set without usable keys is no outage, and so returns `Ok`:
+    /// the provider has withdrawn the old ones.
     async fn fetch_keys(
         &self,
         url: Url,
@@ -261,10 +287,25 @@ impl Provider {
 
         let set: Set = self.discovery.get(url.clone(), KEY_SET).await?;
         let keys: Arc<[Key]> = set.keys.iter().flatten().filter_map(Key::of_published).collect();
-        let failure = keys.is_empty().then(|| format!("{url} has no supported signing key"));
+        let failure = if keys.is_empty() {
+            Some(format!("{url} has no supported signing key"))
+        } else {
+            None
+        };
         let is_ready = failure.is_none() || self.state.load().is_ready;
         Ok(State { keys, metadata: metadata.cloned(), is_ready, is_stale: false, failure })
     }
+}
+
+/// Returns the error for metadata whose issuer isn't the URL in `JWT_PROVIDER`.
+fn unexpected_issuer(issuer: &str) -> String {
+    let advice = if issuer.contains(ANY_TENANT) {
+        "list the issuers of your tenants in JWT_ISSUER"
+    } else {
+        "set JWT_PROVIDER to that URL, or JWT_ISSUER if the service must reach it by another"
+    };
+    let issuer = issuer.escape_debug();
+    format!("the provider calls itself `{issuer}`; {advice}")
 }
 
 /// Moves a URL that is below `from` to the same place below `to`.

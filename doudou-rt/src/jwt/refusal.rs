@@ -11,7 +11,7 @@ use crate::Error;
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Maximum number of characters that are logged of a value from a token.
-const LONGEST: usize = 200;
+const MAX_LOGGED_CHARS: usize = 200;
 
 pub(super) const UNKNOWN_KEY: &str = "the token isn't signed with a known key";
 pub(super) const UNREACHABLE: &str = "the keys of the identity provider can't be fetched";
@@ -31,14 +31,22 @@ impl Refusal {
         received: impl Display,
     ) -> Self {
         let received = received.to_string().replace(char::is_control, " ");
-        let received = received.chars().take(LONGEST).collect();
+        let received = received.chars().take(MAX_LOGGED_CHARS).collect();
         Self { reason, expected: expected.to_string(), received }
     }
 }
 
-/// The time of the last line for each reason, and the number of refusals since then.
+/// A log of refusals, which is rate-limited per reason.
 #[derive(Default)]
-pub(super) struct Log(Mutex<BTreeMap<&'static str, (Option<Instant>, u64)>>);
+pub(super) struct Log(Mutex<BTreeMap<&'static str, Tally>>);
+
+/// The refusals that have one reason.
+#[derive(Default)]
+struct Tally {
+    last_logged_at: Option<Instant>,
+    /// The number of refusals since the last log line.
+    unlogged: u64,
+}
 
 impl Log {
     /// Logs a refusal unless its reason was logged recently, and returns the response.
@@ -56,11 +64,12 @@ impl Log {
     /// Counts a refusal. Returns the count since the last line if a new one is due.
     fn count(&self, reason: &'static str) -> Option<u64> {
         let mut reasons = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let (last, count) = reasons.entry(reason).or_default();
-        *count += 1;
-        last.is_none_or(|last| last.elapsed() >= LOG_INTERVAL).then(|| {
-            *last = Some(Instant::now());
-            std::mem::take(count)
-        })
+        let tally = reasons.entry(reason).or_default();
+        tally.unlogged += 1;
+        if tally.last_logged_at.is_some_and(|time| time.elapsed() < LOG_INTERVAL) {
+            return None;
+        }
+        tally.last_logged_at = Some(Instant::now());
+        Some(std::mem::take(&mut tally.unlogged))
     }
 }

@@ -31,7 +31,7 @@ pub(crate) fn is_audience(resource: &str) -> bool {
 pub(crate) async fn issuers(resource: &str) -> Vec<String> {
     let mut urls = Vec::new();
     for provider in providers(resource) {
-        // The first fetch tells the exact spelling. During an outage, that of the setting is used.
+        // The first fetch shows the issuer's exact spelling. During an outage, the setting is used.
         let _ = provider.ready().await;
         let is_url = |issuer: &String| issuer.starts_with("http") && !issuer.contains(ANY_TENANT);
         let url = provider.issuers().into_iter().find(is_url);

@@ -36,19 +36,12 @@ impl Rules {
 
     /// Checks the time and the audience of a token whose signature is right.
     pub(super) fn check(&self, token: &Token) -> Result<(), Refusal> {
-        let Standard { exp, nbf, aud, .. } = &token.standard;
-        let now = jsonwebtoken::get_current_timestamp();
-        let refuse = |reason, relation, received: &Value| {
-            Err(Refusal::new(reason, format_args!("a time {relation} {now}"), received))
-        };
-        match seconds(exp) {
-            None => return refuse("the token has no valid claim `exp`", "after", exp),
-            Some(end) if end < now => return refuse("the token has expired", "after", exp),
-            Some(_) => {}
-        }
-        if !nbf.is_null() && seconds(nbf).is_none_or(|start| start > now + CLOCK_SKEW) {
-            return refuse("the token isn't valid yet", "before", nbf);
-        }
+        check_time(&token.standard)?;
+        self.check_audience(token)
+    }
+
+    fn check_audience(&self, token: &Token) -> Result<(), Refusal> {
+        let aud = &token.standard.aud;
         let claims = &token.claims;
         let received = match &self.audience_claim {
             Some(name) => claims.get(name),
@@ -56,13 +49,35 @@ impl Rules {
             None if aud.is_null() && claims.get("token_use") == "access" => claims.get("client_id"),
             None => aud,
         };
-        let reason = match received {
-            _ if self.audiences.iter().any(|audience| lists(received, audience)) => return Ok(()),
-            Value::Null if self.audience_claim.is_none() => "the token has no valid claim `aud`",
-            _ => "the token is for another audience",
+        if self.audiences.iter().any(|audience| lists(received, audience)) {
+            return Ok(());
+        }
+        let reason = if received.is_null() && self.audience_claim.is_none() {
+            "the token has no valid claim `aud`"
+        } else {
+            "the token is for another audience"
         };
         Err(Refusal::new(reason, json!(self.audiences), received))
     }
+}
+
+/// Checks the claim `exp`, which is required, and the claim `nbf`, which is optional.
+fn check_time(standard: &Standard) -> Result<(), Refusal> {
+    let Standard { exp, nbf, .. } = standard;
+    let now = jsonwebtoken::get_current_timestamp();
+    let refuse = |reason, relation, received: &Value| {
+        Err(Refusal::new(reason, format_args!("a time {relation} {now}"), received))
+    };
+    let Some(end) = seconds(exp) else {
+        return refuse("the token has no valid claim `exp`", "after", exp);
+    };
+    if end < now {
+        return refuse("the token has expired", "after", exp);
+    }
+    if !nbf.is_null() && seconds(nbf).is_none_or(|start| start > now + CLOCK_SKEW) {
+        return refuse("the token isn't valid yet", "before", nbf);
+    }
+    Ok(())
 }
 
 /// Returns the refusal of a token whose issuer is none of `expected`.

@@ -31,6 +31,8 @@ const NO_AUDIENCE: &str = "JWT_AUDIENCE is not set; set it to the name that toke
 const NOT_FOR_SEVERAL: &str = "JWT_ISSUER, JWT_KEYS_URL and JWT_PROVIDER_TOKEN_FILE need a single \
     JWT_PROVIDER; `Jwt::or` combines providers with different settings";
 
+const BAD_KEYS_URL: &str = "JWT_KEYS_URL must be a URL, with https if JWT_PROVIDER has it";
+
 /// Words that show that a secret was copied from an example.
 const PLACEHOLDERS: [&str; 5] = ["secret", "change", "example", "password", "develop"];
 
@@ -74,7 +76,7 @@ pub(super) struct JwtSettings {
     jwt_doc_query: Option<String>,
 }
 
-/// Messages that each name a variable and the cure.
+/// Error messages, each of which names a variable and says how to correct it.
 type Mistakes = Vec<String>;
 
 impl JwtSettings {
@@ -89,7 +91,7 @@ impl JwtSettings {
     /// Builds the accepted issuers. `claims` is the path of the claims' type.
     pub(super) fn issuers(&self, claims: &'static str) -> Result<Vec<Issuer>, Mistakes> {
         select_backend();
-        let mistakes = self.short_times();
+        let mistakes = self.duration_mistakes();
         let sources = if self.jwt_provider.is_empty() {
             vec![self.own(claims, mistakes)?]
         } else {
@@ -106,19 +108,29 @@ impl JwtSettings {
         keys: &Keys,
         claims: &'static str,
     ) -> Result<Issuer, Mistakes> {
-        let own = keys.own.iter().filter(|key| key.service == name).map(|key| &*key.pem);
-        let pem: String = own.chain(keys.public_of(name).map(|key| &*key.pem)).collect();
+        // Only the service itself has the private key.
+        let mut pem = String::new();
+        if let Some(private) = &keys.own
+            && private.service == name
+        {
+            pem.push_str(&private.pem);
+        }
+        for public in keys.public_of(name) {
+            pem.push_str(&public.pem);
+        }
         let pairs = Pair::of_pem(&pem).ok_or_else(|| vec![keys::missing(name)])?;
-        let mistakes = self.short_times();
+
+        let mistakes = self.duration_mistakes();
         if !mistakes.is_empty() {
             return Err(mistakes);
         }
         let names = vec![name.to_owned()];
         let rules = Rules { issuers: names.clone(), audiences: names, audience_claim: None };
-        Ok(self.issuer(KeySource::Own(Box::new(Own::new(pairs, rules, self.jwt_lifetime, claims)))))
+        let own = Own::new(pairs, rules, self.jwt_lifetime, claims);
+        Ok(self.issuer(KeySource::Own(Box::new(own))))
     }
 
-    fn short_times(&self) -> Mistakes {
+    fn duration_mistakes(&self) -> Mistakes {
         let times = [("JWT_LIFETIME", self.jwt_lifetime), ("JWT_REFRESH", self.jwt_refresh)];
         let too_short = times.iter().filter(|(_, time)| *time < Duration::from_secs(1));
         too_short.map(|(name, _)| format!("{name} must be at least 1s")).collect()
@@ -137,6 +149,7 @@ impl JwtSettings {
         Rules { issuers, audiences: self.jwt_audience.clone(), audience_claim }
     }
 
+    /// Starts the providers. Fails with the earlier `mistakes` and its own, if there are any.
     fn providers(&self, mut mistakes: Mistakes) -> Result<Vec<KeySource>, Mistakes> {
         // A secret that is left over from development must not be valid in production.
         for (name, value) in [("JWT_SECRET", &self.jwt_secret), ("JWT_KEY", &self.jwt_key)] {
@@ -147,19 +160,27 @@ impl JwtSettings {
         if self.jwt_audience.is_empty() {
             mistakes.push(NO_AUDIENCE.to_owned());
         }
-        let describes_one = self.jwt_issuer.is_some()
+        let needs_single_provider = self.jwt_issuer.is_some()
             || self.jwt_keys_url.is_some()
             || self.jwt_provider_token_file.is_some();
-        if describes_one && self.jwt_provider.len() > 1 {
+        if needs_single_provider && self.jwt_provider.len() > 1 {
             mistakes.push(NOT_FOR_SEVERAL.to_owned());
         }
-        let read = |url: &String| self.provider(url).map_err(|mistake| mistakes.push(mistake)).ok();
-        let providers: Vec<_> = self.jwt_provider.iter().filter_map(read).collect();
+        let mut configured = Vec::new();
+        for url in &self.jwt_provider {
+            match self.provider(url) {
+                Ok(provider) => configured.push(provider),
+                Err(mistake) => mistakes.push(mistake),
+            }
+        }
         if !mistakes.is_empty() {
             return Err(mistakes);
         }
-        let start = |(discovery, options)| Provider::new(discovery, options);
-        let providers: Vec<_> = providers.into_iter().map(start).collect();
+
+        let providers: Vec<_> = configured
+            .into_iter()
+            .map(|(discovery, options)| Provider::new(discovery, options))
+            .collect();
         #[cfg(feature = "mcp")]
         super::resource::register(&providers);
         if let Some(client) = &self.jwt_doc_client_id {
@@ -173,33 +194,44 @@ impl JwtSettings {
         let mut discovery =
             Discovery::new(url).map_err(|reason| format!("JWT_PROVIDER {reason}"))?;
         discovery.token_file.clone_from(&self.jwt_provider_token_file);
-        let keys_url = self.jwt_keys_url.as_deref().map(|url| discovery.endpoint("", Some(url)));
-        let keys_url = keys_url.transpose();
-        let issuers = self.jwt_issuer.iter().flat_map(|list| list.split(',')).map(str::trim);
+
+        let keys_url = match self.jwt_keys_url.as_deref() {
+            // The name of the endpoint appears only in the error, which is replaced.
+            Some(url) => Some(discovery.endpoint("", Some(url)).or(Err(BAD_KEYS_URL))?),
+            None => None,
+        };
+        let names = self.jwt_issuer.as_deref().unwrap_or_default().split(',').map(str::trim);
+        let issuers = names.filter(|name| !name.is_empty()).map(str::to_owned).collect();
         let options = Options {
-            rules: self.rules(issuers.filter(|name| !name.is_empty()).map(str::to_owned).collect()),
-            keys_url: keys_url
-                .or(Err("JWT_KEYS_URL must be a URL, with https if JWT_PROVIDER has it"))?,
+            rules: self.rules(issuers),
+            keys_url,
             refresh: self.jwt_refresh,
             accepts_id_tokens: self.jwt_accept_id_tokens,
         };
         Ok((discovery, options))
     }
 
+    /// Reads the service's own keys and secrets. Fails with the earlier `mistakes` and its own, if
+    /// there are any.
     fn own(&self, claims: &'static str, mut mistakes: Mistakes) -> Result<KeySource, Mistakes> {
-        let keys = self.jwt_key.as_ref().map(|pem| Pair::of_pem(pem.expose()).ok_or(BAD_KEY));
-        let secrets =
-            self.jwt_secret.as_ref().map(|secret| read_secrets(secret.expose()).ok_or(WEAK_SECRET));
-        if keys.is_none() && secrets.is_none() {
+        if self.jwt_key.is_none() && self.jwt_secret.is_none() {
             mistakes.push(NO_SECRET.to_owned());
         }
+        // The first pair that can sign does so. A private key therefore wins over a secret.
         let mut pairs = Vec::new();
-        for read in keys.into_iter().chain(secrets) {
-            match read {
-                Ok(read) => pairs.extend(read),
-                Err(mistake) => mistakes.push(mistake.to_owned()),
+        if let Some(pem) = &self.jwt_key {
+            match Pair::of_pem(pem.expose()) {
+                Some(keys) => pairs.extend(keys),
+                None => mistakes.push(BAD_KEY.to_owned()),
             }
         }
+        if let Some(secret) = &self.jwt_secret {
+            match read_secrets(secret.expose()) {
+                Some(secrets) => pairs.extend(secrets),
+                None => mistakes.push(WEAK_SECRET.to_owned()),
+            }
+        }
+
         for (name, is_set) in [
             ("JWT_DOC_CLIENT_ID", self.jwt_doc_client_id.is_some()),
             ("JWT_KEYS_URL", self.jwt_keys_url.is_some()),
@@ -209,6 +241,7 @@ impl JwtSettings {
                 notice(format_args!("{name} has no effect without JWT_PROVIDER"));
             }
         }
+
         let mut audiences = self.jwt_audience.clone();
         if audiences.is_empty() {
             match own_crate(claims) {
@@ -239,5 +272,5 @@ fn read_secrets(text: &str) -> Option<Vec<Pair>> {
             "JWT_SECRET looks like an example; in production, use `openssl rand -hex 32`"
         ));
     }
-    (!pairs.is_empty()).then_some(pairs)
+    if pairs.is_empty() { None } else { Some(pairs) }
 }

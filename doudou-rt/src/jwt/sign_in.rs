@@ -6,9 +6,11 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
+use reqwest::Url;
 use serde_json::{Value, json};
 
 use super::provider::{Provider, rebase};
+use crate::client::discovery::Metadata;
 
 /// The latest offer of this process. A server can't see the `Authenticate` of its services.
 static OFFER: Mutex<Option<Offer>> = Mutex::new(None);
@@ -39,28 +41,41 @@ pub(super) fn offer(provider: &Arc<Provider>, client_id: &str, query: &str) {
 pub(crate) async fn sign_in() -> Option<Result<SignIn, String>> {
     let offer = OFFER.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
     let provider = offer.provider.upgrade()?;
-    Some(provider.metadata().await.and_then(|metadata| {
-        // A browser can't reach the internal address of a provider that has two. One with https
-        // may be public although the issuer differs, as at Entra ID.
-        let internal = &provider.discovery.url;
-        let issuer = provider
-            .options
-            .rules
-            .issuers
-            .first()
-            .filter(|issuer| internal.starts_with("http:") && issuer.starts_with("http"));
-        let endpoint = |name, url: &Option<String>| {
-            let public = issuer.and_then(|issuer| rebase(url.as_ref()?, internal, issuer));
-            provider.discovery.endpoint(name, public.as_deref().or(url.as_deref()))
-        };
-        let authorization = endpoint("authorization_endpoint", &metadata.authorization_endpoint)?;
-        let token = endpoint("token_endpoint", &metadata.token_endpoint)?;
+    let metadata = provider.metadata().await;
+    Some(metadata.and_then(|metadata| SignIn::new(&offer, &provider, &metadata)))
+}
+
+impl SignIn {
+    fn new(offer: &Offer, provider: &Provider, metadata: &Metadata) -> Result<Self, String> {
+        let authorization = public_endpoint(
+            provider,
+            "authorization_endpoint",
+            metadata.authorization_endpoint.as_deref(),
+        )?;
+        let token =
+            public_endpoint(provider, "token_endpoint", metadata.token_endpoint.as_deref())?;
         let options = json!({
             "authorizationUrl": authorization.as_str(),
             "tokenUrl": token.as_str(),
             "clientId": offer.client_id,
             "query": offer.query,
         });
-        Ok(SignIn { origin: token.origin().ascii_serialization(), options })
-    }))
+        Ok(Self { origin: token.origin().ascii_serialization(), options })
+    }
+}
+
+/// Returns the URL at which a browser reaches an endpoint. The metadata has `url` under `name`.
+fn public_endpoint(provider: &Provider, name: &str, url: Option<&str>) -> Result<Url, String> {
+    // A browser can't reach the internal address of a provider that has two. One with https may be
+    // public although the issuer differs, as at Entra ID.
+    let internal = &provider.discovery.url;
+    if internal.starts_with("http:")
+        && let Some(issuer) = provider.options.rules.issuers.first()
+        && issuer.starts_with("http")
+        && let Some(url) = url
+        && let Some(public) = rebase(url, internal, issuer)
+    {
+        return provider.discovery.endpoint(name, Some(&public));
+    }
+    provider.discovery.endpoint(name, url)
 }

@@ -51,7 +51,7 @@ pub(super) struct Standard {
 impl Token {
     pub(super) fn new(text: &str) -> Result<Self, Refusal> {
         Self::parse(text).ok_or_else(|| {
-            // The text may be a secret of another kind.
+            // Log only the shape of the text, because it may be a secret of another kind.
             let received = format!("{} bytes in {} parts", text.len(), text.split('.').count());
             let reason = "the token is no JWT that is signed with a supported algorithm";
             Refusal::new(reason, "a signed JWT", received)
@@ -59,16 +59,15 @@ impl Token {
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let object = |part| {
-            let json = String::from_utf8(BASE64_URL_SAFE_NO_PAD.decode(part).ok()?).ok()?;
-            json.trim_start().starts_with('{').then_some(json)
-        };
-        let (message, _) = text.rsplit_once('.')?;
+        let (message, _signature) = text.rsplit_once('.')?;
         let (header, claims) = message.split_once('.')?;
-        let header: Header = serde_json::from_str(&object(header)?).ok()?;
+        let header: Header = serde_json::from_str(&decode_object(header)?).ok()?;
+        let algorithm = algorithm(&header.alg)?;
         // No extension is supported, so none may be critical (RFC 7515, section 4.1.11).
-        let algorithm = algorithm(&header.alg).filter(|_| header.crit.is_none())?;
-        let claims = Claims::new(object(claims)?);
+        if header.crit.is_some() {
+            return None;
+        }
+        let claims = Claims::new(decode_object(claims)?);
         let standard = claims.parse().ok()?;
         Some(Self {
             text: text.into(),
@@ -90,6 +89,13 @@ impl Token {
     pub(super) fn usage(&self) -> &Use {
         self.usage.get_or_init(|| self.claims.usage(self.header.typ.as_deref()))
     }
+}
+
+/// Decodes a part of a token from Base64. Returns `None` unless it begins like a JSON object.
+fn decode_object(part: &str) -> Option<String> {
+    let bytes = BASE64_URL_SAFE_NO_PAD.decode(part).ok()?;
+    let json = String::from_utf8(bytes).ok()?;
+    if json.trim_start().starts_with('{') { Some(json) } else { None }
 }
 
 /// Parses the name of an algorithm for signatures.

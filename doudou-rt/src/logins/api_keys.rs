@@ -69,13 +69,16 @@ impl Digests {
 }
 
 impl ApiKey {
-    /// Fails with the edition if the key has scopes, and the route asks for none.
+    /// Handles a key that has scopes on a route that asks for none. With the edition it is refused,
+    /// and otherwise it passes with a warning.
     pub(super) fn check_reach(&self, route: &Route) -> Result<()> {
         if self.scopes.is_empty() || !route.scopes.is_empty() {
             return Ok(());
-        } else if route.refuses_scoped_keys {
+        }
+        if route.refuses_scoped_keys {
             return Err(Error::forbidden("the API key has scopes, and this method asks for none"));
-        } else if route.name == "mcp" {
+        }
+        if route.name == "mcp" {
             // The tool of a call has a route of its own.
             return Ok(());
         }
@@ -127,7 +130,10 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             return Err(no_account());
         }
         let row = self.owner(account).await?;
-        row.iter().try_for_each(|row| self.check(row))?;
+        if let Some(row) = &row {
+            self.check(row)?;
+        }
+
         let account = &key;
         let content = Detail {
             name: name.to_owned(),
@@ -148,7 +154,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         if self.own_tenant().is_some() {
             return self.read(&key, None).await;
         }
-        if let Some(row) = self.nearby(&key).await? {
+        if let Some(row) = self.read_in_current_tenant(&key).await? {
             return Ok(Some(row));
         }
         match self.table.0.all_tenants().get::<T>(account).await {
@@ -159,8 +165,9 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     /// Whether a key is for the table `T`. `password` is the digest of its account's password.
     fn owns_key(&self, key: &Detail, password: Option<&String>) -> bool {
-        let has_password = password.is_some() && key.digests.password.as_ref() == password;
-        key.table.as_ref().is_none_or(|tag| self.has_tag(tag, has_password))
+        let Some(tag) = &key.table else { return true };
+        let is_for_password = password.is_some() && key.digests.password.as_ref() == password;
+        self.has_tag(tag, is_for_password)
     }
 
     /// Fails unless the key of `row` was created for the table of this account.
@@ -178,6 +185,9 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             tracing::info!(account = row.account, "refused an API key of another tenant");
             return Err(invalid());
         }
+
+        // Keep the tag and the password's digest up to date, so that the key survives a rename of
+        // the table.
         if detail.table.is_some() {
             let table = Some(Self::own_tag());
             let digests = Digests { password };
@@ -193,7 +203,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// Returns the valid keys of an account, the newest first.
     pub async fn keys(&self, account: T::Key) -> Result<Vec<ApiKey>> {
         let mut rows = self.reachable(KIND, &serde_json::to_string(&account)?).await?;
-        // The key of a sharded account can be ambiguous.
+        // An error is ignored, because the primary key of a sharded account can be ambiguous.
         let owner = self.owner(account).await.ok().flatten();
         let password = owner.and_then(|row| self.password_digest(&row));
         rows.retain(|row| {

@@ -60,13 +60,21 @@ pub(super) fn stamp(hash: &str) -> String {
 /// Waits for a turn in one of a hasher's queues.
 pub(super) async fn enter(queue: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit> {
     let turn = tokio::time::timeout(QUEUE_TIMEOUT, queue.clone().acquire_owned()).await;
-    Ok(turn.map_err(|_| Error::unavailable("timed out waiting to hash a password"))??)
+    let Ok(acquired) = turn else {
+        return Err(Error::unavailable("timed out waiting to hash a password"));
+    };
+    Ok(acquired?)
 }
 
 impl Hasher {
     pub(super) fn new(params: Params, threads: usize) -> Arc<Self> {
-        let [threads, logins, new_passwords] = [threads; 3].map(Semaphore::new).map(Arc::new);
-        Arc::new(Self { params, threads, logins, new_passwords, memory: Mutex::default() })
+        Arc::new(Self {
+            params,
+            threads: Arc::new(Semaphore::new(threads)),
+            logins: Arc::new(Semaphore::new(threads)),
+            new_passwords: Arc::new(Semaphore::new(threads)),
+            memory: Mutex::default(),
+        })
     }
 
     /// Whether a new hash would have the same parameters.
@@ -152,8 +160,10 @@ impl Hasher {
             &mut output,
             &mut memory,
         )?;
-        // The first blocks would allow cheap guesses at the password.
+
+        // Wipe the memory, because its first blocks would allow cheap guesses at the password.
         memory.fill(Block::default());
+        // A stored hash may have needed more memory than the current parameters do.
         memory.truncate(self.params.block_count());
         memory.shrink_to(self.params.block_count());
         idle().push(memory);

@@ -39,6 +39,16 @@ struct PasswordSettings {
     session_origins: Vec<String>,
 }
 
+impl PasswordSettings {
+    /// Returns the parameters of Argon2, or `None` if a `LOGIN_HASH_*` variable is out of range.
+    fn hash_params(&self) -> Option<Params> {
+        if self.login_hash_kib > MOST_MEMORY || self.login_hash_threads == 0 {
+            return None;
+        }
+        Params::new(self.login_hash_kib, self.login_hash_passes, 1, None).ok()
+    }
+}
+
 /// Hashes passwords with Argon2id, and verifies them against a column of the table `T`.
 ///
 /// `V` is the type of the column: `String`, or `Option<String>`. Clones are cheap and share their
@@ -147,32 +157,24 @@ where
         column: Column<T, V>,
         settings: &PasswordSettings,
     ) -> Result<Self, ConfigError> {
-        let PasswordSettings {
-            login_hash_kib: memory,
-            login_hash_passes: passes,
-            login_hash_threads: threads,
-            login_min_length: shortest,
-            ref session_origins,
-        } = *settings;
-        let params =
-            (memory <= MOST_MEMORY && threads > 0).then(|| Params::new(memory, passes, 1, None));
-        let Some(Ok(params)) = params else {
+        let Some(params) = settings.hash_params() else {
             let mistake = format!(
                 "LOGIN_HASH_KIB must be from 8 to {MOST_MEMORY}, and LOGIN_HASH_PASSES and \
                  LOGIN_HASH_THREADS at least 1"
             );
             return Err(ConfigError::Settings { mistakes: vec![mistake] });
         };
-        if u64::from(memory) * u64::from(passes) < LEAST_WORK {
+        let work = u64::from(settings.login_hash_kib) * u64::from(settings.login_hash_passes);
+        if work < LEAST_WORK {
             notice(format_args!("LOGIN_HASH_KIB and LOGIN_HASH_PASSES are too low for production"));
         }
-        let hasher = Hasher::new(params, threads.into());
+        let hasher = Hasher::new(params, settings.login_hash_threads.into());
         Ok(Self {
             db: db.pool(),
             column,
             hasher,
-            shortest,
-            origins: session_origins[..].into(),
+            shortest: settings.login_min_length,
+            origins: settings.session_origins[..].into(),
             legacy: None,
         })
     }
@@ -252,27 +254,31 @@ where
         let is_foreign = !is_trusted(context.uri(), context.headers(), &self.origins);
         let client = Client { ip: throttle::address(context), is_foreign };
         let db = self.db.checked_later();
-        // In a transaction, only a locking read sees the hash that has won against this call's own.
+
+        // If a concurrent write wins against this call's update of the hash, a transaction sees the
+        // winner only with a locking read.
         let mut must_lock = false;
         let read = |rows: Condition<T>, must_lock| {
             if must_lock { rows.for_update() } else { rows.into_query() }
         };
         // The second round is for a hash that a concurrent login or reset has replaced.
         for _ in 0..2 {
-            let mut found =
+            let mut hashes =
                 db.list(read(account.clone(), must_lock).limit(2).select(self.column)).await?;
-            if found.len() > 1 {
+            if hashes.len() > 1 {
                 let mistake = "the condition of `Passwords::verify` matches several accounts; add the tenant to it, or use a unique column";
                 return Err(db::Error::Unsupported(mistake.to_owned()).into());
             }
-            let mut hash = found.pop().and_then(Into::<Option<String>>::into).unwrap_or_default();
-            let having = |hash: &str| account.clone().and(self.column.eq(hash));
-            if let Some(new) = self.compare(&account, &hash, password, client).await? {
-                db.update_where(having(&hash), self.column.set(new.clone())).await?;
-                hash = new;
+            // An unknown account gets an empty hash, like an account without a password.
+            let mut hash = hashes.pop().and_then(Into::<Option<String>>::into).unwrap_or_default();
+
+            let with_hash = |hash: &str| account.clone().and(self.column.eq(hash));
+            if let Some(new_hash) = self.compare(&account, &hash, password, client).await? {
+                db.update_where(with_hash(&hash), self.column.set(new_hash.clone())).await?;
+                hash = new_hash;
                 must_lock = Lasting::of(&self.db).is_some();
             }
-            if let Some(row) = db.find(read(having(&hash), must_lock)).await? {
+            if let Some(row) = db.find(read(with_hash(&hash), must_lock)).await? {
                 return Ok(row);
             }
         }
@@ -300,13 +306,15 @@ where
         client: Client,
     ) -> Result<Option<String>> {
         let stored = Stored::parse(hash);
-        let legacy = self.legacy.clone().filter(|_| stored.is_none() && !hash.is_empty());
+        let is_imported = stored.is_none() && !hash.is_empty();
+        let legacy = if is_imported { self.legacy.clone() } else { None };
         // The salt identifies an account however its name is spelled, and a reset clears the limits.
         let identity = if stored.is_some() || legacy.is_some() {
             digest(&[&stamp(hash)])
         } else {
             digest(&[&account.to_sql(self.db.backend())?.identity()])
         };
+
         let mut lasting = Lasting::of(&self.db);
         // A login keeps its turn until it has written, for which it needs a connection of the pool.
         // So a method that holds one in its transaction must not queue behind logins.
@@ -319,6 +327,7 @@ where
             db = side;
             lasting = None;
         }
+
         let throttle = Throttle::new(Table(db), &identity, client);
         throttle.check().await?;
         let turn = enter(queue).await?;
@@ -329,6 +338,7 @@ where
                 "an account can't log in, because its hash isn't Argon2; see `with_legacy_verifier`"
             );
         }
+
         let hasher = self.hasher.clone();
         let password = password.to_owned();
         let hash = hash.to_owned();
@@ -339,9 +349,12 @@ where
             let is_right = match legacy {
                 Some(verifier) => {
                     // A wrong password must not cost less than an unknown account.
-                    let new = hasher.hash(&password).await?;
+                    let new_hash = hasher.hash(&password).await?;
                     // bcrypt reads 72 bytes, so a typo after those would become the password.
-                    upgraded = (password.len() < 72 || !hash.starts_with("$2")).then_some(new);
+                    let is_bcrypt = hash.starts_with("$2");
+                    if !is_bcrypt || password.len() < 72 {
+                        upgraded = Some(new_hash);
+                    }
                     hasher.verify_with(verifier, password.clone(), hash).await?
                 }
                 None => hasher.matches(&password, stored.as_ref()).await?,
@@ -350,11 +363,13 @@ where
             if !is_right {
                 return Err(wrong_password());
             }
-            match stored.filter(|stored| !hasher.is_current(stored)) {
+            if let Some(stored) = stored
+                && !hasher.is_current(&stored)
+            {
                 // The salt stays, because sessions and limits are bound to it.
-                Some(old) => hasher.hash_with(&password, old.salt).await.map(Some),
-                None => Ok(upgraded),
+                return hasher.hash_with(&password, stored.salt).await.map(Some);
             }
+            Ok(upgraded)
         });
         attempt.await?
     }

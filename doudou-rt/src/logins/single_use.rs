@@ -34,7 +34,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         lifetime: Duration,
     ) -> Result<String> {
         let key = serde_json::to_string(&account)?;
-        let row = match self.nearby(&key).await? {
+        let row = match self.read_in_current_tenant(&key).await? {
             Some(row) => row,
             None => self.table.0.checked_later().get::<T>(account).await?,
         };
@@ -61,43 +61,59 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     ///
     /// 401 `InvalidToken` if the token is unknown, used, expired or for another purpose.
     pub async fn redeem(&self, token: &str, purpose: &str) -> Result<T> {
-        let row = self.find(KIND, token.trim()).await?;
+        let token = token.trim();
+        let row = self.find(KIND, token).await?;
         let account = self.account(KIND, &row).await?;
-        if row.detail != digest(&[purpose, &self.stamp(&account)])
-            || !self.owns_token(&account, token.trim())
-        {
+        let expected_detail = digest(&[purpose, &self.stamp(&account)]);
+        if row.detail != expected_detail || !self.owns_token(&account, token) {
             return Err(invalid());
         }
         self.check(&account)?;
+
         let rows = self.with_purpose(&row.account, &row.detail).await?;
-        // All calls delete in the same order, so the first one gets all rows, without a deadlock.
-        let db = &self.table.0;
+        // The closure captures only references, so that each repetition gets a copy of it.
         let rows = &rows;
         let row = &row;
+        // All calls delete in the same order, so the first one gets all rows, without a deadlock.
         let delete = move |db| async move {
             let table = Table(db);
             let mut is_first = false;
             for other in rows {
-                is_first |= table.delete(&other.id).await? && other.id == row.id;
+                let was_deleted = table.delete(&other.id).await?;
+                if was_deleted && other.id == row.id {
+                    is_first = true;
+                }
             }
             Ok::<_, crate::db::Error>(is_first)
         };
-        if db.repeat(|| db.transaction(delete)).await? { Ok(account) } else { Err(invalid()) }
+        let db = &self.table.0;
+        let is_first = db.repeat(|| db.transaction(delete)).await?;
+        if is_first { Ok(account) } else { Err(invalid()) }
     }
 
+    /// Returns the account's tokens with this `detail`, the digest of a purpose and the stamp.
     async fn with_purpose(&self, account: &str, detail: &str) -> Result<Vec<Row>> {
         let mut rows = self.list(KIND, account).await?;
         rows.retain(|row| row.detail == detail);
         Ok(rows)
     }
 
+    /// Fails with a 429 if more than `most` tokens with this `detail` count towards the rate limit.
     async fn check_count(&self, account: &str, detail: &str, most: usize) -> Result<()> {
         let rows = self.with_purpose(account, detail).await?;
-        let wait = |row: &Row| Some(RATE_LIMIT_WINDOW.checked_sub(row.age)?.min(row.remaining));
-        let waits: Vec<Duration> = rows.iter().filter_map(wait).collect();
-        match waits.iter().min() {
-            Some(wait) if waits.len() > most => Err(too_many("unused links", *wait).into()),
-            _ => Ok(()),
+        let waits: Vec<Duration> = rows.iter().filter_map(counts_for).collect();
+        if waits.len() > most
+            && let Some(&shortest) = waits.iter().min()
+        {
+            return Err(too_many("unused links", shortest).into());
         }
+        Ok(())
     }
+}
+
+/// Returns the time for which a token still counts towards the rate limit: until it leaves the
+/// window or expires. Returns `None` if it is older than the window.
+fn counts_for(row: &Row) -> Option<Duration> {
+    let left_in_window = RATE_LIMIT_WINDOW.checked_sub(row.age)?;
+    Some(left_in_window.min(row.remaining))
 }

@@ -29,6 +29,13 @@ struct Bucket {
     interval: Duration,
 }
 
+impl Bucket {
+    /// Returns the time until the next attempt is allowed. `level` is the row's remaining lifetime.
+    fn wait(&self, level: Duration) -> Duration {
+        level.saturating_sub(self.interval * (self.burst - 1))
+    }
+}
+
 /// The source of an attempt.
 #[derive(Clone, Copy)]
 pub(super) struct Client {
@@ -36,6 +43,18 @@ pub(super) struct Client {
     /// Whether a page of an unlisted origin has sent it. Such a page has limits of its own, because
     /// it could use the owner's browser, and so the owner's address.
     pub(super) is_foreign: bool,
+}
+
+impl Client {
+    /// Returns the text that identifies the clients that share an IPv6 prefix of this length.
+    fn group(self, ipv6_prefix_bits: u8) -> String {
+        let block = match self.ip {
+            // The prefix is too long for IPv4, so such an address stands for itself.
+            Some(ip) => IpNet::new(ip, ipv6_prefix_bits).unwrap_or(ip.into()).trunc().to_string(),
+            None => String::new(),
+        };
+        format!("{block} {}", self.is_foreign)
+    }
 }
 
 /// The limits of one attempt.
@@ -60,32 +79,47 @@ pub(super) struct Throttle {
 /// The state of the limits before an attempt.
 #[derive(Clone)]
 pub(super) struct Allowed {
+    /// Whether the account is over its limit, so that a failure counts against the reserve.
     uses_reserve: bool,
+    /// Whether failures for this account from this address are on record.
     has_failed: bool,
+    /// The time for which the address stays known to the account. Zero if it isn't known.
     known_for: Duration,
 }
 
 impl Throttle {
-    pub(super) fn new(table: Table, account: &str, Client { ip, is_foreign }: Client) -> Self {
+    pub(super) fn new(table: Table, account: &str, client: Client) -> Self {
         // One subscriber has at least a /64 of IPv6, and often a /48.
-        let [address, network] = [64, 48].map(|bits| {
-            let block = ip.map(|ip| IpNet::new(ip, bits).unwrap_or(ip.into()).trunc());
-            let block = block.map(|block| block.to_string()).unwrap_or_default();
-            format!("{block} {is_foreign}")
-        });
-        let bucket = |parts: &[&str], burst, seconds| Bucket {
-            id: digest(parts),
-            burst,
-            interval: Duration::from_secs(seconds),
-        };
+        let address = client.group(64);
+        let network = client.group(48);
         Self {
             table,
-            ip,
-            network: bucket(&["network", &network], 500, 1),
-            pair: bucket(&["pair", account, &address], 5, 120),
-            address: bucket(&["address", &address], 100, 5),
-            account: bucket(&["account", account], 20, 60),
-            reserve: bucket(&["reserve", account, &network], 1, 900),
+            ip: client.ip,
+            network: Bucket {
+                id: digest(&["network", &network]),
+                burst: 500,
+                interval: Duration::from_secs(1),
+            },
+            pair: Bucket {
+                id: digest(&["pair", account, &address]),
+                burst: 5,
+                interval: Duration::from_mins(2),
+            },
+            address: Bucket {
+                id: digest(&["address", &address]),
+                burst: 100,
+                interval: Duration::from_secs(5),
+            },
+            account: Bucket {
+                id: digest(&["account", account]),
+                burst: 20,
+                interval: Duration::from_mins(1),
+            },
+            reserve: Bucket {
+                id: digest(&["reserve", account, &network]),
+                burst: 1,
+                interval: Duration::from_mins(15),
+            },
             known: digest(&["known", account, &address]),
         }
     }
@@ -99,14 +133,15 @@ impl Throttle {
         let level = |id: &str| {
             rows.iter().find(|row| row.id == id).map_or(Duration::ZERO, |row| row.remaining)
         };
-        let wait = |bucket: &Bucket| {
-            level(&bucket.id).saturating_sub(bucket.interval * (bucket.burst - 1))
-        };
+        let wait = |bucket: &Bucket| bucket.wait(level(&bucket.id));
+
         let known_for = level(known);
-        let for_account = wait(account).min(wait(reserve));
         let longest = if known_for.is_zero() {
-            [pair, address, network].map(wait).into_iter().fold(for_account, Duration::max)
+            // The network's reserved attempt passes even if the account is over its limit.
+            let for_account = wait(account).min(wait(reserve));
+            for_account.max(wait(pair)).max(wait(address)).max(wait(network))
         } else {
+            // A known address is exempt from the other limits.
             wait(pair)
         };
         if !longest.is_zero() {
@@ -141,11 +176,12 @@ impl Throttle {
     }
 
     async fn record_failure(&self, allowed: &Allowed) -> db::Result<()> {
-        // The limits bound these lines too. The name is omitted, because it may be a password.
+        // The limits also bound the rate of this log line. It omits the account's name, which may
+        // be a password.
         let address = self.ip.map(tracing::field::display);
         tracing::info!(address, account = &self.account.id[..12], "a login has failed");
-        let third = if allowed.uses_reserve { &self.reserve } else { &self.account };
-        for bucket in [&self.pair, &self.address, &self.network, third] {
+        let account_or_reserve = if allowed.uses_reserve { &self.reserve } else { &self.account };
+        for bucket in [&self.pair, &self.address, &self.network, account_or_reserve] {
             self.table.extend(&bucket.id, "failures", bucket.interval).await?;
         }
         Ok(())
@@ -179,7 +215,12 @@ pub(super) fn address<P>(context: &Context<P>) -> Option<IpAddr> {
     let ip = context.peer().map(|peer| peer.ip().to_canonical());
     let lines = ["x-forwarded-for", "forwarded"].map(|name| context.headers().get_all(name));
     let reported: String = lines.iter().flatten().filter_map(|line| line.to_str().ok()).collect();
-    if ip.is_none_or(|ip| !reported.is_empty() && !reported.contains(&ip.to_string())) {
+    let is_unknown = match ip {
+        // If a proxy reports only other addresses, this one is probably the proxy's own.
+        Some(ip) => !reported.is_empty() && !reported.contains(&ip.to_string()),
+        None => true,
+    };
+    if is_unknown {
         WARNING.call_once(|| {
             tracing::warn!(
                 "the IP address of a login is unknown, so all such clients share the same \

@@ -32,10 +32,14 @@ pub(crate) fn service_name(
     overrides: &Overrides,
     services: &[Description],
 ) -> String {
-    only_name(overrides).unwrap_or_else(|| match &*config.service_name {
-        "" => services.iter().map(|service| service.name).collect::<Vec<_>>().join(", "),
-        name => name.to_owned(),
-    })
+    if let Some(name) = only_name(overrides) {
+        return name;
+    }
+    if !config.service_name.is_empty() {
+        return config.service_name.clone();
+    }
+    let names: Vec<_> = services.iter().map(|service| service.name).collect();
+    names.join(", ")
 }
 
 /// Builds the record of a node. `services` is empty for a client-only node.

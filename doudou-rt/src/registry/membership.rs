@@ -86,7 +86,8 @@ impl Registry {
         let mut node =
             node_config(&Config { mode: Mode::Micro, ..config.clone() }, config.host.parse().ok())?;
         let overrides = Overrides::default();
-        let gossip = Some(config.mem_port).filter(|port| *port != 0);
+        // With port 0, the node chooses its port only when it binds.
+        let gossip = if config.mem_port == 0 { None } else { Some(config.mem_port) };
         let ports = Ports { gossip, ..Ports::default() }.published(&overrides)?;
         node.published_port = ports.gossip;
         let record = describe(config, &overrides, &node, &[], ports, About::default());

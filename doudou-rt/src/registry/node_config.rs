@@ -1,6 +1,7 @@
 //! Converts the `GDD_MEM_*` settings into a node configuration.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::time::Duration;
 
 use doudou_cluster::node::{Advertised, NodeConfig, TARGET, initial_ip};
 use doudou_cluster::syntax::is_host_name;
@@ -21,29 +22,16 @@ pub(crate) fn node_config(
     config.check_cluster()?;
     let allows_ipv6 = service.is_none_or(|ip| ip.is_ipv6());
     let service = service.filter(|ip| !ip.is_unspecified());
-    let advertised = match (&*config.mem_host, config.mem_host.parse()) {
-        ("", _) => service.map_or(Advertised::Automatic, Advertised::Address),
-        (_, Ok(ip)) => Advertised::Address(ip),
-        (name, Err(_)) => {
-            let name = if name.starts_with('.') {
-                format!("{}{name}", host_name())
-            } else {
-                name.to_owned()
-            };
-            if !is_host_name(&name) {
-                return Err(ConfigError::Values(vec![WrongValue::of("GDD_MEM_HOST", &name)]));
-            }
-            Advertised::Name(name)
-        }
-    };
+    let advertised = advertised_host(config, service)?;
     let settings = settings(config);
+
     let fallback = match (&advertised, service) {
         (&Advertised::Address(ip), _) | (_, Some(ip)) => ip,
         _ => initial_ip(&settings, allows_ipv6).unwrap_or(Ipv4Addr::LOCALHOST.into()),
     };
     // Without a network, the IP version is not known yet. Windows has no dual stack by default.
     let needs_ipv6 = fallback.is_ipv6() || (fallback.is_loopback() && allows_ipv6 && cfg!(unix));
-    let ip = match (&advertised, service) {
+    let listen_ip = match (&advertised, service) {
         (Advertised::Automatic, _) if !needs_ipv6 => Ipv4Addr::UNSPECIFIED.into(),
         (Advertised::Address(ip), _) if ip.is_loopback() => *ip,
         (Advertised::Name(_), Some(service)) => service,
@@ -52,6 +40,7 @@ pub(crate) fn node_config(
         // A dual-stack socket also accepts IPv4.
         _ => Ipv6Addr::UNSPECIFIED.into(),
     };
+
     if matches!(config.mem_host.parse(), Ok(IpAddr::V6(ip)) if ip.is_unicast_link_local()) {
         doudou_text::log!(
             target: TARGET, WARN,
@@ -59,25 +48,49 @@ pub(crate) fn node_config(
              set another address, or leave it empty"
         );
     }
-    let has_interval = !config.mem_weight_interval.is_zero();
-    let computes_weight = weight(config) == 0 && has_interval;
-    if has_interval && !computes_weight {
-        doudou_text::log!(
-            target: TARGET, WARN,
-            "GDD_MEM_WEIGHT_INTERVAL has no effect: the weight is computed only if GDD_WEIGHT is 0"
-        );
-    }
     Ok(NodeConfig {
         settings,
         advertised,
         fallback,
-        ip,
+        ip: listen_ip,
         port: config.mem_port,
         published_port: None,
-        weight_interval: computes_weight.then_some(config.mem_weight_interval),
+        weight_interval: weight_interval(config),
         snapshot: Some(config.mem_snapshot.clone()).filter(|path| !path.as_os_str().is_empty()),
         is_quiet: config.mem_log_disable,
     })
+}
+
+/// Returns the host to advertise: `GDD_MEM_HOST`, or else the address of the services.
+fn advertised_host(config: &Config, service: Option<IpAddr>) -> Result<Advertised, ConfigError> {
+    let host = config.mem_host.as_str();
+    if host.is_empty() {
+        return Ok(service.map_or(Advertised::Automatic, Advertised::Address));
+    }
+    if let Ok(ip) = host.parse() {
+        return Ok(Advertised::Address(ip));
+    }
+    let name =
+        if host.starts_with('.') { format!("{}{host}", host_name()) } else { host.to_owned() };
+    if !is_host_name(&name) {
+        return Err(ConfigError::Values(vec![WrongValue::of("GDD_MEM_HOST", &name)]));
+    }
+    Ok(Advertised::Name(name))
+}
+
+/// Returns the interval at which the weight is computed, or `None` if the weight is fixed.
+fn weight_interval(config: &Config) -> Option<Duration> {
+    if config.mem_weight_interval.is_zero() {
+        return None;
+    }
+    if weight(config) != 0 {
+        doudou_text::log!(
+            target: TARGET, WARN,
+            "GDD_MEM_WEIGHT_INTERVAL has no effect: the weight is computed only if GDD_WEIGHT is 0"
+        );
+        return None;
+    }
+    Some(config.mem_weight_interval)
 }
 
 /// Returns the configured weight.
@@ -119,8 +132,13 @@ fn settings(config: &Config) -> Settings {
 /// for a standalone node.
 fn seeds(config: &Config) -> Vec<Seed> {
     let hosts = if config.mode == Mode::Mono { &config.etcd_endpoints } else { &config.mem_seed };
-    let seed = |text: &String| text.trim_end_matches('/').rsplit('/').next()?.parse().ok();
-    hosts.iter().filter_map(seed).collect()
+    hosts.iter().filter_map(|text| parse_seed(text)).collect()
+}
+
+/// Parses a host with an optional port. It skips the scheme that an etcd endpoint may have.
+fn parse_seed(text: &str) -> Option<Seed> {
+    let host = text.trim_end_matches('/').rsplit('/').next()?;
+    host.parse().ok()
 }
 
 fn timing(config: &Config) -> Timing {
@@ -129,18 +147,21 @@ fn timing(config: &Config) -> Timing {
         MemProfile::Wan => Timing::WAN,
     };
     let probe_interval = config.mem_probe_interval.unwrap_or(of_profile.probe_interval);
-    let probe_timeout = config.mem_probe_timeout.unwrap_or(of_profile.probe_timeout);
-    let longest = probe_interval / 2;
-    if config.mem_probe_timeout.is_some() && probe_timeout >= probe_interval {
-        doudou_text::log!(
-            target: TARGET, WARN,
-            "GDD_MEM_PROBE_TIMEOUT is {probe_timeout:?}, which isn't below GDD_MEM_PROBE_INTERVAL; \
-             using {longest:?}"
-        );
+    let mut probe_timeout = config.mem_probe_timeout.unwrap_or(of_profile.probe_timeout);
+    if probe_timeout >= probe_interval {
+        let shortened = probe_interval / 2;
+        if config.mem_probe_timeout.is_some() {
+            doudou_text::log!(
+                target: TARGET, WARN,
+                "GDD_MEM_PROBE_TIMEOUT is {probe_timeout:?}, which isn't below \
+                 GDD_MEM_PROBE_INTERVAL; using {shortened:?}"
+            );
+        }
+        probe_timeout = shortened;
     }
     Timing {
         probe_interval,
-        probe_timeout: if probe_timeout < probe_interval { probe_timeout } else { longest },
+        probe_timeout,
         indirect_checks: config.mem_indirect_checks as usize,
         suspicion_mult: config.mem_suspicion_mult.unwrap_or(of_profile.suspicion_mult),
         retransmit_mult: config.mem_retransmit_mult,

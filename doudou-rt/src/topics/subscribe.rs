@@ -82,11 +82,14 @@ where
         let handle = Arc::clone(&handle);
         let deliveries = open(Some(after)).map(move |opened| match opened {
             Err(error) => stream::iter([Err(error.into_halt())]).left_stream(),
-            Ok(mut events) => stream::poll_fn(move |context| events.poll_item(context))
-                .filter_map(move |item| {
-                    std::future::ready(delivery(item, |event| handle(event).into()).transpose())
-                })
-                .right_stream(),
+            Ok(mut events) => {
+                let items = stream::poll_fn(move |context| events.poll_item(context));
+                let deliveries = items.filter_map(move |item| {
+                    let result = delivery(item, |event| handle(event).into());
+                    std::future::ready(result.transpose())
+                });
+                deliveries.right_stream()
+            }
         });
         Box::pin(deliveries.flatten_stream())
     })
@@ -97,15 +100,7 @@ fn delivery<T>(
     item: Result<Item<T>, StreamError>,
     handle: impl FnOnce(T) -> Option<Job>,
 ) -> Result<Option<Delivery>, Halt> {
-    let Item { value, source } = item.map_err(|error| match error {
-        StreamError::Problem(problem) => of_problem(&problem),
-        // serde's message may quote a value.
-        StreamError::Decode(error) => halt(format!(
-            "this version can't read the next event, from column {} on; release one that can",
-            error.column()
-        )),
-        StreamError::Broken(_) => halt(error.to_string()),
-    })?;
+    let Item { value, source } = item.map_err(|error| of_stream_error(&error))?;
     match source.map(|source| *source) {
         Some(TopicEntry { id, origin: Some(origin), .. }) => {
             Ok(Some(Delivery { id, origin, job: value.and_then(handle) }))
@@ -117,6 +112,18 @@ fn delivery<T>(
 
 fn halt(problem: String) -> Halt {
     Halt { problem, is_gone: false }
+}
+
+fn of_stream_error(error: &StreamError) -> Halt {
+    match error {
+        StreamError::Problem(problem) => of_problem(problem),
+        // Report only the column, because serde's message may quote a value.
+        StreamError::Decode(error) => halt(format!(
+            "this version can't read the next event, from column {} on; release one that can",
+            error.column()
+        )),
+        StreamError::Broken(_) => halt(error.to_string()),
+    }
 }
 
 fn of_problem(problem: &Problem) -> Halt {

@@ -146,7 +146,8 @@ impl<T: Serialize + DeserializeOwned + Send + 'static> Topic<T> {
         keys: impl IntoIterator<Item: Display>,
         last_event_id: Option<String>,
     ) -> impl Future<Output = Result<EventStream<T>>> + Send {
-        self.open(db, Some(keys.into_iter().map(|key| key.to_string()).collect()), last_event_id)
+        let keys = keys.into_iter().map(|key| key.to_string()).collect();
+        self.open(db, Some(keys), last_event_id)
     }
 
     /// Like [`stream`](Self::stream), with the events of all keys and tenants, for
@@ -164,6 +165,7 @@ impl<T: Serialize + DeserializeOwned + Send + 'static> Topic<T> {
         self.open(db, None, last_event_id).await
     }
 
+    /// Opens a stream of the events after the id `requested`. If `keys` is `None`, it has all keys.
     async fn open(
         self,
         db: &Db,
@@ -182,31 +184,43 @@ impl<T: Serialize + DeserializeOwned + Send + 'static> Topic<T> {
             requested,
             has_tenant: db.tenant_id().is_some(),
         };
-        let mut events =
-            EventStream::of_items(stream::unfold(reader, move |mut reader| async move {
-                let entry = reader.next().await.map_err(refusal);
-                let item = entry.and_then(|entry| self.item(&entry, has_all_keys));
-                Some((item.map_err(|error| StreamError::Problem(error.to_problem())), reader))
-            }));
+
+        let items = stream::unfold(reader, move |mut reader| async move {
+            let entry = reader.next().await.map_err(refusal);
+            let item = entry
+                .and_then(|entry| self.item(&entry, has_all_keys))
+                .map_err(|error| StreamError::Problem(error.to_problem()));
+            Some((item, reader))
+        });
+        let mut events = EventStream::of_items(items);
         events.start = Some(Box::new(start));
         Ok(events)
     }
 
+    /// Converts an event or a heartbeat to an item of a stream. A heartbeat has no value.
     fn item(self, entry: &Entry, has_all_keys: bool) -> Result<Item<T>> {
         let id = entry.position().to_string();
         let payload = if let Entry::Event(event) = entry { Some(&event.payload) } else { None };
-        let value =
-            payload.map(|json| serde_json::from_str(json)).transpose().map_err(|error| {
-                let topic = self.untyped.name;
-                // serde's message may quote a value.
-                let column = error.column();
-                tracing::error!(topic, id, column, "a stream waits at an event of another version");
-                Error::unavailable(format!("this version can't read the event {id} of `{topic}`"))
-            })?;
-        let origin = has_all_keys.then(|| entry.origin());
-        let json = payload.filter(|_| has_all_keys).cloned();
-        Ok(Item { value, source: Some(Box::new(TopicEntry { id, origin, json })) })
+        let decoded = payload.map(|json| serde_json::from_str(json)).transpose();
+        let value = decoded.map_err(|error| unreadable_event(self.untyped.name, &id, &error))?;
+
+        let source = if has_all_keys {
+            // A subscription needs the origin, and the stored JSON, which may have fields of a
+            // later version.
+            TopicEntry { id, origin: Some(entry.origin()), json: payload.cloned() }
+        } else {
+            TopicEntry { id, origin: None, json: None }
+        };
+        Ok(Item { value, source: Some(Box::new(source)) })
     }
+}
+
+/// Logs that an event can't be deserialized, and returns the error for its stream.
+fn unreadable_event(topic: &str, id: &str, error: &serde_json::Error) -> Error {
+    // Log only the column, because serde's message may quote a value.
+    let column = error.column();
+    tracing::error!(topic, id, column, "a stream waits at an event of another version");
+    Error::unavailable(format!("this version can't read the event {id} of `{topic}`"))
 }
 
 fn refusal(error: ReadError) -> Error {
@@ -223,7 +237,10 @@ fn refusal(error: ReadError) -> Error {
                 tracing::warn!("cannot read a topic: {error}");
                 Error::unavailable("the events can't be read now")
             }
-            _ => std::sync::Arc::try_unwrap(error).map_or_else(Error::from, Error::from),
+            _ => match std::sync::Arc::try_unwrap(error) {
+                Ok(owned) => Error::from(owned),
+                Err(shared) => Error::from(shared),
+            },
         },
     }
 }

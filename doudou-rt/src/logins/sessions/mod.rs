@@ -63,6 +63,30 @@ pub(super) struct SessionSettings {
     pub(super) session_origins: Vec<String>,
 }
 
+impl SessionSettings {
+    /// Reports all invalid variables.
+    fn validate(&self) -> Result<(), ConfigError> {
+        let mut mistakes = Vec::new();
+        for (name, time) in [
+            ("SESSION_ACCESS_LIFETIME", self.session_access_lifetime),
+            ("SESSION_IDLE_TIMEOUT", self.session_idle_timeout),
+            ("SESSION_LIFETIME", self.session_lifetime),
+        ] {
+            if time.as_secs() == 0 {
+                mistakes.push(format!("{name} must be at least 1s"));
+            }
+        }
+        // Clients renew only after their access token has expired.
+        if self.session_idle_timeout <= self.session_access_lifetime {
+            mistakes.push("SESSION_IDLE_TIMEOUT must exceed SESSION_ACCESS_LIFETIME".to_owned());
+        }
+        if self.session_origins.iter().any(|text| origin::canonical(text).is_none()) {
+            mistakes.push("SESSION_ORIGINS must be origins such as https://app.example.com".into());
+        }
+        if mistakes.is_empty() { Ok(()) } else { Err(ConfigError::Settings { mistakes }) }
+    }
+}
+
 /// The sessions, single-use tokens and API keys of the accounts in the table `T`.
 ///
 /// It implements [`Authenticate`]. The principal is the account's row, which is read for each
@@ -157,29 +181,15 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         identify: Identify<T>,
         settings: SessionSettings,
     ) -> Result<Self, ConfigError> {
-        let mut mistakes = Vec::new();
-        for (name, time) in [
-            ("SESSION_ACCESS_LIFETIME", settings.session_access_lifetime),
-            ("SESSION_IDLE_TIMEOUT", settings.session_idle_timeout),
-            ("SESSION_LIFETIME", settings.session_lifetime),
-        ] {
-            mistakes.extend((time.as_secs() == 0).then(|| format!("{name} must be at least 1s")));
-        }
-        // Clients renew only after their access token has expired.
-        if settings.session_idle_timeout <= settings.session_access_lifetime {
-            mistakes.push("SESSION_IDLE_TIMEOUT must exceed SESSION_ACCESS_LIFETIME".to_owned());
-        }
-        if settings.session_origins.iter().any(|text| origin::canonical(text).is_none()) {
-            mistakes.push("SESSION_ORIGINS must be origins such as https://app.example.com".into());
-        }
-        if !mistakes.is_empty() {
-            return Err(ConfigError::Settings { mistakes });
-        }
+        settings.validate()?;
+
         let own_name = name.to_owned();
-        let namesake = db.register_accounts(name, move |account: &T| {
-            Some(digest(&[&own_name, &serde_json::to_string(&identify(account).0).ok()?]))
+        let table_with_same_name = db.register_accounts(name, move |account: &T| {
+            // This must be the digest that `holder` returns for the account.
+            let key = serde_json::to_string(&identify(account).0).ok()?;
+            Some(digest(&[&own_name, &key]))
         });
-        if let Some(other) = namesake {
+        if let Some(other) = table_with_same_name {
             let own = &Db::table_names::<T>()[0];
             warn_once(format!(
                 "the `Sessions` of `{other}` and `{own}` are both named `{name}`, so a logout or a \
@@ -194,6 +204,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
                 Db::table_names::<T>()[0]
             ));
         }
+
         USES_SESSIONS.store(true, Ordering::Relaxed);
         let table = Table(db.clone());
         let sessions = Self {
@@ -254,13 +265,15 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     #[must_use]
     pub fn within(&self, transaction: &Db) -> Self {
         let has_own_reach = transaction.tenant_id().is_some() || transaction.has_all_tenants();
-        let db = match self.own_tenant() {
-            _ if has_own_reach => None,
-            Some(tenant) => transaction.all_tenants().narrowed::<T>(tenant),
-            None if self.table.0.has_all_tenants() => Some((*transaction.all_tenants()).clone()),
-            None => None,
+        let db = if has_own_reach {
+            transaction.clone()
+        } else if let Some(tenant) = self.own_tenant() {
+            transaction.all_tenants().narrowed::<T>(tenant).unwrap_or_else(|| transaction.clone())
+        } else if self.table.0.has_all_tenants() {
+            (*transaction.all_tenants()).clone()
+        } else {
+            transaction.clone()
         };
-        let db = db.unwrap_or_else(|| transaction.clone());
         Self { table: Table(db), ..self.clone() }
     }
 
@@ -278,13 +291,13 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             return Err(no_account());
         }
         self.check(account)?;
-        let account = key;
+
         let secret = new_secret()?;
         let lifetime = self.lifetime(Duration::ZERO);
         let detail = &digest(&[&secret, stamp]);
-        let new = New { kind: SESSION, account: &account, detail, lifetime, ..New::default() };
+        let new = New { kind: SESSION, account: &key, detail, lifetime, ..New::default() };
         let session = self.issue(new, tenant.as_deref()).await?;
-        self.tokens(&session, &secret, &account, tenant.as_deref(), stamp, lifetime).await
+        self.tokens(&session, &secret, &key, tenant.as_deref(), stamp, lifetime).await
     }
 
     /// Exchanges a refresh token for new tokens.
@@ -297,7 +310,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     ///
     /// 401 `InvalidToken` if the session has ended, or its account is gone.
     pub async fn renew(&self, refresh_token: &str) -> Result<Tokens> {
-        let (session, old) = refresh_token.split_once('.').ok_or_else(invalid)?;
+        let (session, old_secret) = refresh_token.split_once('.').ok_or_else(invalid)?;
         let row = self.find(SESSION, session).await?;
         let account = self.account(SESSION, &row).await?;
         let stamp = self.stamp(&account);
@@ -307,14 +320,17 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             return Err(invalid());
         }
         self.check(&account)?;
+
         // The rotation comes last, so that the old token survives a failure of the database.
         let salt = new_secret()?;
-        let new = digest(&[old, &salt]);
-        let tokens =
-            self.tokens(session, &new, &row.account, tenant.as_deref(), &stamp, lifetime).await?;
-        let [before, after] = [old, &new].map(|secret| digest(&[secret, &stamp]));
+        let next_secret = digest(&[old_secret, &salt]);
+        let tokens = self
+            .tokens(session, &next_secret, &row.account, tenant.as_deref(), &stamp, lifetime)
+            .await?;
+        let old_detail = digest(&[old_secret, &stamp]);
+        let next_detail = digest(&[&next_secret, &stamp]);
         let grace = New {
-            id: &self.id(GRACE, &after),
+            id: &self.id(GRACE, &next_detail),
             kind: GRACE,
             parent: &row.id,
             detail: &salt,
@@ -324,17 +340,22 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         if !grace.lifetime.is_zero() {
             self.table.insert(grace).await?;
         }
-        if self.table.swap(&row.id, &before, &after, lifetime).await? {
+        if self.table.swap(&row.id, &old_detail, &next_detail, lifetime).await? {
             return Ok(tokens);
         }
-        let current = self.find(SESSION, session).await?.detail;
-        if let Some(grace) = self.table.find(&self.id(GRACE, &current)).await? {
-            let successor = digest(&[old, &grace.detail]);
-            if digest(&[&successor, &stamp]) == current {
+
+        // The token isn't the current one. If it is the previous one and the grace period lasts,
+        // the stored salt derives the current token from it again.
+        let current_detail = self.find(SESSION, session).await?.detail;
+        if let Some(grace) = self.table.find(&self.id(GRACE, &current_detail)).await? {
+            let successor = digest(&[old_secret, &grace.detail]);
+            if digest(&[&successor, &stamp]) == current_detail {
                 return Ok(Tokens { refresh_token: format!("{session}.{successor}"), ..tokens });
             }
         }
+
         if self.table.delete(&row.id).await? {
+            // In a method with `#[idempotency_key]`, the error will roll this deletion back.
             if let Some(lasting) = Lasting::of(&self.table.0) {
                 let id = row.id;
                 lasting.add(move |db| async move { Table(db).delete(&id).await.map(drop) });
@@ -350,6 +371,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     /// Ends the session of a refresh token or a valid access token. An unknown token is no error.
     pub async fn end(&self, token: &str) -> Result<()> {
         let Some(id) = self.session_of(token).await? else { return Ok(()) };
+        // A tenant's handle must not end the sessions of other tenants.
         if self.own_tenant().is_some() {
             let Some(session) = self.table.find(&id).await? else { return Ok(()) };
             let reachable = self.reachable(SESSION, &session.account).await?;
@@ -381,8 +403,15 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         Ok(())
     }
 
+    /// Returns a digest that changes with the account's password. Tokens are bound to it.
     pub(super) fn stamp(&self, account: &T) -> String {
-        digest(&[&stamp((self.identify)(account).1)])
+        digest(&[&stamp(self.password_hash(account))])
+    }
+
+    /// Returns the account's password hash, which is empty if it has no password.
+    fn password_hash<'a>(&self, account: &'a T) -> &'a str {
+        let (_key, hash) = (self.identify)(account);
+        hash
     }
 
     /// Returns the time that a session of this age has until its next renewal.
@@ -390,6 +419,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         self.settings.session_lifetime.saturating_sub(age).min(self.settings.session_idle_timeout)
     }
 
+    /// Issues an access token for a session, and returns it with the refresh token for `secret`.
     async fn tokens(
         &self,
         session: &str,
@@ -407,7 +437,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         Ok(Tokens { access_token, refresh_token, expires_in: lifetime, refresh_expires_in })
     }
 
-    /// The kind is part of the digest, so that a token of one kind finds no row of another.
+    /// Returns the id of a token's row. The kind is part of the digest, so that a token of one kind
+    /// finds no row of another.
     pub(super) fn id(&self, kind: &str, token: &str) -> String {
         digest(&["token", &self.name, kind, token])
     }
@@ -417,18 +448,21 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         let token = if new.kind == api_keys::KIND { new_secret()? } else { Self::new_token()? };
         let id = &self.id(new.kind, &token);
         self.table.insert(New { id, holder: &self.holder(new.account), ..new }).await?;
-        if let Some(tenant) = tenant.filter(|_| self.is_sharded()) {
-            Box::pin(self.note(id, new.account, tenant, self.longest(new.kind, new.lifetime)))
-                .await?;
+        if let Some(tenant) = tenant
+            && self.is_sharded()
+        {
+            let lifetime = self.max_lifetime(new.kind, new.lifetime);
+            Box::pin(self.note(id, new.account, tenant, lifetime)).await?;
         }
         Ok(token)
     }
 
     /// Returns the longest time for which a row can live, with all renewals.
-    fn longest(&self, kind: &str, remaining: Duration) -> Duration {
+    fn max_lifetime(&self, kind: &str, remaining: Duration) -> Duration {
         if kind == SESSION { self.settings.session_lifetime } else { remaining }
     }
 
+    /// Returns the digest by which the rows of an account are found. `account` is its key as JSON.
     fn holder(&self, account: &str) -> String {
         digest(&[&self.name, account])
     }
@@ -456,7 +490,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     pub(super) async fn account(&self, kind: &str, row: &Row) -> Result<T> {
         if self.is_sharded() {
-            return Box::pin(self.sharded_account(row, self.longest(kind, row.remaining))).await;
+            let lifetime = self.max_lifetime(kind, row.remaining);
+            return Box::pin(self.sharded_account(row, lifetime)).await;
         }
         self.read(&row.account, None).await?.ok_or_else(invalid)
     }
@@ -474,6 +509,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         }
     }
 
+    /// Verifies an access token or an API key, and checks the route's roles and scopes. Returns the
+    /// account.
     async fn admit(&self, kind: &str, token: &str, caller: &Caller<'_>) -> Result<T>
     where
         T: Sync,
@@ -482,24 +519,31 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
             return Err(self.unknown(kind, token, caller.route()).await);
         };
         let account = self.account(kind, &row).await?;
-        // Scopes restrict keys. A session acts for the user without a restriction.
-        let key = match kind {
-            api_keys::KIND => Some(self.verify_key(&row, &account).await?),
-            _ if row.detail == self.stamp(&account) && self.owns_token(&account, token) => None,
-            _ => return Err(invalid()),
+        let key = if kind == api_keys::KIND {
+            Some(self.verify_key(&row, &account).await?)
+        } else {
+            let has_same_password = row.detail == self.stamp(&account);
+            if !has_same_password || !self.owns_token(&account, token) {
+                return Err(invalid());
+            }
+            None
         };
         self.check(&account)?;
-        key.iter().try_for_each(|key| key.check_reach(caller.route()))?;
+
+        // Scopes restrict keys. A session acts for the user without a restriction.
+        if let Some(key) = &key {
+            key.check_reach(caller.route())?;
+        }
         let has_scope = |scope: &str| {
             key.as_ref().is_none_or(|key| key.scopes.iter().any(|granted| granted == scope))
         };
         let has_role = |role: &str| (self.has_role)(&account, role);
         check_grants(caller.route(), has_role, has_scope)?;
         Admission::grant(has_role, has_scope);
-        let hash = |id| NonZeroU64::new(BuildHasherDefault::<DefaultHasher>::new().hash_one(id));
+
         Admission::with(|admission| {
             admission.validity.is_revocable = true;
-            admission.validity.tenant = Db::tenant_of(&account).and_then(hash);
+            admission.validity.tenant = Db::tenant_of(&account).as_deref().and_then(tenant_hash);
         });
         caller.valid_until(SystemTime::now() + row.remaining);
         Ok(account)
@@ -507,9 +551,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     /// Returns the error for an unknown token. It may be an API key in the wrong place.
     async fn unknown(&self, kind: &str, token: &str, route: &Route) -> Error {
-        let is_key = |scheme: &&Scheme| matches!(scheme, Scheme::ApiKey { place, .. } if *place != KeyPlace::Cookie);
         if kind == ACCESS
-            && let Some(scheme) = route.security.iter().find(is_key)
+            && let Some(scheme) = route.security.iter().find(|scheme| carries_api_key(scheme))
             && self.find(api_keys::KIND, token).await.is_ok()
         {
             let place = scheme.describe();
@@ -517,6 +560,15 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         }
         invalid()
     }
+}
+
+/// Whether the credentials of a scheme are an API key. Those in a cookie are an access token.
+fn carries_api_key(scheme: &Scheme) -> bool {
+    matches!(scheme, Scheme::ApiKey { place, .. } if *place != KeyPlace::Cookie)
+}
+
+fn tenant_hash(tenant: &str) -> Option<NonZeroU64> {
+    NonZeroU64::new(BuildHasherDefault::<DefaultHasher>::new().hash_one(tenant))
 }
 
 const INVALID: &str = "the token is unknown, used or expired";
@@ -547,7 +599,8 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send> + Sync> Authenticate for
         }
         // The box keeps the futures of all methods small.
         Box::pin(self.admit(kind, token, caller)).await.inspect_err(|error| {
-            // A page can't remove a stale cookie, so it must not close a public method.
+            // A page can't remove a stale cookie, so that must not block a method whose login is
+            // optional.
             Admission::with(|admission| {
                 admission.is_ignorable = is_cookie && error.status() == 401;
             });

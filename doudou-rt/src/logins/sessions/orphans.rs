@@ -54,13 +54,17 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         }
         let accounts: Vec<_> = accounts.into_iter().collect();
         let mut orphans = Vec::new();
-        for some in accounts.chunks(BATCH) {
-            let keys = some.iter().filter_map(|(_, account)| serde_json::from_str(account).ok());
-            let found = self.table.0.holders_of::<T>(keys.collect()).await?;
-            let found: HashSet<_> = found.into_iter().collect();
-            let missing = some.iter().filter(|(holder, _)| !found.contains(holder));
-            orphans.extend(missing.map(|(_, account)| account.clone()));
+        for batch in accounts.chunks(BATCH) {
+            let keys = batch.iter().filter_map(|(_, account)| serde_json::from_str(account).ok());
+            let existing = self.table.0.holders_of::<T>(keys.collect()).await?;
+            let existing: HashSet<_> = existing.into_iter().collect();
+            for (holder, account) in batch {
+                if !existing.contains(holder) {
+                    orphans.push(account.clone());
+                }
+            }
         }
+        // Comparing the lengths first puts `9` before `10`.
         orphans.sort_by_key(|account| (account.len(), account.clone()));
         Ok(orphans)
     }

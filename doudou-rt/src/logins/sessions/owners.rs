@@ -13,22 +13,25 @@ use crate::login_table::{digest, new_secret};
 use crate::logins::hashing::stamp;
 
 /// The length of a token's secret, in hexadecimal digits.
-const SECRET: usize = 64;
+const SECRET_DIGITS: usize = 64;
 
 /// The digits before a tag that replaces the end of the secret. Programs without the edition may rely
 /// on the length of a token.
 const BEFORE_INNER_TAG: &str = "d0d07ab1";
 
-const TAG: usize = 8;
+const TAG_DIGITS: usize = 8;
+
+/// The offset of `BEFORE_INNER_TAG` in a token that has it.
+const INNER_TAG_PREFIX_START: usize = SECRET_DIGITS - TAG_DIGITS - BEFORE_INNER_TAG.len();
 
 fn tag(table: &str) -> String {
-    digest(&["table", table])[..TAG].to_owned()
+    digest(&["table", table])[..TAG_DIGITS].to_owned()
 }
 
-/// Returns the tag of a token, if it has one.
+/// Returns the tag of a token, if it has one. It follows the secret, or replaces the secret's end.
 fn tag_of(token: &str) -> Option<&str> {
-    match token.get(SECRET..)? {
-        "" => token.get(SECRET - TAG - BEFORE_INNER_TAG.len()..)?.strip_prefix(BEFORE_INNER_TAG),
+    match token.get(SECRET_DIGITS..)? {
+        "" => token.get(INNER_TAG_PREFIX_START..)?.strip_prefix(BEFORE_INNER_TAG),
         tag => Some(tag),
     }
 }
@@ -41,27 +44,36 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
     pub(super) fn new_token() -> Result<String> {
         let mut token = new_secret()?;
         if !Db::has_edition::<T>() {
-            token.replace_range(SECRET - TAG - BEFORE_INNER_TAG.len().., BEFORE_INNER_TAG);
+            // This shortens the secret by the length of the tag.
+            token.replace_range(INNER_TAG_PREFIX_START.., BEFORE_INNER_TAG);
         }
         Ok(token + &Self::own_tag())
     }
 
     /// Returns the digest of an account's password that its keys store, if it has a password.
     pub(in crate::logins) fn password_digest(&self, account: &T) -> Option<String> {
-        let hash = Some((self.identify)(account).1).filter(|hash| !hash.is_empty())?;
+        let hash = self.password_hash(account);
+        if hash.is_empty() {
+            return None;
+        }
         Some(digest(&["mark", "", &stamp(hash)]))
     }
 
     /// Whether a tag is that of `T`. An unknown one may be from before a rename, and counts if the
     /// credential is known to be for the account's password.
-    pub(in crate::logins) fn has_tag(&self, found: &str, has_password: bool) -> bool {
-        let is_among = |tables: Vec<String>| tables.iter().any(|table| tag(table) == found);
-        is_among(Db::table_names::<T>())
-            || has_password && !is_among(self.table.0.known_tables::<T>())
+    pub(in crate::logins) fn has_tag(&self, credential_tag: &str, is_for_password: bool) -> bool {
+        let is_among =
+            |tables: Vec<String>| tables.iter().any(|table| tag(table) == credential_tag);
+        if is_among(Db::table_names::<T>()) {
+            return true;
+        }
+        is_for_password && !is_among(self.table.0.known_tables::<T>())
     }
 
     /// Whether a token is for the table of this account. The caller must compare its stamp too.
     pub(in crate::logins) fn owns_token(&self, account: &T, token: &str) -> bool {
-        tag_of(token).is_none_or(|tag| self.has_tag(tag, !(self.identify)(account).1.is_empty()))
+        let Some(tag) = tag_of(token) else { return true };
+        let has_password = !self.password_hash(account).is_empty();
+        self.has_tag(tag, has_password)
     }
 }

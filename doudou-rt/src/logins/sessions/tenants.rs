@@ -58,13 +58,15 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         if let Some(note) = self.table.find(&note_of(&row.id)).await? {
             return self.read(&row.account, Some(&note.detail)).await?.ok_or_else(invalid);
         }
-        let first_tenant = api_keys::tenant(row);
-        let mut found = self.read(&row.account, first_tenant.as_deref()).await?;
-        if found.is_none() && first_tenant.is_some() {
+
+        // The token has no note yet. Find its account, and then write the note.
+        let tenant_at_creation = api_keys::tenant(row);
+        let mut account = self.read(&row.account, tenant_at_creation.as_deref()).await?;
+        if account.is_none() && tenant_at_creation.is_some() {
             // Before the sharding, an account could move to another tenant.
-            found = self.read(&row.account, None).await?;
+            account = self.read(&row.account, None).await?;
         }
-        let account = found.ok_or_else(invalid)?;
+        let account = account.ok_or_else(invalid)?;
         let tenant = Db::tenant_of(&account).unwrap_or_default();
         match self.note(&row.id, &row.account, &tenant, lifetime).await {
             // A concurrent request has written the note.
@@ -75,12 +77,17 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
 
     /// Returns the tenant of the handle, or else of the current request, if accounts are sharded.
     fn current_tenant(&self) -> Option<String> {
-        self.is_sharded().then_some(())?;
+        if !self.is_sharded() {
+            return None;
+        }
         self.table.0.tenant_id().or(Current::get().tenant.as_deref()).map(str::to_owned)
     }
 
     /// Returns the current tenant's account with this key, if accounts are sharded.
-    pub(in crate::logins) async fn nearby(&self, account: &str) -> Result<Option<T>> {
+    pub(in crate::logins) async fn read_in_current_tenant(
+        &self,
+        account: &str,
+    ) -> Result<Option<T>> {
         let Some(tenant) = self.current_tenant() else { return Ok(None) };
         Box::pin(self.read(account, Some(&tenant))).await
     }
@@ -90,7 +97,7 @@ impl<T: Keyed<Key: Serialize + DeserializeOwned + Send>> Sessions<T> {
         let Some(tenant) = self.current_tenant() else { return Ok(()) };
         let mut foreign = self.table.list(&self.holder(account), KIND).await?;
         foreign.retain(|note| note.detail != tenant);
-        if !foreign.is_empty() && self.nearby(account).await?.is_some() {
+        if !foreign.is_empty() && self.read_in_current_tenant(account).await?.is_some() {
             rows.retain(|row| foreign.iter().all(|note| note.parent != row.id));
         }
         Ok(())

@@ -13,7 +13,7 @@ use crate::{MemberState, Seed};
 const TARGET: &str = "doudou_rt::registry::core::detect";
 
 /// Number of probe intervals for which incoming traffic shows that this node is reachable.
-const RECENT: u32 = 8;
+const RECENT_PROBE_INTERVALS: u32 = 8;
 
 /// Times of the last traffic that arrived at the advertised address.
 #[derive(Debug, Default)]
@@ -67,30 +67,41 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
+    /// Returns the warning for a node whose probes succeed only over TCP, if the incoming traffic
+    /// shows the cause.
     pub(super) fn probe_problem(&self) -> Option<&'static str> {
-        let span = self.settings.timing.probe_interval * RECENT;
-        let is_recent = |at: Option<Duration>| at.is_some_and(|at| self.clock.now() < at + span);
         if !self.probes.is_udp_blocked() {
-            None
-        } else if is_recent(self.inbound.tcp_ping) {
-            Some("probes succeed only over TCP; allow UDP traffic to GDD_MEM_PORT")
-        } else {
-            (!is_recent(self.inbound.datagram)).then_some(
-                "this node reaches its peers, but nothing arrives at its advertised address; set \
-                 GDD_MEM_HOST to an address that they reach, or open GDD_MEM_PORT to them, and \
-                 check any GDD_PUBLISHED_PORTS",
-            )
+            return None;
         }
+
+        let max_age = self.settings.timing.probe_interval * RECENT_PROBE_INTERVALS;
+        let is_recent = |at: Option<Duration>| at.is_some_and(|at| self.clock.now() < at + max_age);
+        if is_recent(self.inbound.tcp_ping) {
+            return Some("probes succeed only over TCP; allow UDP traffic to GDD_MEM_PORT");
+        }
+        if is_recent(self.inbound.datagram) {
+            return None;
+        }
+        Some(
+            "this node reaches its peers, but nothing arrives at its advertised address; set \
+             GDD_MEM_HOST to an address that they reach, or open GDD_MEM_PORT to them, and \
+             check any GDD_PUBLISHED_PORTS",
+        )
     }
 
     /// Warns if an unresponsive member connects from an address other than the advertised one.
     pub(super) fn diagnose_sender(&mut self, id: &Id, from: SocketAddr) {
-        let known = self.roster.get(id.key).filter(|known| known.id.addr == id.addr);
-        let is_unresponsive = known.is_some_and(|known| match known.state {
+        let Some(peer) = self.roster.get(id.key) else { return };
+        if peer.id.addr != id.addr {
+            return;
+        }
+
+        let is_unresponsive = match peer.state {
             // It may refute each suspicion over its own connections and never be declared dead.
-            MemberState::Suspect => known.incarnation >= 2,
-            state => state == MemberState::Dead,
-        });
+            MemberState::Suspect => peer.incarnation >= 2,
+            MemberState::Dead => true,
+            MemberState::Alive | MemberState::Left => false,
+        };
         if is_unresponsive
             && from.ip() != id.addr.ip()
             && let Some(times) = self.throttle.allow("advertised", self.clock.now())
@@ -138,7 +149,11 @@ pub(super) fn join_problem(error: ExchangeError, port: u16) -> (String, &'static
                 }
                 _ => "check the network and resource limits of this machine",
             };
-            (code.map_or_else(|| kind.into(), Error::from_raw_os_error).to_string(), advice)
+            let cause = match code {
+                Some(code) => Error::from_raw_os_error(code),
+                None => Error::from(kind),
+            };
+            (cause.to_string(), advice)
         }
     }
 }

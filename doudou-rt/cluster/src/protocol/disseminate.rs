@@ -19,13 +19,13 @@ use crate::{Event, EventKind, Record};
 const TARGET: &str = "doudou_rt::registry::core::tell";
 
 /// Maximum size of a piggybacked record, in bytes. foca never drops a broadcast that does not fit.
-const IN_BAND: usize = 900;
+const MAX_PIGGYBACKED_LEN: usize = 900;
 
 /// Above this broadcast backlog, only digests are queued.
-const CROWDED: usize = 32;
+const MAX_RECORD_BACKLOG: usize = 32;
 
 /// Bytes reserved in a packet for two identities and a digest.
-const HEAD: usize = 260;
+const RESERVED_BYTES: usize = 260;
 
 /// Maximum random delay before a fetch, to spread the load on the owner.
 const MAX_FETCH_JITTER: Duration = Duration::from_millis(500);
@@ -34,16 +34,16 @@ const MAX_FETCH_JITTER: Duration = Duration::from_millis(500);
 const FETCH_RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Maximum concurrent fetches.
-const PULLS: usize = 4;
+const MAX_PULLS: usize = 4;
 
 /// Maximum records per fetch.
-const BATCH: usize = 256;
+const MAX_RECORDS_PER_PULL: usize = 256;
 
 /// Up to this many due records are fetched directly from their owners.
-const FROM_OWNERS: usize = 4;
+const MAX_PULLS_FROM_OWNERS: usize = 4;
 
 /// Maximum bytes of records per response.
-const ANSWER: usize = 1 << 20;
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
 impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// Replaces and announces the local record. On error, the old record stays.
@@ -67,32 +67,37 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// Queues the local record for gossip.
     pub(super) fn announce(&mut self) {
         if let Some(held) = self.records.get(self.id.key) {
-            let broadcast = if held.bytes.len() <= self.in_band() {
-                Broadcast::Record(held.digest, &held.bytes).encode()
-            } else {
-                Broadcast::Digest(held.digest).encode()
-            };
+            let broadcast = self.encode_broadcast(held.digest, &held.bytes);
             self.queue_broadcast(&broadcast);
         }
     }
 
     /// Announces the unchanged record under a new generation. Peers match it by hash.
     pub(super) fn announce_again(&mut self) {
-        let id = self.id.clone();
-        let Some(held) = self.records.get(id.key) else { return };
-        let digest = Digest { generation: id.generation, key: id.key, ..held.digest };
-        if let (bytes, Some(record)) = (held.bytes.clone(), held.record.clone()) {
+        let Some(held) = self.records.get(self.id.key) else { return };
+        let digest = Digest { generation: self.id.generation, key: self.id.key, ..held.digest };
+        if let Some(record) = held.record.clone() {
+            let bytes = held.bytes.clone();
             self.records.put(digest, bytes, record);
         }
         self.queue_broadcast(&Broadcast::Digest(digest).encode());
     }
 
+    /// Encodes the broadcast of a record, or only of its digest if it is too large to piggyback.
+    fn encode_broadcast(&self, digest: Digest, bytes: &[u8]) -> Vec<u8> {
+        if bytes.len() <= self.piggyback_limit() {
+            Broadcast::Record(digest, bytes).encode()
+        } else {
+            Broadcast::Digest(digest).encode()
+        }
+    }
+
     /// Returns the current size limit for piggybacked records.
-    fn in_band(&self) -> usize {
-        if self.foca.custom_broadcast_backlog() > CROWDED {
+    fn piggyback_limit(&self) -> usize {
+        if self.foca.custom_broadcast_backlog() > MAX_RECORD_BACKLOG {
             return 0;
         }
-        IN_BAND.min(swim::packet_size(&self.settings).saturating_sub(HEAD))
+        MAX_PIGGYBACKED_LEN.min(swim::packet_size(&self.settings).saturating_sub(RESERVED_BYTES))
     }
 
     fn queue_broadcast(&mut self, broadcast: &[u8]) {
@@ -101,7 +106,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
-    /// Handles a piggybacked broadcast.
+    /// Handles a piggybacked broadcast, and gossips it on if it is new.
     pub(super) fn handle_broadcast(&mut self, item: &[u8]) {
         // Later versions may add other kinds of broadcast.
         let Ok(broadcast) = Broadcast::decode(item) else { return };
@@ -112,14 +117,14 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 }
             }
             Broadcast::Record(digest, bytes) => {
-                let received = self.take(digest, bytes);
-                if received == Received::Taken {
-                    // Others may have larger packets than this node.
-                    if bytes.len() <= self.in_band() {
-                        self.queue_broadcast(item);
-                    } else {
-                        self.queue_broadcast(&Broadcast::Digest(digest).encode());
-                    }
+                if self.handle_record(digest, bytes) != Received::Taken {
+                    return;
+                }
+                // Others may have larger packets than this node.
+                if bytes.len() <= self.piggyback_limit() {
+                    self.queue_broadcast(item);
+                } else {
+                    self.queue_broadcast(&Broadcast::Digest(digest).encode());
                 }
             }
         }
@@ -139,52 +144,58 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     }
 
     /// Handles a record from a sync, and gossips it if it came from its owner.
-    pub(super) fn take_record(&mut self, body: Body, from: u64) {
+    pub(super) fn handle_synced_record(&mut self, body: Body, sender_key: u64) {
         let Body { digest, bytes } = body;
-        if self.take(digest, &bytes) == Received::Taken && digest.key == from {
-            let broadcast = if bytes.len() <= self.in_band() {
-                Broadcast::Record(digest, &bytes).encode()
-            } else {
-                Broadcast::Digest(digest).encode()
-            };
+        let received = self.handle_record(digest, &bytes);
+        if received == Received::Taken && digest.key == sender_key {
+            let broadcast = self.encode_broadcast(digest, &bytes);
             self.queue_broadcast(&broadcast);
         }
     }
 
-    fn take(&mut self, digest: Digest, bytes: &[u8]) -> Received {
+    /// Stores a received record if it is new, and reports an update or an invalid record.
+    fn handle_record(&mut self, digest: Digest, bytes: &[u8]) -> Received {
         if !self.may_hold(&digest) {
             return Received::Old;
         }
-        let before = self.roster.get(digest.key).and_then(|known| self.record_of(known));
-        let received = self.records.take(digest, bytes, self.clock.now());
+        let previous = self.roster.get(digest.key).and_then(|peer| self.record_of(peer));
+        let received = self.records.offer_record(digest, bytes, self.clock.now());
         match received {
             Received::Taken => {
                 self.roster.changed = true;
-                let known = self.roster.get(digest.key).filter(|known| known.state.is_active());
-                if let (Some(known), Some(before)) = (known, before)
-                    && self.record_of(known).is_some_and(|after| after != before)
-                {
-                    let at = self.wall_time();
-                    let member = known.id.name.clone();
-                    let event = Event { at, member, kind: EventKind::Updated };
-                    self.roster.push_event(event);
+                // A member's first record is not an update.
+                if let Some(previous) = previous {
+                    self.report_updated_record(digest.key, &previous);
                 }
             }
-            Received::Refused => {
-                self.counters.records_refused += 1;
-                if let Some(times) = self.throttle.allow("record", self.clock.now()) {
-                    let name = self.roster.get(digest.key).map(|known| known.id.name.clone());
-                    tracing::warn!(
-                        target: TARGET,
-                        member = name.as_deref().unwrap_or("unknown"),
-                        times,
-                        "a member sent an invalid record; compare the versions of both nodes"
-                    );
-                }
-            }
+            Received::Refused => self.report_invalid_record(digest.key),
             Received::Old | Received::Missing => {}
         }
         received
+    }
+
+    /// Queues an event if the member is active and its record now differs from `previous`.
+    fn report_updated_record(&mut self, key: u64, previous: &Arc<Record>) {
+        let Some(peer) = self.roster.get_active(key) else { return };
+        let Some(current) = self.record_of(peer) else { return };
+        if current != *previous {
+            let at = self.wall_time();
+            let event = Event { at, member: peer.id.name.clone(), kind: EventKind::Updated };
+            self.roster.push_event(event);
+        }
+    }
+
+    /// Counts an invalid record and logs a throttled warning.
+    fn report_invalid_record(&mut self, key: u64) {
+        self.counters.records_refused += 1;
+        let Some(times) = self.throttle.allow("record", self.clock.now()) else { return };
+        let name = self.roster.get(key).map(|peer| peer.id.name.clone());
+        tracing::warn!(
+            target: TARGET,
+            member = name.as_deref().unwrap_or("unknown"),
+            times,
+            "a member sent an invalid record; compare the versions of both nodes"
+        );
     }
 
     /// Returns whether the record is current and within the limits.
@@ -193,39 +204,47 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             return false;
         }
         match self.roster.get(digest.key) {
-            Some(known) => known.id.generation <= digest.generation,
+            Some(peer) => peer.id.generation <= digest.generation,
             None => self.records.has_room(self.settings.max_members),
         }
     }
 
     /// Returns the record that applies to the member's current generation.
-    pub(super) fn record_of(&self, known: &Peer) -> Option<Arc<Record>> {
-        let held = self.records.get(known.id.key)?;
-        let counts = held.digest.generation >= known.record_from;
-        held.record.clone().filter(|_| counts)
+    pub(super) fn record_of(&self, peer: &Peer) -> Option<Arc<Record>> {
+        let held = self.records.get(peer.id.key)?;
+        if held.digest.generation < peer.record_from {
+            return None;
+        }
+        held.record.clone()
     }
 
     /// Returns the requested records, up to the size limit.
-    pub(super) fn bodies(&self, keys: &[u64]) -> Vec<Body> {
-        let mut room = ANSWER;
-        let mut bodies = Vec::new();
-        for body in keys.iter().take(BATCH).filter_map(|key| self.records.body(*key)) {
-            let Some(left) = room.checked_sub(body.bytes.len()) else { break };
-            room = left;
-            bodies.push(body);
+    pub(super) fn requested_records(&self, keys: &[u64]) -> Vec<Body> {
+        let mut bytes_left = MAX_RESPONSE_BYTES;
+        let mut records = Vec::new();
+        for key in keys.iter().take(MAX_RECORDS_PER_PULL) {
+            let Some(body) = self.records.body(*key) else { continue };
+            if body.bytes.len() > bytes_left {
+                break;
+            }
+            bytes_left -= body.bytes.len();
+            records.push(body);
         }
-        bodies
+        records
     }
 
     /// Returns the time of the next fetch.
     pub(super) fn next_pull(&self) -> Option<Duration> {
         // At the concurrency limit, wait for a response instead of a timer.
-        let is_free = self.pulls() < PULLS;
-        self.records.next_due().filter(|_| is_free)
+        if self.pending_pulls() >= MAX_PULLS {
+            return None;
+        }
+        self.records.next_due()
     }
 
-    fn pulls(&self) -> usize {
-        let is_pull = |asked: &RequestKind| matches!(asked, RequestKind::Pull(_));
+    /// Counts the fetches in progress. One that is old enough to be retried no longer counts.
+    fn pending_pulls(&self) -> usize {
+        let is_pull = |kind: &RequestKind| matches!(kind, RequestKind::Pull(_));
         self.exchanges.count_recent(self.clock.now(), FETCH_RETRY_INTERVAL, is_pull)
     }
 
@@ -235,23 +254,29 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if self.records.next_due().is_none_or(|due| due > now) {
             return;
         }
-        let free = PULLS.saturating_sub(self.pulls());
-        if free == 0 {
+        let free_slots = MAX_PULLS.saturating_sub(self.pending_pulls());
+        if free_slots == 0 {
             return;
         }
-        let due = self.records.due(now, now + FETCH_RETRY_INTERVAL, BATCH);
-        if due.len() > FROM_OWNERS.min(free) {
-            let keys = due.into_iter().map(|(key, _)| key).collect();
-            if let Some(other) = self.random_active_peer() {
-                self.pull_from(&other, keys);
+
+        let retry_at = now + FETCH_RETRY_INTERVAL;
+        let fetches = self.records.start_due_fetches(now, retry_at, MAX_RECORDS_PER_PULL);
+        if fetches.len() > MAX_PULLS_FROM_OWNERS.min(free_slots) {
+            let keys = fetches.into_iter().map(|fetch| fetch.key).collect();
+            if let Some(peer) = self.random_active_peer() {
+                self.pull_from(&peer, keys);
             }
             return;
         }
-        for (key, tries) in due {
-            let owner = self.roster.get(key).filter(|known| known.state.is_active() && tries == 0);
-            let from = owner.map(|known| known.id.clone()).or_else(|| self.random_active_peer());
-            if let Some(from) = from {
-                self.pull_from(&from, vec![key]);
+
+        for fetch in fetches {
+            // The owner gets only the first attempt. A retry goes to a random peer.
+            let source = match self.roster.get_active(fetch.key) {
+                Some(owner) if fetch.is_first_attempt => Some(owner.id.clone()),
+                _ => self.random_active_peer(),
+            };
+            if let Some(source) = source {
+                self.pull_from(&source, vec![fetch.key]);
             }
         }
     }
@@ -267,15 +292,15 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         for body in records.into_iter().filter(|body| asked.contains(&body.digest.key)) {
             missing.retain(|key| *key != body.digest.key);
             self.counters.records_pulled += 1;
-            self.take(body.digest, &body.bytes);
+            self.handle_record(body.digest, &body.bytes);
         }
         // Retry the records that the peer did not have.
         let at = self.clock.now() + self.jitter(MAX_FETCH_JITTER);
-        self.records.missed(&missing, at);
+        self.records.reschedule(&missing, at);
     }
 
     pub(super) fn pull_failed(&mut self, asked: &[u64]) {
         let at = self.clock.now() + self.jitter(MAX_FETCH_JITTER);
-        self.records.missed(asked, at);
+        self.records.reschedule(asked, at);
     }
 }

@@ -53,12 +53,20 @@ pub(super) enum RequestKind {
     Identify(Id),
     /// Check whether the holder of a contested name is alive.
     Holder(Id),
-    /// Claim this node's name from a rival. `is_accepted` is whether peers accept the rival.
-    Claim { rival: Id, is_accepted: bool },
+    /// Claim this node's name from a rival.
+    Claim(Rival),
     /// Check a member that a peer reports as dead.
     VerifyDeath(Id),
     /// Announce this node's departure.
     Leave,
+}
+
+/// Another node that uses this node's name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Rival {
+    pub(super) id: Id,
+    /// Whether peers accept the rival as the holder of the name.
+    pub(super) is_accepted: bool,
 }
 
 /// The part of a node's state that a push/pull request or response carries.
@@ -198,9 +206,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             }
             // The node at that address has not joined, so it holds no name.
             (RequestKind::Holder(holder), Answer::Done) => self.holder_silent(holder),
-            (RequestKind::Claim { rival, is_accepted }, answer) => {
-                self.claim_answered(rival, *is_accepted, &answer);
-            }
+            (RequestKind::Claim(rival), answer) => self.claim_answered(rival, &answer),
             (RequestKind::VerifyDeath(id) | RequestKind::Identify(id), Answer::Who { from }) => {
                 self.identified(id, from);
             }
@@ -216,7 +222,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             RequestKind::Compare | RequestKind::Push => self.counters.syncs_failed += 1,
             RequestKind::Pull(keys) => self.pull_failed(&keys),
             RequestKind::Holder(holder) => self.holder_silent(&holder),
-            RequestKind::Claim { rival, is_accepted } => self.claim_failed(&rival, is_accepted),
+            RequestKind::Claim(rival) => self.claim_failed(&rival),
             // These only back up messages over UDP, whose timers decide what happens next.
             RequestKind::VerifyDeath(_)
             | RequestKind::Identify(_)

@@ -11,7 +11,7 @@ use rand::Rng;
 use super::exchanges::RequestKind;
 use super::swim::LEFT;
 use super::{Clock, Core, Transport};
-use crate::protocol::wire::{Request, gossip};
+use crate::protocol::wire::Request;
 
 /// Times of the announcements, relative to the start of the leave.
 const ANNOUNCE_AT: [Duration; 4] = [
@@ -20,9 +20,6 @@ const ANNOUNCE_AT: [Duration; 4] = [
     Duration::from_millis(300),
     Duration::from_millis(700),
 ];
-
-/// Maximum peers notified directly. Gossip reaches the rest.
-pub(super) const MAX_NOTIFIED: usize = 256;
 
 /// The progress of a leave.
 #[derive(Debug)]
@@ -46,6 +43,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if self.leaving.is_some() {
             return;
         }
+
+        // A node without peers has nothing to announce, so its leave is complete at once.
         let is_alone = !self.is_started || self.roster.active_len() == 0;
         let sent = if is_alone { ANNOUNCE_AT.len() } else { 0 };
         self.leaving = Some(Leaving { began: self.clock.now(), sent });
@@ -55,10 +54,11 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if is_alone {
             return;
         }
-        if let Some(other) = self.random_active_peer() {
+
+        if let Some(peer) = self.random_active_peer() {
             // Also notify one peer over TCP, in case UDP is blocked.
             self.start_exchange(
-                other.addr,
+                peer.addr,
                 &Request::Leave { id: self.id.clone() },
                 RequestKind::Leave,
             );
@@ -71,6 +71,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.leaving.as_ref().is_some_and(|leaving| leaving.next().is_none())
     }
 
+    /// Sends the next announcement if it is due. If several are due, only one is sent.
     pub(super) fn continue_leave(&mut self) {
         let now = self.clock.now();
         let Some(leaving) = &mut self.leaving else { return };
@@ -79,16 +80,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             leaving.sent += 1;
             is_due = true;
         }
-        if !is_due {
-            return;
-        }
-        let left = Member::new(self.id.clone(), LEFT, State::Down);
-        let incarnation = self.incarnation();
-        let to: Vec<_> =
-            self.roster.active().take(MAX_NOTIFIED).map(|known| known.id.clone()).collect();
-        for id in to {
-            let packet = gossip(&self.id, incarnation, &id, &left);
-            self.send(id.addr, &packet);
+        if is_due {
+            let left = Member::new(self.id.clone(), LEFT, State::Down);
+            self.notify_active_peers(&left);
         }
     }
 }

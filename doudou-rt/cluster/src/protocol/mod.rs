@@ -330,7 +330,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             since: peer.since,
             record: self.record_of(peer),
         });
-        let own = crate::Member {
+        let this_node = crate::Member {
             name: self.id.name.clone(),
             address: self.id.addr,
             generation: self.id.generation,
@@ -339,7 +339,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             record: self.records.get(self.id.key).and_then(|held| held.record.clone()),
         };
 
-        let mut all: Vec<_> = others.chain([own]).collect();
+        let mut all: Vec<_> = others.chain([this_node]).collect();
         all.sort_unstable_by(|one, other| one.name.cmp(&other.name));
         all
     }
@@ -373,7 +373,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     fn expire_members(&mut self, now: Duration) {
         let timing = &self.settings.timing;
         let listed_for = timing.dead_timeout;
-        let dead_kept_for = swim::remembered(timing);
+        let dead_kept_for = swim::dead_retention(timing);
         // Keep a departed member while peers may still mention it.
         let left_kept_for = listed_for.max(timing.sync_interval * 3);
         let is_crowded = self.roster.down_len() > 1024.max(2 * self.roster.active_len());
@@ -413,9 +413,10 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
 
     /// Evicts the member that has been down longest. Returns whether one was evicted.
     fn forget_oldest(&mut self) -> bool {
-        let oldest =
-            self.roster.down().min_by_key(|known| known.since_now).map(|known| known.id.clone());
-        let Some(id) = oldest else { return false };
+        let Some(oldest) = self.roster.down().min_by_key(|peer| peer.since_now) else {
+            return false;
+        };
+        let id = oldest.id.clone();
         let key = id.key;
         let outbox = Outbox { actions: VecDeque::new(), tapped: self.tapped.clone() };
         // This timer produces no actions.

@@ -13,7 +13,7 @@ use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
 use super::diagnose::NAME_TAKEN;
-use super::exchanges::RequestKind;
+use super::exchanges::{RequestKind, Rival};
 use super::roster::Roster;
 use super::swim::{self, Tapped};
 use super::{Clock, Core, Transport};
@@ -26,7 +26,7 @@ const TARGET: &str = "doudou_rt::registry::core::names";
 const CHECK_LIFETIME: Duration = Duration::from_secs(10);
 
 /// Maximum concurrent liveness checks of the holders of contested names.
-const CHECKS: usize = 256;
+const MAX_CHECKS: usize = 256;
 
 /// Minimum interval between this node's claims to its name.
 const CLAIM_INTERVAL: Duration = Duration::from_secs(1);
@@ -46,12 +46,15 @@ const RENEWAL_WINDOW: Duration = Duration::from_secs(60);
 /// The state of name conflicts and generation changes.
 #[derive(Debug, Default)]
 pub(super) struct Names {
+    /// Liveness checks by the key of the contested name.
     checks: BTreeMap<u64, Check>,
+    /// Earliest time for this node's next claim to its name.
     next_claim: Duration,
     /// Times of this node's generation changes in the last minute.
     renewals: VecDeque<Duration>,
     /// Number of consecutive delayed generation changes.
-    waits: u32,
+    delayed_renewals: u32,
+    /// Time of the delayed generation change, if one is pending.
     pub(super) renew_at: Option<Duration>,
     /// End of the passive period after losing a name conflict.
     pub(super) passive_until: Duration,
@@ -66,17 +69,19 @@ struct Check {
     began: Duration,
     /// Time of the last request, which may need a retry.
     asked: Duration,
-    found: Option<Found>,
+    /// `None` until a request succeeds or fails.
+    result: Option<CheckResult>,
 }
 
 /// The result of contacting a name's holder: no response, or the identity that responded.
 #[derive(Debug)]
-enum Found {
+enum CheckResult {
     Silent,
-    Node(Id),
+    Responded(Id),
 }
 
 impl Names {
+    /// Removes the checks and generation changes that have expired.
     pub(super) fn forget(&mut self, now: Duration) {
         self.checks.retain(|_, check| now < check.began + CHECK_LIFETIME);
         self.renewals.retain(|at| now.saturating_sub(*at) < RENEWAL_WINDOW);
@@ -93,61 +98,75 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             self.note_conflict(claimant, holder);
             return Verdict::Taken;
         }
+
         let check = self.names.checks.get(&holder.key).filter(|check| check.holder == *holder);
-        match check {
-            Some(Check { found: Some(Found::Node(by)), .. })
-                // The claimant may be the holder itself with a new address.
-                if by.key == holder.key && by.addr != claimant.addr =>
+        let Some(check) = check else {
+            if self.names.checks.len() < MAX_CHECKS {
+                self.ask_holder(holder, now, now);
+            }
+            return Verdict::Wait;
+        };
+
+        let began = check.began;
+        match &check.result {
+            // The claimant may be the holder itself with a new address.
+            Some(CheckResult::Responded(responder))
+                if responder.key == holder.key && responder.addr != claimant.addr =>
             {
                 self.note_conflict(claimant, holder);
                 Verdict::Taken
             }
-            Some(Check { found: Some(_), .. }) => Verdict::Welcome,
-            Some(check) if now >= check.began + timeout => Verdict::Welcome,
-            Some(check) if now < check.asked + timeout / 3 => Verdict::Wait,
-            check => {
-                let began = check.map_or(now, |check| check.began);
-                let is_room = check.is_some() || self.names.checks.len() < CHECKS;
-                let kind = RequestKind::Holder(holder.clone());
-                if is_room && self.start_exchange(holder.addr, &Request::Who, kind) {
-                    let check = Check { holder: holder.clone(), began, asked: now, found: None };
-                    self.names.checks.insert(holder.key, check);
+            Some(_) => Verdict::Welcome,
+            None if now >= began + timeout => Verdict::Welcome,
+            None => {
+                let is_retry_due = now >= check.asked + timeout / 3;
+                if is_retry_due {
+                    self.ask_holder(holder, began, now);
                 }
                 Verdict::Wait
             }
         }
     }
 
+    /// Asks the node at the holder's address for its identity. `began` is the time of the check's
+    /// first request.
+    fn ask_holder(&mut self, holder: &Id, began: Duration, now: Duration) {
+        if self.start_exchange(holder.addr, &Request::Who, RequestKind::Holder(holder.clone())) {
+            let check = Check { holder: holder.clone(), began, asked: now, result: None };
+            self.names.checks.insert(holder.key, check);
+        }
+    }
+
     /// Records the identity that responded at the holder's address.
-    pub(super) fn holder_answered(&mut self, holder: &Id, by: Id) {
-        self.holder_found(holder, Found::Node(by));
+    pub(super) fn holder_answered(&mut self, holder: &Id, responder: Id) {
+        self.record_check_result(holder, CheckResult::Responded(responder));
     }
 
     /// Records that no member responded at the holder's address.
     pub(super) fn holder_silent(&mut self, holder: &Id) {
-        self.holder_found(holder, Found::Silent);
+        self.record_check_result(holder, CheckResult::Silent);
     }
 
-    fn holder_found(&mut self, holder: &Id, found: Found) {
-        let check = self.names.checks.get_mut(&holder.key);
-        if let Some(check) = check.filter(|check| check.holder == *holder) {
-            // One response outweighs any failed requests.
-            let responded = matches!(found, Found::Node(_));
-            if check.found.is_none() || responded {
-                check.found = Some(found);
-            }
+    fn record_check_result(&mut self, holder: &Id, result: CheckResult) {
+        let Some(check) = self.names.checks.get_mut(&holder.key) else { return };
+        if check.holder != *holder {
+            return;
+        }
+        // One response outweighs any failed requests.
+        if check.result.is_none() || matches!(result, CheckResult::Responded(_)) {
+            check.result = Some(result);
         }
     }
 
     /// Returns whether packets from this node are accepted. They are rejected while another live
     /// address holds its name.
     pub(super) fn accepts(&mut self, id: &Id) -> bool {
-        let holder = self.roster.get(id.key).filter(|holder| {
-            holder.state.is_active()
-                && holder.id.addr != id.addr
-                && id.win_addr_conflict(&holder.id)
-        });
-        let Some(holder) = holder.map(|holder| holder.id.clone()) else { return true };
+        let Some(holder) = self.roster.get_active(id.key) else { return true };
+        let would_displace_holder = holder.id.addr != id.addr && id.win_addr_conflict(&holder.id);
+        if !would_displace_holder {
+            return true;
+        }
+        let holder = holder.id.clone();
         self.resolve_name_conflict(id, &holder) == Verdict::Welcome
     }
 
@@ -170,15 +189,21 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     }
 
     /// Handles a report that another node holds this node's name.
-    pub(super) fn on_name_taken(&mut self, by: Option<&Id>, holder: Option<Id>) {
-        match holder.filter(|holder| holder.key == self.id.key && holder.addr != self.id.addr) {
-            // Both nodes were members, in different partitions.
-            Some(holder) if self.joining.was_member => {
-                // If the holder itself reported it, no other peer may accept that holder.
-                let is_accepted = by != Some(&holder);
-                self.claim(holder, is_accepted);
-            }
-            holder => self.go_passive(holder.map(|holder| holder.addr)),
+    pub(super) fn on_name_taken(&mut self, reporter: Option<&Id>, holder: Option<Id>) {
+        let holder =
+            holder.filter(|holder| holder.key == self.id.key && holder.addr != self.id.addr);
+        let Some(holder) = holder else {
+            self.go_passive(None);
+            return;
+        };
+
+        if self.joining.was_member {
+            // Both nodes were members, in different partitions. If the holder itself reported the
+            // conflict, it is possible that no other peer accepts that holder.
+            let is_accepted = reporter != Some(&holder);
+            self.claim(Rival { id: holder, is_accepted });
+        } else {
+            self.go_passive(Some(holder.addr));
         }
     }
 
@@ -191,9 +216,13 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             if is_later {
                 self.renew();
             }
+            return;
+        }
+
         // The superseded node claims the name. Either may claim if they keep replacing each other.
-        } else if is_later || !self.names.renewals.is_empty() {
-            self.claim(rival.clone(), true);
+        let has_renewed_recently = !self.names.renewals.is_empty();
+        if is_later || has_renewed_recently {
+            self.claim(Rival { id: rival.clone(), is_accepted: true });
         }
     }
 
@@ -208,52 +237,57 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
     }
 
-    fn claim(&mut self, rival: Id, is_accepted: bool) {
+    /// Asks a rival to give up this node's name, at most once per [`CLAIM_INTERVAL`].
+    fn claim(&mut self, rival: Rival) {
         let now = self.clock.now();
         if now >= self.names.next_claim {
             self.names.next_claim = now + CLAIM_INTERVAL;
             let request = Request::Claim { from: self.hello() };
-            self.start_exchange(rival.addr, &request, RequestKind::Claim { rival, is_accepted });
+            self.start_exchange(rival.id.addr, &request, RequestKind::Claim(rival));
         }
     }
 
     /// Responds to a claim on this node's name.
-    pub(super) fn answer_claim(&mut self, from: &Hello) -> Answer {
-        let own = self.hello();
-        if from.id.key != own.id.key || from.id.addr == own.id.addr {
-            return Answer::Who { from: own };
+    pub(super) fn answer_claim(&mut self, claimant: &Hello) -> Answer {
+        let this_node = self.hello();
+        let is_conflict =
+            claimant.id.key == this_node.id.key && claimant.id.addr != this_node.id.addr;
+        if !is_conflict {
+            return Answer::Who { from: this_node };
         }
-        self.seen_generation = self.seen_generation.max(from.id.generation);
-        let yields = (own.origin, own.id.addr) > (from.origin, from.id.addr);
+
+        self.seen_generation = self.seen_generation.max(claimant.id.generation);
+        // The older process keeps the name. The lower address breaks a tie.
+        let yields = (this_node.origin, this_node.id.addr) > (claimant.origin, claimant.id.addr);
         if yields {
-            self.go_passive(Some(from.id.addr));
+            self.go_passive(Some(claimant.id.addr));
         } else {
-            self.note_conflict(&from.id, &own.id);
+            self.note_conflict(&claimant.id, &this_node.id);
         }
-        Answer::Claimed { from: own, yields }
+        Answer::Claimed { from: this_node, yields }
     }
 
-    pub(super) fn claim_answered(&mut self, rival: &Id, is_accepted: bool, answer: &Answer) {
+    /// Handles the response to this node's claim to its name.
+    pub(super) fn claim_answered(&mut self, rival: &Rival, answer: &Answer) {
         match answer {
-            Answer::Claimed { from, yields } if from.id.key == self.id.key => {
-                if *yields {
-                    self.note_conflict(rival, &self.id.clone());
-                    if is_accepted {
-                        self.seen_generation = self.seen_generation.max(from.id.generation);
-                        self.supersede(rival);
-                    }
-                } else {
-                    self.go_passive(Some(rival.addr));
+            Answer::Claimed { from, yields: true } if from.id.key == self.id.key => {
+                self.note_conflict(&rival.id, &self.id.clone());
+                if rival.is_accepted {
+                    self.seen_generation = self.seen_generation.max(from.id.generation);
+                    self.supersede(&rival.id);
                 }
             }
-            _ => self.claim_failed(rival, is_accepted),
+            Answer::Claimed { from, yields: false } if from.id.key == self.id.key => {
+                self.go_passive(Some(rival.id.addr));
+            }
+            _ => self.claim_failed(rival),
         }
     }
 
     /// Handles a claim that reached no node with this name.
-    pub(super) fn claim_failed(&mut self, rival: &Id, is_accepted: bool) {
-        if is_accepted {
-            self.supersede(rival);
+    pub(super) fn claim_failed(&mut self, rival: &Rival) {
+        if rival.is_accepted {
+            self.supersede(&rival.id);
         }
     }
 
@@ -270,47 +304,59 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let at = self.wall_time();
         let name = self.id.name.clone();
         let event = Event { at, member: name.clone(), kind: EventKind::Conflicted };
+
         let may_rename = self.settings.on_conflict == OnConflict::Suffix;
-        let id = if may_rename { self.renamed() } else { self.id.clone() };
+        let mut id = if may_rename { self.renamed() } else { self.id.clone() };
         // A new generation ignores packets addressed to the old one.
-        let id = id.with_generation(self.id.generation.saturating_add(1).max(id.generation));
-        if let Some(times) = self.throttle.allow("own-name", self.clock.now()) {
-            let holder = holder.map(|holder| holder.to_string()).unwrap_or_default();
-            if may_rename && self.settings.has_default_name {
-                tracing::info!(
-                    target: TARGET, %name, %holder, new = %id.name,
-                    "another node has the host's name; adding a suffix"
-                );
-            } else if may_rename {
-                tracing::warn!(
-                    target: TARGET, %name, %holder, new = %id.name,
-                    "the node name is taken; adding a suffix"
-                );
-            } else {
-                tracing::warn!(
-                    target: TARGET,
-                    %name, %holder, times,
-                    "the node name is taken, so this node cannot join; change GDD_MEM_NAME"
-                );
-            }
-        }
+        id.generation = id.generation.max(self.id.generation.saturating_add(1));
+        self.log_lost_name(holder, &id);
+
         let was_member = self.joining.was_member;
         self.reset(id);
         self.roster.push_event(event);
         if may_rename {
             self.retry_join();
+            return;
+        }
+
+        self.note_join_failure(JoinFailure {
+            cause: format!("{}: {name}", NAME_TAKEN.cause),
+            advice: NAME_TAKEN.advice,
+            is_rejection: true,
+        });
+        self.names.passive_until = self.clock.now() + PASSIVE_PERIOD;
+        if was_member {
+            // Wait until all peers have accepted the other node.
+            self.schedule_regular_join();
         } else {
-            self.note_join_failure(JoinFailure {
-                cause: format!("{}: {name}", NAME_TAKEN.cause),
-                advice: NAME_TAKEN.advice,
-                is_rejection: true,
-            });
-            self.names.passive_until = self.clock.now() + PASSIVE_PERIOD;
-            if was_member {
-                // Wait until all peers have accepted the other node.
-                self.schedule_regular_join();
-            } else {
-                self.schedule_join_with_backoff();
+            self.schedule_join_with_backoff();
+        }
+    }
+
+    /// Logs, at a limited rate, that this node has lost its current name to `holder`.
+    fn log_lost_name(&mut self, holder: Option<SocketAddr>, new_id: &Id) {
+        let Some(times) = self.throttle.allow("own-name", self.clock.now()) else { return };
+        let name = &self.id.name;
+        let holder = holder.map(|holder| holder.to_string()).unwrap_or_default();
+        match self.settings.on_conflict {
+            OnConflict::Suffix if self.settings.has_default_name => {
+                tracing::info!(
+                    target: TARGET, %name, %holder, new = %new_id.name,
+                    "another node has the host's name; adding a suffix"
+                );
+            }
+            OnConflict::Suffix => {
+                tracing::warn!(
+                    target: TARGET, %name, %holder, new = %new_id.name,
+                    "the node name is taken; adding a suffix"
+                );
+            }
+            OnConflict::Fail => {
+                tracing::warn!(
+                    target: TARGET,
+                    %name, %holder, times,
+                    "the node name is taken, so this node cannot join; change GDD_MEM_NAME"
+                );
             }
         }
     }
@@ -324,12 +370,16 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
             1 => format!("-{}", self.own_port()),
             renames => format!("-{}-{renames}", self.own_port()),
         };
+
+        // Shorten the name so that the suffix fits.
         let name = &self.settings.name;
         let mut end = name.len().min(NAME_MAX - suffix.len());
         while !name.is_char_boundary(end) {
             end -= 1;
         }
         let name = format!("{}{suffix}", name.get(..end).unwrap_or_default());
+
+        // The generations of the old name do not apply to the new one.
         self.seen_generation = 0;
         let generation = self.clock.unix_millis();
         Id::new(&name, self.id.addr, generation).unwrap_or_else(|| self.id.clone())
@@ -346,7 +396,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// Resets all state except the local record. Reusing foca would gossip that the old identity is
     /// down, which would evict the holder of the name.
     fn reset(&mut self, id: Id) {
-        let own = self.id.key;
+        let old_key = self.id.key;
         self.tapped = Tapped::default();
         let rng = StdRng::from_rng(&mut self.rng);
         self.foca = swim::swim(id.clone(), &self.settings, rng, &self.tapped);
@@ -358,18 +408,19 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.exchanges.clear();
         self.joining.was_member = false;
         self.names.renew_at = None;
+
+        // The driver has yet to take the queued events.
         let events = mem::take(&mut self.roster.events);
         self.roster = Roster::default();
         self.roster.changed = true;
         self.roster.events = events;
-        let records = mem::take(&mut self.records);
-        if let Some((held, record)) =
-            records.get(own).and_then(|held| Some((held, held.record.clone()?)))
+
+        let old_records = mem::take(&mut self.records);
+        if let Some(held) = old_records.get(old_key)
+            && let Some(record) = &held.record
         {
-            let key = self.id.key;
-            let generation = self.id.generation;
-            let digest = Digest { key, generation, ..held.digest };
-            self.records.put(digest, held.bytes.clone(), record);
+            let digest = Digest { key: self.id.key, generation: self.id.generation, ..held.digest };
+            self.records.put(digest, held.bytes.clone(), record.clone());
         }
     }
 
@@ -393,36 +444,47 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     pub(super) fn renew(&mut self) {
         let now = self.clock.now();
         self.names.renewals.retain(|at| now.saturating_sub(*at) < RENEWAL_WINDOW);
-        if !self.is_renewing_often() {
-            if self.names.renewals.is_empty() {
-                self.names.waits = 0;
-            }
-            self.renew_now(self.id.addr);
-        } else if self.names.renew_at.is_none() {
-            self.names.waits = (self.names.waits + 1).min(6);
-            let pause = Duration::from_secs(1 << self.names.waits);
-            self.names.renew_at = Some(now + pause);
-            if let Some(times) = self.throttle.allow("lives", now) {
-                let advice = match self.counters.name_conflicts {
-                    0 => {
-                        "check that all peers reach it at GDD_MEM_HOST and GDD_MEM_PORT, \
-                          or at its port in GDD_PUBLISHED_PORTS"
-                    }
-                    _ => "check for a duplicate GDD_MEM_NAME",
-                };
-                tracing::warn!(
-                    target: TARGET,
-                    name = %self.id.name, advertised = %self.id.addr, times, ?pause,
-                    "this node is repeatedly declared dead; {advice}"
-                );
-            }
+        if self.is_renewing_often() {
+            self.renew_later(now);
+            return;
         }
+
+        if self.names.renewals.is_empty() {
+            self.names.delayed_renewals = 0;
+        }
+        self.renew_now(self.id.addr);
     }
 
+    /// Schedules a generation change, unless one is pending. The pause doubles with each delayed
+    /// change, from 2 s to 64 s.
+    fn renew_later(&mut self, now: Duration) {
+        if self.names.renew_at.is_some() {
+            return;
+        }
+        self.names.delayed_renewals = (self.names.delayed_renewals + 1).min(6);
+        let pause = Duration::from_secs(1 << self.names.delayed_renewals);
+        self.names.renew_at = Some(now + pause);
+
+        let Some(times) = self.throttle.allow("lives", now) else { return };
+        let advice = if self.counters.name_conflicts == 0 {
+            "check that all peers reach it at GDD_MEM_HOST and GDD_MEM_PORT, \
+             or at its port in GDD_PUBLISHED_PORTS"
+        } else {
+            "check for a duplicate GDD_MEM_NAME"
+        };
+        tracing::warn!(
+            target: TARGET,
+            name = %self.id.name, advertised = %self.id.addr, times, ?pause,
+            "this node is repeatedly declared dead; {advice}"
+        );
+    }
+
+    /// Starts a new generation at `addr`, above every generation seen for this node's name.
     pub(super) fn renew_now(&mut self, addr: SocketAddr) {
         let next = self.id.generation.max(self.seen_generation).saturating_add(1);
         let generation = next.max(self.clock.unix_millis());
         let id = Id { addr, ..self.id.with_generation(generation) };
+
         self.names.renewals.push_back(self.clock.now());
         self.names.renew_at = None;
         self.counters.rejoins += 1;
@@ -433,6 +495,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         self.tapped.lock().incarnation = 0;
         self.roster.changed = true;
         self.announce_again();
+
         let renewed = self.swim(|foca, outbox| {
             foca.change_identity(id, &mut *outbox)?;
             // An empty update reactivates foca with the known members.

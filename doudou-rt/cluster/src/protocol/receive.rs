@@ -115,7 +115,9 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 let theirs = SyncState { members, digests, records };
                 Ok(self.answer_sync(&from, purpose, known, theirs))
             }
-            Request::Pull { keys } => Ok(Answer::Records { records: self.bodies(&keys) }),
+            Request::Pull { keys } => {
+                Ok(Answer::Records { records: self.requested_records(&keys) })
+            }
             Request::Ping { packet } => self.answer_ping(remote, &packet),
             // A node holds its name only once it has joined.
             Request::Who if self.joining.was_member => Ok(Answer::Who { from: self.hello() }),
@@ -289,7 +291,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
 
         if is_down && member.incarnation() == LEFT {
-            self.roster.has_left(id);
+            self.roster.mark_left(id);
         }
         if self.roster.get(id.key).is_some() {
             return true;
@@ -341,8 +343,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
                 continue;
             }
 
-            let known = self.roster.get(id.key).filter(|peer| peer.id == *id);
-            let Some(known) = known else {
+            let Some(known) = self.roster.get_exact(id) else {
                 // This is a new member or another generation. foca decides which generation wins.
                 admitted.push(update);
                 continue;

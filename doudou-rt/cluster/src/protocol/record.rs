@@ -73,7 +73,10 @@ impl Record {
     /// address `address`. Returns `None` for a node without services.
     #[must_use]
     pub fn base_url(&self, address: SocketAddr) -> Option<String> {
-        (self.port != 0).then(|| self.url(address, self.port))
+        if self.port == 0 {
+            return None;
+        }
+        Some(self.url(address, self.port))
     }
 
     /// Returns the base URL for `/go-doudou/`, or `None` if the management pages are disabled.
@@ -140,7 +143,7 @@ impl Record {
             let (tag, value) = field.ok_or(RecordError::Malformed)?;
             match tag {
                 tag::SERVICE => record.service = text(value)?,
-                tag::SERVICES if record.services.len() < SERVICES => {
+                tag::SERVICES if record.services.len() < MAX_SERVICES => {
                     record.services.push(ServedService::decode(value)?);
                 }
                 tag::SERVICES => return Err(RecordError::Malformed),
@@ -169,47 +172,39 @@ impl Record {
 
     /// Validates the fields.
     pub(crate) fn check(&self) -> Result<(), RecordError> {
-        let texts = [
-            ("the service name (GDD_SERVICE_NAME)", &self.service),
-            ("GDD_MEM_ZONE", &self.zone),
-            ("the version of the runtime", &self.doudou_version),
-            ("the version of the compiler", &self.rust_version),
-            ("the build user", &self.build_user),
-            ("the time of the build", &self.build_time),
-        ];
-        let services = self.services.iter();
-        let named = services.flat_map(|service| {
-            [
-                ("the name of a service", &service.name),
-                ("the version of a service", &service.version),
-            ]
-        });
-        for (what, text) in texts.into_iter().chain(named) {
-            if text.len() > TEXT {
-                return Err(RecordError::Invalid { what, reason: "is longer than 255 bytes" });
-            }
-            if text.chars().any(char::is_control) {
-                return Err(RecordError::Invalid { what, reason: "contains a control character" });
-            }
+        check_text("the service name (GDD_SERVICE_NAME)", &self.service)?;
+        check_text("GDD_MEM_ZONE", &self.zone)?;
+        check_text("the version of the runtime", &self.doudou_version)?;
+        check_text("the version of the compiler", &self.rust_version)?;
+        check_text("the build user", &self.build_user)?;
+        check_text("the time of the build", &self.build_time)?;
+        for service in &self.services {
+            check_text("the name of a service", &service.name)?;
+            check_text("the version of a service", &service.version)?;
         }
-        let is_json = || serde_json::from_str::<IgnoredAny>(&self.data).is_ok();
-        let faults = [
-            ("the node", "has more than 256 services", self.services.len() > SERVICES),
-            (
-                "GDD_MEM_HOST",
-                "is not a valid host name",
-                self.host.as_deref().is_some_and(|host| !is_host_name(host)),
-            ),
-            ("the service port", "is 0", self.port == 0 && !self.services.is_empty()),
-            ("the management port", "is 0", self.manage_port == Some(0)),
-            ("GDD_ROUTE_ROOT_PATH", "is longer than 1024 bytes", self.root_path.len() > PATH),
-            ("GDD_ROUTE_ROOT_PATH", "is not a path like `/api`", !is_root_path(&self.root_path)),
-            ("the node's data", "is not JSON", !self.data.is_empty() && !is_json()),
-        ];
-        match faults.into_iter().find(|(.., is_fault)| *is_fault) {
-            Some((what, reason, _)) => Err(RecordError::Invalid { what, reason }),
-            None => Ok(()),
+
+        if self.services.len() > MAX_SERVICES {
+            return Err(invalid("the node", "has more than 256 services"));
         }
+        if self.host.as_deref().is_some_and(|host| !is_host_name(host)) {
+            return Err(invalid("GDD_MEM_HOST", "is not a valid host name"));
+        }
+        if self.port == 0 && !self.services.is_empty() {
+            return Err(invalid("the service port", "is 0"));
+        }
+        if self.manage_port == Some(0) {
+            return Err(invalid("the management port", "is 0"));
+        }
+        if self.root_path.len() > MAX_ROOT_PATH_LEN {
+            return Err(invalid("GDD_ROUTE_ROOT_PATH", "is longer than 1024 bytes"));
+        }
+        if !is_root_path(&self.root_path) {
+            return Err(invalid("GDD_ROUTE_ROOT_PATH", "is not a path like `/api`"));
+        }
+        if !self.data.is_empty() && serde_json::from_str::<IgnoredAny>(&self.data).is_err() {
+            return Err(invalid("the node's data", "is not JSON"));
+        }
+        Ok(())
     }
 
     fn url(&self, address: SocketAddr, port: u16) -> String {
@@ -244,11 +239,11 @@ impl ServedService {
 }
 
 /// The longest text, in bytes; `data` and the root path have limits of their own.
-const TEXT: usize = 255;
-const PATH: usize = 1024;
+const MAX_TEXT_LEN: usize = 255;
+const MAX_ROOT_PATH_LEN: usize = 1024;
 
 /// Maximum number of services in a record.
-const SERVICES: usize = 256;
+const MAX_SERVICES: usize = 256;
 
 /// Field tags on the wire. Never reuse a tag.
 mod tag {
@@ -291,10 +286,26 @@ pub(crate) enum RecordError {
     Malformed,
 }
 
+fn invalid(what: &'static str, reason: &'static str) -> RecordError {
+    RecordError::Invalid { what, reason }
+}
+
+/// Fails if `text` is too long or has a control character. `what` names the field in the error.
+fn check_text(what: &'static str, text: &str) -> Result<(), RecordError> {
+    if text.len() > MAX_TEXT_LEN {
+        return Err(invalid(what, "is longer than 255 bytes"));
+    }
+    if text.chars().any(char::is_control) {
+        return Err(invalid(what, "contains a control character"));
+    }
+    Ok(())
+}
+
 fn text(bytes: &[u8]) -> Result<String, RecordError> {
     std::str::from_utf8(bytes).map(str::to_owned).map_err(|_| RecordError::Malformed)
 }
 
+/// Decodes an integer. Fails if it doesn't fit in `N`.
 fn numeral<N: TryFrom<u64>>(bytes: &[u8]) -> Result<N, RecordError> {
     number(bytes).and_then(|number| number.try_into().ok()).ok_or(RecordError::Malformed)
 }

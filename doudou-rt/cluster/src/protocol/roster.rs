@@ -1,6 +1,7 @@
 //! The local view of all peers.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use foca::{Member, State};
@@ -11,7 +12,7 @@ use crate::protocol::wire::Id;
 use crate::{Event, EventKind, MemberState};
 
 /// Maximum number of queued events.
-const EVENTS: usize = 4096;
+const MAX_EVENTS: usize = 4096;
 
 /// The known state of a peer.
 #[derive(Debug, Clone)]
@@ -24,6 +25,15 @@ pub(super) struct Peer {
     pub(super) since_now: Duration,
     /// Oldest generation whose record still applies.
     pub(super) record_from: u64,
+}
+
+impl Peer {
+    /// Returns whether the record of `old`, the entry that this one replaces, still applies.
+    fn inherits_record(&self, old: &Self) -> bool {
+        // A member that stayed active at the same address keeps its record until a new one arrives.
+        let stayed_active = old.state.is_active() && self.state.is_active();
+        old.id == self.id || (stayed_active && old.id.addr == self.id.addr)
+    }
 }
 
 /// Peers by key. Mirrors foca's list, which does not report suspicions or timestamps.
@@ -52,9 +62,38 @@ pub(super) struct Change {
     pub(super) down: bool,
 }
 
+impl Change {
+    /// Compares a peer's new entry with the previous one of the same name.
+    fn between(old: Option<&Peer>, new: &Peer) -> Self {
+        let is_same_identity = old.is_some_and(|old| old.id == new.id);
+        let was_active = old.is_some_and(|old| old.state.is_active());
+        let was_suspect =
+            is_same_identity && old.is_some_and(|old| old.state == MemberState::Suspect);
+        let is_active = new.state.is_active();
+        Self {
+            up: is_active && (!is_same_identity || !was_active),
+            moved: is_active && was_active && !is_same_identity,
+            suspected: !was_suspect && new.state == MemberState::Suspect,
+            restored: was_suspect && new.state == MemberState::Alive,
+            died: was_active && new.state == MemberState::Dead,
+            down: was_active && !is_active,
+        }
+    }
+}
+
 impl Roster {
     pub(super) fn get(&self, key: u64) -> Option<&Peer> {
         self.members.get(&key)
+    }
+
+    /// Returns the peer with this key if it is alive or suspect.
+    pub(super) fn get_active(&self, key: u64) -> Option<&Peer> {
+        self.get(key).filter(|peer| peer.state.is_active())
+    }
+
+    /// Returns the peer with exactly this identity, including its address and generation.
+    pub(super) fn get_exact(&self, id: &Id) -> Option<&Peer> {
+        self.get(id.key).filter(|peer| peer.id == *id)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Peer> {
@@ -62,12 +101,13 @@ impl Roster {
     }
 
     pub(super) fn active(&self) -> impl Iterator<Item = &Peer> {
-        self.iter().filter(|known| known.state.is_active())
+        self.iter().filter(|peer| peer.state.is_active())
     }
 
     /// Returns the peers that died or left.
     pub(super) fn down(&self) -> impl Iterator<Item = &Peer> {
-        self.iter().filter(|known| !known.state.is_active()).take(self.down_len())
+        // `take` ends the scan after the last match, and skips it if no peer is down.
+        self.iter().filter(|peer| !peer.state.is_active()).take(self.down_len())
     }
 
     /// Returns the number of active peers.
@@ -89,109 +129,123 @@ impl Roster {
 
     /// Returns whether exactly this identity is active.
     pub(super) fn has(&self, id: &Id) -> bool {
-        self.get(id.key).is_some_and(|known| known.id == *id && known.state.is_active())
+        self.get_exact(id).is_some_and(|peer| peer.state.is_active())
     }
 
     pub(super) fn is_active_at(&self, addr: std::net::SocketAddr) -> bool {
-        self.active().any(|known| known.id.addr == addr)
+        self.active().any(|peer| peer.id.addr == addr)
     }
 
-    /// Records an update that foca has applied.
+    /// Records an update that foca has applied. `at` is the wall-clock time, and `now` the
+    /// monotonic time.
     pub(super) fn apply(&mut self, member: &Member<Id>, at: SystemTime, now: Duration) -> Change {
         let id = member.id();
         let incarnation = member.incarnation();
-        let state = match member.state() {
-            State::Alive => MemberState::Alive,
-            State::Suspect => MemberState::Suspect,
-            State::Down if incarnation == LEFT => MemberState::Left,
-            State::Down => MemberState::Dead,
-        };
+        let state = state_of(member);
         let old = self.members.get(&id.key);
-        if old.is_some_and(|old| {
-            old.id == *id && (old.state, old.incarnation) == (state, incarnation)
-        }) {
+        let old_in_same_state = old.filter(|old| old.id == *id && old.state == state);
+        if old_in_same_state.is_some_and(|old| old.incarnation == incarnation) {
             return Change::default();
         }
-        let was_active = old.is_some_and(|old| old.state.is_active());
-        let is_same = old.is_some_and(|old| old.id == *id);
-        let is_active = state.is_active();
-        let was_suspect = is_same && old.is_some_and(|old| old.state == MemberState::Suspect);
-        let is_suspect = state == MemberState::Suspect;
-        // A member that stayed active at the same address keeps its record until a new one arrives.
-        let record_from = match old {
-            Some(old) if is_same || (was_active && is_active && old.id.addr == id.addr) => {
-                old.record_from
-            }
-            _ => id.generation,
-        };
-        let is_new_state = !is_same || old.is_none_or(|old| old.state != state);
-        let (since, since_now) = match old {
-            Some(old) if !is_new_state => (old.since, old.since_now),
-            _ => (at, now),
-        };
-        if let Some(old) = old.filter(|_| was_active) {
-            self.view = self.view.wrapping_sub(fingerprint(&old.id));
-            self.active -= 1;
-        }
-        if is_active {
-            self.view = self.view.wrapping_add(fingerprint(id));
-            self.active += 1;
-        }
-        let key = id.key;
-        let id = id.clone();
-        let name = id.name.clone();
-        let known = Peer { id, incarnation, state, since, since_now, record_from };
-        self.members.insert(key, known);
-        self.changed |= is_new_state;
 
-        let change = Change {
-            up: is_active && (!is_same || !was_active),
-            moved: is_active && was_active && !is_same,
-            suspected: is_suspect && !was_suspect,
-            restored: was_suspect && state == MemberState::Alive,
-            died: was_active && state == MemberState::Dead,
-            down: was_active && !is_active,
+        let mut peer = Peer {
+            id: id.clone(),
+            incarnation,
+            state,
+            since: at,
+            since_now: now,
+            record_from: id.generation,
         };
-        let kinds = [
-            (change.up && !change.moved, EventKind::Joined),
-            (change.moved, EventKind::Updated),
-            (change.suspected, EventKind::Suspected),
-            (change.restored, EventKind::Restored),
-            (change.died, EventKind::Died),
-            (change.down && !change.died, EventKind::Left),
-        ];
-        let kinds = kinds.into_iter().filter(|(happened, _)| *happened).map(|(_, kind)| kind);
-        for kind in kinds {
-            self.push_event(Event { at, member: name.clone(), kind });
+        if let Some(old) = old_in_same_state {
+            // Only the incarnation is new, and the published list doesn't show it.
+            peer.since = old.since;
+            peer.since_now = old.since_now;
+        } else {
+            self.changed = true;
         }
+        if let Some(old) = old
+            && peer.inherits_record(old)
+        {
+            peer.record_from = old.record_from;
+        }
+
+        let change = Change::between(old, &peer);
+        self.insert(peer);
+        self.push_events(change, &id.name, at);
         change
     }
 
+    /// Adds or replaces a peer, and updates the count and the hash of the active peers.
+    fn insert(&mut self, peer: Peer) {
+        if let Some(old) = self.members.get(&peer.id.key)
+            && old.state.is_active()
+        {
+            self.view = self.view.wrapping_sub(fingerprint(&old.id));
+            self.active -= 1;
+        }
+        if peer.state.is_active() {
+            self.view = self.view.wrapping_add(fingerprint(&peer.id));
+            self.active += 1;
+        }
+        self.members.insert(peer.id.key, peer);
+    }
+
+    /// Queues the events that describe a change of the named member.
+    fn push_events(&mut self, change: Change, name: &Arc<str>, at: SystemTime) {
+        let mut push = |kind| self.push_event(Event { at, member: name.clone(), kind });
+        if change.moved {
+            push(EventKind::Updated);
+        } else if change.up {
+            push(EventKind::Joined);
+        }
+        if change.suspected {
+            push(EventKind::Suspected);
+        }
+        if change.restored {
+            push(EventKind::Restored);
+        }
+        if change.died {
+            push(EventKind::Died);
+        } else if change.down {
+            push(EventKind::Left);
+        }
+    }
+
     pub(super) fn push_event(&mut self, event: Event) {
-        if self.events.len() == EVENTS {
+        if self.events.len() == MAX_EVENTS {
             self.events.pop_front();
         }
         self.events.push_back(event);
     }
 
     /// Corrects a member's state from dead to left.
-    pub(super) fn has_left(&mut self, id: &Id) {
-        if let Some(known) = self.members.get_mut(&id.key)
-            && known.id == *id
-            && known.state == MemberState::Dead
+    pub(super) fn mark_left(&mut self, id: &Id) {
+        if let Some(peer) = self.members.get_mut(&id.key)
+            && peer.id == *id
+            && peer.state == MemberState::Dead
         {
-            known.state = MemberState::Left;
-            known.incarnation = LEFT;
+            peer.state = MemberState::Left;
+            peer.incarnation = LEFT;
             self.changed = true;
         }
     }
 
     /// Removes a member unless it is active.
     pub(super) fn remove(&mut self, key: u64) {
-        if self.members.get(&key).is_some_and(|known| !known.state.is_active()) {
+        if self.members.get(&key).is_some_and(|peer| !peer.state.is_active()) {
             self.members.remove(&key);
             self.changed = true;
         }
+    }
+}
+
+/// Converts foca's state of a member, which has `Down` for both a death and a graceful leave.
+fn state_of(member: &Member<Id>) -> MemberState {
+    match member.state() {
+        State::Alive => MemberState::Alive,
+        State::Suspect => MemberState::Suspect,
+        State::Down if member.incarnation() == LEFT => MemberState::Left,
+        State::Down => MemberState::Dead,
     }
 }
 

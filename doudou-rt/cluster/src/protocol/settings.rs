@@ -124,26 +124,32 @@ impl FromStr for Seed {
         if let Ok(address) = text.parse::<IpAddr>() {
             return Ok(Self { host: address.to_string(), port: Self::PORT });
         }
+
+        // `after_host` is empty or `:port` in a valid seed.
         let bracketed = text.strip_prefix('[').and_then(|rest| rest.split_once(']'));
-        let (host, port) = match bracketed {
-            Some((host, port)) => {
+        let (host, after_host) = match bracketed {
+            Some((host, after_host)) => {
                 let host: Ipv6Addr = host.parse().map_err(|_| InvalidSeed)?;
-                (host.to_string(), port)
+                (host.to_string(), after_host)
             }
             None => {
-                let (host, port) = text.split_at(text.find(':').unwrap_or(text.len()));
+                let (host, after_host) = text.split_at(text.find(':').unwrap_or(text.len()));
                 let is_address = host.parse::<IpAddr>().is_ok();
                 if !is_address && !is_host_name(host) {
                     return Err(InvalidSeed);
                 }
-                (host.to_owned(), port)
+                (host.to_owned(), after_host)
             }
         };
-        let port = match port.strip_prefix(':') {
-            Some(port) => port.parse().ok().filter(|port| *port > 0).ok_or(InvalidSeed)?,
-            None if port.is_empty() => Self::PORT,
-            None => return Err(InvalidSeed),
-        };
+        if after_host.is_empty() {
+            return Ok(Self { host, port: Self::PORT });
+        }
+
+        let digits = after_host.strip_prefix(':').ok_or(InvalidSeed)?;
+        let port: u16 = digits.parse().map_err(|_| InvalidSeed)?;
+        if port == 0 {
+            return Err(InvalidSeed);
+        }
         Ok(Self { host, port })
     }
 }

@@ -36,35 +36,41 @@ pub(super) fn swim(id: Id, settings: &Settings, rng: StdRng, tapped: &Tapped) ->
 pub(super) fn config(settings: &Settings, members: usize) -> Config {
     let timing = &settings.timing;
     let count = |count: usize| NonZeroUsize::new(count).unwrap_or(NonZeroUsize::MIN);
+    let periodic_gossip = if timing.gossip_interval.is_zero() {
+        None
+    } else {
+        Some(PeriodicParams {
+            frequency: timing.gossip_interval,
+            num_members: count(timing.gossip_nodes),
+        })
+    };
     Config {
         probe_period: timing.probe_interval,
         probe_rtt: timing.probe_timeout,
         num_indirect_probes: count(timing.indirect_checks),
         max_transmissions: transmissions(timing, members),
-        suspect_to_down_after: suspicion(timing, members),
-        remove_down_after: Some(remembered(timing)),
+        suspect_to_down_after: suspicion_timeout(timing, members),
+        remove_down_after: Some(dead_retention(timing)),
         max_packet_size: count(packet_size(settings)),
         notify_down_members: true,
         // Push/pull over TCP replaces these, and also works while the node is isolated.
         periodic_announce: None,
         periodic_announce_to_down_members: None,
-        periodic_gossip: (!timing.gossip_interval.is_zero()).then(|| PeriodicParams {
-            frequency: timing.gossip_interval,
-            num_members: count(timing.gossip_nodes),
-        }),
+        periodic_gossip,
     }
 }
 
-/// The largest packet of foca's that fits in a datagram.
+/// Returns the size of the largest foca packet that fits in a datagram, in bytes.
 pub(super) fn packet_size(settings: &Settings) -> usize {
     settings.datagram.clamp(576, 65_507) - OVERHEAD
 }
 
 /// Returns the time for which dead members are remembered.
-pub(super) fn remembered(timing: &Timing) -> Duration {
+pub(super) fn dead_retention(timing: &Timing) -> Duration {
     timing.dead_timeout.max(MIN_DEAD_RETENTION)
 }
 
+/// Returns the number of times that a node sends each update, from 1 to 255.
 fn transmissions(timing: &Timing, members: usize) -> NonZeroU8 {
     // If each peer sends an update k times, a node misses it with a probability of about e^-k. The
     // usual ⌈log10(n + 1)⌉ rounds miss too many deaths at fifty nodes.
@@ -75,7 +81,7 @@ fn transmissions(timing: &Timing, members: usize) -> NonZeroU8 {
 }
 
 /// Returns the suspicion timeout, less the interval that the failed probe already took.
-pub(super) fn suspicion(timing: &Timing, members: usize) -> Duration {
+pub(super) fn suspicion_timeout(timing: &Timing, members: usize) -> Duration {
     let scale = (members as f64).log10().max(1.0);
     let whole = timing.probe_interval.mul_f64(scale) * timing.suspicion_mult;
     whole.saturating_sub(timing.probe_interval).max(Duration::from_millis(1))
@@ -83,7 +89,7 @@ pub(super) fn suspicion(timing: &Timing, members: usize) -> Duration {
 
 /// Data observed by the codec.
 #[derive(Debug, Default)]
-pub(super) struct Written {
+pub(super) struct Observations {
     /// Applied updates, in order.
     pub(super) applied: Vec<Member<Id>>,
     /// Message of the last encoded packet.
@@ -94,15 +100,15 @@ pub(super) struct Written {
 
 /// Shares the codec's observations with `Core`, since foca does not expose its codec.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Tapped(Arc<Mutex<Written>>);
+pub(super) struct Tapped(Arc<Mutex<Observations>>);
 
 impl Tapped {
-    pub(super) fn lock(&self) -> MutexGuard<'_, Written> {
+    pub(super) fn lock(&self) -> MutexGuard<'_, Observations> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// The codec of foca's packets.
+/// The codec of foca's packets. It also records what it encodes, as [`Observations`].
 #[derive(Debug)]
 pub(super) struct Tap(Tapped);
 
@@ -110,9 +116,9 @@ impl Codec<Id> for Tap {
     type Error = Malformed;
 
     fn encode_header(&mut self, header: &Header<Id>, buf: impl BufMut) -> Result<(), Malformed> {
-        let mut written = self.0.lock();
-        written.incarnation = header.src_incarnation;
-        written.message = Some(header.message.clone());
+        let mut observations = self.0.lock();
+        observations.incarnation = header.src_incarnation;
+        observations.message = Some(header.message.clone());
         wire::encode_header(header, buf)
     }
 
@@ -160,16 +166,19 @@ impl BroadcastHandler<Id> for BroadcastKeys {
 /// An action requested by foca.
 #[derive(Debug)]
 pub(super) enum Action {
-    Send(Id, Vec<u8>, Option<Message<Id>>),
+    /// Sends an encoded packet. `message` is the message in its header.
+    Send { to: Id, packet: Vec<u8>, message: Option<Message<Id>> },
+    /// Runs a timer after a delay.
     Schedule(Timer<Id>, Duration),
     /// The last active peer is gone.
-    Alone,
+    Isolated,
     /// The first peer became active.
-    Together,
+    Connected,
     /// This node was declared dead.
-    Dead,
+    DeclaredDead,
 }
 
+/// Collects the actions of one call to foca, which `Core` runs after the call.
 #[derive(Debug)]
 pub(super) struct Outbox {
     pub(super) actions: VecDeque<Action>,
@@ -178,18 +187,19 @@ pub(super) struct Outbox {
 
 impl Runtime<Id> for Outbox {
     fn notify(&mut self, notification: Notification<'_, Id>) {
-        self.actions.extend(match notification {
-            Notification::Idle => Some(Action::Alone),
-            Notification::Active => Some(Action::Together),
-            Notification::Defunct => Some(Action::Dead),
+        let action = match notification {
+            Notification::Idle => Action::Isolated,
+            Notification::Active => Action::Connected,
+            Notification::Defunct => Action::DeclaredDead,
             // The codec observes member changes, and automatic rejoin is disabled.
-            _ => None,
-        });
+            _ => return,
+        };
+        self.actions.push_back(action);
     }
 
     fn send_to(&mut self, to: Id, data: &[u8]) {
         let message = self.tapped.lock().message.take();
-        self.actions.push_back(Action::Send(to, data.to_vec(), message));
+        self.actions.push_back(Action::Send { to, packet: data.to_vec(), message });
     }
 
     fn submit_after(&mut self, event: Timer<Id>, after: Duration) {

@@ -390,7 +390,7 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         }
 
         for body in records {
-            self.take_record(body, from.id.key);
+            self.handle_synced_record(body, from.id.key);
         }
         for digest in digests {
             self.handle_digest(*digest);

@@ -12,7 +12,7 @@ use crate::protocol::wire::Id;
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     heap: BinaryHeap<Entry>,
-    next: u64,
+    next_sequence: u64,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -24,16 +24,20 @@ struct Entry {
 
 impl Timers {
     pub(super) fn push(&mut self, at: Duration, timer: Timer<Id>) {
-        self.heap.push(Entry { at, timer, sequence: self.next });
-        self.next += 1;
+        self.heap.push(Entry { at, timer, sequence: self.next_sequence });
+        self.next_sequence += 1;
     }
 
+    /// Returns the earliest deadline.
     pub(super) fn next(&self) -> Option<Duration> {
         self.heap.peek().map(|entry| entry.at)
     }
 
+    /// Removes and returns the earliest timer if it is due.
     pub(super) fn pop(&mut self, now: Duration) -> Option<Timer<Id>> {
-        self.heap.peek().filter(|entry| entry.at <= now)?;
+        if self.next()? > now {
+            return None;
+        }
         self.heap.pop().map(|entry| entry.timer)
     }
 

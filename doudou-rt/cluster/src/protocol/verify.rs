@@ -58,16 +58,23 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         if update.state() != State::Down || update.incarnation() == LEFT || !self.would_evict(id) {
             return false;
         }
-        let pending = self.reports.pending.get(&id.key);
-        if pending.is_some_and(|report| !id.win_addr_conflict(report.death.id())) {
+
+        // A pending report is replaced only by one about a later identity.
+        if let Some(report) = self.reports.pending.get(&id.key)
+            && !id.win_addr_conflict(report.death.id())
+        {
             return true;
         }
+
         let now = self.clock.now();
         let timing = &self.settings.timing;
         // The member gets a whole suspicion timeout, which has usually passed by now.
-        let suspect = self.roster.get(id.key).filter(|known| known.state == MemberState::Suspect);
-        let since = suspect.map_or(now, |known| known.since_now);
-        let deadline = since + swim::suspicion(timing, self.sized_for);
+        let suspected_at = match self.roster.get(id.key) {
+            Some(peer) if peer.state == MemberState::Suspect => peer.since_now,
+            _ => now,
+        };
+        let deadline = suspected_at + swim::suspicion_timeout(timing, self.sized_for);
+
         self.reports.check_at.get_or_insert(now + timing.probe_timeout / MIN_PINGS);
         let report = Report { death: update.clone(), deadline, pings: 1, has_tried_tcp: false };
         self.reports.pending.insert(id.key, report);
@@ -75,9 +82,10 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         true
     }
 
+    /// Returns whether the death of this identity would remove an active peer. It doesn't affect a
+    /// later identity with the same name.
     fn would_evict(&self, dead: &Id) -> bool {
-        let known = self.roster.get(dead.key);
-        known.is_some_and(|known| known.state.is_active() && !known.id.win_addr_conflict(dead))
+        self.roster.get_active(dead.key).is_some_and(|peer| !peer.id.win_addr_conflict(dead))
     }
 
     /// Applies the confirmed deaths and pings the other reported members again.
@@ -86,26 +94,43 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
         let mut confirmed = Vec::new();
         let mut pending = mem::take(&mut self.reports.pending);
         pending.retain(|_, report| {
-            let id = report.death.id();
-            if !self.would_evict(id) {
+            if !self.would_evict(report.death.id()) {
                 return false;
             }
-            let is_tested = report.has_tried_tcp || !self.probes.is_udp_blocked();
-            if is_tested && report.pings >= MIN_PINGS && now >= report.deadline {
+            if self.is_confirmed(report, now) {
                 confirmed.push(report.death.clone());
                 return false;
             }
-            if report.pings < MAX_PINGS {
-                report.pings += 1;
-                self.send_message(id.clone(), Message::Ping(0));
-            }
-            report.has_tried_tcp = report.has_tried_tcp || self.check_over_tcp(id);
+            self.contact_reported_member(report);
             true
         });
-        let next = now + self.settings.timing.probe_timeout / MIN_PINGS;
-        self.reports = Reports { check_at: (!pending.is_empty()).then_some(next), pending };
+
+        let next_round = now + self.settings.timing.probe_timeout / MIN_PINGS;
+        let check_at = if pending.is_empty() { None } else { Some(next_round) };
+        self.reports = Reports { pending, check_at };
         if !confirmed.is_empty() {
             self.apply(confirmed);
+        }
+    }
+
+    /// Returns whether a reported member has had enough chances to respond.
+    fn is_confirmed(&self, report: &Report, now: Duration) -> bool {
+        // While UDP is blocked, a live member can only respond over TCP.
+        if self.probes.is_udp_blocked() && !report.has_tried_tcp {
+            return false;
+        }
+        report.pings >= MIN_PINGS && now >= report.deadline
+    }
+
+    /// Pings a reported member again, up to the limit, and checks it once over TCP.
+    fn contact_reported_member(&mut self, report: &mut Report) {
+        let id = report.death.id();
+        if report.pings < MAX_PINGS {
+            report.pings += 1;
+            self.send_message(id.clone(), Message::Ping(0));
+        }
+        if !report.has_tried_tcp {
+            report.has_tried_tcp = self.check_over_tcp(id);
         }
     }
 
@@ -113,21 +138,28 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// pending.
     fn check_over_tcp(&mut self, id: &Id) -> bool {
         let now = self.clock.now();
-        let span = self.settings.timing.tcp_timeout;
-        let is_check = |asked: &RequestKind| matches!(asked, RequestKind::VerifyDeath(_));
-        self.exchanges.count_recent(now, span, is_check) < MAX_TCP_CHECKS
-            && self.start_exchange(id.addr, &Request::Who, RequestKind::VerifyDeath(id.clone()))
+        let max_age = self.settings.timing.tcp_timeout;
+        let is_check = |kind: &RequestKind| matches!(kind, RequestKind::VerifyDeath(_));
+        if self.exchanges.count_recent(now, max_age, is_check) >= MAX_TCP_CHECKS {
+            return false;
+        }
+        self.start_exchange(id.addr, &Request::Who, RequestKind::VerifyDeath(id.clone()))
     }
 
     /// Handles the identity found at the address of a reported or probed member.
-    pub(super) fn identified(&mut self, expected: &Id, found: Hello) {
-        if (found.id.key, found.id.addr) != (expected.key, expected.addr) {
+    pub(super) fn identified(&mut self, expected: &Id, responder: Hello) {
+        if responder.id.key != expected.key || responder.id.addr != expected.addr {
             return;
         }
         self.reports.refute(expected);
+
         // Pass the response to foca as a packet of that member, which may have a new generation.
-        let message = self.probes.number(expected).map_or(Message::Gossip, Message::Ack);
-        let packet = super::wire::message(found.id, found.incarnation, self.id.clone(), message);
+        let message = match self.probes.number(expected) {
+            Some(number) => Message::Ack(number),
+            None => Message::Gossip,
+        };
+        let packet =
+            super::wire::message(responder.id, responder.incarnation, self.id.clone(), message);
         if let Err(why) = self.handle_packet(&packet, Channel::Tcp) {
             self.reject(why, expected.addr);
         }

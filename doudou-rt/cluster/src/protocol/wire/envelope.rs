@@ -19,7 +19,8 @@ use crate::{Plaintext, Settings};
 /// First byte of every envelope: a magic nibble and a version nibble. It differs from the first
 /// byte of memberlist, TLS and HTTP messages.
 const VERSION: u8 = 0xd1;
-const MAGIC: u8 = 0xf0;
+/// Selects the magic nibble of the first byte.
+const MAGIC_MASK: u8 = 0xf0;
 
 const PLAIN: u8 = 0;
 const SEALED: u8 = 1;
@@ -116,6 +117,15 @@ impl Key {
         );
         Self { id: tag.map_or(0, |tag| tag[0]), cipher }
     }
+
+    /// Returns a fingerprint of the cluster that has this key and this label.
+    fn cluster_fingerprint(&self, label_hash: [u8; 8]) -> [u8; 8] {
+        // The key stream reveals nothing. This nonce has no other use, and the tag is dropped.
+        let mut bytes = label_hash;
+        let nonce = XNonce::from([0xff; NONCE]);
+        let _ = self.cipher.encrypt_inout_detached(&nonce, &[], (&mut bytes[..]).into());
+        bytes
+    }
 }
 
 impl Envelope {
@@ -139,14 +149,8 @@ impl Envelope {
     /// Returns a fingerprint of the cluster for each key, and one for unencrypted messages. A node
     /// accepts the gossip of a peer if and only if it has the peer's first fingerprint.
     pub(crate) fn fingerprints(&self) -> Vec<u64> {
-        let with_key = |key: &Key| {
-            // The key stream reveals nothing. This nonce has no other use, and the tag is dropped.
-            let mut bytes = self.label_hash;
-            let nonce = XNonce::from([0xff; NONCE]);
-            let _ = key.cipher.encrypt_inout_detached(&nonce, &[], (&mut bytes[..]).into());
-            bytes
-        };
-        let mut fingerprints: Vec<_> = self.keys.iter().map(with_key).collect();
+        let mut fingerprints: Vec<_> =
+            self.keys.iter().map(|key| key.cluster_fingerprint(self.label_hash)).collect();
         match self.plaintext {
             Plaintext::Sent => fingerprints.insert(0, self.label_hash),
             Plaintext::Accepted => fingerprints.push(self.label_hash),
@@ -173,28 +177,36 @@ impl Envelope {
     ) -> Vec<u8> {
         // The response to an encrypted request may hold what only the owners of a key may read.
         let is_encrypted = self.plaintext != Plaintext::Sent || !bound_to.is_empty();
-        let Some(key) = self.keys.first().filter(|_| is_encrypted) else {
-            let mut plain = Vec::with_capacity(PLAIN_HEAD + content.len());
-            plain.extend([VERSION, PLAIN]);
-            plain.extend(self.label_hash);
-            plain.extend(checksum(kind, content));
-            plain.extend(content);
-            return plain;
+        let key = match self.keys.first() {
+            Some(key) if is_encrypted => key,
+            _ => return self.seal_plain(kind, content),
         };
+
         let mut sealed = Vec::with_capacity(OVERHEAD + content.len());
         sealed.extend([VERSION, SEALED, key.id]);
         let mut nonce = [0; NONCE];
         rng.fill_bytes(&mut nonce);
         sealed.extend(nonce);
         sealed.extend(content);
-        let bound = self.bound(key.id, kind, bound_to);
+
+        let associated_data = self.associated_data(key.id, kind, bound_to);
         let (_, text) = sealed.split_at_mut(SEALED_HEAD);
-        match key.cipher.encrypt_inout_detached(&nonce.into(), &bound, text.into()) {
+        match key.cipher.encrypt_inout_detached(&nonce.into(), &associated_data, text.into()) {
             Ok(tag) => sealed.extend(tag),
             // Fails only above 256 GiB. Never send the plaintext.
             Err(_) => sealed.clear(),
         }
         sealed
+    }
+
+    /// Wraps `content` in an unencrypted envelope.
+    fn seal_plain(&self, kind: Kind, content: &[u8]) -> Vec<u8> {
+        let mut plain = Vec::with_capacity(PLAIN_HEAD + content.len());
+        plain.extend([VERSION, PLAIN]);
+        plain.extend(self.label_hash);
+        plain.extend(checksum(kind, content));
+        plain.extend(content);
+        plain
     }
 
     /// Verifies an envelope and returns its content.
@@ -205,7 +217,7 @@ impl Envelope {
         envelope: &[u8],
     ) -> Result<Vec<u8>, Rejected> {
         let [version, flags, rest @ ..] = envelope else { return Err(Rejected::Protocol) };
-        if version & MAGIC != VERSION & MAGIC {
+        if version & MAGIC_MASK != VERSION & MAGIC_MASK {
             return Err(Rejected::Protocol);
         }
         match (*version, *flags) {
@@ -216,16 +228,22 @@ impl Envelope {
     }
 
     fn open_sealed(&self, kind: Kind, bound_to: &[u8], rest: &[u8]) -> Result<Vec<u8>, Rejected> {
-        let (id, rest) = rest.split_first().ok_or(Rejected::Size)?;
+        let (key_id, rest) = rest.split_first().ok_or(Rejected::Size)?;
         let (nonce, rest) = rest.split_first_chunk::<NONCE>().ok_or(Rejected::Size)?;
         let (text, tag) = rest.split_last_chunk::<TAG>().ok_or(Rejected::Size)?;
         let nonce = XNonce::from(*nonce);
         let tag = Tag::from(*tag);
-        let bound = self.bound(*id, kind, bound_to);
-        for key in self.keys.iter().filter(|key| key.id == *id) {
+        let associated_data = self.associated_data(*key_id, kind, bound_to);
+
+        // An id has only one byte, so several keys may share it.
+        for key in self.keys.iter().filter(|key| key.id == *key_id) {
             let mut content = text.to_vec();
-            let opened =
-                key.cipher.decrypt_inout_detached(&nonce, &bound, (&mut content[..]).into(), &tag);
+            let opened = key.cipher.decrypt_inout_detached(
+                &nonce,
+                &associated_data,
+                (&mut content[..]).into(),
+                &tag,
+            );
             if opened.is_ok() {
                 return Ok(content);
             }
@@ -248,12 +266,12 @@ impl Envelope {
         Ok(content.to_vec())
     }
 
-    /// Builds the associated data.
-    fn bound(&self, key: u8, kind: Kind, bound_to: &[u8]) -> Vec<u8> {
-        let mut bound = vec![VERSION, SEALED, key, kind as u8, bound_to.len() as u8];
-        bound.extend(bound_to);
-        bound.extend(&self.label);
-        bound
+    /// Builds the data that is authenticated together with the content.
+    fn associated_data(&self, key_id: u8, kind: Kind, bound_to: &[u8]) -> Vec<u8> {
+        let mut data = vec![VERSION, SEALED, key_id, kind as u8, bound_to.len() as u8];
+        data.extend(bound_to);
+        data.extend(&self.label);
+        data
     }
 }
 

@@ -1,4 +1,7 @@
 //! Tag-length-value encoding. Readers skip unknown tags and use defaults for missing ones.
+//!
+//! A tag is one byte. A length is a varint (LEB128): each byte holds 7 bits, the lowest first, and
+//! has its high bit set if another byte follows.
 
 /// Writes fields in sequence. Empty strings and zeros are omitted.
 #[derive(Debug, Default)]
@@ -11,6 +14,7 @@ impl FieldsWriter {
         }
     }
 
+    /// Writes an integer in little-endian order, without its trailing zero bytes.
     pub(crate) fn number(&mut self, tag: u8, number: u64) {
         let bytes = number.to_le_bytes();
         let len = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
@@ -56,21 +60,29 @@ impl<'a> Iterator for Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
+    /// Reads the next tag and value. Returns `None` if the field is malformed.
     fn field(&mut self) -> Option<(u8, &'a [u8])> {
         let (tag, mut rest) = self.0.split_first()?;
-        let mut len = 0_usize;
-        for shift in (0..28).step_by(7) {
-            let (byte, after) = rest.split_first()?;
-            rest = after;
-            len |= usize::from(byte & 0x7f) << shift;
-            if byte & 0x80 == 0 {
-                let (value, rest) = rest.split_at_checked(len)?;
-                self.0 = rest;
-                return Some((*tag, value));
-            }
-        }
-        None
+        let len = read_length(&mut rest)?;
+        let (value, after_value) = rest.split_at_checked(len)?;
+        self.0 = after_value;
+        Some((*tag, value))
     }
+}
+
+/// Reads a varint from the start of `bytes`, and advances past it. Returns `None` if it is
+/// truncated or longer than 4 bytes.
+fn read_length(bytes: &mut &[u8]) -> Option<usize> {
+    let mut len = 0_usize;
+    for shift in [0_u32, 7, 14, 21] {
+        let byte = *bytes.split_off_first()?;
+        len |= usize::from(byte & 0x7f) << shift;
+        let is_last = byte & 0x80 == 0;
+        if is_last {
+            return Some(len);
+        }
+    }
+    None
 }
 
 /// Decodes a little-endian integer of up to 8 bytes.

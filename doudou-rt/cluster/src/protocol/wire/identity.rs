@@ -1,7 +1,7 @@
 //! Node identity.
 
 use std::fmt;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -27,26 +27,26 @@ impl Id {
     /// unicast address.
     pub(crate) fn new(name: &str, addr: SocketAddr, generation: u64) -> Option<Self> {
         let addr = SocketAddr::new(addr.ip().to_canonical(), addr.port());
-        let is_name =
-            !name.is_empty() && name.len() <= NAME_MAX && !name.chars().any(char::is_control);
-        let is_one = match addr.ip() {
-            IpAddr::V4(ip) => !ip.is_broadcast(),
-            IpAddr::V6(_) => true,
-        };
-        let is_address =
-            is_one && !addr.ip().is_unspecified() && !addr.ip().is_multicast() && addr.port() != 0;
-        (is_name && is_address).then(|| Self {
-            key: hash(name.as_bytes()),
-            name: name.into(),
-            addr,
-            generation,
-        })
+        if !is_valid_name(name) || !is_usable_unicast(addr) {
+            return None;
+        }
+        Some(Self { key: hash(name.as_bytes()), name: name.into(), addr, generation })
     }
 
     /// Returns the same identity with another generation.
     pub(crate) fn with_generation(&self, generation: u64) -> Self {
         Self { generation, ..self.clone() }
     }
+}
+
+fn is_valid_name(name: &str) -> bool {
+    !name.is_empty() && name.len() <= NAME_MAX && !name.chars().any(char::is_control)
+}
+
+/// Returns whether a canonical address names one port on one host.
+fn is_usable_unicast(addr: SocketAddr) -> bool {
+    let ip = addr.ip();
+    ip != Ipv4Addr::BROADCAST && !ip.is_unspecified() && !ip.is_multicast() && addr.port() != 0
 }
 
 impl fmt::Debug for Id {

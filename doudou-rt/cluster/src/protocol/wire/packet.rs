@@ -12,7 +12,7 @@ use super::Id;
 pub(crate) struct Malformed;
 
 /// Buffer size that fits the largest header: three identities of 63 + 1 + 20 + 10 bytes.
-const SPACE: usize = 320;
+const BUFFER_SIZE: usize = 320;
 
 #[derive(Serialize, Deserialize)]
 struct WireHeader {
@@ -127,7 +127,7 @@ pub(crate) fn decode_member(buf: impl Buf) -> Result<Member<Id>, Malformed> {
 /// Builds a foca packet without updates.
 pub(crate) fn message(src: Id, src_incarnation: u16, dst: Id, message: Message<Id>) -> Vec<u8> {
     let mut packet = Vec::new();
-    // Cannot fail: every header fits `SPACE`.
+    // Cannot fail: every header fits `BUFFER_SIZE`.
     let _ = encode_header(&Header { src, src_incarnation, dst, message }, &mut packet);
     packet
 }
@@ -136,8 +136,9 @@ pub(crate) fn message(src: Id, src_incarnation: u16, dst: Id, message: Message<I
 pub(crate) fn gossip(src: &Id, src_incarnation: u16, dst: &Id, about: &Member<Id>) -> Vec<u8> {
     let header =
         Header { src: src.clone(), src_incarnation, dst: dst.clone(), message: Message::Gossip };
-    let mut packet = Vec::with_capacity(SPACE);
+    let mut packet = Vec::with_capacity(BUFFER_SIZE);
     let written = encode_header(&header, &mut packet).and_then(|()| {
+        // The number of updates precedes them.
         packet.put_u16(1);
         encode_member(about, &mut packet)
     });
@@ -149,8 +150,8 @@ pub(crate) fn gossip(src: &Id, src_incarnation: u16, dst: &Id, about: &Member<Id
 
 /// Writes a value completely or not at all, as foca requires.
 fn put<T: Serialize>(value: &T, mut buf: impl BufMut) -> Result<(), Malformed> {
-    let mut space = [0; SPACE];
-    let bytes = postcard::to_slice(value, &mut space).map_err(|_| Malformed)?;
+    let mut scratch = [0; BUFFER_SIZE];
+    let bytes = postcard::to_slice(value, &mut scratch).map_err(|_| Malformed)?;
     if buf.remaining_mut() < bytes.len() {
         return Err(Malformed);
     }
@@ -158,6 +159,7 @@ fn put<T: Serialize>(value: &T, mut buf: impl BufMut) -> Result<(), Malformed> {
     Ok(())
 }
 
+/// Reads a value from the start of `buf`, and advances past it.
 fn take<T: for<'de> Deserialize<'de>>(mut buf: impl Buf) -> Result<T, Malformed> {
     // foca's buffers are contiguous.
     let (value, rest) = postcard::take_from_bytes(buf.chunk()).map_err(|_| Malformed)?;

@@ -25,9 +25,14 @@ impl BaseUrl {
     pub(super) fn text(&self) -> String {
         let Self { host, root_path, .. } = self;
         let scheme = self.scheme();
-        let user = self.user.as_ref().map(|user| format!("{user}@")).unwrap_or_default();
-        let port = self.port.filter(|port| *port != self.default_port());
-        let port = port.map(|port| format!(":{port}")).unwrap_or_default();
+        let user = match &self.user {
+            Some(user) => format!("{user}@"),
+            None => String::new(),
+        };
+        let port = match self.port {
+            Some(port) if port != self.default_port() => format!(":{port}"),
+            _ => String::new(),
+        };
         format!("{scheme}://{user}{host}{port}{root_path}")
     }
 
@@ -91,9 +96,11 @@ pub(super) fn check_split(items: &[impl AsRef<str>]) -> Result<(), &'static str>
     for pair in items.windows(2) {
         let before = pair[0].as_ref();
         let item = pair[1].as_ref();
+        // `http://user:a,b@host` was split before `b@host`.
         if !is_url(item) && item.contains('@') {
             return Err("an address with credentials is invalid; write `,` in a password as `%2C`");
         }
+        // `http://host?token=a,b` was split after `http://host?token=a`.
         if !is_url(before) && before.contains(['?', '#']) {
             return Err("an address contains `?` or `#`; it should end with the path");
         }

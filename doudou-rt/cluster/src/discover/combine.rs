@@ -28,6 +28,7 @@ pub fn union(first: impl Discover, second: impl Discover) -> Combined {
     Combined::new("union", take_both, Arc::new(first), Arc::new(second))
 }
 
+/// Computes the combined endpoints from those of the first and the second provider.
 type Rule = fn(&[Endpoint], &[Endpoint]) -> Vec<Endpoint>;
 
 /// The provider returned by [`first_of`] and [`union`].
@@ -76,6 +77,7 @@ impl fmt::Debug for Combined {
     }
 }
 
+/// Publishes the result of `rule` whenever a provider reports a change. Never returns.
 pub(super) async fn combine(
     rule: Rule,
     mut first: watch::Receiver<Endpoints>,
@@ -84,16 +86,18 @@ pub(super) async fn combine(
 ) {
     let mut first_open = true;
     let mut second_open = true;
-    let mut is_known = false;
+    let mut has_published = false;
     loop {
-        let one = first.borrow_and_update().clone();
-        let other = second.borrow_and_update().clone();
-        let found = rule(known(&one), known(&other));
-        let both_know = one != Endpoints::Unknown && other != Endpoints::Unknown;
-        if is_known || both_know || !found.is_empty() {
-            is_known = true;
-            publisher.publish(found);
+        let of_first = first.borrow_and_update().clone();
+        let of_second = second.borrow_and_update().clone();
+        let combined = rule(known(&of_first), known(&of_second));
+        // An empty list makes calls fail, so at first it waits until both providers have reported.
+        let both_reported = of_first != Endpoints::Unknown && of_second != Endpoints::Unknown;
+        if has_published || both_reported || !combined.is_empty() {
+            has_published = true;
+            publisher.publish(combined);
         }
+
         tokio::select! {
             changed = first.changed(), if first_open => first_open = changed.is_ok(),
             changed = second.changed(), if second_open => second_open = changed.is_ok(),
@@ -111,7 +115,7 @@ fn known(endpoints: &Endpoints) -> &[Endpoint] {
 }
 
 fn take_first(first: &[Endpoint], second: &[Endpoint]) -> Vec<Endpoint> {
-    if first.is_empty() { second } else { first }.to_vec()
+    if first.is_empty() { second.to_vec() } else { first.to_vec() }
 }
 
 pub(super) fn take_both(first: &[Endpoint], second: &[Endpoint]) -> Vec<Endpoint> {

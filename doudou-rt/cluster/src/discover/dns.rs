@@ -49,8 +49,8 @@ impl Dns {
     ///
     /// Fails if the base URL is invalid or contains credentials.
     pub fn new(base_url: &str) -> Result<Self, NameError> {
-        let base_url = Template::new(base_url)?;
-        Ok(Self(Polled::new(Addresses { base_url })))
+        let template = Template::new(base_url)?;
+        Ok(Self(Polled::new(Addresses { template })))
     }
 
     /// Sets the refresh interval. Default: 30 s. Range: 1 s to a year.
@@ -69,7 +69,7 @@ impl Discover for Dns {
 
 impl fmt::Debug for Dns {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Dns").field(&self.0.source().base_url.text).finish()
+        f.debug_tuple("Dns").field(&self.0.source().template.text).finish()
     }
 }
 
@@ -91,14 +91,13 @@ pub(super) struct Template {
 impl Template {
     pub(super) fn new(text: &str) -> Result<Self, NameError> {
         let refuse = |reason: &str| NameError(format!("base URL `{}`: {reason}", redact_url(text)));
-        // Substitute a valid label that occurs nowhere else in the URL.
-        let lower = text.to_ascii_lowercase();
-        let stand_in = (0..).map(|n| format!("s{n}")).find(|candidate| !lower.contains(candidate));
-        let stand_in = stand_in.unwrap_or_default();
+        // The placeholder is not valid in a host, so parse the URL with a stand-in for it.
+        let stand_in = unused_label(text);
         let filled = text.replacen(SERVICE, &stand_in, 1);
         if filled.contains(SERVICE) {
             return Err(refuse("`{service}` may appear only once"));
         }
+
         let base_url = base_url::parse(&filled).map_err(|reason| refuse(&reason))?;
         if base_url.user.is_some() {
             return Err(refuse("it must not contain a user or password"));
@@ -106,6 +105,7 @@ impl Template {
         if base_url.root_path.contains(&stand_in) {
             return Err(refuse("`{service}` should be in its host"));
         }
+
         let affixes = base_url.host.split_once(&stand_in);
         let affixes = affixes.map(|(before, after)| (before.to_owned(), after.to_owned()));
         Ok(Self { text: text.to_owned(), base_url, affixes })
@@ -123,10 +123,17 @@ impl Template {
     }
 }
 
+/// Returns a valid DNS label that occurs nowhere in `url`, ignoring case.
+fn unused_label(url: &str) -> String {
+    let url = url.to_ascii_lowercase();
+    let mut labels = (0..).map(|number| format!("s{number}"));
+    labels.find(|label| !url.contains(label)).unwrap_or_default()
+}
+
 /// Queries the system resolver.
 #[derive(Debug)]
 struct Addresses {
-    base_url: Template,
+    template: Template,
 }
 
 impl Resolve for Addresses {
@@ -136,9 +143,9 @@ impl Resolve for Addresses {
     type State = ();
 
     async fn resolve(&self, service: &str, (): &mut ()) -> Result<Resolved, BoxError> {
-        let host = self.base_url.host(service)?;
+        let host = self.template.host(service)?;
         let name = host.trim_start_matches('[').trim_end_matches(']');
-        let base_url = &self.base_url.base_url;
+        let base_url = &self.template.base_url;
         let port = base_url.port.unwrap_or_else(|| base_url.default_port());
         let found = match lookup_host((name, port)).await {
             Ok(found) => found,

@@ -31,7 +31,8 @@ pub(super) fn count(provider: &str, failure: &str) {
     }
 }
 
-/// Each outage lasts as long as its reporter holds it.
+/// The outages of this process. The references are weak, so an outage ends when its reporter drops
+/// it.
 static OUTAGES: Mutex<Vec<Weak<Outage>>> = Mutex::new(Vec::new());
 
 /// Requests to a provider that keep failing.
@@ -78,7 +79,10 @@ impl OutageReporter {
         let outage =
             Outage { provider: self.provider, service: self.service.clone(), cause, since };
         let mut outages = OUTAGES.lock().unwrap_or_else(PoisonError::into_inner);
-        outages.push(Arc::downgrade(self.current.insert(Arc::new(outage))));
+        let outage = Arc::new(outage);
+        outages.push(Arc::downgrade(&outage));
+        // This drops the previous report, so that its entry is removed below.
+        self.current = Some(outage);
         outages.retain(|outage| outage.strong_count() > 0);
     }
 

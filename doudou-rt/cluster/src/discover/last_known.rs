@@ -13,8 +13,15 @@ pub(super) struct LastKnown {
     /// Time that a node has to register again.
     grace: Duration,
     nodes: BTreeMap<String, Endpoint>,
-    /// Nodes that are missing without a reason, with their removal times.
-    suspects: BTreeMap<String, (Endpoint, Instant)>,
+    suspects: BTreeMap<String, Suspect>,
+}
+
+/// A node that is missing from the registry, but may still be running.
+#[derive(Debug)]
+struct Suspect {
+    endpoint: Endpoint,
+    /// The end of its grace period.
+    expires_at: Instant,
 }
 
 impl LastKnown {
@@ -22,18 +29,20 @@ impl LastKnown {
         Self { grace, nodes: BTreeMap::new(), suspects: BTreeMap::new() }
     }
 
-    /// Takes a list that may be incomplete. A missing node becomes a suspect, unless it was
+    /// Applies a list that may be incomplete. A missing node becomes a suspect, unless it was
     /// draining.
     pub(super) fn replace(&mut self, nodes: BTreeMap<String, Endpoint>, now: Instant) {
+        // Suspect all nodes first. `update` then clears those that are listed.
         for (key, endpoint) in std::mem::take(&mut self.nodes) {
             if endpoint.state != EndpointState::Draining {
-                self.suspects.insert(key, (endpoint, now + self.grace));
+                self.suspects.insert(key, Suspect { endpoint, expires_at: now + self.grace });
             }
         }
         self.update(nodes);
     }
 
-    /// Takes a list whose missing nodes have left. Earlier suspects keep their time.
+    /// Applies a complete list, whose missing nodes have left. Earlier suspects that are still
+    /// missing keep their grace period.
     pub(super) fn update(&mut self, nodes: BTreeMap<String, Endpoint>) {
         self.suspects.retain(|key, _| !nodes.contains_key(key));
         self.nodes = nodes;
@@ -46,21 +55,23 @@ impl LastKnown {
 
     /// Gives the suspects more time, for an outage in which they couldn't register.
     pub(super) fn extend_grace(&mut self, outage: Duration) {
-        for (_, until) in self.suspects.values_mut() {
-            *until += outage;
+        for suspect in self.suspects.values_mut() {
+            suspect.expires_at += outage;
         }
     }
 
     /// Removes suspects whose grace period has ended.
     pub(super) fn expire(&mut self, now: Instant) {
-        self.suspects.retain(|_, (_, until)| *until > now);
+        self.suspects.retain(|_, suspect| suspect.expires_at > now);
     }
 
+    /// Returns the listed nodes, then the suspects. An unready suspect stays unready.
     pub(super) fn endpoints(&self) -> Vec<Endpoint> {
-        let suspects = self.suspects.values().map(|(endpoint, _)| match endpoint.state {
-            EndpointState::Unready => endpoint.clone(),
-            _ => Endpoint { state: EndpointState::Suspect, ..endpoint.clone() },
-        });
+        let suspects =
+            self.suspects.values().map(|Suspect { endpoint, .. }| match endpoint.state {
+                EndpointState::Unready => endpoint.clone(),
+                _ => Endpoint { state: EndpointState::Suspect, ..endpoint.clone() },
+            });
         self.nodes.values().cloned().chain(suspects).collect()
     }
 }
@@ -79,7 +90,7 @@ impl LastKnown {
     }
 
     pub(super) fn next_expiry(&self) -> Option<Instant> {
-        self.suspects.values().map(|(_, until)| *until).min()
+        self.suspects.values().map(|suspect| suspect.expires_at).min()
     }
 }
 

@@ -17,26 +17,28 @@ impl StaticList {
     where
         I: IntoIterator<Item: AsRef<str>>,
     {
-        let mut endpoints: Vec<Endpoint> = Vec::new();
-        let mut wrong = Vec::new();
         let items: Vec<_> = items.into_iter().collect();
         base_url::check_split(&items).map_err(|reason| ListError(reason.to_owned()))?;
+
+        let mut endpoints: Vec<Endpoint> = Vec::new();
+        let mut errors = Vec::new();
         for item in items {
             let item = item.as_ref().trim();
-            match endpoint(item) {
-                Ok(found) if endpoints.iter().any(|known| known.id == found.id) => {
-                    wrong.push(format!("`{}` is listed twice; remove one", found.id));
+            match parse_item(item) {
+                Ok(endpoint) if endpoints.iter().any(|earlier| earlier.id == endpoint.id) => {
+                    errors.push(format!("`{}` is listed twice; remove one", endpoint.id));
                 }
-                Ok(found) => endpoints.push(found),
+                Ok(endpoint) => endpoints.push(endpoint),
                 Err(reason) => {
                     let shown = redact_url(item);
                     let url = shown.split(';').next().unwrap_or_default();
-                    wrong.push(format!("base URL `{url}`: {reason}"));
+                    errors.push(format!("base URL `{url}`: {reason}"));
                 }
             }
         }
-        if !wrong.is_empty() {
-            return Err(ListError(wrong.join("; ")));
+
+        if !errors.is_empty() {
+            return Err(ListError(errors.join("; ")));
         }
         if endpoints.is_empty() {
             return Err(ListError("there is no base URL in the list".to_owned()));
@@ -78,7 +80,8 @@ impl Discover for StaticList {
 #[error("{0}")]
 pub struct ListError(String);
 
-fn endpoint(item: &str) -> Result<Endpoint, String> {
+/// Parses a base URL and the `;name=value` options that follow it.
+fn parse_item(item: &str) -> Result<Endpoint, String> {
     let mut parts = item.split(';').map(str::trim);
     let url = base_url::parse(parts.next().unwrap_or_default())?;
     let mut endpoint = Endpoint::new(&url.text());

@@ -73,12 +73,7 @@ pub async fn announce_until(
 ) {
     let mut members = registry.watch_members();
     let mut is_ready = registry.watch_ready();
-    let current = || {
-        let is_ready = *registry.watch_ready().borrow();
-        let state = if is_ready { EndpointState::Alive } else { EndpointState::Unready };
-        own_endpoints(&registry.members(), state, |service| registry.callee(service))
-    };
-    let (sender, receiver) = watch::channel(current());
+    let (sender, receiver) = watch::channel(current_endpoints(registry));
     let follow = async move {
         let mut stopping = pin!(stopping);
         loop {
@@ -89,11 +84,12 @@ pub async fn announce_until(
                 _ = members.changed() => {}
                 _ = is_ready.changed() => {}
             }
-            let endpoints = current();
+            let endpoints = current_endpoints(registry);
             if *sender.borrow() != endpoints {
                 sender.send_replace(endpoints);
             }
         }
+
         if !notice.is_zero() {
             sender.send_modify(|endpoints| {
                 for own in endpoints {
@@ -102,8 +98,16 @@ pub async fn announce_until(
             });
             sleep(notice).await;
         }
+        // Dropping `sender` here closes the channel, which tells the announcer to deregister.
     };
     tokio::join!(announcer.announce(receiver, has_registered), follow);
+}
+
+/// Returns the endpoints of the local node, with its current readiness.
+fn current_endpoints(registry: &Registry) -> Vec<OwnEndpoint> {
+    let is_ready = *registry.watch_ready().borrow();
+    let state = if is_ready { EndpointState::Alive } else { EndpointState::Unready };
+    own_endpoints(&registry.members(), state, |service| registry.callee(service))
 }
 
 /// Returns one endpoint per name of the local node, or none if it hasn't started or has no service.
@@ -116,12 +120,15 @@ fn own_endpoints(
     let Some(record) = node.record.as_ref().filter(|record| record.port != 0) else {
         return Vec::new();
     };
-    let mut names = BTreeMap::<String, BTreeSet<String>>::new();
-    // Without GDD_SERVICE_NAME, the record's own name only lists those of the traits.
+
+    let mut spellings_by_service = BTreeMap::<String, BTreeSet<String>>::new();
+    // Without GDD_SERVICE_NAME, the record's own name is a comma-separated list of the traits'
+    // names, which is not a name to register.
     for name in record.names().filter(|name| !name.is_empty() && !name.contains(',')) {
-        names.entry(name.to_ascii_lowercase()).or_default().insert(name.to_owned());
+        spellings_by_service.entry(name.to_ascii_lowercase()).or_default().insert(name.to_owned());
     }
-    let endpoints = names.into_iter().map(|(service, spellings)| OwnEndpoint {
+
+    let endpoints = spellings_by_service.into_iter().map(|(service, spellings)| OwnEndpoint {
         callee: callee_of(&service),
         service,
         spellings,

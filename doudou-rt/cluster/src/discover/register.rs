@@ -18,8 +18,8 @@ const RENEW_INTERVAL: Duration = Duration::from_secs(5);
 /// Initial retry delay.
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(500);
 
-/// The longest retry delay. After a restart of the registry, foreign callers have no node
-/// meanwhile.
+/// The longest retry delay. It is short, because after a restart of the registry, callers that
+/// don't use doudou find no node until it has registered again.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// The requests that list a server in a registry. Each type with this trait has [`Announce`].
@@ -65,9 +65,10 @@ impl<R: Register> Announce for R {
             let current = own.borrow_and_update().clone();
             // After a failure, it is unknown what the registry has.
             let is_renewal = current == sent && !backoff.is_failing();
-            let is_moved = |old: &&OwnEndpoint| !current.iter().any(|new| is_same_entry(old, new));
-            deregister_all(self, sent.iter().filter(is_moved)).await;
+            let is_gone = |old: &&OwnEndpoint| !current.iter().any(|new| is_same_entry(old, new));
+            deregister_all(self, sent.iter().filter(is_gone)).await;
             let result = register_all(self, &current, is_renewal).await;
+
             let wait = match result {
                 Ok(()) => {
                     outage.end();
@@ -91,6 +92,8 @@ impl<R: Register> Announce for R {
                 }
             };
             sent = current;
+
+            // A change ends the wait early. The channel closes when the server stops.
             let is_stopping = matches!(timeout(wait, own.changed()).await, Ok(Err(_)));
             if is_stopping {
                 break;
@@ -109,6 +112,7 @@ fn is_same_entry(old: &OwnEndpoint, new: &OwnEndpoint) -> bool {
     old.service == new.service && old.host == new.host && old.port == new.port
 }
 
+/// Returns whether this server is stopping and a later process has taken over its entry.
 async fn belongs_to_successor(registry: &impl Register, own: &OwnEndpoint) -> bool {
     own.state == EndpointState::Draining && registry.is_replaced(own).await
 }
@@ -130,7 +134,10 @@ async fn register_all(
             first_error.get_or_insert_with(|| format!("{}: {error}", written_name(own)));
         }
     }
-    first_error.map_or(Ok(()), Err)
+    match first_error {
+        Some(error) => Err(error),
+        None => Ok(()),
+    }
 }
 
 async fn deregister_all<R: Register>(registry: &R, endpoints: impl Iterator<Item = &OwnEndpoint>) {

@@ -21,7 +21,7 @@ use super::poll::{Polled, Resolve, Resolved};
 use super::{BoxError, Discover, Endpoint, Endpoints};
 
 /// Maximum concurrent queries for the addresses of targets.
-const PARALLEL: usize = 16;
+const MAX_CONCURRENT_QUERIES: usize = 16;
 
 /// Finds endpoints, ports and weights in SRV records, as served by Kubernetes or Consul.
 ///
@@ -112,18 +112,15 @@ impl Records {
     }
 
     fn resolver(&self) -> Result<TokioResolver, NetError> {
-        let mut kept = self.lock();
-        if let Some(resolver) = &*kept {
+        let mut cached = self.lock();
+        if let Some(resolver) = &*cached {
             return Ok(resolver.clone());
         }
+
         let mut builder = if self.servers.is_empty() {
             TokioResolver::builder_tokio()?
         } else {
-            let servers = self.servers.iter().map(|server| {
-                let mut ways = [ConnectionConfig::udp(), ConnectionConfig::tcp()];
-                ways.iter_mut().for_each(|way| way.port = server.port());
-                NameServerConfig::new(server.ip(), true, ways.into())
-            });
+            let servers = self.servers.iter().map(name_server_config);
             let config = ResolverConfig::from_name_servers(servers.collect());
             TokioResolver::builder_with_config(config, TokioRuntimeProvider::default())
         };
@@ -131,7 +128,7 @@ impl Records {
         builder.options_mut().cache_size = 0;
         builder.options_mut().timeout = Duration::from_secs(3);
         let resolver = builder.build()?;
-        *kept = Some(resolver.clone());
+        *cached = Some(resolver.clone());
         Ok(resolver)
     }
 
@@ -145,19 +142,23 @@ impl Records {
         records: &[&SRV],
         additional: &[Record],
     ) -> Result<BTreeMap<Name, Vec<IpAddr>>, NetError> {
-        let mut found: BTreeMap<Name, Vec<IpAddr>> = BTreeMap::new();
+        // The endpoints keep their names if the system can resolve them, or if certificates must
+        // match them.
         if self.servers.is_empty() || self.template.base_url.https {
-            return Ok(found);
+            return Ok(BTreeMap::new());
         }
-        found.extend(records.iter().map(|record| (record.target.clone(), Vec::new())));
+
+        let mut by_target: BTreeMap<Name, Vec<IpAddr>> = BTreeMap::new();
+        by_target.extend(records.iter().map(|record| (record.target.clone(), Vec::new())));
         for record in additional {
-            if let Some(addresses) = found.get_mut(&record.name) {
+            if let Some(addresses) = by_target.get_mut(&record.name) {
                 addresses.extend(record.data.ip_addr());
             }
         }
-        let missing = found.iter().filter(|(_, addresses)| addresses.is_empty());
+
+        let missing = by_target.iter().filter(|(_, addresses)| addresses.is_empty());
         let missing: Vec<Name> = missing.map(|(name, _)| name.clone()).collect();
-        for names in missing.chunks(PARALLEL) {
+        for names in missing.chunks(MAX_CONCURRENT_QUERIES) {
             let mut queries = JoinSet::new();
             for name in names {
                 let resolver = self.resolver()?;
@@ -166,18 +167,19 @@ impl Records {
             }
             for (response, name) in queries.join_all().await {
                 match response {
-                    Ok(addresses) => found.entry(name).or_default().extend(addresses.iter()),
+                    Ok(addresses) => by_target.entry(name).or_default().extend(addresses.iter()),
                     // The target may be in another zone, which the system can resolve.
                     Err(NetError::Dns(_)) => {}
                     Err(error) => return Err(error),
                 }
             }
         }
-        Ok(found)
+        Ok(by_target)
     }
 
     /// Converts a record to an endpoint at one of the addresses, preferably IPv4, or at its target.
     fn endpoint(&self, record: &SRV, addresses: Option<&Vec<IpAddr>>) -> Endpoint {
+        // IPv4 addresses sort before IPv6 addresses.
         let host = match addresses.and_then(|addresses| addresses.iter().min()) {
             Some(IpAddr::V4(ip)) => ip.to_string(),
             Some(IpAddr::V6(ip)) => format!("[{ip}]"),
@@ -189,6 +191,30 @@ impl Records {
         endpoint.weight = record.weight.into();
         endpoint
     }
+}
+
+/// Configures a name server for both UDP and TCP.
+fn name_server_config(server: &SocketAddr) -> NameServerConfig {
+    let mut connections = vec![ConnectionConfig::udp(), ConnectionConfig::tcp()];
+    for connection in &mut connections {
+        connection.port = server.port();
+    }
+    let trust_negative_responses = true;
+    NameServerConfig::new(server.ip(), trust_negative_responses, connections)
+}
+
+/// Returns the usable SRV records with the lowest priority number, which is the preferred one.
+fn preferred_records(answers: &[Record]) -> Vec<&SRV> {
+    let mut by_priority: BTreeMap<u16, Vec<&SRV>> = BTreeMap::new();
+    for answer in answers {
+        if let RData::SRV(record) = &answer.data
+            && record.port != 0
+            && base_url::is_host(&target(record))
+        {
+            by_priority.entry(record.priority).or_default().push(record);
+        }
+    }
+    by_priority.into_values().next().unwrap_or_default()
 }
 
 fn target(record: &SRV) -> String {
@@ -215,18 +241,9 @@ impl Resolve for Records {
                 return Err(format!("the SRV query for `{host}` failed: {error}").into());
             }
         };
-        let mut by_priority: BTreeMap<u16, Vec<&SRV>> = BTreeMap::new();
-        let mut valid = u32::MAX;
-        for record in answer.answers() {
-            valid = valid.min(record.ttl);
-            if let RData::SRV(record) = &record.data
-                && record.port != 0
-                && base_url::is_host(&target(record))
-            {
-                by_priority.entry(record.priority).or_default().push(record);
-            }
-        }
-        let records = by_priority.into_values().next().unwrap_or_default();
+
+        let ttl = answer.answers().iter().map(|record| record.ttl).min().unwrap_or(u32::MAX);
+        let records = preferred_records(answer.answers());
         let addresses = self.addresses(&records, answer.additionals()).await;
         let addresses = addresses.map_err(|error| {
             format!("the address query for a target of `{host}` failed: {error}")
@@ -235,7 +252,7 @@ impl Resolve for Records {
             .iter()
             .map(|record| self.endpoint(record, addresses.get(&record.target)))
             .collect();
-        Ok(resolved.with_ttl(Duration::from_secs(valid.into())))
+        Ok(resolved.with_ttl(Duration::from_secs(ttl.into())))
     }
 }
 

@@ -77,6 +77,7 @@ impl Acceptor {
             match S::accept(listener).await {
                 Ok((stream, from)) => {
                     let from = to_canonical(from);
+                    // The set keeps finished tasks until they are joined.
                     while streams.try_join_next().is_some() {}
                     if let Some(permit) = self.clone().try_acquire(from.ip()) {
                         let requests = requests.clone();
@@ -91,22 +92,23 @@ impl Acceptor {
         }
     }
 
+    /// Returns a permit for a connection from `ip`, or counts the reason for rejecting it.
     fn try_acquire(self: Arc<Self>, ip: IpAddr) -> Option<ConnectionPermit> {
         if !self.allowed.allows(ip) {
             self.rejections.address.fetch_add(1, Relaxed);
             return None;
         }
+
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
-        let all: usize = open.values().sum();
-        let of_this = open.get(&ip).copied().unwrap_or(0);
-        let is_free = all < MAX_CONNECTIONS && of_this < MAX_PER_ADDRESS;
-        if is_free {
-            open.insert(ip, of_this + 1);
-        } else {
+        let total: usize = open.values().sum();
+        let from_address = open.get(&ip).copied().unwrap_or(0);
+        if total >= MAX_CONNECTIONS || from_address >= MAX_PER_ADDRESS {
             self.rejections.over_limit.fetch_add(1, Relaxed);
+            return None;
         }
+        open.insert(ip, from_address + 1);
         drop(open);
-        is_free.then(|| ConnectionPermit { acceptor: self, ip })
+        Some(ConnectionPermit { acceptor: self, ip })
     }
 }
 

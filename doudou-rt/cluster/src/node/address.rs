@@ -41,7 +41,9 @@ pub(super) struct Advertiser<S> {
     is_ipv6: bool,
     /// Chooses the local address from the routes. `None` if the settings fix that address.
     chooser: Option<Chooser>,
+    /// The address that is advertised unless the name resolves to a usable one.
     local: IpAddr,
+    /// The host name in `GDD_MEM_HOST`.
     name: Option<String>,
     name_exists: bool,
     /// The last usable address that the advertised name resolved to.
@@ -51,42 +53,31 @@ pub(super) struct Advertiser<S> {
 impl<S: Sockets> Advertiser<S> {
     /// Chooses the first address to advertise, and warns if other machines cannot use it.
     pub(super) async fn start(sockets: S, config: &NodeConfig, is_ipv6: bool) -> Self {
-        let chooses =
+        let follows_routes =
             config.ip.is_unspecified() && !matches!(config.advertised, Advertised::Address(_));
+        let chooser =
+            if follows_routes { Some(Chooser::new(&config.settings, is_ipv6)) } else { None };
         let mut this = Self {
             sockets,
             is_ipv6,
-            chooser: chooses.then(|| Chooser::new(&config.settings, is_ipv6)),
+            chooser,
             local: config.fallback,
             name: config.host().map(str::to_owned),
             name_exists: false,
             resolved: None,
         };
-        if chooses {
+
+        if follows_routes {
             // Slow lookups are repeated later.
             let _ = timeout(SEED_LOOKUP_TIMEOUT, this.resolve_seeds(config)).await;
             this.review();
         }
         if let Some(name) = config.host() {
             let found = look_up(&this.sockets, name, 0, FIRST_LOOKUP_TIMEOUT).await;
-            let error = found.as_ref().err().map_or("no address".into(), ToString::to_string);
-            let first = found.iter().flatten().next().map(SocketAddr::ip);
-            this.follow_name(found);
-            let ip = this.ip();
-            match first {
-                None => doudou_text::log!(
-                    target: TARGET, WARN, name, error,
-                    "GDD_MEM_HOST does not resolve yet; advertising {ip} until it does"
-                ),
-                Some(first) if this.resolved.is_none() => doudou_text::log!(
-                    target: TARGET, WARN, name,
-                    "GDD_MEM_HOST resolves to {first}, where other machines cannot reach this \
-                     node; advertising {ip}"
-                ),
-                Some(_) => {}
-            }
+            this.follow_first_look_up(name, found);
         }
-        if chooses && this.resolved.is_none() && this.local.is_loopback() {
+
+        if follows_routes && this.resolved.is_none() && this.local.is_loopback() {
             doudou_text::log!(
                 target: TARGET, WARN,
                 "this machine has no network address yet, so only local nodes reach this one; \
@@ -96,13 +87,37 @@ impl<S: Sockets> Advertiser<S> {
         this
     }
 
+    /// Applies the first lookup of the advertised name, and warns if it gave no usable address.
+    fn follow_first_look_up(&mut self, name: &str, result: Resolved) {
+        let first_address = match result.as_deref() {
+            Ok([first, ..]) => Ok(first.ip()),
+            Ok([]) => Err("no address".to_owned()),
+            Err(error) => Err(error.to_string()),
+        };
+        self.follow_name(result);
+
+        let ip = self.ip();
+        match first_address {
+            Err(error) => doudou_text::log!(
+                target: TARGET, WARN, name, error,
+                "GDD_MEM_HOST does not resolve yet; advertising {ip} until it does"
+            ),
+            Ok(first) if self.resolved.is_none() => doudou_text::log!(
+                target: TARGET, WARN, name,
+                "GDD_MEM_HOST resolves to {first}, where other machines cannot reach this node; \
+                 advertising {ip}"
+            ),
+            Ok(_) => {}
+        }
+    }
+
     pub(super) fn ip(&self) -> IpAddr {
         self.resolved.unwrap_or(self.local)
     }
 
     /// Returns the name for clients to call, or `None` if they must use the address.
     pub(super) fn host(&self) -> Option<&str> {
-        self.name.as_deref().filter(|_| self.name_exists)
+        if self.name_exists { self.name.as_deref() } else { None }
     }
 
     /// Chooses the local address again. Without a network, the last one stays.
@@ -128,10 +143,8 @@ impl<S: Sockets> Advertiser<S> {
 
     /// Records a connection with a peer. `is_authentic` is called only if it affects the choice.
     pub(super) fn add_peer(&mut self, peer: IpAddr, is_authentic: impl FnOnce() -> bool) {
-        if self
-            .chooser
-            .as_mut()
-            .is_some_and(|chooser| chooser.add_peer(&self.sockets, peer, is_authentic))
+        if let Some(chooser) = &mut self.chooser
+            && chooser.add_peer(&self.sockets, peer, is_authentic)
         {
             self.review();
         }
@@ -143,26 +156,26 @@ impl<S: Sockets> Advertiser<S> {
         let name = self.name.clone();
         let sockets = self.sockets.clone();
         let ip = self.ip();
-        let is_settled = self.name_exists && sockets.source(ip) == Some(ip);
+        // Only an address of this machine is the source of its own route.
+        let points_here = self.name_exists && sockets.source(ip) == Some(ip);
         async move {
             let Some(name) = name else { return std::future::pending().await };
-            sleep(if is_settled { LOOKUP_INTERVAL } else { LOOKUP_RETRY_INTERVAL }).await;
+            sleep(if points_here { LOOKUP_INTERVAL } else { LOOKUP_RETRY_INTERVAL }).await;
             look_up(&sockets, &name, 0, LOOKUP_TIMEOUT).await
         }
     }
 
     /// Applies the result of resolving the advertised name. A resolver outage changes nothing.
-    pub(super) fn follow_name(&mut self, found: Resolved) {
-        match found {
-            Ok(found) => {
+    pub(super) fn follow_name(&mut self, result: Resolved) {
+        match result {
+            Ok(addresses) => {
                 // Debian and Vagrant map a machine's own name to a loopback address.
-                let name = self.name.as_deref().unwrap_or_default().to_ascii_lowercase();
-                let is_local = name.trim_end_matches('.').ends_with("localhost")
-                    || (self.chooser.is_none() && self.local.is_loopback());
-                let usable = found
+                let allows_loopback = self.is_local_only();
+                let usable = addresses
                     .iter()
                     .map(SocketAddr::ip)
-                    .filter(|ip| (self.is_ipv6 || ip.is_ipv4()) && (is_local || !ip.is_loopback()));
+                    .filter(|ip| self.is_ipv6 || ip.is_ipv4())
+                    .filter(|ip| allows_loopback || !ip.is_loopback());
                 self.resolved = pick(usable, self.ip());
                 self.name_exists = true;
             }
@@ -174,6 +187,15 @@ impl<S: Sockets> Advertiser<S> {
                 }
             }
         }
+    }
+
+    /// Returns whether the settings ask for a loopback address: the name ends in `localhost`, or
+    /// the local address is fixed to a loopback address.
+    fn is_local_only(&self) -> bool {
+        let name = self.name.as_deref().unwrap_or_default().to_ascii_lowercase();
+        let is_localhost = name.trim_end_matches('.').ends_with("localhost");
+        let is_fixed = self.chooser.is_none();
+        is_localhost || (is_fixed && self.local.is_loopback())
     }
 }
 

@@ -33,13 +33,18 @@ pub struct NodeConfig {
 }
 
 impl NodeConfig {
-    /// Returns the values of `Endpoint::callee` with which clients call a node that has a record.
+    /// Returns the values of `Endpoint::callee` with which clients call the node of `record`.
     #[doc(hidden)]
     #[must_use]
     pub fn callees(&self, record: &Record) -> Vec<u64> {
         let clusters = self.fingerprints();
-        let of_service = |name| clusters.iter().map(move |&cluster| callee(cluster, name));
-        record.names().flat_map(of_service).collect()
+        let mut callees = Vec::new();
+        for service in record.names() {
+            for &cluster in &clusters {
+                callees.push(callee(cluster, service));
+            }
+        }
+        callees
     }
 
     pub(super) fn fingerprints(&self) -> Vec<u64> {
@@ -48,9 +53,16 @@ impl NodeConfig {
 
     /// Returns whether to try the default seed port before a free one.
     pub(super) fn prefers_seed_port(&self) -> bool {
+        if self.port != 0 {
+            return false;
+        }
         let seeds = &self.settings.seeds;
-        let is_first = seeds.is_empty() && !self.ip.is_loopback();
-        self.port == 0 && (is_first || seeds.iter().any(|seed| seed.port == Seed::PORT))
+        if seeds.is_empty() {
+            // This is the first node of a cluster, which other machines may use as their seed.
+            return !self.ip.is_loopback();
+        }
+        // One of the seeds may be this node.
+        seeds.iter().any(|seed| seed.port == Seed::PORT)
     }
 
     /// Returns the advertised host name, if there is one.

@@ -29,7 +29,8 @@ impl Load {
     pub(super) fn idle(&mut self) -> f64 {
         let now = fs::read_to_string("/proc/stat").ok().and_then(|text| Ticks::read(&text));
         let Some(now) = now else {
-            if !std::mem::replace(&mut self.has_warned, true) {
+            if !self.has_warned {
+                self.has_warned = true;
                 tracing::warn!(
                     target: super::TARGET,
                     "this system has no /proc/stat, so the node's weight ignores the CPU load; \
@@ -48,10 +49,12 @@ impl Load {
 impl Ticks {
     fn read(text: &str) -> Option<Self> {
         let line = text.lines().find_map(|line| line.strip_prefix("cpu "))?;
-        // user nice system idle iowait irq softirq steal. These include the remaining columns.
+        // The columns are user, nice, system, idle, iowait, irq, softirq and steal. Later columns
+        // are skipped, because their time is already included in these.
         let ticks = line.split_ascii_whitespace().take(8).map(str::parse);
         let ticks = ticks.collect::<Result<Vec<u64>, _>>().ok()?;
-        let idle = ticks.get(3)? + ticks.get(4).unwrap_or(&0);
+        let io_wait = ticks.get(4).unwrap_or(&0);
+        let idle = ticks.get(3)? + io_wait;
         Some(Self { idle, all: ticks.iter().sum() })
     }
 }

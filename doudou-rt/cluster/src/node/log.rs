@@ -39,18 +39,20 @@ pub(super) fn address<S: Sockets>(node: &Node<S>, host: Option<&str>, address: S
     let name = &*settings.name;
     let cluster = &*settings.cluster;
     let seeds = settings.seeds.len();
-    let address =
-        host.map_or_else(|| address.to_string(), |host| format!("{host}:{}", address.port()));
+    let address = match host {
+        Some(host) => format!("{host}:{}", address.port()),
+        None => address.to_string(),
+    };
     tracing::info!(target: TARGET, name, cluster, seeds, "gossip address is {address}");
 }
 
-/// Logs an event, unless it concerns the local node `own`.
-pub(super) fn event<S: Sockets>(event: &Event, own: &str, node: &Node<S>) {
+/// Logs an event, unless it concerns the local node.
+pub(super) fn event<S: Sockets>(event: &Event, own_name: &str, node: &Node<S>) {
     let member = &*event.member;
     match event.kind {
         // The protocol logs conflicts itself, with both addresses.
         EventKind::Conflicted => {}
-        _ if node.config.is_quiet || member == own => {}
+        _ if node.config.is_quiet || member == own_name => {}
         EventKind::Updated => tracing::debug!(target: TARGET, member, "a node was updated"),
         kind => tracing::info!(target: TARGET, member, "a node {}", happened(kind)),
     }

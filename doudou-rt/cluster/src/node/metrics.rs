@@ -61,9 +61,19 @@ impl ClusterMetrics {
 
     fn metrics(&self) -> prometheus::Result<Vec<Box<dyn Collector>>> {
         let (counters, unsent) = self.stats.counts();
-        let rejections = self.stats.rejections();
         let mut all = self.gauges(&counters)?;
-        let counts = &counters;
+        all.extend(self.labeled_counters(&counters, unsent)?);
+        all.extend(Self::unlabeled_counters(&counters)?);
+        Ok(all)
+    }
+
+    fn labeled_counters(
+        &self,
+        counts: &Counters,
+        unsent: u64,
+    ) -> prometheus::Result<Vec<Box<dyn Collector>>> {
+        let rejections = self.stats.rejections();
+        let mut all: Vec<Box<dyn Collector>> = Vec::new();
         for (name, help, label, values) in [
             (
                 "gdd_mem_probe_total",
@@ -134,6 +144,11 @@ impl ClusterMetrics {
             }
             all.push(Box::new(counter));
         }
+        Ok(all)
+    }
+
+    fn unlabeled_counters(counts: &Counters) -> prometheus::Result<Vec<Box<dyn Collector>>> {
+        let mut all: Vec<Box<dyn Collector>> = Vec::new();
         for (name, help, count) in [
             ("gdd_mem_suspicions_total", "Members that came under suspicion.", counts.suspicions),
             (
@@ -172,15 +187,18 @@ impl ClusterMetrics {
             let count = known.all.iter().filter(|member| member.state == state).count();
             members.with_label_values(&[state.as_str()]).set(signed(count as u64));
         }
+
         let backlog = Opts::new("gdd_mem_backlog", "Updates queued for gossip.");
         let backlog = IntGaugeVec::new(backlog, &["kind"])?;
         backlog.with_label_values(&["member"]).set(signed(counters.backlog_updates));
         backlog.with_label_values(&["meta"]).set(signed(counters.backlog_news));
+
         let sync = Gauge::new(
             "gdd_mem_last_sync_timestamp",
             "Time of the last successful push/pull sync, in Unix seconds.",
         )?;
         sync.set(counters.last_sync as f64 / 1_000.0);
+
         let mut all: Vec<Box<dyn Collector>> =
             vec![Box::new(members), Box::new(backlog), Box::new(sync)];
         all.push(Box::new(self.stats.times.clone()));

@@ -152,7 +152,7 @@ impl<S: Sockets> Node<S> {
         self.config.published_port.unwrap_or_else(|| self.local_addr().port())
     }
 
-    /// Returns the means to ask other members, and to answer them.
+    /// Returns the handle that sends questions to other members and answers theirs.
     #[doc(hidden)]
     pub fn questions(&self) -> Arc<Questions> {
         self.questions.clone()
@@ -184,14 +184,16 @@ async fn supervise<S: Sockets>(
 ) {
     let commands = Arc::new(Mutex::new(commands));
     loop {
-        let mut work = JoinSet::new();
-        let its_node = node.clone();
-        let its_registry = registry.clone();
-        let its_commands = commands.clone();
-        work.spawn(async move {
-            actor::run(&its_node, &its_registry, &mut *its_commands.lock().await).await
+        // A task of its own turns a panic into an error. The set aborts that task if this future
+        // is dropped.
+        let mut task = JoinSet::new();
+        task.spawn({
+            let node = node.clone();
+            let registry = registry.clone();
+            let commands = commands.clone();
+            async move { actor::run(&node, &registry, &mut *commands.lock().await).await }
         });
-        let error = match work.join_next().await {
+        let error = match task.join_next().await {
             None | Some(Ok(Ok(()))) => return,
             Some(Ok(Err(error))) => error.to_string(),
             Some(Err(error)) => error.to_string(),
@@ -201,7 +203,9 @@ async fn supervise<S: Sockets>(
             error,
             "the cluster node failed and restarts in {RESTART_DELAY:?}; the service keeps running"
         );
+
         sleep(RESTART_DELAY).await;
+        // Don't restart a node that was told to leave meanwhile. Other commands are discarded.
         while let Ok(command) = commands.lock().await.try_recv() {
             if command == Command::Leave {
                 return;
@@ -237,7 +241,7 @@ impl RunningNode {
     /// Waits until the cluster has a second active member.
     pub async fn joined(&self) {
         let mut members = self.registry.watch_members();
-        // The sender is in `self`.
+        // This cannot fail, because `self.registry` holds the sender.
         let _ = members.wait_for(|members| members.active().count() > 1).await;
     }
 

@@ -15,10 +15,10 @@ use super::{Node, address, frame};
 use crate::protocol::{ExchangeError, ExchangeId, LookupId, Transport};
 
 /// Maximum concurrent TCP exchanges. Time spent queued counts towards their timeout.
-const EXCHANGES: usize = 32;
+const MAX_EXCHANGES: usize = 32;
 
 /// Maximum number of tasks, including queued ones.
-const TASKS: usize = 1024;
+const MAX_TASKS: usize = 1024;
 
 /// An asynchronous operation requested by the protocol.
 enum Operation {
@@ -88,7 +88,7 @@ impl<S: Sockets> Spawner<S> {
             sockets: node.sockets.clone(),
             ip: node.local_addr().ip(),
             stats: node.stats.clone(),
-            exchanges: Arc::new(Semaphore::new(EXCHANGES)),
+            exchanges: Arc::new(Semaphore::new(MAX_EXCHANGES)),
             limit,
             tasks: JoinSet::new(),
         }
@@ -100,49 +100,60 @@ impl<S: Sockets> Spawner<S> {
         self.tasks.spawn(task);
     }
 
-    /// Spawns the queued operations.
+    /// Spawns the queued operations. While there are too many tasks, operations fail at once.
     pub(super) fn begin(&mut self, outbox: &mut Outbox<S>) {
         for operation in outbox.queue.drain(..) {
-            let is_full = self.tasks.len() >= TASKS;
+            if self.tasks.len() >= MAX_TASKS {
+                self.spawn_failure(&operation);
+                continue;
+            }
             match operation {
-                Operation::Exchange(id, to, _) if is_full => {
-                    let error = Err(ExchangeError::TimedOut);
-                    self.spawn(async move { Outcome::Answered(id, to, error) });
-                }
-                Operation::LookUp(id, ..) if is_full => {
-                    let error = Err("too many pending tasks".to_owned());
-                    self.spawn(async move { Outcome::LookedUp(id, error) });
-                }
-                Operation::Exchange(id, to, frame) => {
-                    let sockets = self.sockets.clone();
-                    let ip = self.ip;
-                    let limit = self.limit;
-                    let permits = self.exchanges.clone();
-                    let stats = self.stats.clone();
-                    self.spawn(async move {
-                        let exchange = async {
-                            let _permit = permits.acquire().await;
-                            let start = Instant::now();
-                            let answer = exchange(&sockets, ip, to, &frame).await;
-                            if answer.is_ok() {
-                                stats.times.observe(start.elapsed().as_secs_f64());
-                            }
-                            answer
-                        };
-                        let answer = timeout(limit, exchange).await;
-                        Outcome::Answered(id, to, answer.unwrap_or(Err(ExchangeError::TimedOut)))
-                    });
-                }
-                Operation::LookUp(id, host, port) => {
-                    let sockets = self.sockets.clone();
-                    self.spawn(async move {
-                        let found =
-                            address::look_up(&sockets, &host, port, address::LOOKUP_TIMEOUT).await;
-                        Outcome::LookedUp(id, found.map_err(|error| error.to_string()))
-                    });
-                }
+                Operation::Exchange(id, to, frame) => self.spawn_exchange(id, to, frame),
+                Operation::LookUp(id, host, port) => self.spawn_look_up(id, host, port),
             }
         }
+    }
+
+    /// Spawns a task that only reports the operation as failed.
+    fn spawn_failure(&mut self, operation: &Operation) {
+        let outcome = match *operation {
+            Operation::Exchange(id, to, _) => {
+                Outcome::Answered(id, to, Err(ExchangeError::TimedOut))
+            }
+            Operation::LookUp(id, ..) => {
+                Outcome::LookedUp(id, Err("too many pending tasks".to_owned()))
+            }
+        };
+        self.spawn(async move { outcome });
+    }
+
+    fn spawn_exchange(&mut self, id: ExchangeId, to: SocketAddr, frame: Vec<u8>) {
+        let sockets = self.sockets.clone();
+        let ip = self.ip;
+        let limit = self.limit;
+        let permits = self.exchanges.clone();
+        let stats = self.stats.clone();
+        self.spawn(async move {
+            let queued_exchange = async {
+                let _permit = permits.acquire().await;
+                let start = Instant::now();
+                let answer = exchange(&sockets, ip, to, &frame).await;
+                if answer.is_ok() {
+                    stats.times.observe(start.elapsed().as_secs_f64());
+                }
+                answer
+            };
+            let answer = timeout(limit, queued_exchange).await;
+            Outcome::Answered(id, to, answer.unwrap_or(Err(ExchangeError::TimedOut)))
+        });
+    }
+
+    fn spawn_look_up(&mut self, id: LookupId, host: String, port: u16) {
+        let sockets = self.sockets.clone();
+        self.spawn(async move {
+            let result = address::look_up(&sockets, &host, port, address::LOOKUP_TIMEOUT).await;
+            Outcome::LookedUp(id, result.map_err(|error| error.to_string()))
+        });
     }
 }
 

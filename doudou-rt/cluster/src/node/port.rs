@@ -43,16 +43,18 @@ impl<S: Sockets> Port<S> {
             return Ok(port);
         }
 
-        let claims = if config.port == Seed::PORT { MAX_CLAIMS } else { 0 };
-        for _ in 0..claims {
-            match Self::bind(sockets, config.ip, config.port).await {
-                Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
-                bound => return bound,
+        if config.port == Seed::PORT {
+            // Another node may have borrowed the port, so claim it until it is free.
+            for _ in 0..MAX_CLAIMS {
+                match Self::bind(sockets, config.ip, config.port).await {
+                    Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
+                    result => return result,
+                }
+                let is_any = config.ip.is_unspecified();
+                let addresses = if is_any { sockets.interfaces() } else { vec![config.ip] };
+                addresses.into_iter().for_each(claim);
+                sleep(CLAIM_INTERVAL).await;
             }
-            let is_any = config.ip.is_unspecified();
-            let addresses = if is_any { sockets.interfaces() } else { vec![config.ip] };
-            addresses.into_iter().for_each(claim);
-            sleep(CLAIM_INTERVAL).await;
         }
         Self::bind(sockets, config.ip, config.port).await
     }

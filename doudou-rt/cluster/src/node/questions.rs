@@ -16,7 +16,7 @@ use crate::Settings;
 use crate::protocol::wire::{Answer, Envelope, Kind, Request, nonce_of};
 
 /// Maximum bytes of a sealed question. Longer frames are not inspected.
-const LONGEST: usize = 1024;
+const MAX_QUESTION_SIZE: usize = 1024;
 
 /// The origin of a question.
 #[derive(Debug, Clone, Copy)]
@@ -58,38 +58,46 @@ impl Questions {
     /// questions, and `None` if no valid response arrives within `limit`.
     pub async fn ask(&self, to: SocketAddr, question: &[u8], limit: Duration) -> Option<Vec<u8>> {
         let system = System::default();
-        let content = [&request()[..], question].concat();
+        let content = [&question_prefix()[..], question].concat();
         let frame = self.envelope.seal(Kind::Request, &[], &content, &mut system.random().ok()?);
-        let sealed = timeout(limit, exchange(&system, self.ip, to, &frame)).await.ok()?.ok()?;
+
+        let response = timeout(limit, exchange(&system, self.ip, to, &frame)).await;
+        let Ok(Ok(sealed)) = response else { return None };
+
         let content = self.envelope.open(Kind::Answer, nonce_of(&frame), &sealed).ok()?;
-        Some(content.strip_prefix(&response()[..])?.to_vec())
+        let answer = content.strip_prefix(&answer_prefix()[..])?;
+        Some(answer.to_vec())
     }
 
     /// Returns the question in a frame, if there is one and this node answers questions.
     pub(super) fn read(&self, frame: &[u8]) -> Option<Vec<u8>> {
-        if frame.len() > LONGEST || self.answerer.get().is_none() {
+        if frame.len() > MAX_QUESTION_SIZE || self.answerer.get().is_none() {
             return None;
         }
         let content = self.envelope.open(Kind::Request, &[], frame).ok()?;
-        let question = content.strip_prefix(&request()[..])?;
-        (!question.is_empty()).then(|| question.to_vec())
+        let question = content.strip_prefix(&question_prefix()[..])?;
+        if question.is_empty() { None } else { Some(question.to_vec()) }
     }
 
     /// Returns the sealed answer to the `question` that `frame` carried.
     pub(super) fn answer(&self, ip: IpAddr, frame: &[u8], question: &[u8]) -> Option<Vec<u8>> {
         // Only an encrypted frame has a nonce.
         let has_key = !nonce_of(frame).is_empty();
-        let answer = self.answerer.get()?(Asker { ip, has_key }, question);
-        let content = [response(), answer].concat();
+        let answerer = self.answerer.get()?;
+        let answer = answerer(Asker { ip, has_key }, question);
+
+        let content = [answer_prefix(), answer].concat();
         let mut random = System::default().random().ok()?;
         Some(self.envelope.seal(Kind::Answer, nonce_of(frame), &content, &mut random))
     }
 }
 
-fn request() -> Vec<u8> {
+/// Returns the bytes that precede a question: a request for no records.
+fn question_prefix() -> Vec<u8> {
     Request::Pull { keys: Vec::new() }.encode()
 }
 
-fn response() -> Vec<u8> {
+/// Returns the bytes that precede an answer: a response without records.
+fn answer_prefix() -> Vec<u8> {
     Answer::Records { records: Vec::new() }.encode()
 }

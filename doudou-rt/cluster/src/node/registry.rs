@@ -123,16 +123,17 @@ impl Registry {
             if endpoints.is_closed() {
                 return false;
             }
-            let found = endpoints_of(&members, service, self.callee(service));
+            let current = endpoints_of(&members, service, self.callee(service));
             endpoints.send_if_modified(|known| {
-                let is_new = *known != found;
-                *known = found;
+                let is_new = *known != current;
+                *known = current;
                 is_new
             });
             true
         });
         self.0.members.send_replace(members);
         drop(watched);
+
         let mut recent = lock(&self.0.recent);
         for event in events {
             if recent.len() == EVENTS {
@@ -159,30 +160,36 @@ impl Registry {
 /// Returns the endpoints of a service. They are `Unknown` before the node starts, and while none is
 /// found but an active member's record is still missing.
 fn endpoints_of(members: &Members, service: &str, callee: Option<u64>) -> Endpoints {
-    let found: Arc<[Endpoint]> =
-        members.active().filter_map(|member| endpoint_of(member, service, callee)).collect();
-    let is_awaited = || members.active().any(|member| member.record.is_none());
-    if members.this.is_empty() || (found.is_empty() && is_awaited()) {
+    let has_started = !members.this.is_empty();
+    if !has_started {
         return Endpoints::Unknown;
     }
-    Endpoints::Known(found)
+
+    let endpoints: Arc<[Endpoint]> =
+        members.active().filter_map(|member| endpoint_of(member, service, callee)).collect();
+    if endpoints.is_empty() && members.active().any(|member| member.record.is_none()) {
+        return Endpoints::Unknown;
+    }
+    Endpoints::Known(endpoints)
 }
 
 fn endpoint_of(member: &Member, service: &str, callee: Option<u64>) -> Option<Endpoint> {
     let record = member.record.as_ref().filter(|record| record.serves(service))?;
-    let state = match member.state {
-        // These take precedence over suspicion.
-        _ if record.draining => EndpointState::Draining,
-        _ if record.unready => EndpointState::Unready,
-        MemberState::Suspect => EndpointState::Suspect,
-        _ => EndpointState::Alive,
+    let state = if record.draining {
+        EndpointState::Draining
+    } else if record.unready {
+        EndpointState::Unready
+    } else if member.state == MemberState::Suspect {
+        EndpointState::Suspect
+    } else {
+        EndpointState::Alive
     };
     Some(Endpoint {
         id: format!("{}#{}", member.name, member.generation).into(),
         weight: record.weight,
         zone: record.zone.as_str().into(),
         state,
-        callee: callee.filter(|_| record.checks_callee),
+        callee: if record.checks_callee { callee } else { None },
         ..Endpoint::new(&record.base_url(member.address)?)
     })
 }

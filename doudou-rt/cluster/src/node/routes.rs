@@ -11,7 +11,7 @@ const MAX_SEEDS: usize = 16;
 
 /// Destinations used to find the default routes. They are reserved for documentation, so no real
 /// host has them.
-const ELSEWHERE: [IpAddr; 2] = [
+const DEFAULT_ROUTE_TARGETS: [IpAddr; 2] = [
     IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)),
     IpAddr::V6(Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, 1)),
 ];
@@ -30,6 +30,7 @@ impl Routes for System {
         let any: IpAddr =
             if to.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
         let socket = UdpSocket::bind((any, 0)).ok()?;
+        // Connecting a UDP socket only selects a route, so the port doesn't matter.
         socket.connect((to, 9)).ok()?;
         Some(socket.local_addr().ok()?.ip().to_canonical())
     }
@@ -56,6 +57,26 @@ pub(super) struct Chooser {
     peers: BTreeMap<IpAddr, IpAddr>,
 }
 
+/// The local addresses at which the routes to each kind of destination start.
+struct Sources {
+    to_peers: Vec<IpAddr>,
+    to_seeds: Vec<IpAddr>,
+    of_default_routes: Vec<IpAddr>,
+}
+
+/// The merits of a local address. An earlier field outweighs all later ones.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    is_allowed: bool,
+    /// Peers are configured to contact this node at the address.
+    is_seed: bool,
+    leads_to_peer: bool,
+    leads_to_seed: bool,
+    is_ipv4: bool,
+    has_default_route: bool,
+    is_current: bool,
+}
+
 impl Chooser {
     pub(super) fn new(settings: &Settings, allows_ipv6: bool) -> Self {
         let seeds = settings.seeds.iter().filter_map(|seed| seed.host.parse().ok());
@@ -77,19 +98,24 @@ impl Chooser {
         peer: IpAddr,
         is_authentic: impl FnOnce() -> bool,
     ) -> bool {
-        let is_new =
-            |ip: &IpAddr| *ip != peer && self.is_usable(*ip) && !self.peers.contains_key(ip);
-        let Some(source) = routes.source(peer).filter(is_new) else { return false };
-        is_authentic() && self.peers.insert(source, peer).is_none()
+        let Some(source) = routes.source(peer) else { return false };
+        let is_on_this_machine = source == peer;
+        let is_known_network = self.peers.contains_key(&source);
+        if is_on_this_machine || is_known_network || !self.is_usable(source) || !is_authentic() {
+            return false;
+        }
+        self.peers.insert(source, peer);
+        true
     }
 
     fn is_usable(&self, ip: IpAddr) -> bool {
-        !ip.is_loopback()
-            && !ip.is_unspecified()
-            && match ip {
-                IpAddr::V4(_) => true,
-                IpAddr::V6(ip) => self.allows_ipv6 && !ip.is_unicast_link_local(),
-            }
+        if ip.is_loopback() || ip.is_unspecified() {
+            return false;
+        }
+        match ip {
+            IpAddr::V4(_) => true,
+            IpAddr::V6(ip) => self.allows_ipv6 && !ip.is_unicast_link_local(),
+        }
     }
 
     /// Returns the best local address. Among equally good ones, `current` stays.
@@ -98,34 +124,55 @@ impl Chooser {
         routes: &impl Routes,
         current: Option<IpAddr>,
     ) -> Option<IpAddr> {
-        // Routes change, so look up the source of each peer again.
-        let peers = self.peers.iter().map(|(old, peer)| (routes.source(*peer), *old, *peer));
-        let peers: Vec<_> = peers.collect();
-        self.peers = peers.iter().map(|(new, old, peer)| (new.unwrap_or(*old), *peer)).collect();
-        let to_peers: Vec<_> = peers.iter().filter_map(|peer| peer.0).collect();
-        let to_seeds: Vec<_> = self.seeds.iter().filter_map(|ip| routes.source(*ip)).collect();
-        let default: Vec<_> = ELSEWHERE.iter().filter_map(|ip| routes.source(*ip)).collect();
-        let rank = |ip: &IpAddr| {
-            [
-                self.allowed.allows(*ip),
-                // Peers are configured to contact this node there.
-                self.seeds.contains(ip),
-                to_peers.contains(ip),
-                to_seeds.contains(ip),
-                ip.is_ipv4(),
-                default.contains(ip),
-                Some(*ip) == current,
-            ]
+        let source_of = |destination: &IpAddr| routes.source(*destination);
+        let sources = Sources {
+            to_peers: self.update_peer_sources(routes),
+            to_seeds: self.seeds.iter().filter_map(source_of).collect(),
+            of_default_routes: DEFAULT_ROUTE_TARGETS.iter().filter_map(source_of).collect(),
         };
-        // Reversed, because the last maximum wins.
-        let best = |all: Vec<IpAddr>| {
-            all.into_iter().rev().filter(|ip| self.is_usable(*ip)).max_by_key(rank)
-        };
-        let routed = best([&to_peers[..], &to_seeds, &default].concat());
-        routed
-            .filter(|ip| self.allowed.allows(*ip))
-            .or_else(|| best(routes.interfaces()))
-            .or(routed)
+
+        let routed =
+            [&sources.to_peers[..], &sources.to_seeds, &sources.of_default_routes].concat();
+        let best_routed = self.best(&routed, &sources, current);
+        if best_routed.is_some_and(|ip| self.allowed.allows(ip)) {
+            return best_routed;
+        }
+
+        // No route starts at a usable and allowed address, so consider every interface.
+        let best_interface = self.best(&routes.interfaces(), &sources, current);
+        best_interface.or(best_routed)
+    }
+
+    /// Looks up the source address for each peer again, because routes change, and returns those
+    /// addresses. A peer without a route adds none, but stays stored under its previous source.
+    fn update_peer_sources(&mut self, routes: &impl Routes) -> Vec<IpAddr> {
+        let mut sources = Vec::new();
+        for (previous_source, peer) in std::mem::take(&mut self.peers) {
+            let source = routes.source(peer);
+            self.peers.insert(source.unwrap_or(previous_source), peer);
+            sources.extend(source);
+        }
+        sources
+    }
+
+    /// Returns the usable candidate with the highest [`Rank`], or the first of several such.
+    fn best(
+        &self,
+        candidates: &[IpAddr],
+        sources: &Sources,
+        current: Option<IpAddr>,
+    ) -> Option<IpAddr> {
+        let usable = candidates.iter().copied().filter(|ip| self.is_usable(*ip));
+        // Reversed, because `max_by_key` returns the last maximum.
+        usable.rev().max_by_key(|ip| Rank {
+            is_allowed: self.allowed.allows(*ip),
+            is_seed: self.seeds.contains(ip),
+            leads_to_peer: sources.to_peers.contains(ip),
+            leads_to_seed: sources.to_seeds.contains(ip),
+            is_ipv4: ip.is_ipv4(),
+            has_default_route: sources.of_default_routes.contains(ip),
+            is_current: Some(*ip) == current,
+        })
     }
 }
 

@@ -11,15 +11,15 @@ use tempfile::NamedTempFile;
 use crate::Members;
 
 /// Maximum members stored. Rejoining needs only one of them to be up.
-const MEMBERS: usize = 64;
+const MAX_MEMBERS: usize = 64;
 
 /// Maximum bytes read from the file.
-const SIZE: u64 = 64 << 10;
+const MAX_FILE_SIZE: u64 = 64 << 10;
 
 /// Returns the addresses and names of active peers.
 pub(super) fn others(members: &Members) -> Vec<(SocketAddr, String)> {
     let others = members.active().filter(|member| member.name != members.this);
-    others.take(MEMBERS).map(|member| (member.address, member.name.to_string())).collect()
+    others.take(MAX_MEMBERS).map(|member| (member.address, member.name.to_string())).collect()
 }
 
 /// Replaces the file atomically.
@@ -29,12 +29,16 @@ pub(super) fn write(file: &Path, members: &[(SocketAddr, String)]) -> io::Result
         // Writing to a `String` cannot fail.
         let _ = writeln!(text, "{address} {name}");
     }
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
-    let folder = folder.unwrap_or(Path::new("."));
+
+    let folder = match file.parent() {
+        Some(parent) if !parent.as_os_str().is_empty() => parent,
+        // The parent of a bare file name is empty.
+        _ => Path::new("."),
+    };
     fs::create_dir_all(folder)?;
-    let mut new = NamedTempFile::new_in(folder)?;
-    new.write_all(text.as_bytes())?;
-    new.persist(file)?;
+    let mut temporary = NamedTempFile::new_in(folder)?;
+    temporary.write_all(text.as_bytes())?;
+    temporary.persist(file)?;
     Ok(())
 }
 
@@ -42,13 +46,13 @@ pub(super) fn write(file: &Path, members: &[(SocketAddr, String)]) -> io::Result
 pub(super) fn read(file: &Path) -> io::Result<Vec<SocketAddr>> {
     let mut bytes = Vec::new();
     match File::open(file) {
-        Ok(file) => file.take(SIZE).read_to_end(&mut bytes)?,
+        Ok(file) => file.take(MAX_FILE_SIZE).read_to_end(&mut bytes)?,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => return Err(error),
     };
     let text = String::from_utf8_lossy(&bytes);
     let address = |line: &str| line.split_whitespace().next()?.parse().ok();
-    Ok(text.lines().filter_map(address).take(MEMBERS).collect())
+    Ok(text.lines().filter_map(address).take(MAX_MEMBERS).collect())
 }
 
 #[cfg(test)]
@@ -82,7 +86,7 @@ mod tests {
         fs::write(&file, b"\xff\xfe\n10.0.0.1\n\n10.0.0.2:3\n-----BEGIN").unwrap();
         assert_eq!(read(&file).unwrap(), ["10.0.0.2:3".parse().unwrap()]);
         fs::write(&file, "10.0.0.1:1\n".repeat(100_000)).unwrap();
-        assert_eq!(read(&file).unwrap().len(), MEMBERS);
+        assert_eq!(read(&file).unwrap().len(), MAX_MEMBERS);
         assert!(read(folder.path()).is_err());
     }
 }

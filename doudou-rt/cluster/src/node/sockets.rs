@@ -16,7 +16,7 @@ use tokio::sync::{Semaphore, oneshot};
 use super::Routes;
 
 /// Number of further ephemeral ports to try. A free TCP port may be taken for UDP.
-const RETRIES: usize = 31;
+const MAX_BIND_RETRIES: usize = 31;
 
 /// Maximum number of connections that wait to be accepted, as in the standard library.
 const BACKLOG: i32 = 128;
@@ -96,12 +96,12 @@ impl Sockets for System {
     type Stream = TcpStream;
 
     async fn bind(&self, ip: IpAddr, port: u16) -> io::Result<(UdpSocket, TcpListener)> {
-        match bind_some(ip, port) {
+        match bind_both(ip, port) {
             // Fall back to IPv4 on hosts without IPv6.
             Err(error) if ip.is_ipv6() && ip.is_unspecified() && !is_taken(&error) => {
-                bind_some(Ipv4Addr::UNSPECIFIED.into(), port)
+                bind_both(Ipv4Addr::UNSPECIFIED.into(), port)
             }
-            end => end,
+            result => result,
         }
     }
 
@@ -163,15 +163,16 @@ impl Sockets for System {
 }
 
 /// Binds both sockets. With port 0, retries until a port is free for both.
-fn bind_some(ip: IpAddr, port: u16) -> io::Result<(UdpSocket, TcpListener)> {
+fn bind_both(ip: IpAddr, port: u16) -> io::Result<(UdpSocket, TcpListener)> {
     let address = SocketAddr::new(ip, port);
     if port != 0 {
         return bind_tcp_first(address);
     }
     // Windows gives out ports in sequence, and Hyper-V reserves hundreds in a row for one protocol.
-    // The protocol that chooses skips its own reserved ports, so both get their turn.
+    // The socket that is bound first picks the port, and skips only the ports reserved for its own
+    // protocol. So TCP and UDP take turns at going first.
     let mut result = bind_tcp_first(address);
-    for bind in [bind_udp_first, bind_tcp_first].into_iter().cycle().take(RETRIES) {
+    for bind in [bind_udp_first, bind_tcp_first].into_iter().cycle().take(MAX_BIND_RETRIES) {
         match &result {
             Err(error) if is_taken(error) => result = bind(address),
             _ => break,
@@ -222,7 +223,8 @@ fn new_socket(address: SocketAddr, kind: Type) -> io::Result<Socket> {
 
 /// Returns whether a lookup showed that the name has no address, as opposed to getting no response.
 pub(crate) fn is_unknown_name(error: &io::Error) -> bool {
-    // On Unix, std exposes only the text of `EAI_NONAME` and `EAI_NODATA`: glibc, musl, BSD.
+    // On Unix, std exposes only the text of `EAI_NONAME` and `EAI_NODATA`. These are the texts of
+    // glibc, musl and BSD.
     const TEXTS: [&str; 5] = [
         "Name or service not known",
         "No address associated with",

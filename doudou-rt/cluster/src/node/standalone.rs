@@ -12,8 +12,8 @@ use super::{NodeConfig, Registry, System};
 use crate::{Member, Members, Record};
 
 impl Registry {
-    /// Publishes a standalone node. If it has seeds, such as etcd's members, a task keeps its
-    /// address leading to them until the registry is dropped.
+    /// Publishes a standalone node. If it has seeds, such as etcd's members, a task follows the
+    /// routes to them and updates the node's address, until the registry is dropped.
     ///
     /// # Panics
     ///
@@ -23,13 +23,15 @@ impl Registry {
         if config.settings.seeds.is_empty() {
             return self.publish_alone(&config, config.fallback, record);
         }
+
+        // The task holds only a weak reference, so that it ends when the registry is dropped.
         let upgrade = self.downgrade();
         tokio::spawn(async move {
             let is_ipv6 = config.ip.is_ipv6();
             let mut advertiser = Advertiser::start(System::default(), &config, is_ipv6).await;
             let mut look_up = pin!(advertiser.next_look_up());
             let mut published = None;
-            let mut resolved_at = Instant::now();
+            let mut seeds_resolved_at = Instant::now();
             while let Some(registry) = upgrade() {
                 record.host = advertiser.host().map(str::to_owned);
                 let current = Some((advertiser.ip(), record.host.clone()));
@@ -37,6 +39,7 @@ impl Registry {
                     published = current;
                     registry.publish_alone(&config, advertiser.ip(), record.clone());
                 }
+
                 tokio::select! {
                     found = &mut look_up => {
                         advertiser.follow_name(found);
@@ -44,9 +47,9 @@ impl Registry {
                     }
                     () = sleep(ROUTE_CHECK_INTERVAL) => advertiser.review(),
                 }
-                if resolved_at.elapsed() >= LOOKUP_INTERVAL {
+                if seeds_resolved_at.elapsed() >= LOOKUP_INTERVAL {
                     advertiser.resolve_seeds(&config).await;
-                    resolved_at = Instant::now();
+                    seeds_resolved_at = Instant::now();
                 }
             }
         });

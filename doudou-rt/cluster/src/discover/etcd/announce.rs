@@ -22,12 +22,15 @@ impl Announce for Etcd {
         let mut until_closed = own.clone();
         let mut stopping = pin!(async { while until_closed.changed().await.is_ok() {} });
         let mut registrations = Vec::new();
+        // Dropping a registration withdraws it, so the previous ones are kept until the new ones
+        // are written.
         let mut replaced;
         loop {
             replaced = std::mem::take(&mut registrations);
             for endpoint in own.borrow_and_update().iter() {
                 registrations.extend(self.register_own(endpoint));
             }
+
             let changed = async {
                 // Finish each change before the next, or an old value could be written last.
                 for registration in &registrations {
@@ -35,9 +38,10 @@ impl Announce for Etcd {
                 }
                 has_registered.send_replace(true);
                 replaced.clear();
+
                 own.changed().await?;
-                // A successor may have the key already. Unlike a write, revoking the own lease
-                // can't harm it, so a draining node keeps its value until it withdraws.
+                // A draining node writes no new value, because a successor may have taken over the
+                // key. Withdrawing is safe, because it only revokes this node's lease.
                 if own.borrow().iter().any(|endpoint| endpoint.state == EndpointState::Draining) {
                     std::future::pending::<()>().await;
                 }
@@ -48,6 +52,7 @@ impl Announce for Etcd {
                 Ok(()) = changed => {}
             }
         }
+
         let mut withdrawals = JoinSet::new();
         for registration in registrations.into_iter().chain(replaced) {
             withdrawals.spawn(registration.withdraw());
@@ -67,21 +72,10 @@ impl Etcd {
         names.insert(own.service.clone());
         // Several processes on a host may use the host name.
         let node = format!("{}-{}", own.node, own.port);
-        let register = |service: &str| {
-            let address = Endpoint::at(own.scheme, &own.host, own.port, &own.root_path)
-                .map_err(|error| EtcdError(error.to_string()))?;
-            let endpoint = Endpoint {
-                weight: own.weight,
-                zone: own.zone.as_str().into(),
-                state: own.state,
-                callee: own.callee,
-                ..address
-            };
-            self.register_since(service, &node, &endpoint, own.started_at)
-        };
+
         let mut registrations = Vec::new();
         for service in &names {
-            match register(service) {
+            match self.register_as(service, &node, own) {
                 Ok(registration) => registrations.push(registration),
                 Err(EtcdError(error)) => {
                     tracing::error!(
@@ -92,5 +86,24 @@ impl Etcd {
             }
         }
         registrations
+    }
+
+    /// Registers an endpoint under one spelling of its service's name.
+    fn register_as(
+        &self,
+        service: &str,
+        node: &str,
+        own: &OwnEndpoint,
+    ) -> Result<Registration, EtcdError> {
+        let address = Endpoint::at(own.scheme, &own.host, own.port, &own.root_path)
+            .map_err(|error| EtcdError(error.to_string()))?;
+        let endpoint = Endpoint {
+            weight: own.weight,
+            zone: own.zone.as_str().into(),
+            state: own.state,
+            callee: own.callee,
+            ..address
+        };
+        self.register_since(service, node, &endpoint, own.started_at)
     }
 }

@@ -34,6 +34,7 @@ const PING_TIMEOUT: Duration = Duration::from_secs(4);
 pub(super) struct Connection {
     settings: Arc<Settings>,
     current: Mutex<Option<Connected>>,
+    /// The sequence number of the next connection.
     count: AtomicU64,
 }
 
@@ -55,6 +56,19 @@ impl Connection {
         if let Some(connected) = &*current {
             return Ok(connected.clone());
         }
+
+        let options = self.options()?;
+        let client = match &*self.settings.endpoints {
+            [only] => within(Client::connect([only], Some(options))).await?,
+            members => first_responding(members, &options).await?,
+        };
+        let number = self.count.fetch_add(1, Ordering::Relaxed);
+        let connected = Connected { client, number };
+        *current = Some(connected.clone());
+        Ok(connected)
+    }
+
+    fn options(&self) -> Result<ConnectOptions, String> {
         let mut options = ConnectOptions::new()
             .with_connect_timeout(REQUEST_TIMEOUT)
             .with_keep_alive(PING_INTERVAL, PING_TIMEOUT)
@@ -68,14 +82,7 @@ impl Connection {
         if self.settings.endpoints.iter().any(|url| url.starts_with("https:")) {
             options = options.with_tls(self.tls()?);
         }
-        let client = match &*self.settings.endpoints {
-            [only] => within(Client::connect([only], Some(options))).await?,
-            members => first_responding(members, &options).await?,
-        };
-        let number = self.count.fetch_add(1, Ordering::Relaxed);
-        let connected = Connected { client, number };
-        *current = Some(connected.clone());
-        Ok(connected)
+        Ok(options)
     }
 
     /// Sends a request that is safe to repeat, and retries it on other members within
@@ -88,7 +95,7 @@ impl Connection {
         let mut last_error = TIMED_OUT.to_owned();
         let attempts = async {
             let mut limit = if has_others { FIRST_ATTEMPT_TIMEOUT } else { REQUEST_TIMEOUT };
-            let mut pause = Duration::ZERO;
+            let mut is_retry = false;
             loop {
                 match self.client().await {
                     Ok(connected) => {
@@ -101,11 +108,14 @@ impl Connection {
                     }
                     Err(error) => last_error = error,
                 }
-                if !has_others && !pause.is_zero() {
+
+                // If etcd has only one member, the request is retried once, on a new connection.
+                if is_retry && !has_others {
                     return Err(last_error.clone());
                 }
-                sleep(pause).await;
-                pause = RETRY_DELAY;
+                let delay = if is_retry { RETRY_DELAY } else { Duration::ZERO };
+                sleep(delay).await;
+                is_retry = true;
             }
         };
         timeout(REQUEST_TIMEOUT, attempts).await.unwrap_or(Err(last_error))
@@ -128,6 +138,7 @@ impl Connection {
     /// Discards a failed client, so that the next use reconnects.
     pub(super) async fn forget(&self, connected: &Connected) {
         let mut current = self.current.lock().await;
+        // Another task may have reconnected already.
         if current.as_ref().is_some_and(|current| current.number == connected.number) {
             *current = None;
         }
@@ -153,16 +164,14 @@ async fn first_responding(members: &[String], options: &ConnectOptions) -> Resul
             within(probe).await.map_err(|error| format!("{member}: {error}"))
         });
     }
+
     let mut errors = Vec::new();
-    // Once a majority has failed, retrying them is faster than waiting for a silent member.
-    while let Ok(Some(attempt)) = {
-        let limit = if errors.len() * 2 > members.len() {
-            FIRST_ATTEMPT_TIMEOUT * 2
-        } else {
-            REQUEST_TIMEOUT * 2
-        };
-        timeout(limit, attempts.join_next()).await
-    } {
+    loop {
+        // Once a majority has failed, retrying them is faster than waiting for a silent member.
+        let has_majority_failed = errors.len() * 2 > members.len();
+        let limit =
+            if has_majority_failed { FIRST_ATTEMPT_TIMEOUT * 2 } else { REQUEST_TIMEOUT * 2 };
+        let Ok(Some(attempt)) = timeout(limit, attempts.join_next()).await else { break };
         match attempt.unwrap_or_else(|error| Err(error.to_string())) {
             Ok(client) => return Ok(client),
             Err(error) => errors.push(error),

@@ -36,34 +36,54 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Value, String> {
     if record.get("Op").is_some_and(|op| op != 0) {
         return Err("`Op` isn't 0, which adds an endpoint".to_owned());
     }
-    // go-doudou writes IPv6 addresses without brackets.
-    let address = record.get("Addr").and_then(|address| address.as_str()?.rsplit_once(':'));
-    let (host, port) = address
-        .and_then(|(host, port)| Some((host.to_owned(), port.parse().ok()?)))
-        .ok_or("`Addr` isn't `host:port`")?;
-    // go-doudou turns the values that a program sets into strings.
-    let text = |name: &str| match record.get("Metadata")?.get(name)? {
-        Json::Null => None,
-        Json::String(text) => Some(text.clone()),
-        other => Some(other.to_string()),
+    let (host, port) = host_and_port(&record).ok_or("`Addr` isn't `host:port`")?;
+    let weight: u32 = match metadata(&record, "weight") {
+        Some(text) => {
+            text.parse().map_err(|_| "`weight` isn't a whole number from 0 to 4294967295")?
+        }
+        None => 1,
     };
-    let weight = text("weight").map_or(Ok(1), |weight| weight.parse());
-    // `registerAt` is a local time. Its hash is enough to tell a restart.
-    let started = || text("registerAt").map_or(0, |time| hash(time.as_bytes()));
+    let is_true = |name: &str| metadata(&record, name).is_some_and(|text| text == "true");
     Ok(Value {
         host,
         port,
-        https: text("https").is_some_and(|flag| flag == "true"),
-        root_path: text("rootPath").unwrap_or_default(),
-        weight: weight.map_err(|_| "`weight` isn't a whole number from 0 to 4294967295")?,
-        zone: text("zone").unwrap_or_default(),
-        draining: text("draining").is_some_and(|flag| flag == "true"),
-        unready: text("unready").is_some_and(|flag| flag == "true"),
-        registered_at: text("registered_at")
-            .and_then(|timestamp| timestamp.parse().ok())
-            .unwrap_or_else(started),
+        https: is_true("https"),
+        root_path: metadata(&record, "rootPath").unwrap_or_default(),
+        weight,
+        zone: metadata(&record, "zone").unwrap_or_default(),
+        draining: is_true("draining"),
+        unready: is_true("unready"),
+        registered_at: registered_at(&record),
         callee: None,
     })
+}
+
+fn host_and_port(record: &Json) -> Option<(String, u16)> {
+    let address = record.get("Addr")?.as_str()?;
+    // go-doudou writes IPv6 addresses without brackets.
+    let (host, port) = address.rsplit_once(':')?;
+    Some((host.to_owned(), port.parse().ok()?))
+}
+
+/// Returns a field of `Metadata` as text, whatever its JSON type, because go-doudou turns the
+/// values that a program sets into strings.
+fn metadata(record: &Json, name: &str) -> Option<String> {
+    match record.get("Metadata")?.get(name)? {
+        Json::Null => None,
+        Json::String(text) => Some(text.clone()),
+        other => Some(other.to_string()),
+    }
+}
+
+/// Returns a number that changes when the node restarts, or 0 if the record has no start time.
+fn registered_at(record: &Json) -> u64 {
+    if let Some(text) = metadata(record, "registered_at")
+        && let Ok(unix_millis) = text.parse()
+    {
+        return unix_millis;
+    }
+    // go-doudou's `registerAt` is a local time. Its hash is enough to detect a restart.
+    metadata(record, "registerAt").map_or(0, |time| hash(time.as_bytes()))
 }
 
 #[cfg(test)]

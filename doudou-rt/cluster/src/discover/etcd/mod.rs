@@ -80,6 +80,7 @@ impl EtcdFormat {
 struct Settings {
     /// URLs of the etcd members.
     endpoints: Vec<String>,
+    /// The user name and its password.
     user: Option<(String, String)>,
     #[cfg(feature = "etcd-tls")]
     tls: Tls,
@@ -111,9 +112,8 @@ impl Etcd {
         if endpoints.is_empty() {
             return Err(EtcdError("the list of etcd addresses is empty".to_owned()));
         }
-        let is_https = |url: &&String| url.starts_with("https:");
-        if !matches!(endpoints.iter().filter(is_https).count(), n if n == 0 || n == endpoints.len())
-        {
+        let https_count = endpoints.iter().filter(|url| url.starts_with("https:")).count();
+        if https_count != 0 && https_count != endpoints.len() {
             return Err(EtcdError("etcd addresses must be all http or all https".to_owned()));
         }
         Ok(Self::with(Settings {
@@ -259,6 +259,13 @@ impl Etcd {
         let lease = self.settings.lease;
         Ok(Registration::begin(&runtime()?, connection, lease, key, value))
     }
+
+    /// Watches the keys under one spelling of a service's name.
+    fn watch_spelling(&self, name: String) -> watch::Receiver<Endpoints> {
+        self.watched.watch(name, |name, publisher| {
+            follow::follow(self.connection.clone(), self.settings.clone(), name, publisher)
+        })
+    }
 }
 
 impl Settings {
@@ -280,18 +287,13 @@ impl Settings {
 /// Watching needs a tokio runtime. Without one, it logs an error and reports no endpoints.
 impl Discover for Etcd {
     fn watch(&self, service: &str) -> watch::Receiver<Endpoints> {
-        let follow = |name| {
-            self.watched.watch(name, |name, publisher| {
-                follow::follow(self.connection.clone(), self.settings.clone(), name, publisher)
-            })
-        };
         let written = self.settings.format.spelling(service);
         let lower = service.to_ascii_lowercase();
         if written == lower {
-            return follow(lower);
+            return self.watch_spelling(lower);
         }
         self.merged.watch(written, |written, publisher| {
-            combine(take_both, follow(written), follow(lower), publisher)
+            combine(take_both, self.watch_spelling(written), self.watch_spelling(lower), publisher)
         })
     }
 }

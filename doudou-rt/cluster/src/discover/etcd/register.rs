@@ -4,7 +4,9 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use etcd_client::{Client, Compare, CompareOp, Error, PutOptions, Txn, TxnOp};
+use etcd_client::{
+    Client, Compare, CompareOp, Error, LeaseKeepAliveStream, LeaseKeeper, PutOptions, Txn, TxnOp,
+};
 use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
@@ -102,6 +104,7 @@ impl Registration {
     }
 }
 
+/// The state of the task that keeps one key registered.
 struct Registrar {
     connection: Arc<Connection>,
     /// Requested lease duration.
@@ -113,6 +116,7 @@ struct Registrar {
     /// Whether the key was written under the current lease. Until then it may hold the value of an
     /// earlier process.
     is_written: bool,
+    /// Publishes whether the node is registered.
     status: watch::Sender<bool>,
     outage: OutageReporter,
 }
@@ -125,7 +129,7 @@ impl Registrar {
             let error = tokio::select! {
                 biased;
                 _ = &mut stopped => break,
-                Err(error) = self.hold(&mut backoff) => error,
+                Err(error) = self.connect_and_register(&mut backoff) => error,
             };
             failures::count("etcd", "register");
             if !backoff.is_failing() {
@@ -145,46 +149,32 @@ impl Registrar {
         self.withdraw().await
     }
 
-    async fn hold(&mut self, backoff: &mut Backoff) -> Result<Infallible, String> {
+    /// Keeps the node registered over one connection, which is discarded after the first error.
+    async fn connect_and_register(&mut self, backoff: &mut Backoff) -> Result<Infallible, String> {
         let mut connected = self.connection.client().await?;
-        let Err(error) = self.hold_over(&mut connected, backoff).await;
+        let Err(error) = self.register_and_renew(&mut connected, backoff).await;
         self.connection.forget(&connected).await;
         Err(error)
     }
 
     /// Registers the node, or finds it registered, and keeps the lease alive until that fails.
-    async fn hold_over(
+    async fn register_and_renew(
         &mut self,
         connected: &mut Connected,
         backoff: &mut Backoff,
     ) -> Result<Infallible, String> {
-        let client = &mut connected.client;
-        let kept = match self.lease {
-            // The lease may have outlived the connection.
-            Some(lease) => match timeout(self.duration, client.lease_keep_alive(lease)).await {
-                Ok(Ok(kept)) => Some(kept),
-                Ok(Err(Error::LeaseKeepAliveError(_))) => None,
-                Ok(Err(error)) => return Err(error.to_string()),
-                Err(_) => return Err("etcd didn't answer in time".to_owned()),
-            },
-            None => None,
-        };
-        let (mut keeper, mut answers) = if let Some(kept) = kept {
+        let resumed = self.resume_lease(&mut connected.client).await?;
+        let (mut keeper, mut answers) = if let Some(keep_alive) = resumed {
             self.ensure_key().await?;
-            kept
+            keep_alive
         } else {
-            self.lease = None;
-            self.status.send_replace(false);
-            let seconds = i64::try_from(self.duration.as_secs()).unwrap_or(i64::MAX);
-            let grant = |mut client: Client| async move { client.lease_grant(seconds, None).await };
-            let lease = self.connection.call(grant).await?.id();
-            self.lease = Some(lease);
-            self.is_written = false;
+            let lease = self.grant_lease().await?;
             self.ensure_key().await?;
             // The requests may have moved to another member.
             *connected = self.connection.client().await?;
             within(connected.client.lease_keep_alive(lease)).await?
         };
+
         self.status.send_replace(true);
         self.outage.end();
         if backoff.succeeded() {
@@ -192,14 +182,54 @@ impl Registrar {
         } else {
             tracing::info!(target: TARGET, key = self.key, "the node is registered in etcd");
         }
-        let mut checked = Instant::now();
+
+        self.renew_lease(&mut keeper, &mut answers).await
+    }
+
+    /// Opens a keep-alive stream for the current lease, which may have outlived its connection.
+    /// Returns `None` if there is no lease yet, or if it has expired.
+    async fn resume_lease(
+        &self,
+        client: &mut Client,
+    ) -> Result<Option<(LeaseKeeper, LeaseKeepAliveStream)>, String> {
+        let Some(lease) = self.lease else { return Ok(None) };
+        match timeout(self.duration, client.lease_keep_alive(lease)).await {
+            Ok(Ok(keep_alive)) => Ok(Some(keep_alive)),
+            Ok(Err(Error::LeaseKeepAliveError(_))) => Ok(None),
+            Ok(Err(error)) => Err(error.to_string()),
+            Err(_) => Err("etcd didn't answer in time".to_owned()),
+        }
+    }
+
+    /// Replaces the current lease with a new one, and returns its id.
+    async fn grant_lease(&mut self) -> Result<i64, String> {
+        self.lease = None;
+        self.status.send_replace(false);
+
+        let seconds = i64::try_from(self.duration.as_secs()).unwrap_or(i64::MAX);
+        let grant = |mut client: Client| async move { client.lease_grant(seconds, None).await };
+        let lease = self.connection.call(grant).await?.id();
+        self.lease = Some(lease);
+        self.is_written = false;
+        Ok(lease)
+    }
+
+    /// Renews the lease three times per lease duration, and restores the key if it was deleted.
+    /// Runs until an error occurs.
+    async fn renew_lease(
+        &mut self,
+        keeper: &mut LeaseKeeper,
+        answers: &mut LeaseKeepAliveStream,
+    ) -> Result<Infallible, String> {
+        let interval = self.duration / 3;
+        let mut key_checked_at = Instant::now();
         loop {
-            sleep(self.duration / 3).await;
-            let answer = async {
+            sleep(interval).await;
+            let renewal = async {
                 keeper.keep_alive().await?;
                 answers.message().await
             };
-            let answer = match timeout(self.duration / 3, answer).await {
+            let answer = match timeout(interval, renewal).await {
                 Ok(answer) => answer.map_err(|error| error.to_string())?,
                 Err(_) => return Err("etcd didn't answer in time".to_owned()),
             };
@@ -209,9 +239,10 @@ impl Registrar {
                 self.status.send_replace(false);
                 return Err("the lease expired".to_owned());
             }
-            if checked.elapsed() >= KEY_CHECK_INTERVAL {
+
+            if key_checked_at.elapsed() >= KEY_CHECK_INTERVAL {
                 self.ensure_key().await?;
-                checked = Instant::now();
+                key_checked_at = Instant::now();
             }
         }
     }

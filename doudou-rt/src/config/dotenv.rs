@@ -1,11 +1,11 @@
 //! Variable lookup: the process environment first, then the `.env` files of the profile.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Once, OnceLock};
 
 use doudou_text::dotenv::{self, Error, Files, PROFILE};
-use doudou_text::keep::{Comment, KEEP, comments};
+use doudou_text::keep::{KEEP, comments};
 
 use super::{ConfigError, WrongValue, notice};
 
@@ -75,13 +75,15 @@ pub(crate) fn log_files() {
     for warning in files.warnings(&dotenv::process, |_| true) {
         tracing::warn!("{warning}");
     }
-    if let Some(package) = dotenv::process("CARGO_MANIFEST_DIR").filter(|_| !paths.is_empty()) {
+    if !paths.is_empty()
+        && let Some(package) = dotenv::process("CARGO_MANIFEST_DIR")
+    {
         warn_of_env_var(&Path::new(&package).join("src"));
     }
     for (name, entry) in &files.entries {
-        if (PROCESS_ONLY.contains(&&*name.to_ascii_uppercase()) || name.starts_with("OTEL_"))
-            && dotenv::process(name).is_none()
-        {
+        let is_process_only =
+            PROCESS_ONLY.contains(&name.to_ascii_uppercase().as_str()) || name.starts_with("OTEL_");
+        if is_process_only && dotenv::process(name).is_none() {
             let location = entry.location();
             tracing::warn!("{location}: {name} has no effect in a file; set it in the environment");
         }
@@ -91,24 +93,42 @@ pub(crate) fn log_files() {
 /// Warns of each call of `std::env::var` in this program for a variable that only a file sets. The
 /// variable can't be exported instead, because that is unsound once the process has threads.
 fn warn_of_env_var(source: &Path) {
-    let program = std::env::current_exe().unwrap_or_default();
-    let own = source.join("bin").join(program.file_stem().unwrap_or_default());
-    let own = [own.with_extension("rs"), own].into_iter().find(|path| path.exists());
-    // The other programs of the package have their own settings.
-    let mut others = vec![source.join("bin")];
-    others.extend(own.as_ref().map(|_| source.join("main.rs")));
-    let mut pending: Vec<_> = own.into_iter().chain([source.to_owned()]).collect();
+    // The other programs of the package have their own settings, so their code is skipped.
+    let mut skipped = vec![source.join("bin")];
+    let mut pending = Vec::new();
+    if let Some(program) = program_in_bin(source) {
+        skipped.push(source.join("main.rs"));
+        pending.push(program);
+    }
+    pending.push(source.to_owned());
+
     while let Some(path) = pending.pop() {
-        let children = fs::read_dir(&path).into_iter().flatten().flatten();
-        let children =
-            children.filter(|child| child.file_type().is_ok_and(|kind| !kind.is_symlink()));
-        pending.extend(children.map(|child| child.path()).filter(|path| !others.contains(path)));
+        pending.extend(children(&path).into_iter().filter(|child| !skipped.contains(child)));
         if path.extension().is_some_and(|extension| extension == "rs") {
             warn_of_calls(&path, &fs::read_to_string(&path).unwrap_or_default());
         }
     }
 }
 
+/// Returns the file or directory of the running program, if that is in `source/bin`.
+fn program_in_bin(source: &Path) -> Option<PathBuf> {
+    let executable = std::env::current_exe().unwrap_or_default();
+    let directory = source.join("bin").join(executable.file_stem().unwrap_or_default());
+    let file = directory.with_extension("rs");
+    [file, directory].into_iter().find(|path| path.exists())
+}
+
+/// Returns the entries of a directory, except symbolic links. Any other path has none.
+fn children(path: &Path) -> Vec<PathBuf> {
+    let Ok(entries) = fs::read_dir(path) else { return Vec::new() };
+    entries
+        .flatten()
+        .filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink()))
+        .map(|entry| entry.path())
+        .collect()
+}
+
+/// Logs the warnings of [`warn_of_env_var`] for one source file.
 fn warn_of_calls(path: &Path, code: &str) {
     // Such code loads the files itself.
     if ["dotenv::", "dotenvy::"].iter().any(|call| code.contains(call)) {
@@ -119,11 +139,13 @@ fn warn_of_calls(path: &Path, code: &str) {
         let start = end;
         end += line.len();
         for name in looked_up(line).filter(|name| dotenv::process(name).is_none()) {
-            let is_kept = |comment: Comment<'_>| {
-                comment.has(name) || comment.is_bare() && looked_up(line).count() == 1
-            };
             let Some(entry) = files().entries.get(name) else { continue };
-            if !comments(code, start).into_iter().any(is_kept) {
+            // A comment without names is unambiguous only if the line has a single call.
+            let is_single_call = looked_up(line).count() == 1;
+            let is_kept = comments(code, start)
+                .into_iter()
+                .any(|comment| comment.has(name) || (comment.is_bare() && is_single_call));
+            if !is_kept {
                 tracing::warn!(
                     "{}:{}: `std::env::var` doesn't see {name}, which {} sets; use \
                      `doudou_rt::config::var` or `derive(Settings)`. If it is right as it is, \
@@ -141,5 +163,8 @@ fn warn_of_calls(path: &Path, code: &str) {
 fn looked_up(line: &str) -> impl Iterator<Item = &str> {
     let code = line.split("//").next().unwrap_or_default();
     let calls = code.split("env::var").skip(1);
-    calls.filter_map(|call| call.trim_start_matches("_os").strip_prefix("(\"")?.split('"').next())
+    calls.filter_map(|call| {
+        let argument = call.trim_start_matches("_os").strip_prefix("(\"")?;
+        argument.split('"').next()
+    })
 }

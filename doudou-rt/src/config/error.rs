@@ -49,7 +49,10 @@ pub enum ConfigError {
 impl fmt::Debug for ConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{self}")?;
-        std::error::Error::source(self).map_or(Ok(()), |cause| write!(f, ": {cause}"))
+        if let Some(cause) = std::error::Error::source(self) {
+            write!(f, ": {cause}")?;
+        }
+        Ok(())
     }
 }
 

@@ -4,8 +4,8 @@ use http::HeaderName;
 
 use super::parse;
 
-/// The headers that hold for one connection or one message. A name with `*` is a prefix.
-const OF_ONE_HOP: [&str; 19] = [
+/// The headers that apply to only one connection or one message. A name with `*` is a prefix.
+const PER_HOP: [&str; 19] = [
     "accept",
     "accept-encoding",
     "connection",
@@ -28,7 +28,7 @@ const OF_ONE_HOP: [&str; 19] = [
 ];
 
 /// The headers that doudou's clients set by rules of their own.
-const OWN: [&str; 7] = [
+const SET_BY_CLIENTS: [&str; 7] = [
     "idempotency-key",
     "traceparent",
     "tracestate",
@@ -54,10 +54,14 @@ fn propagated_name(text: &str) -> Option<HeaderName> {
     let name: HeaderName = text.parse().ok()?;
     // Some servers read `_` as `-`.
     let spelling = name.as_str().replace('_', "-");
-    let matches = |refused: &&str| match refused.strip_suffix('*') {
-        Some(prefix) => spelling.starts_with(prefix),
-        None => spelling == *refused,
-    };
     let is_credential = doudou_text::secret::is_secret_name(&spelling);
-    if is_credential || OF_ONE_HOP.iter().chain(&OWN).any(matches) { None } else { Some(name) }
+    if is_credential || is_reserved(&spelling) { None } else { Some(name) }
+}
+
+/// Whether a name in lower case matches [`PER_HOP`] or [`SET_BY_CLIENTS`].
+fn is_reserved(name: &str) -> bool {
+    PER_HOP.iter().chain(&SET_BY_CLIENTS).any(|pattern| match pattern.strip_suffix('*') {
+        Some(prefix) => name.starts_with(prefix),
+        None => name == *pattern,
+    })
 }

@@ -17,9 +17,13 @@ fn first_name(mut names: impl Iterator<Item = String>) -> String {
     static UNAME: LazyLock<Option<String>> = LazyLock::new(|| {
         String::from_utf8(Command::new("uname").arg("-n").output().ok()?.stdout).ok()
     });
-    let trimmed = |name: String| Some(name.trim().to_owned()).filter(|name| !name.is_empty());
-    let name = names.find_map(trimmed).or_else(|| trimmed(UNAME.clone()?));
-    name.unwrap_or_else(|| "localhost".to_owned())
+    if let Some(name) = names.find(|name| !name.trim().is_empty()) {
+        return name.trim().to_owned();
+    }
+    match UNAME.as_deref().map(str::trim) {
+        Some(name) if !name.is_empty() => name.to_owned(),
+        _ => "localhost".to_owned(),
+    }
 }
 
 #[cfg(all(test, target_os = "linux"))]

@@ -263,7 +263,8 @@ impl fmt::Debug for Config {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut fields = f.debug_struct("Config");
         for variable in VARIABLES {
-            let Some((name, value)) = variable.field.map(|field| field(self)) else { continue };
+            let Some(field) = variable.field else { continue };
+            let (name, value) = field(self);
             let is_secret =
                 (variable.show)(self).is_none_or(|text| secret::may_hold_a_secret(&text));
             fields.field(name, if is_secret { &"…" } else { value });
@@ -336,6 +337,7 @@ impl Config {
     pub(crate) fn check_cluster(&self) -> Result<(), ConfigError> {
         let mut wrong = Vec::new();
         for variable in VARIABLES.iter().filter(|variable| variable.is_of_cluster()) {
+            // Only a secret isn't shown, and the key is the only secret among these variables.
             let shown = (variable.show)(self);
             let value = shown.unwrap_or_else(|| self.mem_secret_key.expose().to_owned());
             if (variable.set)(&mut self.clone(), &value).is_none() {

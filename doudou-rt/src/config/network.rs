@@ -24,18 +24,18 @@ pub struct Network(
 );
 
 /// Prefix length of the IPv4-mapped range of IPv6.
-const MAPPED: u8 = 96;
+const MAPPED_PREFIX_LEN: u8 = 96;
 
 impl Network {
     /// Whether the network contains `address`. An IPv4-mapped address equals its IPv4 address.
     #[must_use]
     pub fn contains(&self, address: IpAddr) -> bool {
-        self.0.contains(&wide(address))
+        self.0.contains(&to_ipv6(address))
     }
 }
 
 /// Converts an address to IPv6, mapping it if it is IPv4.
-fn wide(address: IpAddr) -> Ipv6Addr {
+fn to_ipv6(address: IpAddr) -> Ipv6Addr {
     match address {
         IpAddr::V4(address) => address.to_ipv6_mapped(),
         IpAddr::V6(address) => address,
@@ -52,18 +52,18 @@ impl FromStr for Network {
             None => (text, None),
         };
         let address: IpAddr = address.parse().map_err(|_| wrong())?;
-        let offset = if address.is_ipv4() { MAPPED } else { 0 };
+        let offset = if address.is_ipv4() { MAPPED_PREFIX_LEN } else { 0 };
         let prefix = match prefix {
             Some(prefix) => prefix.parse::<u8>().map_err(|_| wrong())?.saturating_add(offset),
             None => 128,
         };
-        Ipv6Net::new(wide(address), prefix).map(Self).map_err(|_| wrong())
+        Ipv6Net::new(to_ipv6(address), prefix).map(Self).map_err(|_| wrong())
     }
 }
 
 impl fmt::Display for Network {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.0.addr().to_ipv4_mapped(), self.0.prefix_len().checked_sub(MAPPED)) {
+        match (self.0.addr().to_ipv4_mapped(), self.0.prefix_len().checked_sub(MAPPED_PREFIX_LEN)) {
             (Some(address), Some(prefix)) => write!(f, "{address}/{prefix}"),
             _ => write!(f, "{}", self.0),
         }

@@ -17,7 +17,10 @@ pub(super) fn origins(text: &str) -> Option<Origins> {
         return Some(Origins::Any);
     }
     // Browsers never send a wildcard, so it would match nothing.
-    parse::list(text, |item| canonical(item).filter(|_| !item.contains('*'))).map(Origins::Listed)
+    if text.contains('*') {
+        return None;
+    }
+    parse::list(text, canonical).map(Origins::Listed)
 }
 
 /// Returns an origin as browsers send it: in lower case, without a default port or a final slash.
@@ -26,15 +29,16 @@ pub(crate) fn canonical(text: &str) -> Option<HeaderValue> {
     let uri: Uri = text.parse().ok()?;
     let scheme = uri.scheme_str()?;
     let authority = uri.authority()?;
+    // An origin has no path, query or credentials.
     if text != format!("{scheme}://{authority}") || text.contains('@') {
         return None;
     }
-    match (scheme, authority.port_u16()) {
+
+    let origin = match (scheme, authority.port_u16()) {
         ("http", Some(80)) | ("https", Some(443)) => format!("{scheme}://{}", authority.host()),
         _ => text,
-    }
-    .try_into()
-    .ok()
+    };
+    HeaderValue::try_from(origin).ok()
 }
 
 /// Whether a request with credentials in a cookie needs protection against CSRF.
@@ -44,21 +48,36 @@ pub(crate) fn needs_check(request: &http::request::Parts) -> bool {
     !request.method.is_safe() || request.headers.contains_key("upgrade")
 }
 
-/// Whether a request comes from the own origin, from one of `origins`, or from no page at all.
+/// Whether a request comes from the server's origin, from one of `origins`, or from no page at all.
 #[cfg(any(feature = "jwt", feature = "logins"))]
 pub(crate) fn is_trusted(uri: &Uri, headers: &http::HeaderMap, origins: &[String]) -> bool {
-    let header = |name: &str| headers.get(name).map(|value| value.to_str().unwrap_or_default());
-    let origin = header("origin");
-    let is_own = match header("sec-fetch-site") {
-        Some(site) => matches!(site, "same-origin" | "none"),
-        None => origin.is_none_or(|origin| {
-            let own = header("host").or_else(|| Some(uri.authority()?.as_str()));
-            let hosts = origin.split_once("://").zip(own);
-            hosts.is_some_and(|((_, host), own)| host.eq_ignore_ascii_case(own))
-        }),
+    let origin = header_text(headers, "origin");
+    let is_local = match (header_text(headers, "sec-fetch-site"), origin) {
+        (Some(site), _) => matches!(site, "same-origin" | "none"),
+        (None, Some(origin)) => has_request_host(origin, uri, headers),
+        // Without either header, the request comes from no page.
+        (None, None) => true,
     };
-    let mut listed = origins.iter().filter_map(|text| canonical(text));
-    is_own || origin.is_some_and(|origin| listed.any(|allowed| allowed == origin))
+    if is_local {
+        return true;
+    }
+
+    let Some(origin) = origin else { return false };
+    origins.iter().filter_map(|text| canonical(text)).any(|allowed| allowed == origin)
+}
+
+/// Whether `origin` has the host and port that the request was sent to. Its scheme is ignored.
+#[cfg(any(feature = "jwt", feature = "logins"))]
+fn has_request_host(origin: &str, uri: &Uri, headers: &http::HeaderMap) -> bool {
+    let Some((_, origin_host)) = origin.split_once("://") else { return false };
+    let request_host = header_text(headers, "host").or_else(|| Some(uri.authority()?.as_str()));
+    request_host.is_some_and(|host| origin_host.eq_ignore_ascii_case(host))
+}
+
+/// Returns the value of a header. A value that isn't ASCII text counts as empty, not as absent.
+#[cfg(any(feature = "jwt", feature = "logins"))]
+fn header_text<'a>(headers: &'a http::HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name).map(|value| value.to_str().unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -30,10 +30,17 @@ impl Overrides {
     /// Parses the program's value, or else the variable; `None` if that is unset or empty.
     pub(crate) fn given<T>(&self, variable: &Fieldless<T>) -> Result<Option<T>, ConfigError> {
         let Fieldless { name, parse, .. } = variable;
-        let value = self.0.get(name).cloned().or_else(|| non_empty(name));
-        let Some(value) = value.filter(|value| !value.is_empty()) else { return Ok(None) };
-        let wrong = || ConfigError::Values(vec![WrongValue::of(name, &value)]);
-        parse(&value).map(Some).ok_or_else(wrong)
+        let text = match self.0.get(name) {
+            Some(text) => text.clone(),
+            None => non_empty(name).unwrap_or_default(),
+        };
+        if text.is_empty() {
+            return Ok(None);
+        }
+        match parse(&text) {
+            Some(value) => Ok(Some(value)),
+            None => Err(ConfigError::Values(vec![WrongValue::of(name, &text)])),
+        }
     }
 
     /// Returns the [given](Self::given) value, or else the default.
@@ -56,16 +63,17 @@ impl Overrides {
         Ok(origins.map(|origins| (origins, credentials)))
     }
 
-    /// Returns the bytes for recorded requests, or `None` if the server doesn't record. A server
-    /// that a program embeds records only on request.
+    /// Returns the memory for recorded requests in bytes, or `None` if the server doesn't record. A
+    /// server that a program embeds records only if `GDD_RECORD` or its override is `on`.
     pub(crate) fn record_limit(
         &self,
         config: &Config,
         owns_process: bool,
     ) -> Result<Option<usize>, ConfigError> {
         let is_development = doudou_text::dotenv::is_development(&config.env);
-        let auto = owns_process && config.manage_enable && is_development;
+        let records_by_default = owns_process && config.manage_enable && is_development;
         let limit = self.read(&RECORD_LIMIT)?;
-        Ok(self.read(&RECORD)?.unwrap_or(auto).then_some(limit))
+        let records = self.read(&RECORD)?.unwrap_or(records_by_default);
+        if records { Ok(Some(limit)) } else { Ok(None) }
     }
 }

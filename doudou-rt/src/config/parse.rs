@@ -58,7 +58,8 @@ pub(super) fn message_size(text: &str) -> Option<u64> {
 pub(super) fn public_url(text: &str) -> Option<http::Uri> {
     let url: http::Uri = text.parse().ok()?;
     let is_plain = text.is_ascii() && !text.contains(['@', '?', '#', '"', '\\']);
-    (is_plain && matches!(url.scheme_str(), Some("http" | "https"))).then_some(url)
+    let is_http = matches!(url.scheme_str(), Some("http" | "https"));
+    if is_plain && is_http { Some(url) } else { None }
 }
 
 /// Parses a path that every client sends as it is, and removes a trailing slash.
@@ -85,12 +86,12 @@ pub(super) fn mode(text: &str) -> Option<Mode> {
 
 /// Reads the name of a profile, which becomes a part of file names.
 pub(super) fn profile(text: &str) -> Option<String> {
-    doudou_text::dotenv::is_profile(text).then(|| text.to_owned())
+    if doudou_text::dotenv::is_profile(text) { Some(text.to_owned()) } else { None }
 }
 
 /// Parses comma-separated names and converts them to lower case.
 pub(super) fn names(text: &str) -> Option<Vec<String>> {
-    list(text, |name| (!name.is_empty()).then(|| name.to_ascii_lowercase()))
+    list(text, |name| if name.is_empty() { None } else { Some(name.to_ascii_lowercase()) })
 }
 
 pub(super) fn networks(text: &str) -> Option<Vec<Network>> {
@@ -115,12 +116,15 @@ pub(super) fn on_conflict(text: &str) -> Option<OnConflict> {
 
 /// Parses comma-separated seed addresses, such as `node-1,node-2:56199,[::1]:56199`.
 pub(super) fn seeds(text: &str) -> Option<Vec<String>> {
-    list(text, |seed| Seed::from_str(seed).is_ok().then(|| seed.to_ascii_lowercase()))
+    list(text, |seed| {
+        let is_valid = Seed::from_str(seed).is_ok();
+        if is_valid { Some(seed.to_ascii_lowercase()) } else { None }
+    })
 }
 
 /// Parses comma-separated, non-empty strings.
 pub(super) fn items(text: &str) -> Option<Vec<String>> {
-    list(text, |item| (!item.is_empty()).then(|| item.to_owned()))
+    list(text, |item| if item.is_empty() { None } else { Some(item.to_owned()) })
 }
 
 /// Parses a node name of at most 63 bytes.
@@ -131,7 +135,7 @@ pub(super) fn node_name(text: &str) -> Option<String> {
 /// Reads a text of at most 255 bytes on one line.
 pub(super) fn label(text: &str) -> Option<String> {
     let fits = text.len() <= 255 && !text.chars().any(char::is_control);
-    fits.then(|| text.to_owned())
+    if fits { Some(text.to_owned()) } else { None }
 }
 
 /// Parses an IP address, a host name, or a domain suffix that starts with a dot.
@@ -141,7 +145,7 @@ pub(super) fn host(text: &str) -> Option<String> {
         return Some(bare.to_owned());
     }
     let name = text.strip_prefix('.').unwrap_or(text);
-    (text.is_empty() || is_host_name(name)).then(|| text.to_ascii_lowercase())
+    if text.is_empty() || is_host_name(name) { Some(text.to_ascii_lowercase()) } else { None }
 }
 
 /// The value of `GDD_MEM_SECRET_KEY`.
@@ -150,13 +154,16 @@ pub(crate) struct GossipKeys {
     pub(crate) plaintext: Plaintext,
 }
 
-/// Parses comma-separated 32-byte keys in base64. Beside a key, `none` stands for no encryption.
+/// Parses comma-separated 32-byte keys in base64. A list that has a key may also have `none`, which
+/// stands for no encryption. The node sends with the first item, and accepts all of them.
 pub(crate) fn secret_keys(text: &str) -> Option<GossipKeys> {
     let mut keys = Vec::new();
     let mut plaintext = Plaintext::Rejected;
     for (position, item) in items(text)?.iter().enumerate() {
         if !item.eq_ignore_ascii_case("none") {
-            keys.push(STANDARD.decode(item).ok()?.try_into().ok()?);
+            let bytes = STANDARD.decode(item).ok()?;
+            let key: [u8; 32] = bytes.try_into().ok()?;
+            keys.push(key);
         } else if position == 0 {
             plaintext = Plaintext::Sent;
         } else if plaintext == Plaintext::Rejected {
@@ -173,18 +180,23 @@ pub(crate) fn secret_keys(text: &str) -> Option<GossipKeys> {
 /// Parses `8081:6060,7001:7946/udp`, and returns the published port for each listening one.
 pub(super) fn published_ports(text: &str) -> Option<BTreeMap<u16, u16>> {
     let port = |text: &str| text.trim().parse().ok().map(NonZeroU16::get);
-    let mut published = BTreeMap::new();
+    let mut ports = BTreeMap::new();
     for pair in items(text)? {
         // Docker needs a pair for each protocol, but gossip has one port for both.
         let pair = pair.strip_suffix("/tcp").or_else(|| pair.strip_suffix("/udp")).unwrap_or(&pair);
-        let (outer, inner) = pair.split_once(':')?;
-        let outer = port(outer)?;
-        if *published.entry(port(inner)?).or_insert(outer) != outer {
+        let (published, listening) = pair.split_once(':')?;
+        let published = port(published)?;
+        let listening = port(listening)?;
+        // A pair may be repeated, but a listening port can't have two published ones.
+        let previous = ports.insert(listening, published);
+        if previous.is_some_and(|previous| previous != published) {
             return None;
         }
     }
-    let distinct: BTreeSet<_> = published.values().collect();
-    (distinct.len() == published.len()).then_some(published)
+
+    // Nor can two listening ports share a published one.
+    let published_count = ports.values().collect::<BTreeSet<_>>().len();
+    if published_count == ports.len() { Some(ports) } else { None }
 }
 
 /// Parses a name under which clients look a service up. It also becomes a part of a key in etcd.
@@ -212,9 +224,9 @@ pub(super) fn optional<T>(text: &str, read: impl Fn(&str) -> Option<T>) -> Optio
 /// Parses positive, strictly increasing histogram bounds.
 pub(super) fn buckets(text: &str) -> Option<Vec<f64>> {
     let bounds: Vec<f64> = list(text, |bound| bound.parse().ok())?;
-    let rise = bounds.windows(2).all(|pair| pair[0] < pair[1]);
-    (!bounds.is_empty() && rise && bounds.iter().all(|bound| bound.is_finite() && *bound > 0.0))
-        .then_some(bounds)
+    let are_increasing = bounds.windows(2).all(|pair| pair[0] < pair[1]);
+    let are_positive = bounds.iter().all(|bound| bound.is_finite() && *bound > 0.0);
+    if !bounds.is_empty() && are_increasing && are_positive { Some(bounds) } else { None }
 }
 
 /// Reads a number from 0 to 1.
@@ -243,7 +255,10 @@ pub(super) fn positive_duration(text: &str) -> Option<Duration> {
 
 /// Parses a duration whose default unit is milliseconds, as in some go-doudou settings.
 pub(super) fn millis(text: &str) -> Option<Duration> {
-    text.parse().ok().map(Duration::from_millis).or_else(|| duration(text))
+    match text.parse() {
+        Ok(count) => Some(Duration::from_millis(count)),
+        Err(_) => duration(text),
+    }
 }
 
 /// Parses a non-zero duration whose default unit is milliseconds.

@@ -28,8 +28,10 @@ pub(crate) fn non_empty(name: &str) -> Option<String> {
 
 /// Returns the directory for downloads.
 pub(crate) fn output() -> PathBuf {
-    let of_server = || OUTPUT.lock().unwrap_or_else(PoisonError::into_inner).clone();
-    non_empty("GDD_OUTPUT").map_or_else(of_server, PathBuf::from)
+    match non_empty("GDD_OUTPUT") {
+        Some(directory) => PathBuf::from(directory),
+        None => OUTPUT.lock().unwrap_or_else(PoisonError::into_inner).clone(),
+    }
 }
 
 impl Config {
@@ -43,7 +45,7 @@ impl Config {
     /// Returns `GDD_MEM_JOIN_WAIT` if it is set. Its field is also zero for an unset variable.
     pub(crate) fn given_join_wait(&self) -> Option<Duration> {
         let is_set = !self.mem_join_wait.is_zero() || non_empty("GDD_MEM_JOIN_WAIT").is_some();
-        is_set.then_some(self.mem_join_wait)
+        if is_set { Some(self.mem_join_wait) } else { None }
     }
 
     /// Whether `GDD_LOG_LEVEL=disabled` applies, which a [`Level`] can't express.

@@ -117,7 +117,7 @@ pub(crate) fn value_warnings(
     let warnings = VARIABLES.iter().filter_map(|variable| {
         let text = dotenv::var(variable.name)?;
         match overrides.get(variable.name) {
-            Some(own) => override_warning(variable.name, text.trim(), own),
+            Some(program_value) => override_warning(variable.name, text.trim(), program_value),
             None => value_warning(variable, &text, config),
         }
     });
@@ -126,60 +126,76 @@ pub(crate) fn value_warnings(
 
 /// Warns if `listed` misses a default name. Users who set one name usually mean to add it.
 fn redaction_warning(listed: &[String]) -> Option<String> {
-    let shown: Vec<_> = NAMES.into_iter().filter(|name| !is_among(name, listed)).collect();
-    (!shown.is_empty()).then(|| {
-        format!(
-            "GDD_LOG_REDACT replaces the default list, so logs can show the values of {}; add \
-             these names to it",
-            shown.join(",")
-        )
-    })
+    let omitted: Vec<_> = NAMES.into_iter().filter(|name| !is_among(name, listed)).collect();
+    if omitted.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "GDD_LOG_REDACT replaces the default list, so logs can show the values of {}; add \
+         these names to it",
+        omitted.join(",")
+    ))
 }
 
 /// Warns if the program's value for a variable without a field differs from the variable's `text`.
-fn override_warning(name: &str, text: &str, own: &str) -> Option<String> {
-    let is_same =
-        text == own || parse::switch(text).is_some_and(|is_on| Some(is_on) == parse::switch(own));
-    (!text.is_empty() && !is_same).then(|| overridden(name))
+fn override_warning(name: &str, text: &str, program_value: &str) -> Option<String> {
+    if text.is_empty() || text == program_value {
+        return None;
+    }
+    // A switch has several spellings, such as `on` and `true`.
+    let switch = parse::switch(text);
+    if switch.is_some() && switch == parse::switch(program_value) {
+        return None;
+    }
+    Some(overridden(name))
 }
 
 fn overridden(name: &str) -> String {
     format!("{name} has no effect: the program sets another value")
 }
 
+/// Warns if a variable's `text` differs from its value in `config`, or has surrounding spaces.
 fn value_warning(variable: &Variable, text: &str, config: &Config) -> Option<String> {
     let name = variable.name;
     let text = variable.trim(text);
     let shown = (variable.show)(config).unwrap_or_default();
-    // A program may add items to a list.
-    let is_extended =
-        text.split(',').all(|item| shown.split(',').any(|shown_item| shown_item == item.trim()));
+
     if text.is_empty() || is_unchanged_by(variable, text, config) {
-        (text != text.trim()).then(|| {
-            format!(
-                "{name} starts or ends with spaces, which are kept (earlier versions removed them)"
-            )
-        })
-    } else if name == "GDD_OUTPUT" {
-        (!shown.is_empty()).then(|| format!("`Config::output` has no effect: {name} overrides it"))
-    } else {
-        (!is_extended).then(|| overridden(name))
+        if text == text.trim() {
+            return None;
+        }
+        return Some(format!(
+            "{name} starts or ends with spaces, which are kept (earlier versions removed them)"
+        ));
     }
+
+    // This variable takes precedence over its field; see `process::output`.
+    if name == "GDD_OUTPUT" {
+        if shown.is_empty() {
+            return None;
+        }
+        return Some(format!("`Config::output` has no effect: {name} overrides it"));
+    }
+
+    // A program may add items to a list.
+    let keeps_all_items =
+        text.split(',').all(|item| shown.split(',').any(|shown_item| shown_item == item.trim()));
+    if keeps_all_items { None } else { Some(overridden(name)) }
 }
 
 /// Returns every setting with its value and source. `process` looks a variable up in the
-/// environment; `all` also looks in the `.env` files.
+/// environment; `process_or_files` also looks in the `.env` files.
 fn settings_from(
     config: &Config,
     process: impl Fn(&str) -> Option<String>,
-    all: impl Fn(&str) -> Option<String>,
+    process_or_files: impl Fn(&str) -> Option<String>,
 ) -> Vec<Setting> {
-    let setting = |variable: &Variable| {
-        let is_from =
-            |text: Option<String>| text.is_some_and(|text| gives(variable, &text, config));
-        let origin = if is_from(process(variable.name)) {
+    let mut settings = Vec::with_capacity(VARIABLES.len());
+    for variable in VARIABLES {
+        // A `Config` doesn't record its sources. The origin is the first one that has its value.
+        let origin = if is_effective(variable, process(variable.name).as_deref(), config) {
             Origin::Environment
-        } else if is_from(all(variable.name)) {
+        } else if is_effective(variable, process_or_files(variable.name).as_deref(), config) {
             Origin::File
         } else if is_unchanged_by(variable, variable.default, config) {
             Origin::Default
@@ -188,17 +204,19 @@ fn settings_from(
         };
         let value = (variable.show)(config).filter(|value| !may_hold_a_secret(value));
         let Variable { name, accepts, default, doc, .. } = *variable;
-        Setting { name, accepts: accepts.into(), default, doc, value, origin }
-    };
-    VARIABLES.iter().map(setting).collect()
+        settings.push(Setting { name, accepts: accepts.into(), default, doc, value, origin });
+    }
+    settings
 }
 
-/// Whether setting the variable to `text` produces the effective value.
-fn gives(variable: &Variable, text: &str, config: &Config) -> bool {
-    (!text.is_empty() || variable.empty_is_a_value)
-        && is_unchanged_by(variable, variable.trim(text), config)
+/// Whether a source sets the variable, and its `text` produces the effective value.
+fn is_effective(variable: &Variable, text: Option<&str>, config: &Config) -> bool {
+    let Some(text) = text else { return false };
+    let is_set = !text.is_empty() || variable.empty_is_a_value;
+    is_set && is_unchanged_by(variable, variable.trim(text), config)
 }
 
+/// Whether `text` is valid for the variable, and setting it would leave `config` as it is.
 fn is_unchanged_by(variable: &Variable, text: &str, config: &Config) -> bool {
     let mut other = config.clone();
     (variable.set)(&mut other, text).is_some() && other == *config
@@ -225,7 +243,7 @@ show_by_display!(String f64 u16 u32 RootPath);
 /// An empty secret is shown, so that operators see that it is missing.
 impl Show for Secret {
     fn show(&self) -> Option<String> {
-        self.expose().is_empty().then(String::new)
+        if self.expose().is_empty() { Some(String::new()) } else { None }
     }
 }
 
@@ -290,7 +308,10 @@ impl Show for OnConflict {
 /// `None` is shown as an empty string.
 impl<T: Show> Show for Option<T> {
     fn show(&self) -> Option<String> {
-        self.as_ref().map_or_else(|| Some(String::new()), Show::show)
+        match self {
+            Some(value) => value.show(),
+            None => Some(String::new()),
+        }
     }
 }
 

@@ -40,9 +40,10 @@ const FETCHED_FILE: &str =
 
 const STATEMENT_LOG: &str = "RUST_LOG=info,doudou_db::statements=debug";
 
+/// Returns the advice for a variable in [`REPLACED`], worded to follow "use".
 fn replacement(name: &str) -> Option<&'static str> {
     let name = name.to_ascii_uppercase();
-    REPLACED.iter().find(|(prefix, _)| name.starts_with(prefix)).map(|(_, own)| *own)
+    REPLACED.iter().find(|(prefix, _)| name.starts_with(prefix)).map(|(_, advice)| *advice)
 }
 
 /// A `GDD_*` variable that the runtime does not know.
@@ -57,10 +58,12 @@ pub struct UnknownVariable {
 impl fmt::Display for UnknownVariable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} is not a known variable", self.name)?;
-        match self.meant {
-            Some(meant) => write!(f, "; did you mean {meant}?"),
-            None => replacement(&self.name).map_or(Ok(()), |own| write!(f, "; use {own}")),
+        if let Some(meant) = self.meant {
+            write!(f, "; did you mean {meant}?")?;
+        } else if let Some(advice) = replacement(&self.name) {
+            write!(f, "; use {advice}")?;
         }
+        Ok(())
     }
 }
 
@@ -80,25 +83,33 @@ pub(crate) fn misspelled_variables() -> Vec<UnknownVariable> {
     misspelled(set_names(), &all_settings(&[]))
 }
 
+/// Returns the names that the environment or a `.env` file sets, sorted and without duplicates.
 fn set_names() -> impl Iterator<Item = String> {
     let process = env::vars_os().filter_map(|(name, _)| name.into_string().ok());
     process.chain(Files::find().entries.into_keys()).collect::<BTreeSet<_>>().into_iter()
 }
 
 fn misspelled(names: impl Iterator<Item = String>, known: &[Setting]) -> Vec<UnknownVariable> {
+    let mut variables = Vec::new();
+    for name in names {
+        // `unknown` reports the names with the prefix.
+        if has_prefix(&name) || known.iter().any(|setting| setting.name == name) {
+            continue;
+        }
+        if let Some(setting) = known.iter().find(|setting| is_misspelling_of(&name, setting)) {
+            variables.push(UnknownVariable { name, meant: Some(setting.name) });
+        }
+    }
+    variables
+}
+
+/// Whether `setting` is unset, and its name is at most one edit away from `name` in upper case.
+fn is_misspelling_of(name: &str, setting: &Setting) -> bool {
     // Shorter names are near too many others.
-    let unset = || {
-        known.iter().filter(|setting| setting.origin == Origin::Default && setting.name.len() > 5)
-    };
-    let near = |name: String| {
-        let meant = unset()
-            .find(|setting| strsim::osa_distance(&name.to_uppercase(), setting.name) <= 1)?;
-        Some(UnknownVariable { name, meant: Some(meant.name) })
-    };
-    // `unknown` reports the names with the prefix.
-    let is_other =
-        |name: &String| !has_prefix(name) && known.iter().all(|setting| setting.name != name);
-    names.filter(is_other).filter_map(near).collect()
+    const MIN_LENGTH: usize = 6;
+    setting.origin == Origin::Default
+        && setting.name.len() >= MIN_LENGTH
+        && strsim::osa_distance(&name.to_uppercase(), setting.name) <= 1
 }
 
 fn has_prefix(name: &str) -> bool {
@@ -107,18 +118,21 @@ fn has_prefix(name: &str) -> bool {
 
 /// Returns the `GDD_*` variables of the runtime, and those of the settings that have been read.
 fn known_names() -> Vec<&'static str> {
-    let own =
+    let service_names =
         own::settings().into_iter().map(|setting| setting.name).filter(|name| has_prefix(name));
-    VARIABLES.iter().map(|variable| variable.name).chain(own).collect()
+    VARIABLES.iter().map(|variable| variable.name).chain(service_names).collect()
 }
 
 fn unknown(names: impl Iterator<Item = String>) -> Vec<UnknownVariable> {
     let known = known_names();
-    // A secret may be given as the name of a file.
-    let own = own::settings();
-    let is_file =
-        |name: &str| own.iter().any(|setting| name.strip_suffix("_FILE") == Some(setting.name));
-    let is_known = |name: &str| known.contains(&name) || is_file(name);
+    let service_settings = own::settings();
+    let is_known = |name: &str| {
+        // A secret may be given as the name of a file, in `NAME_FILE`.
+        let secret_name = name.strip_suffix("_FILE");
+        known.contains(&name)
+            || service_settings.iter().any(|setting| secret_name == Some(setting.name))
+    };
+
     let mut names: Vec<String> = names.filter(|name| has_prefix(name) && !is_known(name)).collect();
     names.sort_unstable();
     names.dedup();

@@ -100,6 +100,8 @@ pub(crate) struct Fieldless<T> {
 ///
 /// An entry in parentheses has a field. One in brackets becomes a [`Fieldless`] constant. A new
 /// variable must be of that kind, because a new field would break the programs that list all fields.
+///
+/// An entry in parentheses may end with `key: value`, which overrides that field of [`Variable`].
 macro_rules! variables {
     ($(
         ($name:literal, $accepts:expr, $default:literal, $field:ident = $parse:expr, $doc:literal
@@ -329,13 +331,23 @@ pub(super) fn table() -> String {
         let Variable { name, accepts, default, doc, .. } = variable;
         [code(name), code(default), (*accepts).to_owned(), (*doc).to_owned()]
     }));
-    let widths = [0, 1, 2]
-        .map(|column| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default());
-    let [a, b, c] = widths;
-    rows.insert(1, [a, b, c, 7].map(|width| "-".repeat(width)));
+
+    let column_width = |column: usize| {
+        rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default()
+    };
+    let name_width = column_width(0);
+    let default_width = column_width(1);
+    let accepts_width = column_width(2);
+    // The last column isn't padded, so its rule is only as wide as its heading.
+    let rule_widths = [name_width, default_width, accepts_width, "Meaning".len()];
+    rows.insert(1, rule_widths.map(|width| "-".repeat(width)));
+
     rows.iter()
         .map(|[name, default, accepts, doc]| {
-            format!("| {name:a$} | {default:b$} | {accepts:c$} | {doc} |\n")
+            format!(
+                "| {name:name_width$} | {default:default_width$} | {accepts:accepts_width$} \
+                 | {doc} |\n"
+            )
         })
         .collect()
 }

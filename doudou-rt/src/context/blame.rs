@@ -55,5 +55,9 @@ pub(crate) fn error(text: &str) {
 #[cold]
 #[cfg_attr(not(feature = "client"), allow(dead_code, reason = "there may be no database either"))]
 pub(crate) fn dependency(dependency: Dependency) {
-    with_active(|input| input.blame().map(|blame| blame.dependencies.insert(dependency)));
+    with_active(|input| {
+        if let Some(blame) = input.blame() {
+            blame.dependencies.insert(dependency);
+        }
+    });
 }

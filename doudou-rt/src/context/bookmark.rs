@@ -32,9 +32,11 @@ pub(crate) fn is_language_tag(value: &[u8]) -> bool {
 pub(crate) fn caller(headers: &HeaderMap) -> Arc<Caller> {
     let values = |name| headers.get_all(name).into_iter().map(HeaderValue::as_bytes);
     let cookies = values(COOKIE).flat_map(|line| line.split(|byte| *byte == b';'));
-    let own = cookies.filter_map(|pair| pair.trim_ascii().strip_prefix(COOKIE_PREFIX.as_bytes()));
-    let tags = values(CONTENT_LANGUAGE).filter(|value| is_language_tag(value));
-    Caller::of_request(Bookmark::of(values(HEADER).chain(own).chain(tags)))
+    let in_cookies =
+        cookies.filter_map(|pair| pair.trim_ascii().strip_prefix(COOKIE_PREFIX.as_bytes()));
+    let in_language_tags = values(CONTENT_LANGUAGE).filter(|value| is_language_tag(value));
+    let bookmarks = values(HEADER).chain(in_cookies).chain(in_language_tags);
+    Caller::of_request(Bookmark::of(bookmarks))
 }
 
 /// Adds a bookmark to the response of a request that may have written.

@@ -1,6 +1,7 @@
-//! The tokens that a request has taken from quotas, which get them back if another one rejects it.
+//! The tokens that a request has taken from quotas. They are refunded if another quota rejects it.
 //!
-//! They return only with a 429. A method that goes on after a rejection has been served.
+//! The refund happens only with a 429. If a method continues after a rejection, the request has
+//! been served.
 
 use std::cell::RefCell;
 
@@ -20,7 +21,9 @@ pub(crate) struct Charges {
 
 /// Runs `work` on the charges of the current request, if there is one.
 fn with(work: impl FnOnce(&mut Charges)) {
-    if IN_MEMORY.try_with(|_| ()).is_ok() {
+    // `try_with` would consume `work` even if it failed.
+    let is_in_memory = IN_MEMORY.try_with(|_| ()).is_ok();
+    if is_in_memory {
         IN_MEMORY.with(|charges| work(&mut charges.borrow_mut()));
     } else {
         super::input::with_charges(work);
@@ -31,8 +34,10 @@ fn with(work: impl FnOnce(&mut Charges)) {
 pub(crate) fn note(quota: usize, refund: Option<Refund>) {
     with(|charges| {
         charges.refunds.retain(|(other, _)| *other != quota);
-        charges.is_rejected |= refund.is_none();
-        charges.refunds.extend(refund.map(|refund| (quota, refund)));
+        match refund {
+            Some(refund) => charges.refunds.push((quota, refund)),
+            None => charges.is_rejected = true,
+        }
     });
 }
 
@@ -41,6 +46,8 @@ pub(crate) fn refund() {
     let mut taken = Charges::default();
     with(|charges| taken = std::mem::take(charges));
     if taken.is_rejected {
-        taken.refunds.into_iter().for_each(|(_, refund)| refund());
+        for (_, refund) in taken.refunds {
+            refund();
+        }
     }
 }

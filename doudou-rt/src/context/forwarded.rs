@@ -49,27 +49,30 @@ impl Origin {
         if !is_trusted(peer.ip()) {
             let names = [FORWARDED, X_FORWARDED_FOR, X_FORWARDED_PROTO, X_FORWARDED_HOST];
             let removed = names.map(|name| headers.remove(name).is_some());
-            let hidden = Self { peer, is_hidden: true, forwarded: Forwarded::default() };
-            return removed.contains(&true).then_some(hidden);
+            return if removed.contains(&true) { Some(Self::hidden_behind(peer)) } else { None };
         }
-        let standard = headers.contains_key(FORWARDED).then(|| standard(headers));
-        let usual = usual(headers);
-        let chain = match (standard, usual) {
+
+        let chain = match (parse_forwarded(headers), parse_x_forwarded(headers)) {
             (None, None) => return None,
             (Some(chain), None) | (None, Some(chain)) => chain,
-            (Some(one), Some(other)) => {
+            (Some(forwarded), Some(x_forwarded)) => {
                 // A proxy that sets one header passes the other on unchecked. If they disagree,
                 // both are ignored.
-                let agree = one.client(is_trusted).map(|client| client.0.ip())
-                    == other.client(is_trusted).map(|client| client.0.ip());
-                if agree { one } else { Chain::default() }
+                let agree = forwarded.client_ip(is_trusted) == x_forwarded.client_ip(is_trusted);
+                if agree { forwarded } else { Chain::default() }
             }
         };
+
         let Some((client, hop)) = chain.client(is_trusted) else {
-            let peer = chain.last_known(is_trusted).unwrap_or(peer);
-            return Some(Self { peer, is_hidden: true, forwarded: Forwarded::default() });
+            let proxy = chain.last_known(is_trusted).unwrap_or(peer);
+            return Some(Self::hidden_behind(proxy));
         };
         Some(Self { peer: client, is_hidden: false, forwarded: hop.forwarded.clone() })
+    }
+
+    /// Creates the origin of a request whose client is unknown.
+    fn hidden_behind(proxy: SocketAddr) -> Self {
+        Self { peer: proxy, is_hidden: true, forwarded: Forwarded::default() }
     }
 
     /// Returns the address to use for access control.
@@ -94,15 +97,20 @@ impl Chain {
     /// Returns the last untrusted hop, or the first hop if all are trusted. `None` if a hop on the
     /// way has no address.
     fn client(&self, is_trusted: impl Fn(IpAddr) -> bool) -> Option<(SocketAddr, &Hop)> {
-        let mut found = None;
+        let mut client = None;
         for hop in self.0.iter().rev() {
             let from = hop.from?;
-            found = Some((from, hop));
+            client = Some((from, hop));
             if !is_trusted(from.ip()) {
                 break;
             }
         }
-        found
+        client
+    }
+
+    fn client_ip(&self, is_trusted: impl Fn(IpAddr) -> bool) -> Option<IpAddr> {
+        let (client, _) = self.client(is_trusted)?;
+        Some(client.ip())
     }
 
     /// Returns the trusted proxy nearest to an unknown hop.
@@ -112,64 +120,65 @@ impl Chain {
     }
 }
 
-/// Parses `Forwarded`. A malformed header gives an empty chain.
-fn standard(headers: &HeaderMap) -> Chain {
+/// Parses `Forwarded`; `None` without that header. A malformed header gives an empty chain.
+fn parse_forwarded(headers: &HeaderMap) -> Option<Chain> {
+    if !headers.contains_key(FORWARDED) {
+        return None;
+    }
     let mut hops = Vec::new();
     for line in headers.get_all(FORWARDED) {
-        let Some(line) = line.to_str().ok().and_then(elements) else { return Chain::default() };
-        hops.extend(line);
+        let Some(line_hops) = line.to_str().ok().and_then(elements) else {
+            return Some(Chain::default());
+        };
+        hops.extend(line_hops);
     }
-    Chain(hops)
+    Some(Chain(hops))
 }
 
-/// Parses the comma-separated elements of one header line.
+/// Parses the comma-separated elements of one header line, such as `for=a;proto=http, for=b`.
 fn elements(line: &str) -> Option<Vec<Hop>> {
     let mut rest = line;
     let mut hops = Vec::new();
+    // The current element, once it has a parameter.
+    let mut element: Option<Hop> = None;
     loop {
-        let mut hop = Hop::default();
-        let mut is_empty = true;
-        loop {
-            rest = rest.trim_start_matches([' ', '\t']);
-            if !rest.is_empty() && !rest.starts_with([';', ',']) {
-                let (name, after) = rest.split_once('=').filter(|(name, _)| is_token(name))?;
-                let (value, after) = value(after)?;
-                hop.set(name, &value)?;
-                is_empty = false;
-                rest = after.trim_start_matches([' ', '\t']);
-            }
-            match rest.strip_prefix(';') {
-                Some(after) => rest = after,
-                None => break,
-            }
+        rest = rest.trim_start_matches([' ', '\t']);
+        let has_parameter = !rest.is_empty() && !rest.starts_with([';', ',']);
+        if has_parameter {
+            let (name, after) = rest.split_once('=').filter(|(name, _)| is_token(name))?;
+            let (value, after) = value(after)?;
+            element.get_or_insert_default().set(name, &value)?;
+            rest = after.trim_start_matches([' ', '\t']);
         }
-        // Empty elements are ignored (RFC 9110, section 5.6.1).
-        if !is_empty {
+        if let Some(after) = rest.strip_prefix(';') {
+            rest = after;
+            continue;
+        }
+
+        // The element ends here. An empty one is ignored (RFC 9110, section 5.6.1).
+        if let Some(hop) = element.take() {
             hops.push(hop);
         }
-        match rest.strip_prefix(',') {
-            Some(after) => rest = after,
-            None if rest.is_empty() => return Some(hops),
-            None => return None,
+        if rest.is_empty() {
+            return Some(hops);
         }
+        rest = rest.strip_prefix(',')?;
     }
 }
 
 impl Hop {
-    /// Stores a parameter; `None` if it is a duplicate.
+    /// Stores a parameter, unless it is unknown. Returns `None` if it already had a valid value.
     fn set(&mut self, name: &str, value: &str) -> Option<()> {
-        let is_new = if name.eq_ignore_ascii_case("for") {
-            let is_new = self.from.is_none();
-            self.from = address(value);
-            is_new
+        let is_duplicate = if name.eq_ignore_ascii_case("for") {
+            std::mem::replace(&mut self.from, address(value)).is_some()
         } else if name.eq_ignore_ascii_case("proto") {
-            std::mem::replace(&mut self.forwarded.proto, proto(value)).is_none()
+            std::mem::replace(&mut self.forwarded.proto, proto(value)).is_some()
         } else if name.eq_ignore_ascii_case("host") {
-            std::mem::replace(&mut self.forwarded.host, host(value)).is_none()
+            std::mem::replace(&mut self.forwarded.host, host(value)).is_some()
         } else {
-            true
+            false
         };
-        is_new.then_some(())
+        if is_duplicate { None } else { Some(()) }
     }
 }
 
@@ -178,7 +187,7 @@ fn value(text: &str) -> Option<(String, &str)> {
     let Some(quoted) = text.strip_prefix('"') else {
         let end = text.find([' ', '\t', ';', ',']).unwrap_or(text.len());
         let (token, rest) = text.split_at(end);
-        return is_token(token).then(|| (token.to_owned(), rest));
+        return if is_token(token) { Some((token.to_owned(), rest)) } else { None };
     };
     let mut value = String::new();
     let mut chars = quoted.char_indices();
@@ -198,34 +207,43 @@ fn is_token(text: &str) -> bool {
 }
 
 /// Parses the `X-Forwarded-*` headers; `None` without `X-Forwarded-For`.
+fn parse_x_forwarded(headers: &HeaderMap) -> Option<Chain> {
+    let addresses = list_items(headers, &X_FORWARDED_FOR);
+    if addresses.is_empty() {
+        return None;
+    }
+    let protos = list_items(headers, &X_FORWARDED_PROTO);
+    let hosts = list_items(headers, &X_FORWARDED_HOST);
+
+    let hop_count = addresses.len();
+    let mut hops = Vec::with_capacity(hop_count);
+    for (index, text) in addresses.iter().enumerate() {
+        let forwarded = Forwarded {
+            proto: item_for_hop(&protos, index, hop_count).and_then(proto),
+            host: item_for_hop(&hosts, index, hop_count).and_then(host),
+        };
+        hops.push(Hop { from: address(text), forwarded });
+    }
+    Some(Chain(hops))
+}
+
+/// Returns the comma-separated items of all lines of a header. Each line has at least one item,
+/// which may be empty.
+fn list_items<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Vec<&'a str> {
+    let mut items = Vec::new();
+    for line in headers.get_all(name) {
+        let line = line.to_str().unwrap_or_default();
+        items.extend(line.split(',').map(str::trim));
+    }
+    items
+}
+
+/// Returns the scheme or the host of the hop at `index`.
 ///
-/// Lists of equal length are matched by position. Otherwise the last scheme or host applies, which
-/// the nearest proxy wrote.
-fn usual(headers: &HeaderMap) -> Option<Chain> {
-    let list = |name: &HeaderName| -> Option<Vec<String>> {
-        let mut items = Vec::new();
-        for line in headers.get_all(name) {
-            let line = line.to_str().unwrap_or_default();
-            items.extend(line.split(',').map(|item| item.trim().to_owned()));
-        }
-        (!items.is_empty()).then_some(items)
-    };
-    let addresses = list(&X_FORWARDED_FOR)?;
-    let protos = list(&X_FORWARDED_PROTO);
-    let hosts = list(&X_FORWARDED_HOST);
-    let count = addresses.len();
-    let at = |items: &Option<Vec<String>>, index: usize| {
-        let items = items.as_ref()?;
-        if items.len() == count { items.get(index).cloned() } else { items.last().cloned() }
-    };
-    let hop = |(index, item): (usize, &String)| Hop {
-        from: address(item),
-        forwarded: Forwarded {
-            proto: at(&protos, index).and_then(|text| proto(&text)),
-            host: at(&hosts, index).and_then(|text| host(&text)),
-        },
-    };
-    Some(Chain(addresses.iter().enumerate().map(hop).collect()))
+/// A list with one item per hop is matched by position. Otherwise the last item applies, which the
+/// nearest proxy wrote.
+fn item_for_hop<'a>(items: &[&'a str], index: usize, hop_count: usize) -> Option<&'a str> {
+    if items.len() == hop_count { items.get(index).copied() } else { items.last().copied() }
 }
 
 /// An address, with a port or without: `10.0.0.1:80`, `[::1]:80`, `[::1]`, `::1`.
@@ -240,13 +258,13 @@ fn address(text: &str) -> Option<SocketAddr> {
 fn proto(text: &str) -> Option<String> {
     let is_scheme = text.starts_with(|c: char| c.is_ascii_alphabetic())
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+-.".contains(&byte));
-    is_scheme.then(|| text.to_ascii_lowercase())
+    if is_scheme { Some(text.to_ascii_lowercase()) } else { None }
 }
 
 fn host(text: &str) -> Option<String> {
-    text.parse::<http::uri::Authority>()
-        .is_ok_and(|host| !host.as_str().contains('@'))
-        .then(|| text.to_owned())
+    let authority: http::uri::Authority = text.parse().ok()?;
+    let has_credentials = authority.as_str().contains('@');
+    if has_credentials { None } else { Some(text.to_owned()) }
 }
 
 #[cfg(test)]

@@ -17,17 +17,27 @@ pub(crate) fn random() -> String {
 
 /// Quotes a key. Returns `None` if it is invalid.
 pub(crate) fn encode(key: &str) -> Option<HeaderValue> {
-    let quoted = format!("\"{}\"", key.replace('\\', "\\\\").replace('"', "\\\""));
-    HeaderValue::try_from(quoted).ok().filter(|_| is_valid(key))
+    if !is_valid(key) {
+        return None;
+    }
+    let escaped = key.replace('\\', "\\\\").replace('"', "\\\"");
+    HeaderValue::try_from(format!("\"{escaped}\"")).ok()
 }
 
 /// Reads a key. Many clients send it without quotes, which is accepted if it has no space.
 pub(crate) fn decode(value: &HeaderValue) -> Option<String> {
     let text = value.to_str().ok()?.trim();
     let Some(quoted) = text.strip_prefix('"') else {
-        return (is_valid(text) && !text.contains([' ', '"'])).then(|| text.to_owned());
+        let is_accepted = is_valid(text) && !text.contains([' ', '"']);
+        return if is_accepted { Some(text.to_owned()) } else { None };
     };
-    let mut characters = quoted.strip_suffix('"')?.chars();
+    let key = unescape(quoted.strip_suffix('"')?)?;
+    if is_valid(&key) { Some(key) } else { None }
+}
+
+/// Decodes the text between the quotes. Returns `None` for a bare quote or an invalid escape.
+fn unescape(text: &str) -> Option<String> {
+    let mut characters = text.chars();
     let mut key = String::new();
     while let Some(character) = characters.next() {
         key.push(match character {
@@ -36,7 +46,7 @@ pub(crate) fn decode(value: &HeaderValue) -> Option<String> {
             other => other,
         });
     }
-    is_valid(&key).then_some(key)
+    Some(key)
 }
 
 #[cfg(test)]

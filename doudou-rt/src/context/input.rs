@@ -163,10 +163,10 @@ impl Input {
 
     /// Formats an error for the log: on one line, and without the secrets of this input.
     pub(crate) fn loggable(&self, error: &str) -> String {
-        let text = self
-            .0
-            .as_ref()
-            .map_or_else(|| doudou_text::secret::hide(error), |buffers| buffers.hide(error));
+        let text = match &self.0 {
+            Some(buffers) => buffers.hide(error),
+            None => doudou_text::secret::hide(error),
+        };
         OneLine(text).to_string()
     }
 }
@@ -192,9 +192,20 @@ impl Fields {
 }
 
 impl Buffers {
+    /// Returns `error` without the secrets of this input, and without other values of secret names.
     fn hide(&self, error: &str) -> String {
         let redactor = Redactor::for_text(self.names.clone(), error);
-        // These calls make the redactor remember the values that it finds.
+        self.remember_secrets(&redactor);
+        // The error may name a secret in one place, and quote it without its name in another.
+        redactor.text(error);
+
+        // Known values go first: redaction by name would cut a password at its first space.
+        let without_known_values = redactor.values().hide(error, false);
+        redactor.text(&without_known_values)
+    }
+
+    /// Redacts each part of the input, only so that `redactor` remembers the values that it finds.
+    fn remember_secrets(&self, redactor: &Redactor) {
         redactor.target(&self.target, &self.root, self.route);
         let headers = String::from_utf8_lossy(&self.headers);
         for (name, value) in headers.lines().filter_map(|line| line.split_once(':')) {
@@ -215,9 +226,6 @@ impl Buffers {
                 }
             }
         }
-        redactor.text(error);
-        // Known values go first: redaction by name would cut a password at its first space.
-        redactor.text(&redactor.values().hide(error, false))
     }
 
     #[inline(never)]
@@ -228,6 +236,8 @@ impl Buffers {
         self.failures.clear();
     }
 
+    /// Empties the buffers and makes them the thread's spare, unless they have grown too large. The
+    /// previous spare moves to the pool.
     #[inline]
     fn recycle(mut self: Box<Self>) {
         if self.raw.len() + self.fields.len() + self.failures.len() > 0 {
@@ -259,6 +269,7 @@ impl Buffers {
     }
 }
 
+/// Runs `work` on the current request's input, which is empty outside of a request.
 pub(super) fn with_active<T>(work: impl FnOnce(&mut Input) -> T) -> T {
     let mut input = Input::default();
     input.swap();
@@ -267,6 +278,7 @@ pub(super) fn with_active<T>(work: impl FnOnce(&mut Input) -> T) -> T {
     result
 }
 
+/// Runs `add` on the current request's buffers. Does nothing outside of a request.
 fn keep(add: impl FnOnce(&mut Buffers)) {
     with_active(|input| input.0.as_deref_mut().map(add));
 }
@@ -276,7 +288,7 @@ fn keep(add: impl FnOnce(&mut Buffers)) {
 /// It is known on a [`Server`](crate::Server), in a method and in the conversion to the type of
 /// `#[errors(…)]`.
 pub fn request_path() -> Option<String> {
-    with_active(|input| input.0.is_some().then(|| input.path().to_owned()))
+    with_active(|input| if input.0.is_some() { Some(input.path().to_owned()) } else { None })
 }
 
 /// Records that the current request has a cookie or a key that shared caches ignore.
@@ -303,7 +315,10 @@ pub(crate) fn keep_message(body: &Bytes, format: &'static dyn Format, limit: u64
 
 /// Adds the start of a text or binary body to the current request's input.
 pub(crate) fn keep_raw(body: &[u8]) {
-    keep(|Buffers { raw, .. }| raw.extend_from_slice(&body[..body.len().min(MAX_RAW - raw.len())]));
+    keep(|buffers| {
+        let free = MAX_RAW - buffers.raw.len();
+        buffers.raw.extend_from_slice(&body[..body.len().min(free)]);
+    });
 }
 
 /// Adds a text part to the current request's input if its name is secret.

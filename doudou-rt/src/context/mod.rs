@@ -37,6 +37,7 @@ use std::time::Instant;
 pub(crate) struct CallingService(pub(crate) &'static str);
 
 impl CallingService {
+    /// Returns the name of the calling service; always `None` for a route without `#[callers]`.
     pub(crate) fn of(route: &Route, parts: &Parts) -> Option<&'static str> {
         route.callers().next()?;
         parts.extensions.get().map(|&Self(name)| name)

@@ -40,7 +40,10 @@ impl Redactor {
     /// Hides the values of secret names in text of any format. A declared content type may be
     /// wrong, so it looks for JSON members, `Debug` fields, `name=value`, URL passwords and tokens.
     pub(crate) fn text(&self, text: &str) -> String {
-        doudou_text::secret::hide(&self.assignments(&self.debug_fields(&self.json(text))))
+        let text = self.json(text);
+        let text = self.debug_fields(&text);
+        let text = self.assignments(&text);
+        doudou_text::secret::hide(&text)
     }
 
     /// Hides the values of secret names in a JSON log line, also inside its strings. The line stays
@@ -53,7 +56,8 @@ impl Redactor {
             let (string, after) = rest[at..].split_at(string_end(&rest[at..]));
             out.push_str(&rest[..at]);
             if may_have_secret(string) {
-                out.push_str(&serde_json::Value::from(self.text(&unescaped(string))).to_string());
+                let redacted = self.text(&unescaped(string));
+                out.push_str(&serde_json::Value::from(redacted).to_string());
             } else {
                 out.push_str(string);
             }
@@ -81,43 +85,63 @@ impl Redactor {
 
     /// Redacts a query or a urlencoded form.
     pub(crate) fn pairs(&self, text: &str) -> String {
-        let redact = |pair: &str| match pair.split_once('=') {
-            Some((name, value))
-                if self.names.contains(&decoded(name)) || self.has_secret(&decoded(value)) =>
-            {
-                self.remember_encoded(value);
-                format!("{name}={HIDDEN}")
-            }
-            _ => pair.to_owned(),
-        };
-        self.json(text).split('&').map(redact).collect::<Vec<_>>().join("&")
+        self.json(text).split('&').map(|pair| self.pair(pair)).collect::<Vec<_>>().join("&")
+    }
+
+    /// Hides the value in `name=value` if the name is secret, or if the value contains a secret.
+    fn pair(&self, pair: &str) -> String {
+        let Some((name, value)) = pair.split_once('=') else { return pair.to_owned() };
+        if self.names.contains(&decoded(name)) || self.has_secret(&decoded(value)) {
+            self.remember_encoded(value);
+            format!("{name}={HIDDEN}")
+        } else {
+            pair.to_owned()
+        }
     }
 
     /// Redacts the path parameters and the query of a request target.
     pub(crate) fn target(&self, target: &str, root: &str, route: Option<&Route>) -> String {
         let (path, query) = target.split_at(target.find('?').unwrap_or(target.len()));
         let template = format!("{root}{}", route.map_or("", |route| route.path));
-        // A rest parameter and the segments after it count as one pattern, because their positions
-        // are unknown in a path that only resembles the route.
-        let count = template.split('/').position(|segment| segment.starts_with("{*"));
-        let mut patterns = template.splitn(count.map_or(usize::MAX, |at| at + 1), '/');
-        let mut secret = None;
-        let segments = path.split('/').map(|segment| {
-            // Segments beyond the template belong to its last parameter.
-            if let Some(pattern) = patterns.next() {
-                secret = self.names.in_template(pattern).then(|| unnamed(pattern));
-            }
-            let Some(secret) = &secret else { return segment };
-            self.remember_encoded(segment);
-            for pattern in secret.split('/') {
-                capture(pattern, &canonical(segment), |_, value| self.remember_encoded(value));
-            }
-            HIDDEN
-        });
-        let path = doudou_text::secret::hide(&segments.collect::<Vec<_>>().join("/"));
+        let path = doudou_text::secret::hide(&self.path(path, &template));
         match query.strip_prefix('?') {
             Some(query) => format!("{path}?{}", self.pairs(query)),
             None => path,
+        }
+    }
+
+    /// Hides each segment of `path` whose pattern in `template` has a secret parameter.
+    fn path(&self, path: &str, template: &str) -> String {
+        // A rest parameter and the segments after it count as one pattern, because their positions
+        // are unknown in a path that only resembles the route.
+        let rest_index = template.split('/').position(|pattern| pattern.starts_with("{*"));
+        let max_patterns = rest_index.map_or(usize::MAX, |index| index + 1);
+        let mut patterns = template.splitn(max_patterns, '/');
+
+        let mut segments = Vec::new();
+        let mut secret_pattern = None;
+        for segment in path.split('/') {
+            // Segments beyond the template belong to its last parameter.
+            if let Some(pattern) = patterns.next() {
+                let is_secret = self.names.in_template(pattern);
+                secret_pattern = if is_secret { Some(unnamed(pattern)) } else { None };
+            }
+            if let Some(pattern) = &secret_pattern {
+                self.remember_segment(segment, pattern);
+                segments.push(HIDDEN);
+            } else {
+                segments.push(segment);
+            }
+        }
+        segments.join("/")
+    }
+
+    /// Remembers a path segment and the values of its parameters. `patterns` is an [`unnamed`]
+    /// template, which has several segments if it starts with a rest parameter.
+    fn remember_segment(&self, segment: &str, patterns: &str) {
+        self.remember_encoded(segment);
+        for pattern in patterns.split('/') {
+            capture(pattern, &canonical(segment), |_, value| self.remember_encoded(value));
         }
     }
 
@@ -135,18 +159,22 @@ impl Redactor {
         let cookies = text.split(';').filter_map(|cookie| Some(cookie.split_once('=')?.1));
         match name {
             "cookie" => cookies.for_each(|value| self.remember_encoded(value)),
+            // The pairs after the first are attributes, such as `Path=/`.
             "set-cookie" => cookies.take(1).for_each(|value| self.remember_encoded(value)),
-            "authorization" | "proxy-authorization" => {
-                let token = text.split_once(' ').map_or(text, |(_, token)| token.trim());
-                self.values.insert(token);
-                let basic = BASE64_STANDARD.decode(token).unwrap_or_default();
-                if let Ok(Some((_, password))) =
-                    str::from_utf8(&basic).map(|credentials| credentials.split_once(':'))
-                {
-                    self.values.insert(password);
-                }
-            }
+            "authorization" | "proxy-authorization" => self.remember_authorization(text),
             _ => self.values.insert(text),
+        }
+    }
+
+    /// Remembers the token after the scheme, and its password if it is `user:password` in base64.
+    fn remember_authorization(&self, header: &str) {
+        let token = header.split_once(' ').map_or(header, |(_, token)| token.trim());
+        self.values.insert(token);
+        if let Ok(bytes) = BASE64_STANDARD.decode(token)
+            && let Ok(credentials) = str::from_utf8(&bytes)
+            && let Some((_, password)) = credentials.split_once(':')
+        {
+            self.values.insert(password);
         }
     }
 
@@ -178,6 +206,7 @@ impl Redactor {
         if self.may_quote_secret(text) { HIDDEN.to_owned() } else { self.text(text) }
     }
 
+    /// Whether the request body is sensitive, or the error quotes a secret name.
     fn may_quote_secret(&self, error: &str) -> bool {
         self.values.body_is_sensitive()
             || error.split(['`', '"']).any(|word| !word.contains(' ') && self.names.contains(word))
@@ -207,11 +236,13 @@ impl Redactor {
         while let Some((before, after)) = rest.split_once(": ") {
             out.extend([before, ": "]);
             rest = after;
-            let lead = before.trim_end_matches(|c: char| c.is_alphanumeric() || c == '_');
+            let before_name = before.trim_end_matches(|c: char| c.is_alphanumeric() || c == '_');
+            let name = &before[before_name.len()..];
+
             // Prose such as "invalid token: expired" is kept.
-            in_struct |= lead.contains('{');
-            let is_field = in_struct && lead.trim_end().ends_with(['{', ',']);
-            if is_field && self.names.contains(&before[lead.len()..]) {
+            in_struct |= before_name.contains('{');
+            let is_field = in_struct && before_name.trim_end().ends_with(['{', ',']);
+            if is_field && self.names.contains(name) {
                 let value = after[..value_end(after)].trim_end();
                 self.remember_json(value);
                 out.push_str(HIDDEN);
@@ -229,7 +260,8 @@ impl Redactor {
             out.extend([before, "="]);
             rest = after;
             let is_separator = |c: char| !c.is_alphanumeric() && !"-_.%[]".contains(c);
-            if self.names.contains(&decoded(before.rsplit(is_separator).next().unwrap_or(before))) {
+            let name = before.rsplit(is_separator).next().unwrap_or(before);
+            if self.names.contains(&decoded(name)) {
                 let end = if after.starts_with('"') {
                     string_end(after)
                 } else {
@@ -243,6 +275,7 @@ impl Redactor {
         out + rest
     }
 
+    /// Remembers a value in three forms: unquoted, percent-decoded, and decoded as in a form.
     fn remember_encoded(&self, value: &str) {
         self.values.insert(value.trim_matches('"'));
         self.values.insert(&percent_decode_str(value).decode_utf8_lossy());
@@ -266,13 +299,17 @@ fn hide_members(text: &str, hides: impl Fn(&str, &str) -> bool) -> String {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = rest.find('"') {
-        let (before, after) = rest.split_at(at + string_end(&rest[at..]));
-        out.push_str(before);
-        rest = after;
-        let Some(value) = after.trim_start_matches(WHITE).strip_prefix(':') else { continue };
-        let value = value.trim_start_matches(WHITE);
-        if hides(&unescaped(&before[at..]), value) {
-            out.extend([&rest[..rest.len() - value.len()], "\"", HIDDEN, "\""]);
+        let end = at + string_end(&rest[at..]);
+        let string = &rest[at..end];
+        out.push_str(&rest[..end]);
+        rest = &rest[end..];
+
+        // A string is the name of a member only if a colon follows.
+        let Some(value) = rest.trim_start_matches(WHITESPACE).strip_prefix(':') else { continue };
+        let value = value.trim_start_matches(WHITESPACE);
+        if hides(&unescaped(string), value) {
+            let colon_and_spaces = &rest[..rest.len() - value.len()];
+            out.extend([colon_and_spaces, "\"", HIDDEN, "\""]);
             rest = &value[value_end(value)..];
         }
     }
@@ -284,7 +321,7 @@ fn may_have_secret(text: &str) -> bool {
     text.contains(['=', ':']) || text.contains(doudou_text::secret::TOKEN_START)
 }
 
-const WHITE: [char; 4] = [' ', '\t', '\r', '\n'];
+const WHITESPACE: [char; 4] = [' ', '\t', '\r', '\n'];
 
 /// Decodes a name or value of a urlencoded form.
 fn decoded(text: &str) -> String {
@@ -327,6 +364,7 @@ fn value_end(text: &str) -> usize {
                 continue;
             }
             b'{' | b'[' | b'(' => depth += 1,
+            // This byte belongs to the enclosing value.
             b'}' | b']' | b')' | b',' if depth == 0 => return at,
             b'}' | b']' | b')' => {
                 depth -= 1;

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use bytes::{BufMut, BytesMut};
+use bytes::{BufMut, Bytes, BytesMut};
 use doudou_context::{X_REQUEST_ID, random};
 use http::header::{HeaderMap, HeaderValue};
 
@@ -60,11 +60,13 @@ impl RequestIds {
     }
 
     pub(crate) fn new_id(&self) -> Option<HeaderValue> {
-        hold(&self.make())
+        to_header_value(&self.make())
     }
 
     fn make(&self) -> [u8; LENGTH] {
-        let digits = hex(mix(self.next.fetch_add(1, Ordering::Relaxed)) | (1 << 63));
+        let counter = self.next.fetch_add(1, Ordering::Relaxed);
+        // The two highest bits are the UUID's variant field, `10`.
+        let digits = hex(mix(counter) | (1 << 63));
         let mut id = [b'-'; LENGTH];
         id[..19].copy_from_slice(&self.server);
         id[19..23].copy_from_slice(&digits[..4]);
@@ -75,21 +77,27 @@ impl RequestIds {
 
 thread_local! {
     /// The block from which this thread's ids are split.
-    static MEMORY: RefCell<BytesMut> = RefCell::default();
+    static BLOCK: RefCell<BytesMut> = RefCell::default();
 }
 
-fn hold(id: &[u8; LENGTH]) -> Option<HeaderValue> {
-    let take = |memory: &RefCell<BytesMut>| {
-        let mut memory = memory.try_borrow_mut().ok()?;
-        if memory.capacity() < LENGTH {
-            memory.reserve(IDS_PER_BLOCK * LENGTH);
-        }
-        memory.put_slice(id);
-        Some(memory.split().freeze())
-    };
-    // With a known length, the check of the bytes needs no loop.
-    let id = MEMORY.try_with(take).ok()?.filter(|id| id.len() == LENGTH)?;
+/// Converts an id to a header value, which shares the memory of the thread's block.
+fn to_header_value(id: &[u8; LENGTH]) -> Option<HeaderValue> {
+    let Ok(Some(id)) = BLOCK.try_with(|block| copy_to_block(block, id)) else { return None };
+    // The length never differs. If the compiler knows it, the check of the bytes needs no loop.
+    if id.len() != LENGTH {
+        return None;
+    }
     HeaderValue::from_maybe_shared(id).ok()
+}
+
+/// Appends an id to the block, which is renewed if it is full, and splits the id off.
+fn copy_to_block(block: &RefCell<BytesMut>, id: &[u8; LENGTH]) -> Option<Bytes> {
+    let mut block = block.try_borrow_mut().ok()?;
+    if block.capacity() < LENGTH {
+        block.reserve(IDS_PER_BLOCK * LENGTH);
+    }
+    block.put_slice(id);
+    Some(block.split().freeze())
 }
 
 fn is_valid(id: &HeaderValue) -> bool {
@@ -181,7 +189,7 @@ mod tests {
     fn request_ids_reuse_their_buffers() {
         let mut places = HashSet::new();
         for _ in 0..100 * IDS_PER_BLOCK {
-            let id = hold(&[b'x'; LENGTH]).unwrap();
+            let id = to_header_value(&[b'x'; LENGTH]).unwrap();
             places.insert(id.as_bytes().as_ptr() as usize);
         }
         assert!(places.len() <= 2 * IDS_PER_BLOCK, "{}", places.len());

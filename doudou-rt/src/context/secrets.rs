@@ -25,13 +25,18 @@ pub(crate) struct SecretNames(Vec<String>);
 
 impl SecretNames {
     pub(crate) fn new(configured: &[String], routes: &[&Route]) -> Self {
-        let declared = routes.iter().flat_map(|route| route.security).map(|scheme| match scheme {
-            Scheme::ApiKey { name, .. } => *name,
-            _ => "authorization",
-        });
-        let names =
-            configured.iter().map(String::as_str).chain(declared.map(|name| -> &str { name }));
-        let mut names: Vec<String> = names.map(|name| name.replace(['-', '_'], "")).collect();
+        let mut names = configured.to_vec();
+        for scheme in routes.iter().flat_map(|route| route.security) {
+            let name = match *scheme {
+                Scheme::ApiKey { name, .. } => name,
+                _ => "authorization",
+            };
+            names.push(name.to_owned());
+        }
+
+        for name in &mut names {
+            *name = name.replace(['-', '_'], "");
+        }
         names.retain(|name| !name.is_empty());
         names.sort_unstable();
         names.dedup();
@@ -40,17 +45,23 @@ impl SecretNames {
 
     /// Whether a route template, or a part of one, has a secret parameter.
     pub(crate) fn in_template(&self, template: &str) -> bool {
-        template.split(['{', '}']).skip(1).step_by(2).any(|name| self.contains(name))
+        // The parts alternate between fixed text and the name of a parameter.
+        let mut parameters = template.split(['{', '}']).skip(1).step_by(2);
+        parameters.any(|name| self.contains(name))
     }
 
     /// Whether `name`, or a part of a nested name like `user[password]`, is secret.
     pub(crate) fn contains(&self, name: &str) -> bool {
         const NESTING: [char; 7] = ['[', ']', '.', '/', '{', '}', '*'];
-        let is_listed = |name| is_among(name, &self.0);
-        is_listed(name)
-            || name.contains(NESTING)
-                && (name.split(NESTING).any(is_listed)
-                    || is_among(&name.replace(['[', ']'], ""), &self.0))
+        let is_listed = |name: &str| is_among(name, &self.0);
+        if is_listed(name) {
+            return true;
+        }
+        if !name.contains(NESTING) {
+            return false;
+        }
+        // A listed name may also span several parts, as `api_key` does in `api[key]`.
+        name.split(NESTING).any(is_listed) || is_listed(&name.replace(['[', ']'], ""))
     }
 }
 
@@ -73,18 +84,21 @@ impl SecretValues {
     /// Remembers a value as it is, and as JSON and `Debug` quote it.
     pub(super) fn insert(&self, value: &str) {
         self.insert_spelling(value);
-        if value.contains(|c: char| !c.is_ascii_graphic() || matches!(c, '"' | '\\')) {
-            let unquoted = |text: String| text[1..text.len() - 1].to_owned();
-            let json = |text: &str| unquoted(serde_json::Value::from(text).to_string());
-            let debug = unquoted(format!("{value:?}"));
-            for spelling in [json(value), json(&debug), debug] {
-                self.insert_spelling(&spelling);
-            }
+        let may_be_escaped = |c: char| !c.is_ascii_graphic() || matches!(c, '"' | '\\');
+        if !value.contains(may_be_escaped) {
+            return;
+        }
+
+        let debug = without_quotes(&format!("{value:?}"));
+        // A JSON document may contain `Debug` output, which escapes the value twice.
+        for spelling in [json_escaped(value), json_escaped(&debug), debug] {
+            self.insert_spelling(&spelling);
         }
     }
 
     fn insert_spelling(&self, value: &str) {
         let mut spellings = self.spellings.lock().unwrap_or_else(PoisonError::into_inner);
+        // The list may exceed `MAX_VALUES` by one, which tells `hide` that it is incomplete.
         if !value.is_empty()
             && spellings.len() <= MAX_VALUES
             && self.only_in.as_ref().is_none_or(|text| text.contains(value))
@@ -109,35 +123,57 @@ impl SecretValues {
         if spellings.len() > MAX_VALUES {
             return HIDDEN.to_owned();
         }
+
         // Values may overlap, so all are marked before any is replaced.
         let mut hidden = vec![false; text.len()];
         for value in spellings.iter() {
-            for (start, _) in text.match_indices(value.as_str()) {
-                let end = start + value.len();
-                let is_in_word = text[..start].ends_with(char::is_alphanumeric)
-                    || text[end..].starts_with(char::is_alphanumeric);
-                if value.len() >= SHORT || !is_in_word {
-                    hidden[start..end].fill(true);
-                }
-            }
-            let mut starts = text.len().saturating_sub(value.len())..text.len();
-            if is_truncated
-                && let Some(start) =
-                    starts.find(|at| value.as_bytes().starts_with(&text.as_bytes()[*at..]))
-            {
+            mark_occurrences(text, value, &mut hidden);
+            if is_truncated && let Some(start) = truncated_occurrence(text, value) {
                 hidden[start..].fill(true);
             }
         }
-        let mut out = String::with_capacity(text.len());
-        for (at, c) in text.char_indices() {
-            if !hidden[at] {
-                out.push(c);
-            } else if at == 0 || !hidden[at - 1] {
-                out.push_str(HIDDEN);
-            }
-        }
-        out
+        replace_marked(text, &hidden)
     }
+}
+
+/// Returns `text` as it appears between the quotes of a JSON string.
+fn json_escaped(text: &str) -> String {
+    without_quotes(&serde_json::Value::from(text).to_string())
+}
+
+fn without_quotes(quoted: &str) -> String {
+    quoted[1..quoted.len() - 1].to_owned()
+}
+
+/// Marks the occurrences of `value` in `hidden`, which has a flag for each byte of `text`.
+fn mark_occurrences(text: &str, value: &str, hidden: &mut [bool]) {
+    for (start, _) in text.match_indices(value) {
+        let end = start + value.len();
+        let is_in_word = text[..start].ends_with(char::is_alphanumeric)
+            || text[end..].starts_with(char::is_alphanumeric);
+        if value.len() >= SHORT || !is_in_word {
+            hidden[start..end].fill(true);
+        }
+    }
+}
+
+/// Returns the offset of the longest suffix of `text` that is a prefix of `value`.
+fn truncated_occurrence(text: &str, value: &str) -> Option<usize> {
+    let earliest = text.len().saturating_sub(value.len());
+    (earliest..text.len()).find(|&start| value.as_bytes().starts_with(&text.as_bytes()[start..]))
+}
+
+/// Replaces each run of marked bytes with one [`HIDDEN`].
+fn replace_marked(text: &str, hidden: &[bool]) -> String {
+    let mut out = String::with_capacity(text.len());
+    for (at, c) in text.char_indices() {
+        if !hidden[at] {
+            out.push(c);
+        } else if at == 0 || !hidden[at - 1] {
+            out.push_str(HIDDEN);
+        }
+    }
+    out
 }
 
 #[cfg(test)]

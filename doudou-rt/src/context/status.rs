@@ -20,8 +20,11 @@ tokio::task_local! {
 /// The trait needs `#[lenient]`, `status` must be from 200 to 299, and the call must be in the
 /// method's own task. Otherwise it only logs an error.
 pub fn set_status(status: u16) {
-    let valid = StatusCode::from_u16(status).ok().filter(StatusCode::is_success);
-    if valid.is_none() || CHOSEN.try_with(|chosen| chosen.set(valid)).is_err() {
+    let is_stored = match StatusCode::from_u16(status) {
+        Ok(code) if code.is_success() => CHOSEN.try_with(|chosen| chosen.set(Some(code))).is_ok(),
+        _ => false,
+    };
+    if !is_stored {
         tracing::error!(
             "`set_status({status})` is ignored: it needs a status from 200 to 299, and a method of \
              a trait with `#[lenient]`"

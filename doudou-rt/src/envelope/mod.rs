@@ -172,7 +172,8 @@ impl Envelope {
 
     /// Returns the envelope, unless the request stands for a call of gRPC or MCP.
     pub fn unless_bridged(&'static self, head: &http::request::Parts) -> Option<&'static Self> {
-        head.extensions.get::<Bridged>().is_none().then_some(self)
+        let is_bridged = head.extensions.get::<Bridged>().is_some();
+        if is_bridged { None } else { Some(self) }
     }
 }
 
@@ -185,7 +186,10 @@ impl Code {
 
 /// Returns a code without the quotes that a string has in JSON.
 pub(crate) fn code_text(code: &Value) -> String {
-    code.as_str().map_or_else(|| code.to_string(), str::to_owned)
+    match code {
+        Value::String(text) => text.clone(),
+        _ => code.to_string(),
+    }
 }
 
 impl From<Code> for Value {

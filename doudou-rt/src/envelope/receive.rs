@@ -15,9 +15,14 @@ pub(crate) type Members<'a> = HashMap<String, &'a RawValue>;
 /// Returns the status of a response, or the one that its server has hidden behind a 200.
 #[inline]
 pub(crate) fn real_status(status: StatusCode, headers: &HeaderMap) -> StatusCode {
-    let hidden = headers.get(X_STATUS).filter(|_| status == StatusCode::OK);
-    let hidden = hidden.and_then(|value| StatusCode::from_bytes(value.as_bytes()).ok());
-    hidden.filter(|hidden| hidden.as_u16() >= 400).unwrap_or(status)
+    if status == StatusCode::OK
+        && let Some(value) = headers.get(X_STATUS)
+        && let Ok(hidden) = StatusCode::from_bytes(value.as_bytes())
+        && hidden.as_u16() >= 400
+    {
+        return hidden;
+    }
+    status
 }
 
 impl Envelope {
@@ -53,8 +58,13 @@ impl Envelope {
         members: &Members<'_>,
     ) -> Problem {
         let variant = self.variant(status, &code);
-        let known = status.map(u16::from).or(variant.map(|variant| variant.first_status));
-        let mut problem = Problem::new(known.unwrap_or_else(|| self.status_of(&code)));
+        let status = match (status, variant) {
+            (Some(status), _) => status.as_u16(),
+            (None, Some(variant)) => variant.first_status,
+            (None, None) => self.status_of(&code),
+        };
+
+        let mut problem = Problem::new(status);
         if let Some(Value::Object(fields)) = member(members, self.data_key) {
             for (name, value) in fields {
                 problem = problem.with(&name, value);
@@ -76,17 +86,23 @@ impl Envelope {
             variant.code.matches(code) && status.is_none_or(|status| variant.has_status(status))
         });
         let first = candidates.next()?;
-        candidates.next().is_none().then_some(first)
+        let is_ambiguous = candidates.next().is_some();
+        if is_ambiguous { None } else { Some(first) }
     }
 
     /// Returns the status for which the declaration would send this code. A code that stands for
     /// many statuses counts as a 400, so that a refusal isn't held against the server.
     fn status_of(&self, code: &Value) -> u16 {
-        let mut defaults = self.defaults.iter();
-        if let Some(default) = defaults.find(|own| own.code.is_some_and(|own| own.matches(code))) {
-            return default.status.unwrap_or(400);
+        for default in self.defaults {
+            if default.code.is_some_and(|declared| declared.matches(code)) {
+                return default.status.unwrap_or(400);
+            }
         }
-        code_text(code).parse().ok().filter(|status| (400..=599).contains(status)).unwrap_or(400)
+        // An error without a declared code is sent with its status as the code.
+        match code_text(code).parse::<u16>() {
+            Ok(status) if (400..=599).contains(&status) => status,
+            _ => 400,
+        }
     }
 }
 

@@ -43,17 +43,20 @@ pub fn scope<F: Future>(answer: F) -> impl Future<Output = F::Output> {
 /// Puts a result, whose body is JSON or empty, into the envelope. A redirect stays as it is, and so
 /// does a status that allows no body.
 pub fn wrap(envelope: Option<&Envelope>, mut response: Response) -> Response {
+    let Some(envelope) = envelope else { return response };
     let status = response.status();
     let allows_body = !matches!(status, StatusCode::NO_CONTENT | StatusCode::RESET_CONTENT);
-    let Some(envelope) = envelope.filter(|_| status.is_success() && allows_body) else {
+    if !status.is_success() || !allows_body {
         return response;
-    };
+    }
+
     let chosen = MESSAGE.try_with(RefCell::take).ok().flatten();
     let message = chosen.as_deref().or(envelope.success_message);
     let result = response.body_mut().take_bytes().unwrap_or_default();
-    // Jackson leaves out every `null` if it leaves out one.
+    // A `null` result is omitted too, because Jackson omits either every `null` or none.
     let is_omitted = envelope.no_data == NoData::Absent && result == "null";
-    let data = (!result.is_empty() && !is_omitted).then_some(&result[..]);
+    let data = if result.is_empty() || is_omitted { None } else { Some(&result[..]) };
+
     *response.body_mut() = envelope.body(&envelope.success_code.into(), message, data).into();
     response.headers_mut().entry(CONTENT_TYPE).or_insert(JSON);
     response
@@ -91,33 +94,41 @@ fn move_status_to_header(response: &mut Response) {
 impl Envelope {
     /// Encodes a problem. The response still has the problem's status.
     pub(crate) fn error(&self, problem: &Problem) -> Response {
-        let own_message = problem.detail.as_deref().unwrap_or(&problem.title);
-        let body = if let Some(code) = self.own_code(problem) {
-            self.body(&code, Some(own_message), fields(problem).as_deref())
-        } else {
-            let code = self.default_for(problem.status, |default| default.code);
-            let code = code.map_or_else(|| self.status_as_code(problem.status), Value::from);
-            let message = self.default_for(problem.status, |default| default.message);
-            if message.is_some() {
-                log_replaced_message(problem.status, own_message);
-            }
-            self.body(&code, Some(message.unwrap_or(own_message)), None)
+        let message = problem.detail.as_deref().unwrap_or(&problem.title);
+        let body = match self.specific_code(problem) {
+            Some(code) => self.body(&code, Some(message), fields(problem).as_deref()),
+            None => self.default_error_body(problem.status, message),
         };
+
         let mut response = Response::new(body.into());
         *response.status_mut() = problem.status;
         response.headers_mut().insert(CONTENT_TYPE, JSON);
-        if self.kept_statuses.is_some_and(|kept| !kept.contains(&problem.status.as_u16())) {
+        let travels_as_ok =
+            self.kept_statuses.is_some_and(|kept| !kept.contains(&problem.status.as_u16()));
+        if travels_as_ok {
             response.headers_mut().insert(X_STATUS, problem.status.as_u16().into());
         }
         response
     }
 
+    /// Encodes an error that has no specific code. A declared default may replace its `message`.
+    fn default_error_body(&self, status: StatusCode, message: &str) -> Vec<u8> {
+        let code = match self.default_for(status, |default| default.code) {
+            Some(code) => Value::from(code),
+            None => self.status_as_code(status),
+        };
+        let replacement = self.default_for(status, |default| default.message);
+        if replacement.is_some() {
+            log_replaced_message(status, message);
+        }
+        self.body(&code, Some(replacement.unwrap_or(message)), None)
+    }
+
     /// Returns the code that the method has given the problem, or that of its variant.
-    fn own_code(&self, problem: &Problem) -> Option<Value> {
+    fn specific_code(&self, problem: &Problem) -> Option<Value> {
         if let Some(code) = problem.envelope_code() {
-            // Callers would take the error for a result.
-            let is_success = self.success_code.matches(code);
-            return (!is_success).then(|| code.clone());
+            // With the code of success, callers would take the error for a result.
+            return if self.success_code.matches(code) { None } else { Some(code.clone()) };
         }
         Some(self.variant_of(problem)?.code.into())
     }
@@ -126,13 +137,16 @@ impl Envelope {
     /// method's variant of its name.
     fn variant_of<'a>(&'a self, problem: &'a Problem) -> Option<&'a VariantCode> {
         let name = problem.code()?;
-        // The variant may be one of a service with another envelope.
-        let origin = problem.variant().filter(|origin| self.can_mean_failure(origin.code));
-        let variant = origin.into_iter().chain(self.variants).find(|known| known.name == name)?;
+        let variant = match problem.variant() {
+            // Its code is checked because it may belong to a service with another envelope.
+            Some(origin) if origin.name == name && self.can_mean_failure(origin.code) => origin,
+            _ => self.variants.iter().find(|variant| variant.name == name)?,
+        };
         // A layer may have changed the status.
-        variant.has_status(problem.status).then_some(variant)
+        if variant.has_status(problem.status) { Some(variant) } else { None }
     }
 
+    /// Whether `code` has the same JSON type as the code of success, but another value.
     fn can_mean_failure(&self, code: Code) -> bool {
         discriminant(&code) == discriminant(&self.success_code) && code != self.success_code
     }
@@ -143,8 +157,13 @@ impl Envelope {
         status: StatusCode,
         part: fn(&ErrorDefault) -> Option<T>,
     ) -> Option<T> {
-        let find = |status| self.defaults.iter().find(|default| default.status == status);
-        find(Some(status.as_u16())).and_then(part).or_else(|| find(None).and_then(part))
+        let for_status =
+            self.defaults.iter().find(|default| default.status == Some(status.as_u16()));
+        if let Some(value) = for_status.and_then(part) {
+            return Some(value);
+        }
+        let for_all = self.defaults.iter().find(|default| default.status.is_none());
+        for_all.and_then(part)
     }
 
     fn status_as_code(&self, status: StatusCode) -> Value {
@@ -191,7 +210,7 @@ fn log_replaced_message(status: StatusCode, message: &str) {
     }
 }
 
-/// Returns the further members of a problem as a JSON object, if it has any.
+/// Returns the extension members of a problem, except its codes, as a JSON object if it has any.
 fn fields(problem: &Problem) -> Option<Vec<u8>> {
     let reserved = problem.variant().map_or(&[][..], |variant| variant.reserved_fields);
     let mut fields = Map::new();
@@ -199,6 +218,7 @@ fn fields(problem: &Problem) -> Option<Vec<u8>> {
         if member == "code" || member == ENVELOPE_CODE {
             continue;
         }
+        // Remove the underscore that a problem appends to a reserved name.
         let field = member.strip_suffix('_').filter(|name| reserved.contains(name));
         fields.insert(field.unwrap_or(member).to_owned(), value.clone());
     }
@@ -208,6 +228,7 @@ fn fields(problem: &Problem) -> Option<Vec<u8>> {
     Some(Value::Object(fields).to_string().into_bytes())
 }
 
+/// Begins a member of a JSON object. The first member also opens the object.
 fn push_key(object: &mut Vec<u8>, key: &str) {
     object.push(if object.is_empty() { b'{' } else { b',' });
     push_json(object, &key);

@@ -11,16 +11,22 @@ use doudou_db::Error as DbError;
 /// A cause that the caller may see becomes the variant of `E` that has the name of its code, if
 /// there is one. All other causes are logged and hidden.
 pub fn of_cause<E: ProblemType + std::error::Error>(error: &E, cause: &dyn Any) -> Problem {
-    let shown = match cause.downcast_ref::<BoxError>() {
-        Some(boxed) => of_boxed(boxed),
-        None => cause.downcast_ref().and_then(of_database),
-    };
-    let shown = shown.or_else(|| cause.downcast_ref::<Error>()?.visible());
-    match shown.map(E::from_problem) {
-        Some(Ok(variant)) => variant.to_problem(),
-        Some(Err(problem)) => problem,
-        None => Problem::internal(error),
+    let Some(problem) = visible_problem(cause) else { return Problem::internal(error) };
+    match E::from_problem(problem) {
+        Ok(variant) => variant.to_problem(),
+        Err(problem) => problem,
     }
+}
+
+/// Returns the response for a cause of any type, unless it is hidden from the caller.
+fn visible_problem(cause: &dyn Any) -> Option<Problem> {
+    if let Some(boxed) = cause.downcast_ref::<BoxError>() {
+        return of_boxed(boxed);
+    }
+    if let Some(error) = cause.downcast_ref::<Error>() {
+        return error.visible();
+    }
+    cause.downcast_ref().and_then(of_database)
 }
 
 /// Returns the response for an error, if it is one of the database that the caller may see.
@@ -30,12 +36,6 @@ pub(super) fn of_boxed(error: &BoxError) -> Option<Problem> {
 
 #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
 fn of_database(error: &DbError) -> Option<Problem> {
-    let words = |name: &str| name.replace('_', " ");
-    // A plural has no reliable singular: compare `movies` with `cities`.
-    let row_of = |table: &str| match table.strip_suffix('s') {
-        Some(stem) if !stem.ends_with(['s', 'u', 'i']) => format!("entry in {}", words(table)),
-        _ => words(table),
-    };
     let problem =
         |status, code, detail: String| Problem::new(status).with_code(code).with_detail(detail);
     Some(match error {
@@ -47,7 +47,8 @@ fn of_database(error: &DbError) -> Option<Problem> {
             // Only a generated name tells the columns.
             let detail = match index.name.strip_suffix("_idx") {
                 Some(columns) => {
-                    format!("another {} has the same {}", row_of(index.table), words(columns))
+                    let columns = columns.replace('_', " ");
+                    format!("another {} has the same {columns}", row_of(index.table))
                 }
                 None => format!("this {} exists already", row_of(index.table)),
             };
@@ -78,15 +79,29 @@ fn of_database(error: &DbError) -> Option<Problem> {
     })
 }
 
+/// Returns the words for one row of a table, such as `home address` or `entry in owners`.
+#[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
+fn row_of(table: &str) -> String {
+    let words = table.replace('_', " ");
+    // Names like `address`, `status` and `analysis` are singular.
+    let is_plural = table.strip_suffix('s').is_some_and(|stem| !stem.ends_with(['s', 'u', 'i']));
+    // A plural has no reliable singular: compare `movies` with `cities`.
+    if is_plural { format!("entry in {words}") } else { words }
+}
+
 /// Hides the value that a database quotes in a message. It may be a stored one, of another user.
 #[cfg(any(feature = "db-mysql", feature = "db-postgres", feature = "db-sqlite"))]
 fn without_value(message: &str) -> String {
-    let is_value =
-        |at: &usize| [": ", "value "].iter().any(|prefix| message[..*at].ends_with(prefix));
-    let Some(start) = message.match_indices(['"', '\'']).map(|(at, _)| at).find(is_value) else {
+    // Other quotes enclose names, as in `column 'name'`.
+    let opens_value =
+        |at: usize| message[..at].ends_with(": ") || message[..at].ends_with("value ");
+    let Some((start, quote)) = message.match_indices(['"', '\'']).find(|&(at, _)| opens_value(at))
+    else {
         return message.to_owned();
     };
-    let (quote, rest) = message[start..].split_at(1);
+
+    // The value may contain quotes itself, so it extends to the last one.
+    let rest = &message[start + quote.len()..];
     let after = rest.rsplit_once(quote).map_or("", |(_, after)| after);
     format!("{}***{after}", &message[..start])
 }

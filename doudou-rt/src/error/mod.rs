@@ -198,14 +198,21 @@ impl fmt::Display for Chain<'_> {
         let mut source = self.0.source();
         while let Some(cause) = source {
             // Some errors include their causes in their own message.
-            let text = format!(": {cause}");
-            if !message.ends_with(&text) && !format!(": {message}").contains(&format!("{text}: ")) {
-                f.write_str(&text)?;
+            let suffix = format!(": {cause}");
+            if !includes_cause(&message, &suffix) {
+                f.write_str(&suffix)?;
             }
             source = cause.source();
         }
         Ok(())
     }
+}
+
+/// Whether a message of the form `a: b: c` has a cause at its end, or followed by a colon. `suffix`
+/// is the text of the cause with a leading `: `.
+fn includes_cause(message: &str, suffix: &str) -> bool {
+    // The separator before `message` lets its first part match too.
+    message.ends_with(suffix) || format!(": {message}").contains(&format!("{suffix}: "))
 }
 
 #[cfg(test)]

@@ -86,7 +86,8 @@ impl Problem {
 
     /// Logs the error with its causes and returns a 500 that reveals none of them.
     pub fn internal(error: &dyn std::error::Error) -> Self {
-        // The server sheds this request too, and logs that without a line for each.
+        // If a callee was overloaded, the server sheds this request too. It logs the shedding
+        // itself, without a line for each request.
         let ticket = Ticket::get();
         if matches!(ticket.overload, Some((Resource::Callee, _)))
             && ticket.sheds
@@ -176,21 +177,31 @@ impl Problem {
     /// A field is a parameter's name, or a path with dots such as `items.0.price`. A violation
     /// without a field has its location instead, such as `body` or `query`.
     pub fn violations(&self) -> Vec<(String, String)> {
-        let read = |item: &Value| {
+        let items = self.get::<Vec<Value>>("errors").unwrap_or_default();
+        let mut violations = Vec::new();
+        for item in &items {
+            let Some(message) = item["detail"].as_str() else { continue };
             let pointer = item["pointer"].as_str().unwrap_or_default();
             let mut field = Self::field_name(item["parameter"].as_str(), pointer);
             if field.is_empty() {
                 field.push_str(item["in"].as_str().unwrap_or("body"));
             }
-            Some((field, item["detail"].as_str()?.to_owned()))
-        };
-        self.get::<Vec<Value>>("errors").iter().flatten().filter_map(read).collect()
+            violations.push((field, message.to_owned()));
+        }
+        violations
     }
 
     /// Joins the name of a parameter and the keys of a JSON pointer with dots.
     pub(crate) fn field_name(parameter: Option<&str>, pointer: &str) -> String {
-        let keys = pointer.split('/').skip(1).map(|key| key.replace("~1", "/").replace("~0", "~"));
-        parameter.map(str::to_owned).into_iter().chain(keys).collect::<Vec<_>>().join(".")
+        let mut parts = Vec::new();
+        if let Some(parameter) = parameter {
+            parts.push(parameter.to_owned());
+        }
+        for key in pointer.split('/').skip(1) {
+            // A pointer escapes these two characters in its keys (RFC 6901).
+            parts.push(key.replace("~1", "/").replace("~0", "~"));
+        }
+        parts.join(".")
     }
 
     /// Iterates over the extension members.
@@ -204,13 +215,16 @@ impl Problem {
     /// Builds the `application/problem+json` response. The problem of an error variant has the
     /// variant's headers, and its body if it declares one.
     pub fn into_response(self) -> Response {
-        if let Some(detail) = self.detail.as_ref().filter(|_| self.status.is_server_error()) {
+        if self.status.is_server_error()
+            && let Some(detail) = &self.detail
+        {
             crate::context::blame::error(detail);
         }
         #[cfg(feature = "quotas")]
         if self.status == StatusCode::TOO_MANY_REQUESTS {
             crate::context::charges::refund();
         }
+
         let mut response = HttpResponse::new(Body::empty());
         *response.status_mut() = self.status;
         if let Some(message) = self.message.declared() {
@@ -220,6 +234,7 @@ impl Problem {
                 return response;
             }
         }
+
         // A map of strings and values always serialises.
         *response.body_mut() = serde_json::to_vec(&self).unwrap_or_default().into();
         let content_type = HeaderValue::from_static(PROBLEM_JSON);
@@ -238,20 +253,17 @@ impl Problem {
 
     fn from_members(mut members: Map<String, Value>) -> Self {
         let status = members.remove("status").as_ref().and_then(Value::as_u64);
-        let mut problem =
-            Self::new(status.and_then(|status| status.try_into().ok()).unwrap_or(500));
-        let mut text = |name| match members.remove(name) {
-            Some(Value::String(text)) => Some(text),
-            _ => None,
-        };
-        if let Some(uri) = text("type") {
+        let status = status.and_then(|status| u16::try_from(status).ok());
+        let mut problem = Self::new(status.unwrap_or(500));
+
+        if let Some(uri) = take_string(&mut members, "type") {
             problem.r#type = Cow::Owned(uri);
         }
-        if let Some(title) = text("title") {
+        if let Some(title) = take_string(&mut members, "title") {
             problem.title = Cow::Owned(title);
         }
-        problem.detail = text("detail");
-        problem.instance = text("instance");
+        problem.detail = take_string(&mut members, "detail");
+        problem.instance = take_string(&mut members, "instance");
         if !members.is_empty() {
             problem.extensions = Some(Box::new(members));
         }
@@ -259,10 +271,19 @@ impl Problem {
     }
 }
 
+/// Removes a member of any type, and returns it if it is a string.
+fn take_string(members: &mut Map<String, Value>, name: &str) -> Option<String> {
+    match members.remove(name) {
+        Some(Value::String(text)) => Some(text),
+        _ => None,
+    }
+}
+
 fn reason(status: StatusCode) -> &'static str {
     status.canonical_reason().unwrap_or("Unknown Status")
 }
 
+/// Returns the name under which an extension is stored. See [`RESERVED`].
 fn member(name: &str) -> Cow<'_, str> {
     if RESERVED.contains(&name) { Cow::Owned(format!("{name}_")) } else { Cow::Borrowed(name) }
 }

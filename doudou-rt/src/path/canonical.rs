@@ -21,45 +21,47 @@ pub fn canonical(path: &str) -> Cow<'_, str> {
 #[inline]
 fn normalised(path: &str) -> Option<String> {
     // Nearly all paths end here.
-    if path.as_bytes().contains(&b'%') { encode(path) } else { None }
+    if path.as_bytes().contains(&b'%') { rewrite_escapes(path) } else { None }
 }
 
 /// Rewrites the escapes of a path. Returns `None` if nothing changes.
 #[cold]
 #[inline(never)]
-fn encode(path: &str) -> Option<String> {
-    let (first, _) = path.match_indices('%').find(|&(at, _)| match encoded(&path[at..]) {
-        Some(byte) => {
-            is_unreserved(byte) || path[at..at + 3].contains(|hex: char| hex.is_ascii_lowercase())
-        }
-        None => true,
-    })?;
-    let mut normal = path[..first].to_owned();
-    let mut rest = &path[first..];
+fn rewrite_escapes(path: &str) -> Option<String> {
+    let (first_change, _) =
+        path.match_indices('%').find(|&(at, _)| !starts_with_canonical_escape(&path[at..]))?;
+
+    let mut normal = path[..first_change].to_owned();
+    let mut rest = &path[first_change..];
     while let Some(at) = rest.find('%') {
-        let (before, from) = rest.split_at(at);
+        let (before, escape) = rest.split_at(at);
         normal.push_str(before);
-        rest = match encoded(from) {
-            Some(byte) => {
-                if is_unreserved(byte) {
-                    normal.push(char::from(byte));
-                } else {
-                    normal.push_str(&from[..3].to_ascii_uppercase());
-                }
-                &from[3..]
-            }
-            None => {
-                normal.push_str("%25");
-                &from[1..]
-            }
+        let Some(byte) = decode_escape(escape) else {
+            // This `%` starts no escape, so it is escaped itself.
+            normal.push_str("%25");
+            rest = &escape[1..];
+            continue;
         };
+        if is_unreserved(byte) {
+            normal.push(char::from(byte));
+        } else {
+            normal.push_str(&escape[..3].to_ascii_uppercase());
+        }
+        rest = &escape[3..];
     }
     normal.push_str(rest);
     Some(normal)
 }
 
+/// Whether `text` starts with a valid escape that is necessary and is in upper case.
+#[cold]
+fn starts_with_canonical_escape(text: &str) -> bool {
+    let Some(byte) = decode_escape(text) else { return false };
+    !is_unreserved(byte) && !text[..3].contains(|hex: char| hex.is_ascii_lowercase())
+}
+
 /// Decodes the percent escape at the start of `text`, if there is one.
-fn encoded(text: &str) -> Option<u8> {
+fn decode_escape(text: &str) -> Option<u8> {
     let &[b'%', high, low, ..] = text.as_bytes() else { return None };
     let digit = |hex: u8| char::from(hex).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
     Some(digit(high)? << 4 | digit(low)?)

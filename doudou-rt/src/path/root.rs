@@ -51,10 +51,12 @@ impl RootPath {
         let rest = match path.strip_prefix(&self.0) {
             Some(rest) => Cow::Borrowed(rest),
             None => match canonical(path) {
+                // The path is canonical already, so a second attempt would fail too.
                 Cow::Borrowed(_) => return None,
                 Cow::Owned(path) => Cow::Owned(path.strip_prefix(&self.0)?.to_owned()),
             },
         };
+        // The prefix must end at a segment boundary: `/apis` is outside `/api`.
         match rest.as_bytes() {
             [] => Some(Cow::Borrowed("/")),
             [b'/', ..] => Some(rest),

@@ -8,6 +8,7 @@ pub(crate) const REST: &str = "{*}";
 
 /// Removes the parameter names from a template or one of its segments.
 pub(crate) fn unnamed(template: &str) -> String {
+    // The parts alternate between fixed text and the name of a parameter.
     let parts = template.split(['{', '}']).enumerate().map(|(index, part)| match index % 2 {
         0 => part,
         _ if part.starts_with('*') => REST,
@@ -27,45 +28,68 @@ pub(crate) fn probe(template: &str) -> String {
 pub(crate) fn reaches(template: &str, path: &str, is_wanted: impl Fn(&str) -> bool) -> bool {
     let mut patterns = template.split('/');
     for segment in path.split('/') {
-        let Some(pattern) = patterns.next() else { break };
-        match pattern.split_once('{') {
-            None if pattern == segment => {}
-            Some((start, _)) if segment.starts_with(start) && is_wanted(pattern) => return true,
-            Some((_, name)) if name.starts_with('*') => return patterns.any(is_wanted),
-            Some((start, _)) if segment.starts_with(start) => {}
-            _ => break,
+        let Some(pattern) = patterns.next() else { return false };
+        let Some((prefix, parameter)) = pattern.split_once('{') else {
+            // A pattern without parameters must match exactly.
+            if pattern != segment {
+                return false;
+            }
+            continue;
+        };
+
+        let has_prefix = segment.starts_with(prefix);
+        if has_prefix && is_wanted(pattern) {
+            return true;
+        }
+        // A rest parameter takes any number of segments, so the path may reach any later pattern.
+        if parameter.starts_with('*') {
+            return patterns.any(is_wanted);
+        }
+        if !has_prefix {
+            return false;
         }
     }
     false
 }
 
-/// Matches a segment against an [`unnamed`] pattern such as `{}.{}`. Calls `found` with the index
-/// and the value of each parameter, from the right, even if the match fails later.
+/// Matches a segment against an [`unnamed`] pattern such as `{}.{}`. Calls `on_value` with the
+/// index and the value of each parameter, from the right, even if the match fails later.
 pub(crate) fn capture<'p>(
     pattern: &str,
     segment: &'p str,
-    mut found: impl FnMut(usize, &'p str),
+    mut on_value: impl FnMut(usize, &'p str),
 ) -> Option<()> {
-    let (start, pattern) = pattern.split_once('{')?;
-    let (middle, end) = pattern.rsplit_once('}')?;
-    let mut rest = segment.strip_prefix(start)?.strip_suffix(end)?;
-    let mut index = middle.matches('{').count();
+    // In `v{}-{}.json`, the prefix is `v`, the middle is `}-{` and the suffix is `.json`.
+    let (prefix, pattern) = pattern.split_once('{')?;
+    let (middle, suffix) = pattern.rsplit_once('}')?;
+    let mut rest = segment.strip_prefix(prefix)?.strip_suffix(suffix)?;
+    // The suffix must not begin inside an escape: `{}F` doesn't match `a%2F`.
     if ends_inside_escape(rest) {
         return None;
     }
+
+    // Each parameter but the first takes the text after its separator.
+    let mut index = middle.matches('{').count();
     for separator in middle.rsplit(['{', '}']).filter(|text| !text.is_empty()) {
         let at = last_separator(rest, separator)?;
-        found(index, &rest[at + separator.len()..]);
+        on_value(index, &rest[at + separator.len()..]);
         index = index.checked_sub(1)?;
         rest = &rest[..at];
     }
-    (!rest.is_empty()).then(|| found(0, rest))
+
+    if rest.is_empty() {
+        return None;
+    }
+    on_value(0, rest);
+    Some(())
 }
 
 /// Returns the offset of the last `separator` that is followed by a value and doesn't begin inside
 /// a percent escape.
 pub(crate) fn last_separator(text: &str, separator: &str) -> Option<usize> {
-    (0..text.len().checked_sub(separator.len())?).rev().find(|&at| {
+    // A separator at this offset would end the text, so the range excludes it.
+    let end = text.len().checked_sub(separator.len())?;
+    (0..end).rev().find(|&at| {
         text.split_at_checked(at).is_some_and(|(before, after)| {
             after.starts_with(separator) && !ends_inside_escape(before)
         })

@@ -17,11 +17,17 @@ tokio::task_local! {
 /// The findings of one call of `Authenticate::authenticate`.
 pub(crate) struct Admission {
     route: &'static Route,
-    /// The roles and the scopes of the route that all verified credentials grant.
-    granted: Option<Box<[Vec<&'static str>; 2]>>,
+    /// `None` before the first [`grant`](Self::grant), and for a route without roles and scopes.
+    granted: Option<Box<Grants>>,
     pub(crate) validity: Validity,
     /// Whether a refusal counts as absent credentials, where a login is optional.
     pub(crate) is_ignorable: bool,
+}
+
+/// The roles and the scopes of a route that all verified credentials grant.
+struct Grants {
+    roles: Vec<&'static str>,
+    scopes: Vec<&'static str>,
 }
 
 /// The time for which accepted credentials stay valid.
@@ -55,21 +61,25 @@ impl Admission {
     /// Records the roles and scopes of verified credentials.
     #[cfg_attr(not(any(feature = "jwt", feature = "logins")), allow(dead_code))]
     pub(crate) fn grant(has_role: impl Fn(&str) -> bool, has_scope: impl Fn(&str) -> bool) {
-        Self::with(|Self { route, granted, .. }| {
-            if !(route.roles.is_empty() && route.scopes.is_empty()) {
-                let all = || Box::new([route.roles.to_vec(), route.scopes.to_vec()]);
-                let [roles, scopes] = &mut **granted.get_or_insert_with(all);
-                roles.retain(|role| has_role(role));
-                scopes.retain(|scope| has_scope(scope));
+        Self::with(|admission| {
+            let route = admission.route;
+            if route.roles.is_empty() && route.scopes.is_empty() {
+                return;
             }
+            // Start with all of the route's. Each call removes those that its credentials lack.
+            let granted = admission.granted.get_or_insert_with(|| {
+                Box::new(Grants { roles: route.roles.to_vec(), scopes: route.scopes.to_vec() })
+            });
+            granted.roles.retain(|role| has_role(role));
+            granted.scopes.retain(|scope| has_scope(scope));
         });
     }
 
     pub(crate) fn has_role(&self, role: &str) -> bool {
-        self.granted.as_deref().is_some_and(|[roles, _]| roles.contains(&role))
+        self.granted.as_deref().is_some_and(|granted| granted.roles.contains(&role))
     }
 
     pub(crate) fn has_scope(&self, scope: &str) -> bool {
-        self.granted.as_deref().is_some_and(|[_, scopes]| scopes.contains(&scope))
+        self.granted.as_deref().is_some_and(|granted| granted.scopes.contains(&scope))
     }
 }

@@ -9,7 +9,7 @@ pub enum Location {
     Query(Arity),
     /// A field of a form, which the method gets as a value.
     Passed(Arity),
-    /// The same in code from an earlier generator, which needs the urlencoded form.
+    /// A field of a form, in code from an earlier generator. That code needs the urlencoded form.
     Form(Arity),
     /// The whole body.
     Body {

@@ -322,7 +322,10 @@ pub(crate) fn check_grants(
 
 /// Returns the text after `scheme` in an `authorization` header, or `None` for another scheme.
 pub(crate) fn after_scheme<'h>(header: &'h HeaderValue, scheme: &str) -> Option<&'h [u8]> {
-    let (found, rest) = header.as_bytes().split_at_checked(scheme.len())?;
-    let is_scheme = found.eq_ignore_ascii_case(scheme.as_bytes());
-    rest.strip_prefix(b" ").filter(|_| is_scheme).map(<[u8]>::trim_ascii)
+    let (prefix, rest) = header.as_bytes().split_at_checked(scheme.len())?;
+    if !prefix.eq_ignore_ascii_case(scheme.as_bytes()) {
+        return None;
+    }
+    let credentials = rest.strip_prefix(b" ")?;
+    Some(credentials.trim_ascii())
 }

@@ -15,7 +15,6 @@ mod tuple;
 pub(crate) mod version;
 
 pub use route_error::RouteError;
-use route_error::other_methods;
 pub(crate) use router::{Match, Router};
 
 use crate::{Body, BoxError, Scheme};
@@ -159,7 +158,7 @@ impl Route {
         Self { is_exposed: true, ..self }
     }
 
-    /// The services that may call, from `#[callers(…)]`. Without any, the caller needn't be one.
+    /// The services that may call, from `#[callers(…)]`. If empty, the caller needn't be a service.
     ///
     /// They are among the annotations, under the key `#[callers]`.
     // A field would make `ServeError` so large that clippy warns in users' programs.
@@ -169,7 +168,7 @@ impl Route {
 
     /// The value of an annotation.
     pub fn annotation(&self, key: &str) -> Option<&'static str> {
-        self.annotations.iter().find(|(found, _)| *found == key).map(|(_, value)| *value)
+        self.annotations.iter().find(|(name, _)| *name == key).map(|(_, value)| *value)
     }
 }
 
@@ -238,8 +237,8 @@ pub trait Service: Clone + Send + Sync + 'static {
     #[doc(hidden)]
     const IS_GENERATED: bool = false;
 
-    /// Whether all successful responses are JSON or empty. Beside the cost of encoding such a body,
-    /// that of a copy is small.
+    /// Whether all successful responses are JSON or empty. Copying such a body costs little
+    /// compared with encoding it.
     #[doc(hidden)]
     const SENDS_ONLY_JSON: bool = false;
 

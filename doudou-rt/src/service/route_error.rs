@@ -38,8 +38,8 @@ impl RouteError {
     pub(crate) fn into_response(self) -> Response {
         match self {
             Self::NotFound => unrouted(Self::not_found()),
-            Self::Method { allow } => other_methods(false, allow.into()),
-            Self::Options { allow } => other_methods(true, allow.into()),
+            Self::Method { allow } => method_not_allowed(allow.into()),
+            Self::Options { allow } => options_response(allow.into()),
         }
     }
 }
@@ -50,15 +50,20 @@ fn unrouted(problem: Problem) -> Response {
     response
 }
 
-/// Builds the response that lists the allowed methods: 204 for OPTIONS, otherwise 405.
-pub(crate) fn other_methods(to_options: bool, allow: Cow<'static, str>) -> Response {
-    let mut response = if to_options {
-        let mut response = Response::new(Body::empty());
-        *response.status_mut() = StatusCode::NO_CONTENT;
-        response
-    } else {
-        unrouted(Problem::new(405).with_detail(format_args!("this path takes {allow}")))
-    };
+/// Builds the 204 that answers OPTIONS with the allowed methods.
+pub(super) fn options_response(allow: Cow<'static, str>) -> Response {
+    let mut response = Response::new(Body::empty());
+    *response.status_mut() = StatusCode::NO_CONTENT;
+    with_allow_header(response, allow)
+}
+
+/// Builds the 405 that lists the allowed methods.
+pub(super) fn method_not_allowed(allow: Cow<'static, str>) -> Response {
+    let problem = Problem::new(405).with_detail(format_args!("this path takes {allow}"));
+    with_allow_header(unrouted(problem), allow)
+}
+
+fn with_allow_header(mut response: Response, allow: Cow<'static, str>) -> Response {
     let allow = match allow {
         Cow::Borrowed(text) => Ok(HeaderValue::from_static(text)),
         Cow::Owned(text) => HeaderValue::try_from(text),

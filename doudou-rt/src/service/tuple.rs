@@ -5,7 +5,8 @@ use std::future::ready;
 use futures_util::future::Either;
 use http::{Method, Request};
 
-use super::{RouteError, Router, other_methods};
+use super::route_error::{method_not_allowed, options_response};
+use super::{RouteError, Router};
 use crate::error::ErrorFormat;
 use crate::{Body, Description, Response, Route, Service};
 
@@ -26,8 +27,8 @@ impl<A: Service, B: Service> Service for (A, B) {
         if let Some(index) = A::route(method, path) {
             return Some(index);
         }
-        let before: usize = A::descriptions().map(|description| description.routes.len()).sum();
-        Some(before + B::route(method, path)?)
+        let offset: usize = A::descriptions().map(|description| description.routes.len()).sum();
+        Some(offset + B::route(method, path)?)
     }
 
     fn find(method: &Method, path: &str) -> Option<&'static Route> {
@@ -37,11 +38,19 @@ impl<A: Service, B: Service> Service for (A, B) {
     fn envelope(method: &Method, path: &str) -> Option<ErrorFormat> {
         let first = A::envelope(method, path);
         let second = B::envelope(method, path);
-        let any = first.or(second)?;
-        let of_owner = std::iter::once(method).chain(&METHODS).find_map(|method| {
-            A::route(method, path).map(|_| first).or_else(|| B::route(method, path).map(|_| second))
-        });
-        of_owner.unwrap_or(Some(any))
+        let fallback = first.or(second)?;
+
+        // The service that has the path decides, even if it has no format. A route for the
+        // request's method takes precedence over routes for other methods.
+        for method in std::iter::once(method).chain(&METHODS) {
+            if A::route(method, path).is_some() {
+                return first;
+            }
+            if B::route(method, path).is_some() {
+                return second;
+            }
+        }
+        Some(fallback)
     }
 
     fn call(self, request: Request<Body>) -> impl Future<Output = Response> + Send {
@@ -73,13 +82,18 @@ impl<A: Service, B: Service> Service for (A, B) {
 
 /// Builds the response to a request without a matching route.
 fn unmatched<S: Service>(method: &Method, path: &str) -> Response {
-    let has = |method: &&Method| S::route(method, path).is_some();
-    let mut allow: Vec<&str> = METHODS.iter().filter(has).map(Method::as_str).collect();
+    let has_route = |method: &&Method| S::route(method, path).is_some();
+    let mut allow: Vec<&str> = METHODS.iter().filter(has_route).map(Method::as_str).collect();
     let response = if allow.is_empty() {
         RouteError::NotFound.into_response()
     } else {
         allow.push("OPTIONS");
-        other_methods(*method == Method::OPTIONS, allow.join(", ").into())
+        let allow = allow.join(", ");
+        if *method == Method::OPTIONS {
+            options_response(allow.into())
+        } else {
+            method_not_allowed(allow.into())
+        }
     };
     match S::envelope(method, path) {
         Some(format) => format.apply(response),

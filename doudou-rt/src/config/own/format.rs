@@ -58,8 +58,9 @@ impl<T: FromStr<Err: Display>> Parsed for Format<T> {
 
 /// Describes the values of a type to an operator, who may not know Rust.
 fn describe(path: &str) -> String {
-    let path = path.split('<').next().unwrap_or(path);
-    match path.rsplit("::").next().unwrap_or(path) {
+    let without_generics = path.split('<').next().unwrap_or(path);
+    let name = without_generics.rsplit("::").next().unwrap_or(without_generics);
+    let description = match name {
         "String" => "any text",
         "PathBuf" => "a path",
         "u8" => "a whole number from 0 to 255",
@@ -71,7 +72,7 @@ fn describe(path: &str) -> String {
         "IpAddr" => "an IP address",
         "SocketAddr" => "an IP address and a port, like `127.0.0.1:25`",
         "Url" | "Uri" => "a URL",
-        name => return format!("a valid `{name}`"),
-    }
-    .to_owned()
+        _ => return format!("a valid `{name}`"),
+    };
+    description.to_owned()
 }

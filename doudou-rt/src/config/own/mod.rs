@@ -4,6 +4,7 @@ mod format;
 mod reader;
 mod secret_file;
 
+use std::ffi::OsString;
 use std::sync::{Mutex, PoisonError};
 
 use doudou_text::dotenv::Files;
@@ -98,11 +99,16 @@ pub trait Settings: Sized {
         values: impl IntoIterator<Item = (&'a str, &'a str)>,
     ) -> Result<Self, ConfigError> {
         let values: Vec<_> = values.into_iter().collect();
-        let look_up = |name: &str| Some(values.iter().rfind(|pair| pair.0 == name)?.1.into());
+        let look_up = |name: &str| {
+            // If a name is repeated, its last value counts.
+            let (_, value) = values.iter().rfind(|(key, _)| *key == name)?;
+            Some(OsString::from(*value))
+        };
         let files = Files::default();
         let mut reader = Reader::new(&look_up, &files);
         let settings = Self::read(&mut reader);
-        Ok(reader.finish(settings)?.0)
+        let (settings, _fields) = reader.finish(settings)?;
+        Ok(settings)
     }
 }
 

@@ -21,8 +21,56 @@ pub struct Field {
     pub doc: &'static str,
 }
 
+/// The rules for reading and showing a field: its declaration, and the facts about its type.
+struct FieldRules<'a> {
+    field: &'a Field,
+    /// The accepted form, worded to follow "must be".
+    accepts: &'a str,
+    is_secret: bool,
+}
+
+impl FieldRules<'_> {
+    /// Whether a value of the field may appear in messages and on the management pages.
+    fn may_show(&self, text: &str) -> bool {
+        if text.is_empty() {
+            return true;
+        }
+        !self.is_secret && !doudou_text::secret::is_confidential(self.field.name, text)
+    }
+
+    /// Describes the field for the management pages. Without an assignment, it has its default.
+    fn setting(&self, assignment: Option<&Assignment>) -> Setting {
+        let default = self.field.default.unwrap_or_default();
+        let (text, origin) = match assignment {
+            Some(assignment) => (assignment.text.as_str(), assignment.origin),
+            None => (default, Origin::Default),
+        };
+        Setting {
+            name: self.field.name,
+            accepts: self.accepts.to_owned().into(),
+            default: if self.may_show(default) { default } else { "…" },
+            doc: self.field.doc,
+            value: if self.may_show(text) { Some(text.to_owned()) } else { None },
+            origin,
+        }
+    }
+
+    /// Returns the message for an invalid value. `reason` is the type's explanation, or is empty.
+    fn invalid_value(&self, label: &str, text: &str, reason: &str) -> String {
+        let accepts = self.accepts;
+        if !self.may_show(text) {
+            // The type's explanation is omitted too, because it may quote the value.
+            return format!("{label} must be {accepts}");
+        }
+        let separator = if reason.is_empty() { "" } else { ": " };
+        let text = OneLine(text);
+        let reason = OneLine(reason);
+        format!("{label} is `{text}`, but must be {accepts}{separator}{reason}")
+    }
+}
+
 /// The text of a variable, with its source.
-struct Found {
+struct Assignment {
     text: String,
     origin: Origin,
     /// The name for messages, such as `.env:3: SMTP_RELAY`.
@@ -31,14 +79,20 @@ struct Found {
     rank: usize,
 }
 
+/// A required variable that is not set.
+struct Missing {
+    name: &'static str,
+    /// The position of its message in [`Reader::mistakes`].
+    mistake_index: usize,
+}
+
 /// Reads the fields of one struct.
 pub struct Reader<'a> {
     environment: &'a dyn Fn(&str) -> Option<OsString>,
     files: &'a Files,
     settings: Vec<Setting>,
     pub(super) mistakes: Vec<String>,
-    /// The required variables that are not set, each with its position in `mistakes`.
-    missing: Vec<(&'static str, usize)>,
+    missing: Vec<Missing>,
 }
 
 impl fmt::Debug for Reader<'_> {
@@ -57,42 +111,39 @@ impl<'a> Reader<'a> {
         let value = self.optional(field, format)?;
         if value.is_none() {
             let name = field.name;
-            let cure = if format.is_secret {
+            let advice = if format.is_secret {
                 format!("set it, or name a file in {name}_FILE")
             } else {
                 format!("set it to {}", format.accepts)
             };
-            let meaning = field.doc.split(". ").next().unwrap_or_default().trim_end_matches('.');
-            let meaning = if meaning.is_empty() { String::new() } else { format!(" ({meaning})") };
-            self.missing.push((name, self.mistakes.len()));
-            self.mistakes.push(format!("{name} is not set; {cure}{meaning}"));
+            let summary = field.doc.split(". ").next().unwrap_or_default().trim_end_matches('.');
+            let meaning = if summary.is_empty() { String::new() } else { format!(" ({summary})") };
+            self.missing.push(Missing { name, mistake_index: self.mistakes.len() });
+            self.mistakes.push(format!("{name} is not set; {advice}{meaning}"));
         }
         value
     }
 
     /// Reads an `Option`. Returns `None` after a mistake.
     pub fn optional<T>(&mut self, field: &Field, format: &Format<T>) -> Option<Option<T>> {
-        self.read(field, &format.accepts, format.is_secret, format.parse)
+        let rules = FieldRules { field, accepts: &format.accepts, is_secret: format.is_secret };
+        self.read(&rules, format.parse)
     }
 
     /// Reads a `Vec`, which is empty without a value. Returns `None` after a mistake.
     pub fn list<T>(&mut self, field: &Field, format: &Format<T>) -> Option<Vec<T>> {
         let accepts = format!("a comma-separated list, each item {}", format.accepts);
         let parse = |text: &str| items(text).iter().map(|item| (format.parse)(item)).collect();
-        self.read(field, &accepts, format.is_secret, parse).map(Option::unwrap_or_default)
+        let rules = FieldRules { field, accepts: &accepts, is_secret: format.is_secret };
+        self.read(&rules, parse).map(Option::unwrap_or_default)
     }
 
     /// Returns the struct and its fields, or all mistakes.
     pub(super) fn finish<T>(mut self, read: Option<T>) -> Result<(T, Vec<Setting>), ConfigError> {
-        let is_field = |name: &str| {
-            let name = name.strip_suffix("_FILE").unwrap_or(name);
-            self.settings.iter().any(|setting| setting.name == name)
-        };
-        for &(name, at) in &self.missing {
-            let mut others = self.files.entries.iter().filter(|(other, _)| !is_field(other));
-            let is_near = |other: &str| strsim::osa_distance(&other.to_uppercase(), name) <= 1;
-            if let Some((other, entry)) = others.find(|(other, _)| is_near(other)) {
-                self.mistakes[at] += &format!("; {} sets {other} instead", entry.location());
+        // Misspellings are sought only now, when the names of all fields are known.
+        for missing in &self.missing {
+            if let Some(hint) = self.misspelling_hint(missing.name) {
+                self.mistakes[missing.mistake_index].push_str(&hint);
             }
         }
         match read {
@@ -101,51 +152,65 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Returns an addition to the message about a missing variable, if a `.env` file sets a similar
+    /// name that belongs to no field.
+    fn misspelling_hint(&self, missing: &str) -> Option<String> {
+        let (name, entry) = self.files.entries.iter().find(|(name, _)| {
+            !self.is_field(name) && strsim::osa_distance(&name.to_uppercase(), missing) <= 1
+        })?;
+        Some(format!("; {} sets {name} instead", entry.location()))
+    }
+
+    /// Whether `name` is the `NAME` or the `NAME_FILE` of a field that has been read.
+    fn is_field(&self, name: &str) -> bool {
+        let name = name.strip_suffix("_FILE").unwrap_or(name);
+        self.settings.iter().any(|setting| setting.name == name)
+    }
+
+    /// Like [`try_read`](Self::try_read), but records a mistake and then returns `None`.
     fn read<T>(
         &mut self,
-        field: &Field,
-        accepts: &str,
-        is_secret: bool,
+        rules: &FieldRules<'_>,
         parse: impl Fn(&str) -> Result<T, String>,
     ) -> Option<Option<T>> {
-        let Field { name, doc, default } = *field;
-        let is_hidden = |text: &str| is_secret || doudou_text::secret::is_confidential(name, text);
-        let shown = |text: &str| (text.is_empty() || !is_hidden(text)).then(|| text.to_owned());
-        let parse = |label: &str, text: &str| {
-            parse(text).map_err(|reason| match shown(text) {
-                // The type's explanation may quote the value.
-                None => format!("{label} must be {accepts}"),
-                Some(text) => {
-                    let separator = if reason.is_empty() { "" } else { ": " };
-                    let text = OneLine(&text);
-                    let reason = OneLine(&reason);
-                    format!("{label} is `{text}`, but must be {accepts}{separator}{reason}")
-                }
-            })
+        match self.try_read(rules, parse) {
+            Ok(value) => Some(value),
+            Err(mistake) => {
+                self.mistakes.push(mistake);
+                None
+            }
+        }
+    }
+
+    /// Adds a field to the settings, and parses its variable or else its default. Returns `None` if
+    /// it has neither.
+    fn try_read<T>(
+        &mut self,
+        rules: &FieldRules<'_>,
+        parse: impl Fn(&str) -> Result<T, String>,
+    ) -> Result<Option<T>, String> {
+        let name = rules.field.name;
+        let lookup =
+            if rules.is_secret { self.find_secret(name) } else { self.find(name, str::trim) };
+        let assignment = lookup.as_ref().ok().and_then(Option::as_ref);
+        self.settings.push(rules.setting(assignment));
+
+        let parse_value = |label: &str, text: &str| {
+            parse(text).map_err(|reason| rules.invalid_value(label, text, &reason))
         };
-        let found = if is_secret { self.find_secret(name) } else { self.find(name, str::trim) };
-        let (text, origin) = match &found {
-            Ok(Some(found)) => (&*found.text, found.origin),
-            _ => (default.unwrap_or_default(), Origin::Default),
-        };
-        self.settings.push(Setting {
-            name,
-            accepts: accepts.to_owned().into(),
-            default: default.map_or("", |text| if shown(text).is_some() { text } else { "…" }),
-            doc,
-            value: shown(text),
-            origin,
-        });
         // A wrong default must fail in development too, where the variable may always be set.
-        let label = format!("the `#[default]` of {name}");
-        let value = default.map(|text| parse(&label, text)).transpose().and_then(|default| {
-            found?.map_or(Ok(default), |found| parse(&found.label, &found.text).map(Some))
-        });
-        value.map_err(|mistake| self.mistakes.push(mistake)).ok()
+        let default = match rules.field.default {
+            Some(text) => Some(parse_value(&format!("the `#[default]` of {name}"), text)?),
+            None => None,
+        };
+        match lookup? {
+            Some(assignment) => parse_value(&assignment.label, &assignment.text).map(Some),
+            None => Ok(default),
+        }
     }
 
     /// Looks for `NAME` and `NAME_FILE`. The one from the earlier source wins.
-    fn find_secret(&self, name: &str) -> Result<Option<Found>, String> {
+    fn find_secret(&self, name: &str) -> Result<Option<Assignment>, String> {
         let value = self.find(name, |text| text.trim_matches(['\r', '\n']))?;
         let Some(file) = self.find(&format!("{name}_FILE"), str::trim)? else { return Ok(value) };
         match value {
@@ -153,40 +218,42 @@ impl<'a> Reader<'a> {
             Some(value) if value.rank == file.rank => {
                 Err(format!("{} and {name}_FILE are both set; remove one", value.label))
             }
-            _ => match secret_file::read(&file.text) {
-                Ok(text) => Ok(Some(Found { text, origin: Origin::SecretFile, ..file })),
-                Err(reason) => {
-                    // A text that is no path may be the secret itself, in the wrong variable.
-                    let is_path = file.text.contains(['/', '\\', '.']);
-                    let path = OneLine(if is_path { unless_secret(&file.text) } else { "…" });
-                    Err(format!(
-                        "{} names the file `{path}`, which can't be used: {reason}",
-                        file.label
-                    ))
-                }
-            },
+            _ => read_secret_file(file).map(Some),
         }
     }
 
     /// Looks a variable up. A blank one counts as unset.
-    fn find(&self, name: &str, trim: fn(&str) -> &str) -> Result<Option<Found>, String> {
+    fn find(&self, name: &str, trim: fn(&str) -> &str) -> Result<Option<Assignment>, String> {
         let exported = (self.environment)(name).map(OsString::into_string).transpose();
         let exported = exported.map_err(|_| format!("{name} must be encoded as UTF-8"))?;
-        let found = match self.files.entry(name, &|_| exported.clone()) {
-            Some(entry @ Entry { value, file, .. }) => Found {
+        let assignment = match self.files.entry(name, &|_| exported.clone()) {
+            Some(entry @ Entry { value, file, .. }) => Assignment {
                 text: trim(value).to_owned(),
                 origin: Origin::File,
                 label: format!("{}: {name}", entry.location()),
                 rank: 1 + self.files.paths.iter().take_while(|path| *path != file).count(),
             },
-            None => Found {
+            None => Assignment {
                 text: trim(exported.as_deref().unwrap_or_default()).to_owned(),
                 origin: Origin::Environment,
                 label: name.to_owned(),
                 rank: 0,
             },
         };
-        Ok(Some(found).filter(|found| !found.text.trim().is_empty()))
+        if assignment.text.trim().is_empty() { Ok(None) } else { Ok(Some(assignment)) }
+    }
+}
+
+/// Replaces the path in an assignment of `NAME_FILE` with the content of that file.
+fn read_secret_file(file: Assignment) -> Result<Assignment, String> {
+    match secret_file::read(&file.text) {
+        Ok(text) => Ok(Assignment { text, origin: Origin::SecretFile, ..file }),
+        Err(reason) => {
+            // A text that is no path may be the secret itself, in the wrong variable.
+            let is_path = file.text.contains(['/', '\\', '.']);
+            let path = OneLine(if is_path { unless_secret(&file.text) } else { "…" });
+            Err(format!("{} names the file `{path}`, which can't be used: {reason}", file.label))
+        }
     }
 }
 
@@ -195,24 +262,40 @@ fn items(text: &str) -> Vec<String> {
     if let Ok(strings) = serde_json::from_str(text) {
         return strings;
     }
-    // Brackets also enclose an IPv6 address, and each item of `[a],[b]`.
-    let inner = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).filter(|inner| {
-        let closes_early = inner.matches(['[', ']']).next() == Some("]");
-        !closes_early && inner.parse::<std::net::Ipv6Addr>().is_err()
-    });
+
+    let bracketed = strip_list_brackets(text);
     let is_separator = |letter: char| letter == ',' || letter.is_whitespace();
-    let mut rest = inner.unwrap_or(text).trim_start_matches(is_separator);
+    let mut rest = bracketed.unwrap_or(text).trim_start_matches(is_separator);
     let mut items = Vec::new();
     while !rest.is_empty() {
-        let enclosed = |quote: char| inner.and(rest.strip_prefix(quote))?.split_once(quote);
-        let (item, after) = enclosed('"').or_else(|| enclosed('\'')).unwrap_or_else(|| {
+        if bracketed.is_some()
+            && let Some((item, after)) = split_quoted(rest)
+        {
+            items.push(item.to_owned());
+            rest = after;
+        } else {
             let (item, after) = rest.split_once([',', '\n']).unwrap_or((rest, ""));
-            (item.trim_end(), after)
-        });
-        items.push(item.to_owned());
-        rest = after.trim_start_matches(is_separator);
+            items.push(item.trim_end().to_owned());
+            rest = after;
+        }
+        rest = rest.trim_start_matches(is_separator);
     }
     items
+}
+
+/// Returns the text between the brackets that enclose a whole list, if it has such brackets.
+fn strip_list_brackets(text: &str) -> Option<&str> {
+    let inner = text.strip_prefix('[')?.strip_suffix(']')?;
+    // Brackets also enclose an IPv6 address, and each item of `[a],[b]`.
+    let closes_early = inner.matches(['[', ']']).next() == Some("]");
+    let is_address = inner.parse::<std::net::Ipv6Addr>().is_ok();
+    if closes_early || is_address { None } else { Some(inner) }
+}
+
+/// Returns the item in single or double quotes at the start of `text`, and the text after it.
+fn split_quoted(text: &str) -> Option<(&str, &str)> {
+    let quote = text.chars().next().filter(|first| matches!(first, '"' | '\''))?;
+    text[1..].split_once(quote)
 }
 
 #[cfg(test)]

@@ -284,11 +284,17 @@ impl Server {
             None => error.to_string(),
         };
         let message = format!("{}: the login of `{}` failed: {cause}", self.url(), login.user);
-        // Nacos 2.2 answers the login of an unknown user with a 500 that has only this text.
-        let unknown_user = format!("caused: {};", login.user);
-        let is_unknown =
-            error.body().is_some_and(|body| body.trim_ascii() == unknown_user.as_bytes());
-        let status = if is_unknown { Some(StatusCode::FORBIDDEN) } else { error.status() };
+        let is_refused = error.body().is_some_and(|body| is_refused_login(body, &login.user));
+        let status = if is_refused { Some(StatusCode::FORBIDDEN) } else { error.status() };
         Err(Failure { status, message })
     }
+}
+
+/// Whether the body of a 500 says that the user or the password is wrong. Only its text tells that
+/// from a fault of the server.
+fn is_refused_login(body: &[u8], user: &str) -> bool {
+    let text = String::from_utf8_lossy(body);
+    let is_from_nacos_2 = text.trim() == format!("caused: {user};");
+    let is_from_nacos_3 = text.contains("User not found!");
+    is_from_nacos_2 || is_from_nacos_3
 }

@@ -62,10 +62,11 @@ pub(super) fn public_url(text: &str) -> Option<http::Uri> {
     if is_plain && is_http { Some(url) } else { None }
 }
 
-/// Parses a path that every client sends as it is, and removes a trailing slash.
+/// Parses a path that every client sends as it is. A trailing slash stays, because a probe sends it.
 pub(super) fn probe_path(text: &str) -> Option<String> {
-    let path = text.strip_suffix('/').unwrap_or(text);
-    if !path.is_empty() && is_root_path(path) { Some(path.to_owned()) } else { None }
+    let without_slash = text.strip_suffix('/').unwrap_or(text);
+    let is_valid = !without_slash.is_empty() && is_root_path(without_slash);
+    if is_valid { Some(text.to_owned()) } else { None }
 }
 
 pub(super) fn is_go_doudou(text: &str) -> Option<bool> {

@@ -58,7 +58,7 @@ async fn it_needs_no_password_and_precedes_a_fallback() {
     let pages = axum::Router::new().fallback(async || "a page");
     let server = Server::new(Echo).config(config).fallback(pages).ready_path("/healthz/");
     let server = Running::run(server).await;
-    assert_eq!(get(&server.address, "/healthz").await, r#"200 {"status":"UP"}"#);
+    assert_eq!(get(&server.address, "/healthz/").await, r#"200 {"status":"UP"}"#);
 }
 
 #[tokio::test]

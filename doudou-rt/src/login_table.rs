@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use doudou_jobs::Store;
+use doudou_text::hex;
 use sha2::{Digest, Sha256};
 
 use crate::db::{self, Db};
@@ -28,23 +29,12 @@ fn duration(millis: i64) -> Duration {
     Duration::from_millis(millis.try_into().unwrap_or(0))
 }
 
-/// Returns two lower-case hexadecimal digits for each byte.
-fn hex(bytes: &[u8]) -> String {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
-    let mut text = String::with_capacity(2 * bytes.len());
-    for &byte in bytes {
-        text.push(char::from(DIGITS[usize::from(byte >> 4)]));
-        text.push(char::from(DIGITS[usize::from(byte & 15)]));
-    }
-    text
-}
-
 /// Returns 256 bits from the system's random source.
 #[cfg(feature = "logins")]
 pub(crate) fn new_secret() -> crate::Result<String> {
     let mut bytes = [0; 32];
     getrandom::fill(&mut bytes).map_err(|error| error.to_string())?;
-    Ok(hex(&bytes))
+    Ok(hex::encode(bytes))
 }
 
 /// Returns the SHA-256 digest of a list of texts. Databases hold it, so it must never change.
@@ -55,7 +45,7 @@ pub(crate) fn digest(parts: &[&str]) -> String {
         hasher.update((part.len() as u64).to_be_bytes());
         hasher.update(part);
     }
-    hex(&hasher.finalize())
+    hex::encode(hasher.finalize())
 }
 
 /// Repeats the last item until the length is a power of two, so that few statements are prepared.

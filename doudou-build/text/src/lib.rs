@@ -1,4 +1,5 @@
-//! Text formats that the doudou crates must read and write in the same way.
+//! Text formats that the doudou crates must read and write in the same way, and other small helpers
+//! that they share.
 //!
 //! This crate is an implementation detail of those crates.
 //!
@@ -9,13 +10,17 @@
 //! assert_eq!(doudou_text::parse_size("64KiB"), Some(65_536));
 //! ```
 
+pub mod backoff;
 pub mod dotenv;
 pub mod encoding;
 pub mod escape;
+pub mod fnv;
+pub mod hex;
 pub mod keep;
 pub mod log;
 pub mod notation;
 mod once;
+pub mod random;
 pub mod secret;
 pub mod serde_message;
 pub mod shell;

@@ -4,25 +4,27 @@
 
 use std::hash::Hasher;
 
+use fnv::FnvHasher;
+
 /// 2⁶⁴ divided by the golden ratio. Its multiples are spread evenly over 64 bits.
 pub const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// A streaming 64-bit FNV-1a hasher.
+/// A streaming 64-bit FNV-1a hasher. Unlike that of the crate `fnv`, it is `Debug` and `Clone`.
 #[derive(Debug, Clone)]
 pub struct Fnv1a(u64);
 
 impl Default for Fnv1a {
     fn default() -> Self {
-        Self(0xcbf2_9ce4_8422_2325)
+        Self(FnvHasher::default().finish())
     }
 }
 
 impl Hasher for Fnv1a {
     #[inline]
     fn write(&mut self, bytes: &[u8]) {
-        for byte in bytes {
-            self.0 = (self.0 ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-        }
+        let mut hasher = FnvHasher::with_key(self.0);
+        hasher.write(bytes);
+        self.0 = hasher.finish();
     }
 
     #[inline]

@@ -24,7 +24,7 @@ use std::time::Instant;
 
 use http::{HeaderName, HeaderValue};
 
-use crate::random::random;
+use crate::random;
 
 /// The header of requests and responses that carries a bookmark.
 pub const HEADER: HeaderName = HeaderName::from_static("x-doudou-bookmark");

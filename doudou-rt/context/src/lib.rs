@@ -9,7 +9,6 @@ pub mod bookmark;
 mod current;
 pub mod deadline;
 pub mod overload;
-mod random;
 pub mod recording;
 mod swap;
 mod task;
@@ -18,7 +17,7 @@ mod trace;
 use http::HeaderName;
 
 pub use current::Current;
-pub use random::random;
+pub use doudou_text::random::number as random;
 pub use task::boxed;
 pub use trace::{SpanId, TRACEPARENT, TraceContext, TraceId};
 

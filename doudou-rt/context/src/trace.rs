@@ -4,7 +4,7 @@ use std::fmt;
 
 use http::header::{HeaderMap, HeaderName, HeaderValue};
 
-use crate::random::random;
+use crate::random;
 
 /// The trace context header.
 pub const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");

@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use doudou_context::{Current, TraceContext};
 use doudou_db::Db;
+use doudou_text::backoff;
 use serde::de::DeserializeOwned;
 
 use crate::cron::{Missed, Rule};
@@ -111,9 +112,9 @@ impl Kind {
     /// Returns the pause after an attempt. Up to a fifth is taken off at random, so that jobs which
     /// failed together don't return together.
     pub(crate) fn pause(&self, attempt: u32) -> Duration {
-        let doubled = self.backoff.saturating_mul(1 << attempt.saturating_sub(1).min(31));
-        let pause = doubled.min(MAX_RETRY_DELAY.max(self.backoff));
-        pause - pause / 1000 * (doudou_context::random() % 200) as u32
+        let longest = MAX_RETRY_DELAY.max(self.backoff);
+        let pause = backoff::exponential(self.backoff, attempt.saturating_sub(1), longest);
+        backoff::with_jitter(pause, 0.2)
     }
 }
 

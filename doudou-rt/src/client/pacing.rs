@@ -1,9 +1,9 @@
 //! Delays before retries.
 
-use std::hash::{BuildHasher, RandomState};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use doudou_text::backoff::{exponential, with_jitter};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 /// Initial backoff before retrying on the same node.
@@ -12,13 +12,11 @@ const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Returns an exponential backoff with full jitter.
 pub(super) fn backoff(attempts: u32) -> Duration {
-    let doublings = attempts.saturating_sub(1).min(16);
-    jitter(INITIAL_BACKOFF.saturating_mul(1 << doublings).min(MAX_BACKOFF))
+    jitter(exponential(INITIAL_BACKOFF, attempts.saturating_sub(1), MAX_BACKOFF))
 }
 
 fn jitter(longest: Duration) -> Duration {
-    let share = RandomState::new().hash_one(()) >> 32;
-    longest.mul_f64(share as f64 / f64::from(u32::MAX))
+    with_jitter(longest, 1.0)
 }
 
 /// A call that got a response with `Retry-After`.

@@ -1,12 +1,13 @@
 //! The body of a request.
 
+use doudou_context::random;
+
 use crate::body::content::Stretch;
 use crate::body::disposition;
 use bytes::Bytes;
 use http::header::HeaderValue;
 use http_body::{Body, Frame, SizeHint};
 use std::collections::VecDeque;
-use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -70,7 +71,6 @@ pub(super) struct Parts {
 impl Default for Parts {
     fn default() -> Self {
         // A random boundary does not occur in the content.
-        let random = || RandomState::new().hash_one(());
         let boundary = format!("doudou-{:016x}{:016x}", random(), random());
         Self { boundary, body: PartsBody::default() }
     }

@@ -48,7 +48,7 @@ fn interruption() -> Problem {
 /// Returns a future that completes when `expiry` does, or at the latest after `age`.
 pub(super) fn limit(expiry: Option<BoxFuture<Problem>>, age: Duration) -> BoxFuture<Problem> {
     // Streams that began together must not all resume together.
-    let age = age - age / 1000 * (doudou_context::random() % 250) as u32;
+    let age = doudou_text::backoff::with_jitter(age, 0.25);
     let limited = timeout(age, expiry.unwrap_or_else(|| Box::pin(pending())));
     Box::pin(async move { limited.await.unwrap_or_else(|_| interruption()) })
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD_NO_PAD;
+use doudou_text::hex;
 use http::header::CONTENT_TYPE;
 use http::request::Parts;
 use serde_json::value::RawValue;
@@ -105,7 +106,7 @@ pub(super) fn of_key(
         digest.add(b'i', name);
     }
     digest.add(b'k', key);
-    digest.0.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(digest.0.finalize())
 }
 
 /// Returns the digest of a request's route and arguments, without its credentials.

@@ -90,8 +90,7 @@ pub fn fits(name: &str) -> bool {
 
 /// Returns the FNV-1a hash of the parts.
 pub fn hash<'a>(parts: impl IntoIterator<Item = &'a str>) -> u32 {
-    let bytes = parts.into_iter().flat_map(|part| part.bytes().chain([0]));
-    bytes.fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
+    doudou_text::fnv::hash32(parts.into_iter().flat_map(|part| part.bytes().chain([0])))
 }
 
 /// Appends `suffix` to as much of `stem` as an identifier has room for.

@@ -4,7 +4,6 @@
 //! spares it repeated reads, `query` runs other SQL, and `zone` deals with time zones.
 
 use std::fmt;
-use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use doudou_connect::Target;
@@ -124,7 +123,7 @@ impl Connection {
     )]
     async fn is_reached_by(&mut self, other: &Target) -> Result<bool, Error> {
         // This session takes a lock with a random name, and a session through `other` looks for it.
-        let nonce = RandomState::new().hash_one(());
+        let nonce = doudou_text::random::number();
         match (self, other) {
             #[cfg(feature = "mysql")]
             (Self::MySql(own), Target::MySql(other)) => own.0.is_reached_by(other, nonce).await,

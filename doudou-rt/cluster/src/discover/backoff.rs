@@ -1,9 +1,8 @@
 //! Retry delays.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
-use rand::rngs::{StdRng, SysRng};
-use rand::{RngExt, SeedableRng};
+use doudou_text::{backoff, random};
 
 /// Exponential backoff with jitter, which keeps clients from retrying in step.
 #[derive(Debug)]
@@ -11,17 +10,11 @@ pub(super) struct Backoff {
     first: Duration,
     longest: Duration,
     failures: u32,
-    rng: StdRng,
 }
 
 impl Backoff {
     pub(super) fn new(first: Duration, longest: Duration) -> Self {
-        let rng = StdRng::try_from_rng(&mut SysRng).unwrap_or_else(|_| {
-            // Jitter does not need a secure seed.
-            let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-            StdRng::seed_from_u64(u64::from(now.subsec_nanos()))
-        });
-        Self { first: first.min(longest), longest, failures: 0, rng }
+        Self { first: first.min(longest), longest, failures: 0 }
     }
 
     /// Whether the last attempt failed.
@@ -31,20 +24,20 @@ impl Backoff {
 
     /// Records a failure and returns the delay: 50 to 100 % of the current limit.
     pub(super) fn failed(&mut self) -> Duration {
-        let doubled = self.first.saturating_mul(1 << self.failures.min(20)).min(self.longest);
+        let doubled = backoff::exponential(self.first, self.failures, self.longest);
         self.failures = self.failures.saturating_add(1);
-        doubled.mul_f64(self.rng.random_range(0.5..=1.0))
+        backoff::with_jitter(doubled, 0.5)
     }
 
     /// Resets the backoff. Returns whether the previous attempt had failed.
     pub(super) fn succeeded(&mut self) -> bool {
         std::mem::take(&mut self.failures) > 0
     }
+}
 
-    /// Adds up to 10 % of jitter.
-    pub(super) fn jittered(&mut self, wait: Duration) -> Duration {
-        wait.mul_f64(self.rng.random_range(1.0..=1.1))
-    }
+/// Adds up to 10 % of jitter.
+pub(super) fn jittered(wait: Duration) -> Duration {
+    wait.mul_f64(1.0 + 0.1 * random::fraction())
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::backoff::Backoff;
+use super::backoff::{Backoff, jittered};
 use super::failures::{self, OutageReporter};
 use super::last_known::LastKnown;
 use super::watched::{Publisher, Watched};
@@ -243,7 +243,7 @@ impl<R: Resolve> Poller<R> {
         self.publisher.publish(self.known.endpoints());
 
         let pause = resolved.pause.unwrap_or(self.interval);
-        self.backoff.jittered(pause.clamp(MIN_POLL_INTERVAL, self.interval))
+        jittered(pause.clamp(MIN_POLL_INTERVAL, self.interval))
     }
 
     fn log(&self, resolved: &Resolved, follows_outage: bool) {

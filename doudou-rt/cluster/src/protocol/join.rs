@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use doudou_text::backoff;
 use rand::Rng;
 
 use super::diagnose::join_problem;
@@ -392,9 +393,8 @@ impl<T: Transport, C: Clock, R: Rng> Core<T, C, R> {
     /// Schedules the next attempt with exponential backoff. The delay is a random 25 % to 100 % of
     /// a limit that doubles with each failed attempt.
     pub(super) fn schedule_join_with_backoff(&mut self) {
-        // Five doublings already exceed `RECONNECT_INTERVAL`.
-        let doublings = self.joining.failures.min(5);
-        let limit = (FIRST_BACKOFF * (1 << doublings)).min(RECONNECT_INTERVAL);
+        let limit = backoff::exponential(FIRST_BACKOFF, self.joining.failures, RECONNECT_INTERVAL);
+        // The jitter comes from the node's own generator, which a simulation seeds.
         let delay = limit / 4 + self.jitter(limit * 3 / 4);
         self.schedule_join(delay);
     }

@@ -98,8 +98,7 @@ impl Flow {
     /// Returns the flow of the code on this thread.
     #[inline]
     pub fn current(tenant: Option<&str>) -> Self {
-        let fnv = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-        let tenant = tenant.map_or(0, |id| id.bytes().fold(0x811c_9dc5, fnv));
+        let tenant = tenant.map_or(0, |id| doudou_text::fnv::hash32(id.bytes()));
         let Ticket { method, admitted, is_abandoned, .. } = Ticket::get();
         Self { method, tenant, is_nested: admitted & PINNED != 0, is_abandoned }
     }

@@ -11,7 +11,7 @@ use super::entry::{Entry, Kind, Origin, Outcome, SLOW, Traced};
 use super::export::Exporter;
 use super::scope::{HAS_RECORDER, Recording, Scope, add};
 use crate::current::Current;
-use crate::random::random;
+use crate::random;
 
 /// The time from which work is shown although it still runs.
 pub const STUCK: Duration = Duration::from_secs(5);

@@ -1,6 +1,5 @@
 //! Makes test databases.
 
-use std::hash::{BuildHasher as _, RandomState};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -61,7 +60,7 @@ impl Db {
                 .target
                 .read_zone(&declared)
                 .map_err(|error| Error::Config(error.to_string()))?;
-            let name = format!("doudou_test_{:016x}", RandomState::new().hash_one(0));
+            let name = format!("doudou_test_{:016x}", doudou_context::random());
             let created = backend::admin(&options.target)?.create(&name).await?;
             let beside = std::mem::replace(&mut options.target, created);
             let scratch = Scratch { beside, name, runtime: Handle::current() };

@@ -3,11 +3,11 @@
 //! A retry runs a clone of the closure, because rustc can't prove that a future which calls an
 //! `AsyncFnMut` is `Send`.
 
-use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
 use doudou_context::boxed;
+use doudou_text::backoff;
 
 use super::checkout::{Pinned, Slot};
 use super::handle::{Db, OUTSIDE};
@@ -23,8 +23,9 @@ const REFUSALS: u32 = 2;
 
 /// Waits at most 128 ms. A random pause keeps the same transactions from colliding again.
 async fn pause(retries: u32) {
-    let micros = RandomState::new().hash_one(retries) % (1000 << retries.min(7));
-    tokio::time::sleep(Duration::from_micros(micros)).await;
+    let longest =
+        backoff::exponential(Duration::from_millis(1), retries, Duration::from_millis(128));
+    tokio::time::sleep(backoff::with_jitter(longest, 1.0)).await;
 }
 
 /// The failures so far of an atomic operation on the pool.

@@ -3,9 +3,8 @@
 //! Equal elements have equal JSON, so that a list can be searched: decimals lose their trailing
 //! zeros, and times are in UTC.
 
-use std::fmt::Write as _;
-
 use chrono::{SubsecRound as _, Timelike as _};
+use doudou_text::hex;
 use serde_json::Value as Json;
 
 use super::bound::{Bound, iso_text};
@@ -113,14 +112,9 @@ fn element<V: Value>(item: Json) -> Result<V, BoxError> {
 
 /// Writes bytes as `\x00ff`.
 pub(crate) fn to_hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::from("\\x"), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
+    format!("\\x{}", hex::encode(bytes))
 }
 
 pub(crate) fn from_hex(text: &str) -> Option<Vec<u8>> {
-    let (pairs, []) = text.strip_prefix("\\x")?.as_bytes().as_chunks::<2>() else { return None };
-    let digit = |byte: u8| char::from(byte).to_digit(16);
-    pairs.iter().map(|[high, low]| Some((digit(*high)? << 4 | digit(*low)?) as u8)).collect()
+    hex::decode(text.strip_prefix("\\x")?)
 }

@@ -1,7 +1,6 @@
 //! Sends each request to a Nacos server that answers.
 
 use std::fmt;
-use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
@@ -134,8 +133,7 @@ impl fmt::Display for Api {
     }
 }
 
-/// Each `RandomState` has other keys, so its hash of a constant is a random number.
 #[expect(clippy::cast_possible_truncation, reason = "any part of the bits will do")]
 fn random_below(limit: usize) -> usize {
-    RandomState::new().hash_one(()) as usize % limit
+    doudou_text::random::number() as usize % limit
 }

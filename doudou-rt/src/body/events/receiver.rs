@@ -1,5 +1,7 @@
 //! Decodes the events of a response, and resumes the stream of a topic if it breaks.
 
+use doudou_text::backoff;
+
 use super::parser::{Event, Parser};
 use super::{EventStream, Item, StreamError, TopicEntry};
 use crate::body::shape::{Shape, decode};
@@ -141,11 +143,10 @@ impl Receiver {
         while let Some(Resumption { last_id, reopen, .. }) = &mut self.resumption
             && self.attempts < ATTEMPTS
         {
-            let pause = MAX_RESUME_DELAY.min(FIRST_RESUME_DELAY * (1 << self.attempts));
+            let pause = backoff::exponential(FIRST_RESUME_DELAY, self.attempts, MAX_RESUME_DELAY);
             self.attempts += 1;
             // The readers of a stopped replica must not all return at the same moment.
-            let shortened = pause / 1000 * (doudou_context::random() % 500) as u32;
-            tokio::time::sleep(retry_after + pause - shortened).await;
+            tokio::time::sleep(retry_after + backoff::with_jitter(pause, 0.5)).await;
             match reopen(last_id).await {
                 Ok(body) => {
                     self.body = body;

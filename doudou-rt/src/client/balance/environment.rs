@@ -1,7 +1,6 @@
 //! The balancer's clock and random numbers, replaceable in tests.
 
 use std::cell::Cell;
-use std::hash::{BuildHasher, RandomState};
 use std::time::{Duration, Instant};
 
 /// A monotonic clock and a random number generator.
@@ -47,7 +46,7 @@ impl Environment for System {
         STATE.with(|state| {
             let mut bits = state.get();
             if bits == 0 {
-                bits = RandomState::new().hash_one(0_u8) | 1;
+                bits = doudou_context::random() | 1;
             }
             state.set(xorshift(bits));
             // The multiplication (xorshift*) improves the output.

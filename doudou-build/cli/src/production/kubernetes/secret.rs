@@ -7,6 +7,7 @@
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use doudou_text::hex;
 use serde_json::{Value, json};
 
 use super::documents::{SERVICE, text};
@@ -120,7 +121,7 @@ impl Secret {
                 return Ok(Some(name.to_owned()));
             }
         }
-        let suffix = random::bytes()?.map(|byte| format!("{byte:02x}"))[..6].concat();
+        let suffix = hex::encode(&random::bytes()?[..6]);
         let name = format!("{}.{suffix}", self.name);
         let mut copy = new(&name, data);
         copy["metadata"]["labels"][SERVICE] = json!(self.name);

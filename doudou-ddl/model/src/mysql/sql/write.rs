@@ -14,8 +14,7 @@
 //! | table options except engine, charset and collation; partitions | missing, or only by columns | extra |
 //! | in `ALTER TABLE`: `CHANGE COLUMN`, indexes, checks, options, partitions, `ALGORITHM`, `LOCK` | missing | joined with its clauses |
 
-use std::fmt::Write;
-
+use doudou_text::hex;
 use sea_query::{
     ColumnDef, Expr, ForeignKeyAction, IndexBuilder as _, IndexColumn, IndexOrder, Keyword,
     MysqlQueryBuilder, TableAlterStatement, TableBuilder as _, TableForeignKey,
@@ -124,13 +123,7 @@ pub fn default_sql(default: &DefaultValue, ty: &ColumnType, server: &Server) -> 
         DefaultValue::Literal(text) if is_numeric(ty) && is_number(text) => text.clone(),
         DefaultValue::Literal(text) => string(text),
         DefaultValue::Bits(bits) => format!("b'{bits:b}'"),
-        DefaultValue::Bytes(bytes) => {
-            let digits = bytes.iter().fold(String::new(), |mut digits, byte| {
-                let _ = write!(digits, "{byte:02x}");
-                digits
-            });
-            format!("x'{digits}'")
-        }
+        DefaultValue::Bytes(bytes) => format!("x'{}'", hex::encode(bytes)),
         DefaultValue::CurrentTimestamp(digits) => current_timestamp(*digits),
         DefaultValue::Expression(expression) => return format!("({expression})"),
     };

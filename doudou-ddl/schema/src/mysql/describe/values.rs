@@ -1,5 +1,7 @@
 //! Formats SQL values and clauses for attributes.
 
+use doudou_text::hex;
+
 use crate::declared::{self, Type};
 use crate::mysql::model::{ColumnType, DefaultValue};
 use crate::mysql::sql;
@@ -19,10 +21,7 @@ pub(super) fn default(
             (_, text) => sql::string(text),
         },
         DefaultValue::Bits(number) => format!("b'{number:b}'"),
-        DefaultValue::Bytes(bytes) => {
-            let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-            format!("x'{digits}'")
-        }
+        DefaultValue::Bytes(bytes) => format!("x'{}'", hex::encode(bytes)),
         // With wide columns, an omitted precision would mean that of the column.
         DefaultValue::CurrentTimestamp(0)
             if matches!(ty, ColumnType::DateTime(1..) | ColumnType::Timestamp(1..)) =>

@@ -1,5 +1,7 @@
 //! Compares the columns of one table.
 
+use doudou_text::hex;
+
 use super::conversion::{self, Effect, shown};
 use super::counts::{self, Rows};
 use super::table::Pair;
@@ -126,10 +128,7 @@ fn show(default: &DefaultValue) -> String {
     match default {
         DefaultValue::Literal(text) => string(text),
         DefaultValue::Bits(bits) => format!("b'{bits:b}'"),
-        DefaultValue::Bytes(bytes) => {
-            let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-            format!("x'{digits}'")
-        }
+        DefaultValue::Bytes(bytes) => format!("x'{}'", hex::encode(bytes)),
         DefaultValue::CurrentTimestamp(0) => "CURRENT_TIMESTAMP".to_owned(),
         DefaultValue::CurrentTimestamp(digits) => format!("CURRENT_TIMESTAMP({digits})"),
         DefaultValue::Expression(sql) => format!("({sql})"),

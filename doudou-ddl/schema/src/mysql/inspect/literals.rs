@@ -5,6 +5,8 @@
 
 use std::ops::Range;
 
+use doudou_text::hex;
+
 use crate::lexer::{self, Syntax};
 use crate::mysql::session::Connection;
 use crate::mysql::sql::string;
@@ -30,7 +32,7 @@ impl Literal<'_> {
     }
 
     fn hexadecimal(&self) -> String {
-        format!("x'{}'", self.bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>())
+        format!("x'{}'", hex::encode(&self.bytes))
     }
 }
 

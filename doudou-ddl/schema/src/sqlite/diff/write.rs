@@ -5,6 +5,7 @@
 //! fractional digits; `doudou-db` writes the same forms.
 
 use doudou_model::sqlite::expression::translate;
+use doudou_text::hex;
 
 use crate::mysql::model::{Column, ColumnType, DefaultValue, Index, IndexKey, IndexKind, Table};
 use crate::sqlite::error::{Error, conflict};
@@ -147,8 +148,12 @@ fn column(table: &Table, column: &Column) -> Result<String, Error> {
         let value = match default {
             DefaultValue::Literal(text) => literal(ty, text),
             DefaultValue::Bits(bits) => bits.to_string(),
-            DefaultValue::Bytes(bytes) if storage(ty) == "INTEGER" => format!("0x0{}", hex(bytes)),
-            DefaultValue::Bytes(bytes) => format!("(CAST(x'{}' AS {}))", hex(bytes), storage(ty)),
+            DefaultValue::Bytes(bytes) if storage(ty) == "INTEGER" => {
+                format!("0x0{}", hex::encode(bytes))
+            }
+            DefaultValue::Bytes(bytes) => {
+                format!("(CAST(x'{}' AS {}))", hex::encode(bytes), storage(ty))
+            }
             DefaultValue::CurrentTimestamp(_) => format!("({})", computed(ty, "'now'")),
             DefaultValue::Expression(sql) => {
                 format!("({})", computed(ty, &expression(table, sql)?))
@@ -172,10 +177,6 @@ pub(crate) fn collation(table: &Table, column: &Column) -> &'static str {
 pub(crate) fn prefix(table: &Table, name: &str, length: u32) -> String {
     let collation = table.column(name).map_or("", |column| collation(table, column));
     format!("substr({}, 1, {length}){collation}", identifier(name))
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Returns the suffix of stored times: a `timestamp` is in UTC, a `datetime` has no zone.
@@ -232,7 +233,7 @@ pub(crate) fn literal(ty: &ColumnType, text: &str) -> String {
             text.parse::<f32>().map_or_else(|_| string(text), |n| format!("{:e}", f64::from(n)))
         }
         _ => match storage(ty) {
-            "BLOB" => format!("x'{}'", hex(text.as_bytes())),
+            "BLOB" => format!("x'{}'", hex::encode(text)),
             "INTEGER" | "REAL" if text.parse().is_ok_and(f64::is_finite) => text.to_owned(),
             _ => string(text),
         },

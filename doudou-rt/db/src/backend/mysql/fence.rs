@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use doudou_model::declared::names::LOCKS;
 use doudou_model::mysql::locks::create_locks;
+use doudou_text::hex;
 use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
 
 use super::errors;
@@ -24,7 +25,7 @@ pub(super) struct Fence {
 }
 
 fn literal(text: &str) -> String {
-    format!("x'{}'", text.bytes().map(|byte| format!("{byte:02x}")).collect::<String>())
+    format!("x'{}'", hex::encode(text))
 }
 
 async fn exists(physical: &mut MySqlConnection) -> sqlx::Result<()> {

@@ -5,6 +5,7 @@
 
 use std::fmt::Write as _;
 
+use doudou_text::hex;
 use sea_query::Value;
 
 use super::raw_sql::SYNTAX;
@@ -55,6 +56,5 @@ fn write_string(text: &mut String, charset: &str, bytes: &[u8]) -> std::fmt::Res
     if bytes.is_empty() {
         return write!(text, "_{charset} X''");
     }
-    write!(text, "_{charset} 0x")?;
-    bytes.iter().try_for_each(|byte| write!(text, "{byte:02x}"))
+    write!(text, "_{charset} 0x{}", hex::encode(bytes))
 }

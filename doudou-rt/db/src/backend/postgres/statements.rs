@@ -6,7 +6,7 @@
 //! from version 1.21.
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hasher, RandomState};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -102,7 +102,7 @@ impl Statements {
         Self {
             capacity: if capacity == 0 { DESCRIPTIONS } else { capacity },
             are_kept: is_pipelined && capacity > 0,
-            prefix: format!("doudou_{:x}", RandomState::new().hash_one(())),
+            prefix: format!("doudou_{:x}", doudou_context::random()),
             ..Self::default()
         }
     }
